@@ -166,7 +166,13 @@ static enum status read_head(struct scan *scan, uint64_t number)
 /* Bytes before the first word that is not zero; all if there is none. */
 static size_t zeros_before_data(struct slice bytes)
 {
+    static const uint8_t zeros[DIRECTORY_BLOCK_SIZE] = {0};
     size_t at = 0;
+    // The first word alone settles it in a recycled segment, where this is asked at every word.
+    while (at + sizeof zeros <= bytes.size && le64_get(bytes.data + at) == 0 &&
+           memcmp(bytes.data + at, zeros, sizeof zeros) == 0) {
+        at += sizeof zeros;
+    }
     while (at + 8 <= bytes.size && le64_get(bytes.data + at) == 0) {
         at += 8;
     }

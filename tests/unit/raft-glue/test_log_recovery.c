@@ -279,6 +279,27 @@ static void a_lost_segment_in_the_middle_is_refused(void **state)
     sim_disk_free(disk);
 }
 
+/* Zeros are passed over a block at a time: no word between two such steps may be missed. */
+static void a_byte_in_any_word_behind_the_end_is_found_and_cleared(void **state)
+{
+    (void)state;
+    enum { COUNT = 3 };
+    struct sim_disk *whole = disk_with(COUNT);
+    struct log_entry last;
+    log_places(whole, COUNT, &last, 1);
+    for (uint64_t at = last.position + log_frame_size(last.payload_size); at < SEGMENT_BYTES;
+         at += LOG_FRAME_ALIGNMENT - 1) {
+        struct sim_disk *disk = sim_disk_copy(whole, 1);
+        *log_byte(disk, at) = 1;
+        struct segment_log *log = open_log(disk);
+        assert_int_equal(segment_log_last_index(log), COUNT);
+        assert_int_equal(*log_byte(disk, at), 0);
+        segment_log_close(log);
+        sim_disk_free(disk);
+    }
+    sim_disk_free(whole);
+}
+
 static void the_log_of_another_group_is_refused(void **state)
 {
     (void)state;
@@ -420,6 +441,7 @@ int main(void)
         cmocka_unit_test(a_frame_of_another_history_does_not_continue_the_log),
         cmocka_unit_test(a_damaged_segment_header_is_refused),
         cmocka_unit_test(a_lost_segment_in_the_middle_is_refused),
+        cmocka_unit_test(a_byte_in_any_word_behind_the_end_is_found_and_cleared),
         cmocka_unit_test(the_log_of_another_group_is_refused),
         cmocka_unit_test(a_group_commit_torn_in_its_first_frame_is_a_torn_tail),
         cmocka_unit_test(damage_to_a_mark_repeats_no_cut),
