@@ -19,6 +19,12 @@ if(RAFTMQ_SANITIZE)
   add_compile_options(-fsanitize=${RAFTMQ_SANITIZE} -fno-omit-frame-pointer
                       -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${RAFTMQ_SANITIZE})
+  # These builds link some two hundred test programs. What is deployed keeps the system's linker.
+  include(CheckLinkerFlag)
+  check_linker_flag(C -fuse-ld=mold RAFTMQ_HAVE_MOLD)
+  if(RAFTMQ_HAVE_MOLD)
+    add_link_options(-fuse-ld=mold)
+  endif()
 endif()
 
 # raftmq_library(NAME SOURCES... [LINK targets...]): a static library of one folder.
