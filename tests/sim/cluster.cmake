@@ -7,17 +7,19 @@
 # RAFTMQ_SIM_RAFT_LIBRARY and RAFTMQ_SIM_RAFT_INCLUDE put another build of C-Raft below them.
 set(RAFTMQ_SIM_RAFT_LIBRARY "" CACHE FILEPATH "libraft to link the simulator with; empty: the system's")
 set(RAFTMQ_SIM_RAFT_INCLUDE "" CACHE PATH "Where the raft.h of that library is")
+option(RAFTMQ_SIM_LTO "Optimise sim_cluster across files: faster to run, slower to link" ON)
 
 file(GLOB SIM_CLUSTER_SOURCES CONFIGURE_DEPENDS
      ${CMAKE_SOURCE_DIR}/tests/sim/os/*.c ${CMAKE_SOURCE_DIR}/tests/sim/cluster/*.c)
 list(APPEND SIM_CLUSTER_SOURCES ${CMAKE_SOURCE_DIR}/tests/sim/sim_disk.c)
 
 # Calls that the simulator wants to see, or to answer itself.
-set(SIM_WRAPPED
-    malloc calloc realloc posix_memalign free
-    socket bind connect listen setsockopt getsockname close getpid mkdir statvfs
+set(SIM_WRAPPED_PRODUCT
     log_write broker_apply broker_on_state channel_send_request suggest_broker
     segment_log_open fetch_run group_data_set_store_aside group_tell_drained)
+set(SIM_WRAPPED ${SIM_WRAPPED_PRODUCT}
+    malloc calloc realloc posix_memalign free
+    socket bind connect listen setsockopt getsockname close getpid mkdir statvfs)
 list(TRANSFORM SIM_WRAPPED PREPEND "-Wl,--wrap=" OUTPUT_VARIABLE SIM_WRAP_OPTIONS)
 
 set(SIM_RAFT_INCLUDE ${RAFT_INCLUDE_DIRS})
@@ -70,6 +72,21 @@ raftmq_simulator(sim_cluster sim_product)
 set_target_properties(sim_product sim_cluster PROPERTIES COMPILE_OPTIONS "${SIM_FAST_OPTIONS}")
 set_target_properties(sim_cluster PROPERTIES LINK_OPTIONS "${SIM_WRAP_OPTIONS}")
 
+# The linker cannot wrap a call that the optimiser has resolved, so files that define a wrapped
+# function stay out of its sight. sim/cluster_checked compares the outcome with a build without it.
+if(RAFTMQ_SIM_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
+  list(JOIN SIM_WRAPPED_PRODUCT "|" names)
+  foreach(source ${SIM_PRODUCT_SOURCES} ${SIM_CLUSTER_SOURCES})
+    file(STRINGS ${source} definitions REGEX "^[a-z].*[ *](${names}|__wrap_malloc)\\(")
+    if(definitions)
+      set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS -fno-lto)
+    endif()
+  endforeach()
+  target_compile_options(sim_product PRIVATE -flto)
+  target_compile_options(sim_cluster PRIVATE -flto)
+  target_link_options(sim_cluster PRIVATE -flto=auto)
+endif()
+
 # Not under ThreadSanitizer, which cannot follow threads that are none. It runs a dozen seeds: to
 # optimise it would take longer than that saves.
 if(RAFTMQ_SANITIZE MATCHES "address")
@@ -91,5 +108,6 @@ raftmq_sim_test(cluster_corpus corpus sim_cluster)
 raftmq_sim_test(cluster_repeats repeat sim_cluster --count 32)
 raftmq_sim_test(cluster_fresh fresh sim_cluster)
 if(TARGET sim_cluster_checked)
-  raftmq_sim_test(cluster_checked repeat sim_cluster_checked --count 4)
+  raftmq_sim_test(cluster_checked repeat sim_cluster_checked --count 4
+                  --like $<TARGET_FILE:sim_cluster>)
 endif()

@@ -3,7 +3,8 @@
 
     seeds.py fresh BINARY [--count N] [--first N]   seeds nobody has run before
     seeds.py corpus BINARY                          the seeds that once failed (corpus/seeds.txt)
-    seeds.py repeat BINARY [--count N]              each seed twice: must come out the same
+    seeds.py repeat BINARY [--count N] [--like B]   each seed twice: must come out the same,
+                                                    and count the same as in another build
     seeds.py long BINARY [--years Y] [--transactions N] [--faults N]
                                                     until all of these are reached
 
@@ -167,6 +168,12 @@ def repeat(options):
     count = options.count or 32
     print(f"seeds {first} to {first + count - 1}, each twice", flush=True)
     run_chunks(options.binary, first, count, ["--hash"], totals)
+    if options.like and not totals.failures:
+        other = Totals()
+        run_chunks(options.like, first, count, ["--hash"], other)
+        totals.failures += other.failures or [
+            f"violation: builds differ: {name}: {value}, but {other.get(name)} in {options.like}"
+            for name, value in totals.sums.items() if value != other.get(name)]
     return finish(totals, started)
 
 
@@ -197,6 +204,7 @@ def main():
     parser.add_argument("binary", help="sim_cluster")
     parser.add_argument("--count", type=int, help="seeds")
     parser.add_argument("--first", type=int, help="the first seed; by default from the clock")
+    parser.add_argument("--like", help="another build of sim_cluster")
     parser.add_argument("--years", type=float, default=1, help="of simulated time")
     parser.add_argument("--transactions", type=int, default=1000000, help="decided")
     parser.add_argument("--faults", type=int, default=1000000, help="injected")
