@@ -26,7 +26,8 @@ class NotInTime(AssertionError):
 
 def wait_for(what, condition, seconds=30.0):
     """Poll until `condition()` is true (and return that) or fail with what was waited for."""
-    deadline = time.monotonic() + seconds
+    began = time.monotonic()
+    deadline = began + seconds
     last_error = None
     while time.monotonic() < deadline:
         try:
@@ -35,7 +36,8 @@ def wait_for(what, condition, seconds=30.0):
                 return value
         except (OSError, ConnectionError) as error:
             last_error = error
-        time.sleep(0.01)
+        # Most conditions connect to several servers: what takes long is asked about less often.
+        time.sleep(min(0.01 + (time.monotonic() - began) / 20, 0.05))
     raise NotInTime(f"not within {seconds} s: {what} ({last_error})")
 
 
