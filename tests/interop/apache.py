@@ -31,6 +31,8 @@ BROKER_SETTINGS = {
     "maxHashSlotNum": 10000,
     "maxIndexNum": 40000,
     "mappedFileSizeTimerLog": 1 << 20,
+    # A flush compares all slots of the timer wheel, by default each second: a tenth of a processor.
+    "timerFlushIntervalMs": 60000,
     # By default it is "busy" after 200 ms, which a JVM that is still warming up often is.
     "waitTimeMillsInSendQueue": 5000,
     "osPageCacheBusyTimeOutMills": 5000,
