@@ -290,9 +290,9 @@ class LiveFlip(Flip):
         # Somebody reads all of it, at this replica, which closes to get a copy when it finds it.
         wait_for("all of it to be read", lambda: (
             checks.read_replica(self.world, self.world.history, node, group) or True), 60.0)
-        if target.kind != "store":
-            self.world.kill(node)
-            self.restart(node)
+        # What log or store had cached was not read from the disk: after a start it is.
+        self.world.kill(node)
+        self.restart(node)
         self.wait_level(node, group, offset, target)
 
 
