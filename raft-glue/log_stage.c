@@ -1,14 +1,18 @@
 #include "raft-glue/log_stage.h"
 
-#include "common/base/buf.h"
+#include "common/base/huge_page.h"
 
 #include <stdlib.h>
 
-enum { STAGE_SIZE = 512 * 1024 };
+enum { FIRST_CAPACITY = LIMITS_PICK(256, 16) * 1024 };
 
 void log_stage_close(struct log_stage *stage)
 {
-    free(stage->bytes);
+    if (stage->capacity == HUGE_PAGE_SIZE) {
+        huge_page_free(stage->bytes);
+    } else {
+        free(stage->bytes);
+    }
     *stage = (struct log_stage){0};
 }
 
@@ -16,11 +20,29 @@ static void take_memory(struct log_stage *stage)
 {
     void *memory = NULL;
     if (stage->bytes == NULL) {
-        if (posix_memalign(&memory, DIRECTORY_BLOCK_SIZE, STAGE_SIZE + DIRECTORY_BLOCK_SIZE) != 0) {
-            FATAL("out of memory: %d bytes for writing the log", STAGE_SIZE);
+        if (posix_memalign(&memory, DIRECTORY_BLOCK_SIZE, FIRST_CAPACITY) != 0) {
+            FATAL("out of memory: %d bytes for writing the log", FIRST_CAPACITY);
         }
         stage->bytes = memory;
+        stage->capacity = FIRST_CAPACITY;
     }
+}
+
+/* A disk is told each piece of physical memory of a direct write by itself, and a virtual one is
+ * much slower with hundreds of them than with one. */
+static void move_to_huge_page(struct log_stage *stage)
+{
+    uint8_t *page = huge_page_new();
+    memcpy(page, stage->bytes, stage->size);
+    free(stage->bytes);
+    stage->bytes = page;
+    stage->capacity = HUGE_PAGE_SIZE;
+}
+
+/* Bytes that can be added. The last block is for the zeros behind them. */
+static size_t room_left(const struct log_stage *stage)
+{
+    return stage->capacity - DIRECTORY_BLOCK_SIZE - stage->size;
 }
 
 enum status log_stage_begin(struct log_stage *stage, const struct directory *directory,
@@ -65,14 +87,17 @@ enum status log_stage_put(struct log_stage *stage, const struct directory *direc
                           struct file *file, const void *bytes, size_t size)
 {
     const uint8_t *from = bytes;
+    if (size > room_left(stage) && stage->capacity < HUGE_PAGE_SIZE) {
+        move_to_huge_page(stage);
+    }
     while (size > 0) {
-        size_t room = STAGE_SIZE - stage->size;
+        size_t room = room_left(stage);
         size_t part = size < room ? size : room;
         memcpy(stage->bytes + stage->size, from, part);
         stage->size += part;
         from += part;
         size -= part;
-        if (stage->size == STAGE_SIZE) {
+        if (size > 0) {
             enum status status = log_stage_flush(stage, directory, file);
             if (status != STATUS_OK) {
                 return status;

@@ -9,6 +9,7 @@
 
 struct log_stage {
     uint8_t *bytes;   /* Aligned; taken with the first use. */
+    size_t capacity;  /* Of them: a huge page once a write was large. */
     uint64_t start;   /* Offset in the file of the first byte: begins a block. */
     size_t size;      /* Bytes collected. */
     uint64_t end_max; /* Size of the file: nothing is written behind it. */

@@ -1,6 +1,7 @@
 #include "tests/sim/os/sim_memory.h"
 
 #include "common/base/check.h"
+#include "common/base/huge_page.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -125,6 +126,20 @@ void __wrap_free(void *memory)
     if (memory != NULL) {
         __real_free(delist(memory)->base);
     }
+}
+
+/* Not mapped, as the product has it: a process that is killed must lose it with the rest. */
+uint8_t *huge_page_new(void)
+{
+    void *page = NULL;
+    int error = __wrap_posix_memalign(&page, HUGE_PAGE_SIZE, HUGE_PAGE_SIZE);
+    ASSERT(error == 0);
+    return page;
+}
+
+void huge_page_free(uint8_t *page)
+{
+    __wrap_free(page);
 }
 
 void sim_owner_clear(struct sim_owner *owner)
