@@ -5,6 +5,9 @@
 #include "raft-glue/directory.h"
 #include "tests/support/temp_directory.h"
 
+#include <fcntl.h>
+#include <sys/mman.h>
+
 enum { FILE_BYTES = 4 * DIRECTORY_BLOCK_SIZE };
 
 struct fixture {
@@ -130,11 +133,20 @@ static void what_the_medium_cannot_give_is_damage(void **state)
     directory_posix_close(&self);
 }
 
-/* Is the block in the system's cache? */
-static bool is_cached(struct fixture *fixture)
+/* Is the first block in the system's cache? directory_read_now() cannot tell: it has a missing
+ * block fetched, and succeeds if that happens to be quick enough. */
+static bool is_cached(const struct fixture *fixture)
 {
-    uint8_t byte;
-    return directory_read_now(&fixture->directory, fixture->reader, 0, &byte, 1) == STATUS_OK;
+    char path[TEMP_PATH_MAX + sizeof "/a"];
+    snprintf(path, sizeof path, "%s/a", fixture->temp.path);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    void *mapped = mmap(NULL, 1, PROT_READ, MAP_SHARED, fd, 0);
+    assert_true(mapped != MAP_FAILED);
+    unsigned char resident = 0;
+    assert_int_equal(mincore(mapped, 1, &resident), 0);
+    munmap(mapped, 1);
+    close(fd);
+    return (resident & 1) != 0;
 }
 
 static void what_is_forgotten_takes_no_room_in_the_cache(void **state)
