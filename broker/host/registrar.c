@@ -408,7 +408,8 @@ static void on_close(struct conn *conn, enum status why)
         host_format(link->host, &address);
         log_warn(registrar->broker->log, "nameserver not reachable, trying again",
                  "address=%.*s why=%s; check that it runs and namesrvAddr is right",
-                 SLICE_ARGS(buf_slice(&address)), status_name(why));
+                 SLICE_ARGS(buf_slice(&address)),
+                 status_name(why == STATUS_OK ? STATUS_CONNECTION_LOST : why));
         buf_close(&address);
     }
 }
