@@ -49,6 +49,7 @@ class Cluster:
         self.settings = settings or {}
         self.node_settings = {}  # By node, above the others.
         self.nameserver_settings = {}
+        self.broker_program = os.path.join(BINARIES, "raftmq-broker")
         self.tls = None  # An ssl.SSLContext to connect with.
         if isinstance(groups, int):
             groups = [f"broker-{chr(ord('a') + i)}" for i in range(groups)]
@@ -142,7 +143,7 @@ class Cluster:
             **self.settings,
             **self.node_settings.get(node, {}),
         }
-        arguments = [os.path.join(BINARIES, "raftmq-broker")]
+        arguments = [self.broker_program]
         for key, value in settings.items():
             arguments += ["--set", f"{key}={value}"]
         return arguments
