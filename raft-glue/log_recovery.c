@@ -107,9 +107,6 @@ static void on_name(void *argument, const char *name)
         add_number(&scan->summaries, number);
     } else if (spare_name_parse(name, &number)) {
         log_writer_add_spare(&scan->log->writer, number);
-        if (number >> 63 == 0 && number >= scan->log->spare_next) {
-            scan->log->spare_next = number + 1;
-        }
     }
 }
 

@@ -4,7 +4,13 @@
 
 #include <stdlib.h>
 
-enum { FIRST_CAPACITY = LIMITS_PICK(256, 16) * 1024 };
+enum {
+    FIRST_CAPACITY = LIMITS_PICK(256, 16) * 1024,
+    /* For larger writes, having each block written twice costs more than the extents do. */
+    SMALL_WRITE_MAX = LIMITS_PICK(32, 8) * 1024,
+    /* How many times as long zeros make a small write. Senders wait for them. */
+    AHEAD_FACTOR = FIRST_CAPACITY / SMALL_WRITE_MAX,
+};
 
 void log_stage_close(struct log_stage *stage)
 {
@@ -50,6 +56,7 @@ enum status log_stage_begin(struct log_stage *stage, const struct directory *dir
 {
     take_memory(stage);
     stage->end_max = file_size;
+    stage->written = offset;
     stage->start = offset - offset % DIRECTORY_BLOCK_SIZE;
     stage->size = (size_t)(offset - stage->start);
     if (stage->size == 0) {
@@ -64,6 +71,16 @@ enum status log_stage_begin(struct log_stage *stage, const struct directory *dir
     return status;
 }
 
+/* Bytes to write for `size` in whole blocks; never past the file's end. */
+static size_t with_zeros_ahead(const struct log_stage *stage, size_t size)
+{
+    if (size <= SMALL_WRITE_MAX && stage->start + size > stage->written) {
+        size *= AHEAD_FACTOR;
+    }
+    uint64_t left = stage->end_max - stage->start;
+    return size < left ? size : (size_t)left;
+}
+
 enum status log_stage_flush(struct log_stage *stage, const struct directory *directory,
                             struct file *file)
 {
@@ -71,12 +88,13 @@ enum status log_stage_flush(struct log_stage *stage, const struct directory *dir
         return STATUS_OK;
     }
     size_t kept = stage->size % DIRECTORY_BLOCK_SIZE;
-    size_t fill = DIRECTORY_BLOCK_SIZE - kept;
-    uint64_t room = stage->end_max - log_stage_offset(stage);
-    fill = fill < room ? fill : (size_t)room;
-    memset(stage->bytes + stage->size, 0, fill);
-    struct iovec part = {.iov_base = stage->bytes, .iov_len = stage->size + fill};
+    size_t size = with_zeros_ahead(stage, stage->size - kept + DIRECTORY_BLOCK_SIZE);
+    memset(stage->bytes + stage->size, 0, size - stage->size);
+    struct iovec part = {.iov_base = stage->bytes, .iov_len = size};
     enum status status = directory_write(directory, file, stage->start, &part, 1);
+    if (stage->start + size > stage->written) {
+        stage->written = stage->start + size;
+    }
     memmove(stage->bytes, stage->bytes + stage->size - kept, kept);
     stage->start += stage->size - kept;
     stage->size = kept;

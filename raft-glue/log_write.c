@@ -70,16 +70,10 @@ struct log_write *segment_log_write_begin(struct segment_log *log)
     } else {
         log->recycle_from = log->recycle_until = 0;
     }
-    if (log->spare_ready != 0) {
-        log_writer_add_spare(&log->writer, log->spare_ready);
-        log->spare_ready = 0;
-    }
     if (log->reserve == RESERVE_READY) {
         log->writer.has_reserve = true;
         log->reserve = RESERVE_HELD;
     }
-    bool idle = log->spare_written > 0 && !log->spare_under_way; // None begins during a write.
-    log->writer.half_spare = idle ? HALF_SPARE_IDLE : HALF_SPARE_NONE;
     log->blocked = false;
     write->dirty_before = log->dirty_end;
     uint64_t first = log->handed_index + 1;
@@ -96,7 +90,6 @@ struct log_write *segment_log_write_begin(struct segment_log *log)
         log->dirty_end = record->position + size;
     }
     write->last_index = log->handed_index;
-    log->write_bytes = bytes;
     log->write = write;
     return write;
 }
@@ -143,9 +136,6 @@ void segment_log_write_end(struct segment_log *log, struct log_write *write)
     if (log->reserve == RESERVE_HELD && !log->writer.has_reserve) {
         log->reserve = RESERVE_NONE;
         log->reserve_short = true;
-    }
-    if (log->writer.half_spare == HALF_SPARE_TAKEN) {
-        log->spare_written = 0;
     }
     if (write->done_count < write->record_count) {
         take_back(log, write);
@@ -249,26 +239,15 @@ static enum status find_segment(struct log_writer *writer, const char *name, boo
     return status == STATUS_OK ? STATUS_NOT_FOUND : status;
 }
 
-/* Make a segment of a file that has its blocks. */
-static enum status take_file(const struct log_writer *writer, const char *file, const char *name)
-{
-    enum status status = directory_rename(writer->directory, file, name);
-    return status == STATUS_NOT_FOUND ? STATUS_DISK_FULL : status; // Somebody removed it.
-}
-
-/* A new file for a segment; if the disk has no room for one, what there is of a spare, then the
- * reserve. */
+/* A new file for a segment; if the disk has no room for one, the reserve. */
 static enum status make_segment(struct log_writer *writer, const char *name)
 {
     struct file *file = NULL;
     enum status status = directory_create(writer->directory, name, writer->segment_size, &file);
     directory_close_file(writer->directory, file);
-    if (status == STATUS_DISK_FULL && writer->half_spare == HALF_SPARE_IDLE) {
-        status = take_file(writer, SPARE_UNFINISHED, name);
-        writer->half_spare = HALF_SPARE_TAKEN;
-    }
     if (status == STATUS_DISK_FULL && writer->has_reserve) {
-        status = take_file(writer, RESERVE_NAME, name);
+        status = directory_rename(writer->directory, RESERVE_NAME, name);
+        status = status == STATUS_NOT_FOUND ? STATUS_DISK_FULL : status; // Somebody removed it.
         writer->has_reserve = false;
     }
     writer->no_room = status == STATUS_DISK_FULL;
@@ -276,10 +255,12 @@ static enum status make_segment(struct log_writer *writer, const char *name)
 }
 
 /* Make the file for a segment be there: it is (after a cut), was a spare, or is new. */
-static enum status provide_segment(struct log_writer *writer, const char *name, bool begun)
+static enum status provide_segment(struct log_writer *writer, const char *name, bool begun,
+                                   bool *recycled)
 {
     enum status status = find_segment(writer, name, begun);
-    if (status == STATUS_NOT_FOUND && writer->spare_count > 0) {
+    *recycled = status == STATUS_NOT_FOUND && writer->spare_count > 0;
+    if (*recycled) {
         char spare[DIRECTORY_NAME_MAX];
         spare_name_format(writer->spares[--writer->spare_count], spare);
         status = directory_rename(writer->directory, spare, name);
@@ -301,10 +282,14 @@ static enum status open_segment(struct log_writer *writer, uint64_t number, uint
     leave_segment(writer);
     char name[DIRECTORY_NAME_MAX];
     segment_name_format(number, name);
-    enum status status = provide_segment(writer, name, offset > 0);
+    bool recycled = false;
+    enum status status = provide_segment(writer, name, offset > 0, &recycled);
     if (status == STATUS_OK) {
         status =
             log_stage_begin(&writer->stage, writer->directory, name, writer->segment_size, offset);
+    }
+    if (recycled) {
+        log_stage_recycled(&writer->stage);
     }
     if (status == STATUS_OK) {
         status = directory_open_direct(writer->directory, name, &writer->file);
@@ -385,7 +370,7 @@ static enum status recycle(struct log_writer *writer, uint64_t from, uint64_t un
         char spare[DIRECTORY_NAME_MAX];
         segment_name_format(number, name);
         if (writer->spare_count < SPARES_KEPT) {
-            // Spares made ahead count from 1; these carry their old number with a high bit.
+            // The high bit keeps it from the names of spares that earlier builds made.
             uint64_t spare_number = number | UINT64_C(1) << 63;
             spare_name_format(spare_number, spare);
             status = directory_rename(writer->directory, name, spare);

@@ -16,7 +16,6 @@ void replica_disk_init(struct replica_disk *disk, uv_loop_t *loop, const struct 
     };
     disk->job_work.data = disk;
     disk->load_work.data = disk;
-    disk->spare_work.data = disk;
     disk->summary_work.data = disk;
     disk->scrub_work.data = disk;
     disk->reserve_work.data = disk;
@@ -79,21 +78,6 @@ static void after_load(uv_work_t *work, int status)
     (void)status;
     struct replica_disk *disk = work->data;
     replica_load_done(disk->replica, &disk->load);
-    done(disk);
-}
-
-static void run_spare(uv_work_t *work)
-{
-    struct replica_disk *disk = work->data;
-    disk->spare_status = log_spare_run(&disk->spare);
-}
-
-static void after_spare(uv_work_t *work, int status)
-{
-    (void)status;
-    struct replica_disk *disk = work->data;
-    segment_log_spare_end(disk->segments, &disk->spare, disk->spare_status);
-    disk->idle_work = false;
     done(disk);
 }
 
@@ -210,8 +194,6 @@ static void start_idle_work(struct replica_disk *disk, uint64_t now_ms)
                segment_log_reserve_begin(disk->segments, &disk->reserve)) {
         disk->reserve_due_ms = now_ms + RESERVE_RETRY_MS;
         start(disk, &disk->reserve_work, run_reserve, after_reserve);
-    } else if (segment_log_spare_begin(disk->segments, &disk->spare)) {
-        start(disk, &disk->spare_work, run_spare, after_spare);
     } else if (segment_log_summary_begin(disk->segments, &disk->summary)) {
         start(disk, &disk->summary_work, run_summary, after_summary);
     } else {
@@ -225,7 +207,6 @@ void replica_disk_pump(struct replica_disk *disk)
         return;
     }
     uint64_t now_ms = clock_monotonic_ms(disk->clock);
-    // Before the write: the writer's spares may be looked at only between writes.
     start_idle_work(disk, now_ms);
     if (replica_disk_take(disk->replica, &disk->job)) {
         start(disk, &disk->job_work, run_job, after_job);

@@ -1,6 +1,6 @@
 /* The thread pool's side of a replica: its ordered disk queue (one job at a time: term and vote,
  * then the log), loads of entries for apply, plain reads by position, and what can wait: the log's
- * mark, spare segments, summaries, the scrub.
+ * mark, the reserve, summaries, the scrub.
  *
  * A failed write is FATAL. Loop thread only. */
 #ifndef RAFT_GLUE_REPLICA_DISK_H
@@ -36,7 +36,7 @@ struct replica_disk {
     struct replica_disk_job job;
     uv_work_t load_work;
     struct log_load load;
-    bool idle_work; /* The mark, a spare, a summary or the reserve is being made. */
+    bool idle_work; /* The mark, a summary or the reserve is being made. */
     uv_work_t mark_work;
     struct log_mark_job mark;
     enum status mark_status;
@@ -46,9 +46,6 @@ struct replica_disk {
     struct log_reserve_job reserve;
     enum status reserve_status;
     uint64_t reserve_due_ms;
-    uv_work_t spare_work;
-    struct log_spare spare;
-    enum status spare_status;
     uv_work_t summary_work;
     struct log_summary_job summary;
     uv_work_t scrub_work;

@@ -12,7 +12,7 @@ static const char segment_prefix[] = "segment-";
 static const char spare_prefix[] = "spare-";
 static const char summary_prefix[] = "summary-";
 static const char digits[] = "0123456789abcdef";
-static const _Alignas(DIRECTORY_BLOCK_SIZE) uint8_t zeros[ZEROS_SIZE];
+static const uint8_t zeros[ZEROS_SIZE];
 
 void segment_header_encode(const struct segment_header *header, uint8_t to[SEGMENT_HEADER_SIZE])
 {

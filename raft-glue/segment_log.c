@@ -62,7 +62,6 @@ enum status segment_log_open(const struct segment_log_options *options, struct s
     log->settled_index = options->settled_index;
     log->seed = (uint32_t)options->group;
     log->last_crc = log->seed;
-    log->spare_next = 1;
     log->ring_capacity = RING_CAPACITY_MIN;
     log->ring = mem_zalloc(log->ring_capacity * sizeof(void *));
     log->writer = (struct log_writer){

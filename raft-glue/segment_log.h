@@ -59,7 +59,7 @@ void log_record_release(struct log_record *record);
 WARN_UNUSED enum status segment_log_open(const struct segment_log_options *options,
                                          struct segment_log **out, char **error);
 
-/* No write, load, spare or mark may be under way. Accepts NULL. */
+/* No write, load or mark may be under way. Accepts NULL. */
 void segment_log_close(struct segment_log *log);
 
 /* Begins frames' checksums: the low half of the group's identity. */
@@ -247,22 +247,5 @@ bool segment_log_summary_begin(struct segment_log *log, struct log_summary_job *
  * segment. */
 WARN_UNUSED enum status log_summary_run(struct log_summary_job *job);
 void segment_log_summary_end(struct segment_log *log, struct log_summary_job *job);
-
-/* ---- Spares: segments of zeros made ahead, because syncs on written blocks are much faster.
- * Piece by piece while the log grows, so that nobody who sends feels it. ---- */
-
-struct log_spare {
-    const struct directory *directory;
-    uint64_t number;
-    uint64_t offset; /* Of this piece. */
-    uint64_t size;
-    uint64_t segment_size;
-};
-
-/* Time to make a piece of one? Fills spare; at most one under way. */
-bool segment_log_spare_begin(struct segment_log *log, struct log_spare *spare);
-/* Any thread; blocks. Errors: STATUS_IO, STATUS_DISK_FULL: harmless, there is no spare. */
-WARN_UNUSED enum status log_spare_run(struct log_spare *spare);
-void segment_log_spare_end(struct segment_log *log, struct log_spare *spare, enum status status);
 
 #endif

@@ -7,14 +7,6 @@
 #include "raft-glue/segment_log.h"
 #include "raft-glue/twin_file.h"
 
-/* A spare of which a part is written. It has all its blocks from the start, and they read as zeros:
- * on a full disk it serves as it is. */
-enum half_spare {
-    HALF_SPARE_NONE, /* Or it is being written just now. */
-    HALF_SPARE_IDLE,
-    HALF_SPARE_TAKEN,
-};
-
 /* What writes touch: used by log_write_run(), and by the loop only while no write is under way. */
 struct log_writer {
     const struct directory *directory;
@@ -25,10 +17,9 @@ struct log_writer {
     struct file *file;              /* The segment being written, or NULL. */
     uint64_t number;
     struct log_stage stage; /* Of that segment. */
-    uint64_t *spares;       /* Numbers of spare files, taken from the end. */
+    uint64_t *spares;       /* Numbers of recycled files, taken from the end. */
     size_t spare_count;
     size_t spare_capacity;
-    enum half_spare half_spare;
     bool has_reserve; /* The reserve is there to be used. */
     bool no_room;     /* A segment could not be made, and nothing of it was written. */
 };
@@ -43,7 +34,7 @@ enum log_reserve {
 
 #define RESERVE_NAME "reserve"
 #define RESERVE_UNFINISHED "reserve.tmp"
-#define SPARE_UNFINISHED "spare.tmp"
+#define SPARE_UNFINISHED "spare.tmp" /* Earlier builds left it. */
 
 /* An open segment for reading. */
 struct segment_reader {
@@ -96,7 +87,6 @@ struct segment_log {
     bool blocked;            /* The last one found no room for its next segment. */
     enum log_reserve reserve;
     bool reserve_short; /* It was used, or there was no room to make it. */
-    size_t write_bytes; /* Of the frames in the last one. */
     struct log_writer writer;
 
     struct segment_reader **readers;
@@ -108,12 +98,6 @@ struct segment_log {
     size_t unsummarized_count;
     size_t unsummarized_capacity;
     bool summary_under_way;
-
-    bool spare_under_way;
-    uint64_t spare_written;    /* Bytes of the one being made. */
-    uint64_t spare_not_before; /* Its next piece: not before the log ends there. */
-    uint64_t spare_ready;      /* Made, not yet given to the writer; 0: none. */
-    uint64_t spare_next;       /* Next unused number of a spare file, from 1. */
 };
 
 /* Zero log bytes [from, until), guarded by the mark of cuts. If they were a torn tail, that mark

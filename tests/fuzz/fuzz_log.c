@@ -112,12 +112,11 @@ static bool write_all(struct model *model)
     return true;
 }
 
-static void make_spare(struct model *model)
+static void make_reserve(struct model *model)
 {
-    struct log_spare spare;
-    if (segment_log_spare_begin(model->log, &spare)) {
-        enum status status = log_spare_run(&spare);
-        segment_log_spare_end(model->log, &spare, status);
+    struct log_reserve_job job;
+    if (segment_log_reserve_begin(model->log, &job)) {
+        segment_log_reserve_end(model->log, log_reserve_run(&job));
     }
 }
 
@@ -177,7 +176,7 @@ static void step(struct model *model, struct fuzz_input *input)
         crash(model, what >> 3, (what & 0x80) != 0);
         break;
     case 6:
-        make_spare(model);
+        make_reserve(model);
         break;
     default:
         remove_prefix(model, fuzz_u8(input));

@@ -157,10 +157,10 @@ def segments():
 def scripts():
     """For fuzz_log: seed, steps, then what they are."""
     append = lambda size, term=0: bytes([term << 7]) + struct.pack(">H", size)
-    write, cut, crash, spare = b"\x02", b"\x04", b"\x05", b"\x06"
+    write, cut, crash, reserve = b"\x02", b"\x04", b"\x05", b"\x06"
     yield "plain", b"\x01\x10" + (append(100) + write) * 5 + crash
     yield "cut", b"\x01\x20" + append(100) * 4 + write + cut + append(50, 1) + b"\x95" + append(9)
-    yield "many", b"\x02\xC0" + (append(2900) + write + spare) * 12 + b"\x07\x05" + crash
+    yield "many", b"\x02\xC0" + (append(2900) + write + reserve) * 12 + b"\x07\x05" + crash
     yield "damaged", b"\x03\x0a" + (append(40) + write) * 5 + b"\x00\x00\x90\x01"
     yield "header", b"\x03\x0a" + (append(40) + write) * 5 + b"\x00\x00\x10\xff"
 

@@ -24,11 +24,6 @@ void node_pump(struct node *node)
     if (!node->up) {
         return;
     }
-    struct log_spare spare;
-    if (!node->disk_busy && group_chance(sim, 2) == 0 &&
-        segment_log_spare_begin(node->storage.log, &spare)) {
-        segment_log_spare_end(node->storage.log, &spare, log_spare_run(&spare));
-    }
     struct log_reserve_job reserve;
     if (group_chance(sim, 20) == 0 && segment_log_reserve_begin(node->storage.log, &reserve)) {
         segment_log_reserve_end(node->storage.log, log_reserve_run(&reserve));

@@ -229,83 +229,6 @@ static void what_is_half_made_goes_at_a_start(void **state)
     sim_disk_free(disk);
 }
 
-enum { LARGE_SEGMENT = 1024 * 1024 }; /* Spares of this size are made in several pieces. */
-
-/* A log in the middle of its first segment, and a piece of the next one that is due. */
-static struct segment_log *open_with_piece(struct sim_disk *disk, struct log_spare *piece)
-{
-    struct segment_log_options options = log_options(disk);
-    options.segment_size = LARGE_SEGMENT;
-    struct segment_log *log = NULL;
-    assert_int_equal(try_open_with(&options, &log), STATUS_OK);
-    append(log, 1, LARGE_SEGMENT / 2);
-    write_all(log);
-    append(log, 1, PAYLOAD);
-    write_all(log);
-    assert_true(segment_log_spare_begin(log, piece));
-    assert_in_range(piece->size, 1, LARGE_SEGMENT / 2);
-    return log;
-}
-
-static void make_piece(struct segment_log *log, struct log_spare *piece)
-{
-    enum status status = log_spare_run(piece);
-    segment_log_spare_end(log, piece, status);
-    assert_int_equal(status, STATUS_OK);
-}
-
-/* It has all its blocks from the start, and nobody could finish it. */
-static void a_half_made_spare_serves_when_the_disk_is_full(void **state)
-{
-    (void)state;
-    struct sim_disk *disk = sim_disk_new(1);
-    struct log_spare piece;
-    struct segment_log *log = open_with_piece(disk, &piece);
-    make_piece(log, &piece);
-    fill_disk(disk);
-    append(log, 1, LARGE_SEGMENT / 2);
-    append(log, 1, LARGE_SEGMENT / 2);
-    write_all(log);
-    assert_int_equal(segment_log_durable_index(log), 3);
-    assert_int_equal(segment_log_room(log), LOG_ROOM_NONE);
-    sim_disk_limit(disk, UINT64_MAX);
-    segment_log_retry(log);
-    write_all(log);
-    append(log, 1, PAYLOAD);
-    write_all(log);
-    assert_int_equal(segment_log_durable_index(log), 5);
-    assert_true(segment_log_spare_begin(log, &piece));
-    assert_int_equal(piece.offset, 0); // Another one, from its beginning.
-    make_piece(log, &piece);
-    segment_log_close(log);
-    sim_disk_free(disk);
-}
-
-/* Or zeros would be written over entries. */
-static void a_spare_that_is_being_written_is_left_alone(void **state)
-{
-    (void)state;
-    struct sim_disk *disk = sim_disk_new(1);
-    struct log_spare piece;
-    struct segment_log *log = open_with_piece(disk, &piece);
-    make_piece(log, &piece);
-    append(log, 1, LARGE_SEGMENT / 8);
-    write_all(log);
-    append(log, 1, PAYLOAD);
-    write_all(log);
-    assert_true(segment_log_spare_begin(log, &piece));
-    fill_disk(disk);
-    append(log, 1, LARGE_SEGMENT / 2);
-    write_all(log);
-    assert_int_equal(segment_log_room(log), LOG_ROOM_NONE);
-    make_piece(log, &piece);
-    segment_log_retry(log);
-    write_all(log);
-    assert_int_equal(segment_log_durable_index(log), 5);
-    segment_log_close(log);
-    sim_disk_free(disk);
-}
-
 struct counted {
     const char *prefix;
     unsigned count;
@@ -477,8 +400,6 @@ int main(void)
         cmocka_unit_test(most_segments_cut_at_the_front_leave_the_disk),
         cmocka_unit_test(spares_left_over_go_at_a_start),
         cmocka_unit_test(what_is_half_made_goes_at_a_start),
-        cmocka_unit_test(a_half_made_spare_serves_when_the_disk_is_full),
-        cmocka_unit_test(a_spare_that_is_being_written_is_left_alone),
         cmocka_unit_test(a_segment_file_without_its_blocks_is_made_anew),
         cmocka_unit_test(a_write_that_fails_in_the_middle_of_a_segment_is_an_error),
         cmocka_unit_test(nothing_durable_is_lost_however_room_comes_and_goes),

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-enum { KIB = 1024, BLOCK = DIRECTORY_BLOCK_SIZE, FILE_SIZE = 3 * HUGE_PAGE_SIZE, STALE = 0xFF };
+enum { BLOCK = DIRECTORY_BLOCK_SIZE, FILE_SIZE = 3 * HUGE_PAGE_SIZE, STALE = 0xFF };
 
 /* A stage at the beginning of a file in memory, which counts what is done to it. */
 struct rig {
@@ -16,6 +16,7 @@ struct rig {
     unsigned writes;
     unsigned extending; /* Writes that reached blocks never written before. */
     uint64_t reach;
+    uint64_t bytes;
 };
 
 static enum status count_write(void *context, struct file *file, uint64_t offset,
@@ -29,6 +30,7 @@ static enum status count_write(void *context, struct file *file, uint64_t offset
     assert_in_range(end, offset + 1, FILE_SIZE);
     memcpy(rig->file + offset, parts->iov_base, parts->iov_len);
     rig->writes++;
+    rig->bytes += parts->iov_len;
     if (end > rig->reach) {
         rig->extending++;
         rig->reach = end;
@@ -114,6 +116,40 @@ static void writes_of_any_size_fill_the_file_to_its_last_byte(void **state)
     assert_file(rig);
 }
 
+static void few_small_writes_reach_new_blocks(void **state)
+{
+    struct rig *rig = *state;
+    for (int i = 0; i < 1000; i++) {
+        write_bytes(rig, 1200);
+    }
+    assert_int_equal(rig->writes, 1000);
+    assert_in_range(rig->extending, 1, 25); // They fill 293 blocks.
+    assert_in_range(rig->bytes, 0, 2 * BLOCK * 1000);
+    assert_file(rig);
+}
+
+static void large_writes_take_no_zeros_along(void **state)
+{
+    struct rig *rig = *state;
+    write_bytes(rig, 100000);
+    assert_in_range(rig->reach, 100000, 100000 + BLOCK);
+    write_bytes(rig, BLOCK); // When the load has passed, at once.
+    assert_true(rig->reach > 150000);
+    assert_file(rig);
+}
+
+static void a_new_file_after_a_recycled_one_gets_zeros_ahead(void **state)
+{
+    struct rig *rig = *state;
+    log_stage_recycled(&rig->stage);
+    write_bytes(rig, 1000);
+    assert_int_equal(rig->reach, BLOCK);
+    assert_int_equal(log_stage_begin(&rig->stage, &rig->directory, first_segment, FILE_SIZE, 0),
+                     STATUS_OK);
+    write_bytes(rig, 1000);
+    assert_true(rig->reach > BLOCK);
+}
+
 #define WITH_RIG(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -122,6 +158,9 @@ int main(void)
         WITH_RIG(a_large_batch_is_one_write_from_a_huge_page),
         WITH_RIG(more_than_the_stage_holds_is_written_in_parts),
         WITH_RIG(writes_of_any_size_fill_the_file_to_its_last_byte),
+        WITH_RIG(few_small_writes_reach_new_blocks),
+        WITH_RIG(large_writes_take_no_zeros_along),
+        WITH_RIG(a_new_file_after_a_recycled_one_gets_zeros_ahead),
     };
     return cmocka_run_group_tests_name("log_stage", tests, NULL, NULL);
 }

@@ -193,106 +193,20 @@ static void a_log_that_ends_with_a_block_of_a_recycled_segment_was_not_torn(void
     sim_disk_free(disk);
 }
 
-static void a_spare_made_ahead_becomes_the_next_segment(void **state)
+static void a_recycled_segment_gets_no_zeros_ahead(void **state)
 {
     (void)state;
     struct sim_disk *disk = sim_disk_new(1);
     struct segment_log *log = open_log(disk);
-    struct log_spare spare;
-    assert_false(segment_log_spare_begin(log, &spare)); // Too early.
-    append(log, 1, SEGMENT_BYTES / 2);
+    append(log, 1, SEGMENT_BYTES - 200);
+    append(log, 1, SEGMENT_BYTES - 200);
     write_all(log);
-    assert_true(segment_log_spare_begin(log, &spare));
-    assert_false(segment_log_spare_begin(log, &spare)); // One at a time.
-    enum status status = log_spare_run(&spare);
-    segment_log_spare_end(log, &spare, status);
-    assert_int_equal(status, STATUS_OK);
-    size_t size = 0;
-    assert_non_null(sim_disk_bytes(disk, "spare-0000000000000001", &size));
-    append(log, 1, SEGMENT_BYTES / 2);
+    assert_int_equal(segment_log_remove_prefix(log, 2), 2);
+    append(log, 1, 1000);
     write_all(log);
-    assert_null(sim_disk_bytes(disk, "spare-0000000000000001", &size));
-    assert_non_null(sim_disk_bytes(disk, "segment-0000000000000001", &size));
-    segment_log_close(log);
-    sim_disk_free(disk);
-}
-
-/* Zeros written by the pieces that are due. */
-static uint64_t make_due_pieces(struct segment_log *log)
-{
-    struct log_spare spare;
-    uint64_t bytes = 0;
-    while (segment_log_spare_begin(log, &spare)) {
-        enum status status = log_spare_run(&spare);
-        segment_log_spare_end(log, &spare, status);
-        assert_int_equal(status, STATUS_OK);
-        bytes += spare.size;
-    }
-    return bytes;
-}
-
-static void a_spare_is_made_as_the_log_grows_not_at_once(void **state)
-{
-    (void)state;
-    enum { SIZE = 4 * 1024 * 1024, STEP = 8 * 1024, STEPS = SIZE / STEP };
-    struct sim_disk *disk = sim_disk_new(1);
-    struct segment_log_options options = log_options(disk);
-    options.segment_size = SIZE;
-    struct segment_log *log = NULL;
-    assert_int_equal(try_open_with(&options, &log), STATUS_OK);
-    uint64_t made = 0;
-    for (int step = 0; step < STEPS * 7 / 8; step++) {
-        append(log, 1, STEP - 100);
-        write_all(log);
-        uint64_t bytes = make_due_pieces(log);
-        assert_in_range(bytes, 0, 128 * 1024); // One piece.
-        made += bytes;
-    }
-    assert_int_equal(made, SIZE); // In time for the next segment.
-    size_t size = 0;
-    assert_non_null(sim_disk_bytes(disk, "spare-0000000000000001", &size));
-    segment_log_close(log);
-    sim_disk_free(disk);
-}
-
-static void a_log_with_much_to_write_makes_no_spare(void **state)
-{
-    (void)state;
-    struct sim_disk *disk = sim_disk_new(1);
-    struct segment_log *log = open_log(disk);
-    for (unsigned i = 0; i < 5; i++) {
-        append(log, 1, SEGMENT_BYTES - 2000);
-    }
-    write_all(log); // Many at once.
-    struct log_spare spare;
-    assert_false(segment_log_spare_begin(log, &spare));
-    append(log, 1, 100);
-    write_all(log);
-    assert_true(segment_log_spare_begin(log, &spare));
-    enum status status = log_spare_run(&spare);
-    segment_log_spare_end(log, &spare, status);
-    assert_int_equal(status, STATUS_OK);
-    segment_log_close(log);
-    sim_disk_free(disk);
-}
-
-static void a_spare_that_cannot_be_made_is_not_tried_at_once_again(void **state)
-{
-    (void)state;
-    struct sim_disk *disk = sim_disk_new(1);
-    struct segment_log *log = open_log(disk);
-    append(log, 1, SEGMENT_BYTES / 2);
-    assert_true(segment_log_wants_write(log));
-    struct log_spare spare;
-    assert_false(segment_log_spare_begin(log, &spare)); // The log comes first.
-    write_all(log);
-    assert_true(segment_log_spare_begin(log, &spare));
-    segment_log_spare_end(log, &spare, STATUS_DISK_FULL);
-    assert_false(segment_log_spare_begin(log, &spare));
-    append(log, 1, SEGMENT_BYTES - 300); // The next segment is made without one.
-    write_all(log);
-    assert_true(segment_log_spare_begin(log, &spare));
-    segment_log_spare_end(log, &spare, STATUS_DISK_FULL);
+    uint64_t second_block = 2 * SEGMENT_BYTES + DIRECTORY_BLOCK_SIZE;
+    assert_int_equal(*log_byte(disk, second_block - 1), 0);
+    assert_int_not_equal(*log_byte(disk, second_block), 0); // Of the first entry.
     segment_log_close(log);
     sim_disk_free(disk);
 }
@@ -350,10 +264,7 @@ int main(void)
         cmocka_unit_test(what_is_truncated_before_it_was_written_costs_no_cut),
         cmocka_unit_test(recycled_segments_never_bring_back_old_frames),
         cmocka_unit_test(a_log_that_ends_with_a_block_of_a_recycled_segment_was_not_torn),
-        cmocka_unit_test(a_spare_made_ahead_becomes_the_next_segment),
-        cmocka_unit_test(a_spare_is_made_as_the_log_grows_not_at_once),
-        cmocka_unit_test(a_log_with_much_to_write_makes_no_spare),
-        cmocka_unit_test(a_spare_that_cannot_be_made_is_not_tried_at_once_again),
+        cmocka_unit_test(a_recycled_segment_gets_no_zeros_ahead),
         cmocka_unit_test(the_cache_keeps_what_is_not_durable_and_forgets_the_oldest),
         cmocka_unit_test(reads_by_position_are_bounded_by_what_is_durable),
     };
