@@ -1,5 +1,5 @@
 # machine: the replicated state. Pure: no libuv, no network, no clock.
-file(GLOB MACHINE_SOURCES CONFIGURE_DEPENDS machine/*.c)
+file(GLOB_RECURSE MACHINE_SOURCES CONFIGURE_DEPENDS machine/*.c)
 raftmq_library(raftmq_machine SOURCES ${MACHINE_SOURCES}
                LINK raftmq_remoting raftmq_store raftmq_base ${MSGPACK_LIBRARY})
 
@@ -15,7 +15,7 @@ raftmq_library(raftmq_core SOURCES ${CORE_SOURCES}
 
 # host: sockets, threads, disk; one loop per group.
 if(TARGET raftmq_glue)
-  file(GLOB HOST_SOURCES CONFIGURE_DEPENDS host/*.c)
+  file(GLOB_RECURSE HOST_SOURCES CONFIGURE_DEPENDS host/*.c)
   raftmq_library(raftmq_host SOURCES ${HOST_SOURCES}
                  LINK raftmq_core raftmq_glue raftmq_net raftmq_store)
   add_subdirectory(grpc)

@@ -1,7 +1,7 @@
 #include "broker/host/store_image.h"
 
 #include "broker/host/tree.h"
-#include "broker/machine/keys.h"
+#include "broker/machine/state/keys.h"
 #include "common/base/bytes.h"
 
 #include <stdlib.h>

@@ -4,9 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 static enum status load(struct machine *machine, char **error);
 static enum status load_meta(struct machine *machine);
 static void operation_apply(struct machine *machine, const struct operation *operation,
@@ -72,12 +69,6 @@ void machine_close(struct machine *machine)
     kv_batch_free(machine->deletes);
     free(machine->batch);
     free(machine);
-}
-
-enum status machine_note_damage(struct machine *machine)
-{
-    kv_note_damage(machine->kv);
-    return STATUS_CORRUPT;
 }
 
 uint64_t machine_applied_index(const struct machine *machine)
@@ -414,12 +405,6 @@ void machine_checkpoint_written(struct machine *machine)
 }
 
 /* --- Hash --------------------------------------------------------------------------------- */
-
-uint64_t machine_item_hash(enum key_family family, struct slice key, struct slice value)
-{
-    uint64_t hash = XXH3_64bits_withSeed(key.data, key.size, (uint64_t)family);
-    return XXH3_64bits_withSeed(value.data, value.size, hash);
-}
 
 /* Items are hashed one by one and summed up, so that no order of any table matters. */
 uint64_t machine_memory_hash(struct machine *machine)

@@ -7,13 +7,13 @@
 #define BROKER_MACHINE_MACHINE_INTERNAL_H
 
 #include "broker/machine/feature.h"
-#include "broker/machine/keys.h"
 #include "broker/machine/machine.h"
-#include "broker/machine/operation_fields.h"
+#include "broker/machine/operations/operation_fields.h"
 #include "broker/machine/relocation.h"
-#include "broker/machine/rows.h"
+#include "broker/machine/state/keys.h"
+#include "broker/machine/state/rows.h"
+#include "broker/machine/state/transaction_index.h"
 #include "broker/machine/store_access.h"
-#include "broker/machine/transaction_index.h"
 
 /* Expired half messages are copied here, by reference, for whoever looks after them. */
 #define TOPIC_CHECK_EXPIRED "TRANS_CHECK_MAX_TIME_TOPIC"
@@ -228,11 +228,13 @@ struct machine {
 
 /* --- machine.c ---------------------------------------------------------------------------- */
 
-/* What the store gave contradicts what was written to it. Returns STATUS_CORRUPT. */
-enum status machine_note_damage(struct machine *machine);
-
 /* Of all the state that is never left to the store. */
 uint64_t machine_memory_hash(struct machine *machine);
+
+/* --- machine_state.c ---------------------------------------------------------------------- */
+
+/* What the store gave contradicts what was written to it. Returns STATUS_CORRUPT. */
+enum status machine_note_damage(struct machine *machine);
 
 /* Commutative hash of one item of the state. */
 uint64_t machine_item_hash(enum key_family family, struct slice key, struct slice value);
@@ -254,13 +256,23 @@ void message_foresee(const struct machine *machine, const struct operation *oper
 enum status message_queue_find(struct machine *machine, struct slice topic, int32_t queue_id,
                                struct queue **queue);
 
-/* --- machine_topic.c ---------------------------------------------------------------------- */
+/* --- machine_topic_change.c --------------------------------------------------------------- */
 
 void apply_topic_put(struct machine *machine, const struct operation_topic_put *put,
                      struct operation_result *result);
 void apply_topic_delete(struct machine *machine, struct slice name,
                         struct operation_result *result);
+
+/* --- machine_topic.c ---------------------------------------------------------------------- */
+
+/* Create or change a topic. Errors (nothing changed): STATUS_TOPIC_INVALID,
+ * STATUS_INVALID_ARGUMENT, STATUS_LIMIT. */
+enum status topic_put(struct machine *machine, const struct topic_spec *config);
+/* Deletion takes two steps. Between them the caller removes whatever refers to the topic. */
+void topic_delete_begin(struct machine *machine, struct topic *topic);
+void topic_delete_end(struct machine *machine, struct topic *topic);
 struct topic *topic_find(const struct machine *machine, struct slice name);
+/* The caller calls transactions_topic_created() next. */
 struct topic *topic_create(struct machine *machine, const struct topic_spec *config);
 /* NULL if there is none. */
 struct topic *topic_by_id(const struct machine *machine, uint64_t id);

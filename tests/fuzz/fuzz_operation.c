@@ -4,7 +4,7 @@
  * decode as a whole (the input is cut at the text "|entry|"): one straight on, one that is closed
  * and loaded from its checkpoint between any two; they must agree. */
 #include "broker/machine/machine.h"
-#include "broker/machine/operation_fields.h"
+#include "broker/machine/operations/operation_fields.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

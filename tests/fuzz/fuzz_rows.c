@@ -1,7 +1,7 @@
 /* Values of the machine's store. A value that decodes is exactly such a row: encoded again it is
  * the same bytes. The first byte picks the row. */
-#include "broker/machine/keys.h"
-#include "broker/machine/rows.h"
+#include "broker/machine/state/keys.h"
+#include "broker/machine/state/rows.h"
 #include "tests/fuzz/fuzz.h"
 
 /* Decode a value and append it encoded; false if it is no such row. */

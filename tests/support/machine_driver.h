@@ -3,8 +3,8 @@
 #ifndef TESTS_SUPPORT_MACHINE_DRIVER_H
 #define TESTS_SUPPORT_MACHINE_DRIVER_H
 
-#include "broker/machine/keys.h"
 #include "broker/machine/machine.h"
+#include "broker/machine/state/keys.h"
 
 enum {
     ENTRY_TIME_STEP_MS = 10, /* From one entry to the next. */

@@ -6,6 +6,7 @@
 Prints one line per trouble; its exit status is whether there was any.
 """
 
+import functools
 import os
 import re
 import subprocess
@@ -70,12 +71,17 @@ LAYERS = [
 # Sub-folders by level, lowest first. A sub-folder may include itself, lower levels and the headers
 # of its parent folder.
 LEVELS = {
+    "broker/machine/": ["operations state", "segments", "queues", "consumers delays",
+                        "transactions", "metadata retention"],
     "broker/core/": ["config", "channel", "access", "replication read stats", "metadata txn",
                      "produce", "consume", "manage"],
     "raft-glue/": ["disk", "log", "state", "wire", "replica", "net"],
     "client/": ["include", "runtime", "message net", "producer consumer pop"],
     "admin/": ["format", "cluster", "bench", "commands"],
 }
+# Here one header of the parent declares the functions of many sub-folders, so includes prove
+# little: a sub-folder may also call only itself and lower levels, and never the parent's files.
+CALLS_BY_LEVEL = ["broker/machine/"]
 LIBRARIES = {"uv.h", "raft.h", "rocksdb/c.h", "msgpack.h", "jansson.h", "zlib.h", "xxhash.h",
              "lz4frame.h", "zstd.h", "microhttpd.h", "sqlite3.h", "openssl", "yaml.h"}
 
@@ -143,12 +149,16 @@ def sub_folder(parent, path):
     return parts[0] if path.startswith(parent) and len(parts) > 1 else None
 
 
+def levels_of(parent):
+    return {folder: at for at, row in enumerate(LEVELS[parent]) for folder in row.split()}
+
+
 def check_levels(name, text, say):
     for parent, rows in LEVELS.items():
         own = sub_folder(parent, name)
         if own is None:
             continue
-        level = {folder: at for at, row in enumerate(rows) for folder in row.split()}
+        level = levels_of(parent)
         if own not in level:
             say(name, 1, f"{parent}{own} has no level in LEVELS")
             continue
@@ -157,6 +167,31 @@ def check_levels(name, text, say):
             other = sub_folder(parent, match.group(1)) if match else None
             if other not in (None, own) and level.get(other, len(rows)) >= level[own]:
                 say(name, number, f"{parent}{own} may not include {other}, which is not below it")
+
+
+@functools.cache
+def definitions(parent):
+    """The sub-folder of each external function below parent; None for the parent's own files."""
+    found = {}
+    for name in sources():
+        if name.startswith(parent) and name.endswith(".c"):
+            with open(os.path.join(ROOT, name), encoding="utf-8") as file:
+                code = code_of(file.read())
+            for match in re.finditer(r"^(?!static)[a-z][^\n;(]*?\b(\w+)\([^;{]*\)\n\{", code, re.M):
+                found[match.group(1)] = sub_folder(parent, name)
+    return found
+
+
+def check_call_levels(name, code, say):
+    for parent in CALLS_BY_LEVEL:
+        own, level, defined = sub_folder(parent, name), levels_of(parent), definitions(parent)
+        if own not in level or not name.endswith(".c"):
+            continue
+        for number, line in enumerate(code.split("\n"), 1):
+            for word in re.findall(r"(?<![.>\w])(?<!struct )\w+", line):
+                other = defined.get(word, own)
+                if other != own and level.get(other, len(level)) >= level[own]:
+                    say(name, number, f"{parent}{own} may not call {word}, which is not below it")
 
 
 def check_markers(name, text, say):
@@ -235,6 +270,7 @@ def main():
         code = code_of(text)
         check_includes(name, text, say)
         check_levels(name, text, say)
+        check_call_levels(name, code, say)
         check_markers(name, text, say)
         check_calls(name, code, say)
         check_lengths(name, text, code, say)

@@ -2,8 +2,8 @@
  * test_cut_model.c. */
 #include "tests/support/machine_fixture.h"
 
-#include "broker/machine/keys.h"
-#include "broker/machine/rows.h"
+#include "broker/machine/state/keys.h"
+#include "broker/machine/state/rows.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* Delayed messages in the machine: when they fire, what is left of them, and what holds the log. */
 #include "tests/support/machine_fixture.h"
 
-#include "broker/machine/keys.h"
+#include "broker/machine/state/keys.h"
 
 static const struct delay ten_seconds = {10000, false};
 

@@ -2,8 +2,8 @@
 #include "tests/support/golden.h"
 #include "tests/support/test.h"
 
-#include "broker/machine/keys.h"
-#include "broker/machine/rows.h"
+#include "broker/machine/state/keys.h"
+#include "broker/machine/state/rows.h"
 
 static const uint64_t time_ms = UINT64_C(1700000000123);
 static const uint64_t position = 0x123456789A;

@@ -2,8 +2,8 @@
 #include "tests/support/machine_driver.h"
 #include "tests/support/test.h"
 
-#include "broker/machine/keys.h"
-#include "broker/machine/rows.h"
+#include "broker/machine/state/keys.h"
+#include "broker/machine/state/rows.h"
 
 #include <stdio.h>
 

@@ -378,6 +378,7 @@ static void expire(struct machine *machine, struct transaction *transaction, boo
                                           .write_queue_count = 1,
                                           .perm = EXPIRED_TOPIC_PERM,
                                       });
+        transactions_topic_created(machine, topic);
     }
     topic_queues_grow(machine, topic, 1);
     struct hidden_message message = hidden_of(transaction);

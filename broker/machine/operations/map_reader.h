@@ -4,8 +4,8 @@
  * for every transaction on every replica, so this reads it where it lies and takes nothing that we
  * do not write: a map of small integer keys to integers, booleans, strings and arrays. The first
  * error sticks: read everything, then ask map_reader_end(). Pure. */
-#ifndef BROKER_MACHINE_MAP_READER_H
-#define BROKER_MACHINE_MAP_READER_H
+#ifndef BROKER_MACHINE_OPERATIONS_MAP_READER_H
+#define BROKER_MACHINE_OPERATIONS_MAP_READER_H
 
 #include "common/base/slice.h"
 #include "common/base/status.h"

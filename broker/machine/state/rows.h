@@ -3,8 +3,8 @@
  * Integers are little-endian; text is preceded by its size (u16). Decoded rows borrow from the
  * value. All decoders answer STATUS_CORRUPT for a value that is not exactly such a row: the store
  * has its own checksums, so that is a bug or another version. */
-#ifndef BROKER_MACHINE_ROWS_H
-#define BROKER_MACHINE_ROWS_H
+#ifndef BROKER_MACHINE_STATE_ROWS_H
+#define BROKER_MACHINE_STATE_ROWS_H
 
 #include "broker/machine/machine.h"
 

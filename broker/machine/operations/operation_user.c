@@ -1,5 +1,5 @@
 /* The body of USER_PUT: expected revision (8 bytes), size of the name (1), name, record. */
-#include "broker/machine/operation_decode.h"
+#include "broker/machine/operations/operation_decode.h"
 #include "broker/machine/users.h"
 
 enum { AT_NAME_SIZE = 8, AT_NAME = 9 };

@@ -1,7 +1,7 @@
 /* What groups have popped and not acknowledged: the items of machine_pop.c and where they are kept.
  * Private to broker/machine/machine_pop*.c. */
-#ifndef BROKER_MACHINE_MACHINE_POPPED_H
-#define BROKER_MACHINE_MACHINE_POPPED_H
+#ifndef BROKER_MACHINE_CONSUMERS_MACHINE_POPPED_H
+#define BROKER_MACHINE_CONSUMERS_MACHINE_POPPED_H
 
 #include "broker/machine/machine_internal.h"
 

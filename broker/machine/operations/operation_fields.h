@@ -1,7 +1,7 @@
 /* Keys of the msgpack maps in operations: the log's format. A number is never given a new meaning;
  * every map has all of its keys, 1 … n. */
-#ifndef BROKER_MACHINE_OPERATION_FIELDS_H
-#define BROKER_MACHINE_OPERATION_FIELDS_H
+#ifndef BROKER_MACHINE_OPERATIONS_OPERATION_FIELDS_H
+#define BROKER_MACHINE_OPERATIONS_OPERATION_FIELDS_H
 
 enum {
     ENTRY_HEADER_SIZE = 8 + 4,

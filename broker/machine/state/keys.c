@@ -1,4 +1,4 @@
-#include "broker/machine/keys.h"
+#include "broker/machine/state/keys.h"
 
 #include "common/base/bytes.h"
 #include "common/base/check.h"

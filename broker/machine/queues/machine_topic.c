@@ -21,18 +21,12 @@ static void topic_mark_dirty(struct machine *machine, struct topic *topic);
 static void topic_changed(struct machine *machine, struct topic *topic, bool deleted);
 static void topic_free(struct machine *machine, struct topic *topic);
 
-void apply_topic_put(struct machine *machine, const struct operation_topic_put *put,
-                     struct operation_result *result)
+enum status topic_put(struct machine *machine, const struct topic_spec *config)
 {
-    const struct topic_spec *config = &put->config;
     struct topic *topic = topic_find(machine, config->name);
-    if (topic != NULL && put->create_only) {
-        result->status = STATUS_OK;
-        return;
-    }
-    result->status = config_check(machine, topic, config);
-    if (result->status != STATUS_OK) {
-        return;
+    enum status status = config_check(machine, topic, config);
+    if (status != STATUS_OK) {
+        return status;
     }
     if (topic == NULL) {
         topic_create(machine, config);
@@ -40,23 +34,17 @@ void apply_topic_put(struct machine *machine, const struct operation_topic_put *
         config_set(machine, topic, config);
         topic_changed(machine, topic, false);
     }
+    return STATUS_OK;
 }
 
-void apply_topic_delete(struct machine *machine, struct slice name, struct operation_result *result)
+void topic_delete_begin(struct machine *machine, struct topic *topic)
 {
-    struct topic *topic = topic_find(machine, name);
-    if (topic == NULL) {
-        result->status = STATUS_TOPIC_UNKNOWN;
-        return;
-    }
     queues_report_grown(machine);
     topic_changed(machine, topic, true);
-    transactions_topic_deleted(machine, topic);
-    delayed_topic_deleted(machine, topic);
-    offsets_delete_topic(machine, name);
-    locks_delete_topic(machine, name);
-    popped_delete_topic(machine, topic);
-    modes_delete_topic(machine, name);
+}
+
+void topic_delete_end(struct machine *machine, struct topic *topic)
+{
     struct key key = key_topic(topic->id);
     kv_batch_delete(machine->deletes, key_slice(&key));
     struct key from = key_queue(topic->id, 0);
@@ -69,7 +57,6 @@ void apply_topic_delete(struct machine *machine, struct slice name, struct opera
     map_remove(&machine->topics_by_id, &topic->by_id);
     topic_free(machine, topic);
     machine->topic_last = NULL;
-    result->status = STATUS_OK;
 }
 
 struct topic *topic_find(const struct machine *machine, struct slice name)
@@ -94,7 +81,6 @@ struct topic *topic_create(struct machine *machine, const struct topic_spec *con
     topic->id = machine->meta.next_id++;
     topic_link(machine, topic);
     config_set(machine, topic, config);
-    transactions_topic_created(machine, topic);
     topic_changed(machine, topic, false);
     return topic;
 }

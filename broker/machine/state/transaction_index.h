@@ -3,8 +3,8 @@
  * Like common/base/map.h, but a transaction costs one pointer per index: there may be a million.
  * Buckets grow and shrink with the number of entries. A zeroed index is empty and valid. Private to
  * broker/machine. */
-#ifndef BROKER_MACHINE_TRANSACTION_INDEX_H
-#define BROKER_MACHINE_TRANSACTION_INDEX_H
+#ifndef BROKER_MACHINE_STATE_TRANSACTION_INDEX_H
+#define BROKER_MACHINE_STATE_TRANSACTION_INDEX_H
 
 #include "broker/machine/machine.h"
 

@@ -4,7 +4,7 @@
  * has an entry here. It is delivered again from its queue once it is due, without a copy. A
  * delivery is named by (group, topic, queue, offset, time): one that is no longer the last of its
  * message can do nothing. Places hang off their topic, so that they move with its queues. */
-#include "broker/machine/machine_popped.h"
+#include "broker/machine/consumers/machine_popped.h"
 
 /* Which of the offsets were popped before: those below, [0, *again). False if one is out of order,
  * not in the queue, not popped, or not due. */

@@ -80,7 +80,6 @@ void queue_cut(struct machine *machine, struct queue *queue, int64_t offset_firs
     ASSERT(offset_first >= queue->offset_first && offset_first <= queue->offset_next);
     int64_t before = queue->offset_first;
     queue->offset_first = offset_first;
-    popped_cut(machine, queue, offset_first);
     queue_mark_dirty(machine, queue);
     queue_index_cut(machine, queue, before);
 }

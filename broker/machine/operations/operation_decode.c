@@ -1,7 +1,7 @@
-#include "broker/machine/operation_decode.h"
+#include "broker/machine/operations/operation_decode.h"
 
-#include "broker/machine/map_reader.h"
-#include "broker/machine/operation_fields.h"
+#include "broker/machine/operations/map_reader.h"
+#include "broker/machine/operations/operation_fields.h"
 #include "common/base/feature_level.h"
 
 static enum status half_decode(struct operation *operation)

@@ -27,8 +27,8 @@
  *
  * Ids are given in order of creation and never again, so what is left of a deleted topic cannot be
  * taken for its successor's. 8 bytes where nothing is said. */
-#ifndef BROKER_MACHINE_KEYS_H
-#define BROKER_MACHINE_KEYS_H
+#ifndef BROKER_MACHINE_STATE_KEYS_H
+#define BROKER_MACHINE_STATE_KEYS_H
 
 #include "common/base/slice.h"
 

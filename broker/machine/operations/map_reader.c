@@ -1,4 +1,4 @@
-#include "broker/machine/map_reader.h"
+#include "broker/machine/operations/map_reader.h"
 
 #include "common/base/bytes.h"
 

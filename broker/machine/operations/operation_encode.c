@@ -1,7 +1,7 @@
 /* Operations into an entry; the mirror of operation_decode.c. */
 #include "broker/machine/operation.h"
 
-#include "broker/machine/operation_fields.h"
+#include "broker/machine/operations/operation_fields.h"
 
 #include <msgpack.h>
 

@@ -1,8 +1,8 @@
 /* The entry: its header, and one operation after another. */
 #include "broker/machine/operation.h"
 
-#include "broker/machine/operation_decode.h"
-#include "broker/machine/operation_fields.h"
+#include "broker/machine/operations/operation_decode.h"
+#include "broker/machine/operations/operation_fields.h"
 
 enum {
     ENTRY_AT_TIME = 0,

@@ -1,5 +1,5 @@
 /* Popped messages: by group and topic, then by queue; in memory, and their rows in the store. */
-#include "broker/machine/machine_popped.h"
+#include "broker/machine/consumers/machine_popped.h"
 
 #include <stdlib.h>
 

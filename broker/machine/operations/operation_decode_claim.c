@@ -1,7 +1,7 @@
 /* Decodes the operations of transaction claims; see operation_decode.c. */
-#include "broker/machine/map_reader.h"
-#include "broker/machine/operation_decode.h"
-#include "broker/machine/operation_fields.h"
+#include "broker/machine/operations/map_reader.h"
+#include "broker/machine/operations/operation_decode.h"
+#include "broker/machine/operations/operation_fields.h"
 
 static void identity_read(struct map_reader *reader, uint8_t *identity)
 {

@@ -1,6 +1,6 @@
 /* Decoding of an operation's body by its type. Private to operation.c. */
-#ifndef BROKER_MACHINE_OPERATION_DECODE_H
-#define BROKER_MACHINE_OPERATION_DECODE_H
+#ifndef BROKER_MACHINE_OPERATIONS_OPERATION_DECODE_H
+#define BROKER_MACHINE_OPERATIONS_OPERATION_DECODE_H
 
 #include "broker/machine/operation.h"
 

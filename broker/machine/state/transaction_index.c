@@ -1,4 +1,4 @@
-#include "broker/machine/transaction_index.h"
+#include "broker/machine/state/transaction_index.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* The operations of popped messages out of an entry; see operation_decode.c. */
-#include "broker/machine/map_reader.h"
-#include "broker/machine/operation_decode.h"
-#include "broker/machine/operation_fields.h"
+#include "broker/machine/operations/map_reader.h"
+#include "broker/machine/operations/operation_decode.h"
+#include "broker/machine/operations/operation_fields.h"
 
 static uint64_t invisible_read(struct map_reader *reader)
 {

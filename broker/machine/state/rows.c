@@ -1,4 +1,4 @@
-#include "broker/machine/rows.h"
+#include "broker/machine/state/rows.h"
 
 /* Reads forward; once it has run over the end, everything is zero and `failed` is set. */
 struct cursor {

@@ -134,6 +134,7 @@ static uint64_t queues_cut(struct machine *machine, uint64_t number)
             ASSERT((uint32_t)end.queue_id < topic->queue_count);
             messages += (uint64_t)(end.offset_next - topic->queues[end.queue_id].offset_first);
             queue_cut(machine, &topic->queues[end.queue_id], end.offset_next);
+            popped_cut(machine, &topic->queues[end.queue_id], end.offset_next);
         }
     }
     buf_close(&packed);

@@ -1,0 +1,30 @@
+/* TOPIC_PUT and TOPIC_DELETE, which reach every part of the state that refers to a topic. */
+#include "broker/machine/machine_internal.h"
+
+void apply_topic_put(struct machine *machine, const struct operation_topic_put *put,
+                     struct operation_result *result)
+{
+    bool existed = topic_find(machine, put->config.name) != NULL;
+    result->status = existed && put->create_only ? STATUS_OK : topic_put(machine, &put->config);
+    if (result->status == STATUS_OK && !existed) {
+        transactions_topic_created(machine, topic_find(machine, put->config.name));
+    }
+}
+
+void apply_topic_delete(struct machine *machine, struct slice name, struct operation_result *result)
+{
+    struct topic *topic = topic_find(machine, name);
+    if (topic == NULL) {
+        result->status = STATUS_TOPIC_UNKNOWN;
+        return;
+    }
+    topic_delete_begin(machine, topic);
+    transactions_topic_deleted(machine, topic);
+    delayed_topic_deleted(machine, topic);
+    offsets_delete_topic(machine, name);
+    locks_delete_topic(machine, name);
+    popped_delete_topic(machine, topic);
+    modes_delete_topic(machine, name);
+    topic_delete_end(machine, topic);
+    result->status = STATUS_OK;
+}

@@ -1,0 +1,17 @@
+/* What every part of the state machine needs: the hash of an item, and the report of corruption. */
+#include "broker/machine/machine_internal.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum status machine_note_damage(struct machine *machine)
+{
+    kv_note_damage(machine->kv);
+    return STATUS_CORRUPT;
+}
+
+uint64_t machine_item_hash(enum key_family family, struct slice key, struct slice value)
+{
+    uint64_t hash = XXH3_64bits_withSeed(key.data, key.size, (uint64_t)family);
+    return XXH3_64bits_withSeed(value.data, value.size, hash);
+}
