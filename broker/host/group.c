@@ -1,4 +1,3 @@
-#include "broker/core/access/plain_acl.h"
 #include "broker/host/group_internal.h"
 
 #include <inttypes.h>
@@ -9,36 +8,39 @@ enum { TRANSFER_WAIT_MS = 2000 /* At an orderly stop. */ };
 static void thread_main(void *argument);
 static void on_stop(uv_async_t *async);
 static void close_network(struct group_host *host);
+static void on_clients_gone(struct group_host *host);
 
 struct group_host *group_host_start(const struct settings *settings,
-                                    const struct group_settings *group, struct group_feed *feed)
+                                    const struct group_settings *group, struct group_feed *feed,
+                                    struct acl_files *acl_files)
 {
     struct group_host *host = mem_zalloc(sizeof *host);
     char name[64];
     host->settings = settings;
     host->group = group;
+    host->access.files = acl_files;
     group_monitor_init(host, feed);
     snprintf(name, sizeof name, "%s", group->name.text);
     log_init(&host->log, stderr, settings->log_level, name);
     snprintf(host->directory, sizeof host->directory, "%s/%s", settings->store_path.text,
              group->name.text);
-    int failed = uv_sem_init(&host->started, 0);
+    int failed = uv_sem_init(&host->thread.started, 0);
     ASSERT(failed == 0);
     failed = uv_loop_init(&host->loop);
     ASSERT(failed == 0);
-    failed = uv_async_init(&host->loop, &host->stop, on_stop);
+    failed = uv_async_init(&host->loop, &host->thread.stop, on_stop);
     ASSERT(failed == 0);
-    host->stop.data = host;
-    uv_unref((uv_handle_t *)&host->stop); // The loop ends when all else is closed.
-    failed = uv_thread_create(&host->thread, thread_main, host);
+    host->thread.stop.data = host;
+    uv_unref((uv_handle_t *)&host->thread.stop); // The loop ends when all else is closed.
+    failed = uv_thread_create(&host->thread.id, thread_main, host);
     ASSERT(failed == 0);
     return host;
 }
 
 enum status group_host_started(struct group_host *host)
 {
-    uv_sem_wait(&host->started);
-    return host->start_status;
+    uv_sem_wait(&host->thread.started);
+    return host->thread.start_status;
 }
 
 void group_host_reloaded(struct group_host *host)
@@ -48,15 +50,15 @@ void group_host_reloaded(struct group_host *host)
 
 void group_host_stop(struct group_host *host)
 {
-    if (host->start_status == STATUS_OK) {
-        uv_async_send(&host->stop); // Otherwise its thread has ended by itself.
+    if (host->thread.start_status == STATUS_OK) {
+        uv_async_send(&host->thread.stop); // Otherwise its thread has ended by itself.
     }
 }
 
 void group_host_join(struct group_host *host)
 {
-    uv_thread_join(&host->thread);
-    uv_sem_destroy(&host->started);
+    uv_thread_join(&host->thread.id);
+    uv_sem_destroy(&host->thread.started);
     meters_close(&host->monitor.meters);
     free(host);
 }
@@ -66,10 +68,10 @@ void group_host_join(struct group_host *host)
 /* Let group_host_started() return: with an error, or when it runs, or when it waits for others. */
 static void tell_started(struct group_host *host, enum status status)
 {
-    if (!host->start_told) {
-        host->start_told = true;
-        host->start_status = status;
-        uv_sem_post(&host->started);
+    if (!host->thread.start_told) {
+        host->thread.start_told = true;
+        host->thread.start_status = status;
+        uv_sem_post(&host->thread.started);
     } else if (status != STATUS_OK && status != STATUS_CANCELED) {
         FATAL("%s: cannot continue (%s); correct what was logged above and start this node again",
               host->log.name, status_text(status));
@@ -107,7 +109,7 @@ static void run(struct group_host *host)
         if (status != STATUS_OK) {
             break;
         }
-        host->stopping = RUNNING;
+        stopping_move(&host->stopping, RUNNING);
         if (host->stop_wanted) {
             close_network(host); // Asked for while it waited for others.
         }
@@ -115,7 +117,7 @@ static void run(struct group_host *host)
         broker_close(&host->broker);
         group_close_store(host);
         log_info(&host->log, "stopped", "");
-        again = group_closes_to_recover(host) && !host->stop_wanted;
+        again = recovery_closes(host->recovery) && !host->stop_wanted;
         if (again) {
             status = host->recovery == RECOVERY_REOPEN ? STATUS_OK : group_get_copy(host);
             tell_started(host, status);
@@ -134,10 +136,10 @@ static void thread_main(void *argument)
     } else {
         tell_started(host, status);
     }
-    uv_close((uv_handle_t *)&host->stop, NULL);
+    uv_close((uv_handle_t *)&host->thread.stop, NULL);
     uv_run(&host->loop, UV_RUN_DEFAULT);
     group_tls_close(&host->tls);
-    plain_acl_free(host->plain_acl);
+    group_access_close(host);
     int failed = uv_loop_close(&host->loop);
     ASSERT(failed == 0);
 }
@@ -155,8 +157,9 @@ void group_on_tick(uv_timer_t *timer)
     group_look_at_store(host, now);
     if (host->stopping == RUNNING) {
         group_look_at_damage(host, now);
-        group_escalate(host, group_wants_copy(host, now) ? RECOVERY_CATCH_UP : RECOVERY_NONE);
-        if (group_closes_to_recover(host)) {
+        recovery_escalate(&host->recovery,
+                          group_wants_copy(host, now) ? RECOVERY_CATCH_UP : RECOVERY_NONE);
+        if (recovery_closes(host->recovery)) {
             close_network(host);
         }
     }
@@ -176,6 +179,7 @@ void group_on_tick(uv_timer_t *timer)
     checkpointer_tick(&host->checkpointer);
     apply_gate_tick(host);
     store_scrub_tick(host, now);
+    group_observe_elections(host, now);
     group_monitor_tick(host, now);
 }
 
@@ -208,7 +212,7 @@ static void on_stop(uv_async_t *async)
     if (host->stopping != RUNNING) {
         return; // It closes already, or is not open yet and looks at stop_wanted.
     }
-    host->stopping = TRANSFERRING;
+    stopping_move(&host->stopping, TRANSFERRING);
     host->stop_deadline_ms = clock_monotonic_ms(clock_system()) + TRANSFER_WAIT_MS;
     bool hand_over = broker_leads(&host->broker) && host->group->member_count > 1;
     log_info(&host->log, "stopping", "hand_over=%s", hand_over ? "true" : "false");
@@ -227,27 +231,23 @@ static void on_registrar_closed(void *context)
 
 static void close_network(struct group_host *host)
 {
-    host->stopping = CLOSING_NETWORK;
+    stopping_move(&host->stopping, CLOSING_NETWORK);
     host->broker.stopping = true;
+    group_forget_leader(host);
     group_monitor_closing(host);
-    listener_close(&host->listener);
-    group_close_vip(host);
     leader_link_close(&host->leader);
     if (host->peer_calls != NULL) {
         peer_calls_close(host->peer_calls);
         host->peer_calls = NULL;
     }
     registrar_close(host->registrar, on_registrar_closed, host);
-    group_close_clients(host);
-    if (host->connection_count == 0) {
-        group_on_clients_gone(host);
-    }
+    group_clients_close(host, on_clients_gone);
 }
 
 static void on_checkpointed(void *context)
 {
     struct group_host *host = context;
-    host->stopping = STOPPED;
+    stopping_move(&host->stopping, STOPPED);
     uv_close((uv_handle_t *)&host->tick, NULL);
     turns_close(&host->turns);
 }
@@ -256,13 +256,13 @@ static void on_replica_closed(void *context)
 {
     struct group_host *host = context;
     host->replica = NULL;
-    host->stopping = CHECKPOINTING;
+    stopping_move(&host->stopping, CHECKPOINTING);
     checkpointer_finish(&host->checkpointer, on_checkpointed);
 }
 
-void group_on_clients_gone(struct group_host *host)
+static void on_clients_gone(struct group_host *host)
 {
-    host->stopping = CLOSING_REPLICA;
+    stopping_move(&host->stopping, CLOSING_REPLICA);
     group_remember_for_copy(host);
     replica_host_close(host->replica, on_replica_closed, host);
 }

@@ -2,19 +2,21 @@
  *
  * The composition root: owns loop, log, replica, store, machine, broker core, listener and
  * connections, starts them in order and stops them in the reverse order. Groups share nothing but
- * settings and the process. */
+ * settings, ACL files and the process. */
 #ifndef BROKER_HOST_GROUP_H
 #define BROKER_HOST_GROUP_H
 
 #include "broker/core/config/settings.h"
 #include "common/base/status.h"
 
+struct acl_files;
 struct group_feed;
 struct group_host;
 
-/* Start a group in a thread of its own. Borrows settings, group and feed (or NULL) for life. */
+/* Start a group in a thread of its own. Borrows all for life; feed and acl_files may be NULL. */
 struct group_host *group_host_start(const struct settings *settings,
-                                    const struct group_settings *group, struct group_feed *feed);
+                                    const struct group_settings *group, struct group_feed *feed,
+                                    struct acl_files *acl_files);
 
 /* Wait until it has recovered and listens. Groups of a node recover side by side.
  * Errors (its thread has ended and is to be joined; the trouble was logged with the operator's next

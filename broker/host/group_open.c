@@ -4,14 +4,6 @@
 
 #include <stdlib.h>
 
-enum status group_fail(struct group_host *host, const char *what, enum status status, char *error)
-{
-    log_error(&host->log, what, "directory=%s: %s", host->directory,
-              error != NULL ? error : status_text(status));
-    free(error);
-    return status;
-}
-
 static void apply(void *context, const struct replica_entry *entry, void *proposal)
 {
     struct group_host *host = context;
@@ -45,7 +37,8 @@ static void on_damaged(void *context, bool stuck)
     }
     // It leaves leading to others, and with it the giving of copies; a tick looks whether it can be
     // closed.
-    group_escalate(host, host->data.others > 0 ? RECOVERY_LOG_CORRUPT : RECOVERY_NONE);
+    recovery_escalate(&host->recovery,
+                      host->data.others > 0 ? RECOVERY_LOG_CORRUPT : RECOVERY_NONE);
 }
 
 /* The replica's options and what they point to. A repair needs them after the start has failed. */
@@ -98,23 +91,9 @@ static enum status open_replica(struct group_host *host, struct replica_setup *s
         .needs_context = host,
     };
     enum status status = replica_host_start(&setup->options, &host->replica, &error);
-    return status == STATUS_OK ? status
-                               : group_fail(host, "cannot start the replica", status, error);
-}
-
-static enum status open_listener(struct group_host *host)
-{
-    struct host address = host->group->client_bind;
-    enum status status =
-        listener_open(&host->listener, &host->loop, address, group_on_pending, host);
-    if (status != STATUS_OK) {
-        char text[HOST_TEXT_SIZE];
-        log_error(&host->log, "cannot listen for clients",
-                  "address=%s: check that the port is free; behind NAT, set listenAddress",
-                  host_text(address, text));
-        return status;
-    }
-    return STATUS_OK;
+    return status == STATUS_OK
+               ? status
+               : group_data_fail(&host->data, "cannot start the replica", status, error);
 }
 
 static void on_durable(void *context, uint64_t index, uint64_t log_first)
@@ -179,15 +158,14 @@ static enum status try_open(struct group_host *host, struct replica_setup *setup
                             enum damage *damage)
 {
     *damage = DAMAGE_NONE;
-    host->recovery = RECOVERY_NONE;
-    host->disk_watch.waited_ms = 0;
-    host->lags = host->unfit = host->damage_wait_told = false;
-    host->hand_over_ms = host->damage_wait_ms = 0;
+    recovery_move(&host->recovery, RECOVERY_NONE);
+    host->fitness = (struct fitness){0};
+    host->offline_wait = (struct offline_wait){0};
+    group_faults_open(host);
     group_ports_init(host);
-    list_init(&host->clients);
     broker_init(&host->broker, host->settings, host->group, &host->ports, &host->log,
                 random_system());
-    host->broker.draining = host->drained;
+    host->broker.draining = host->membership.drained;
     host->broker.traffic.meters = host->monitor.feed == NULL ? NULL : &host->monitor.meters;
     enum status status = group_open_store(host);
     if (status == STATUS_CORRUPT) {
@@ -203,7 +181,7 @@ static enum status try_open(struct group_host *host, struct replica_setup *setup
     }
     if (status == STATUS_OK) {
         // Last, so that no client waits for a log that is still being read.
-        status = open_listener(host);
+        status = group_clients_open(host);
     }
     if (status != STATUS_OK) {
         close_again(host);
@@ -219,7 +197,7 @@ static enum status try_open(struct group_host *host, struct replica_setup *setup
     group_update_feature_level(host);
     start_handles(host);
     log_info(&host->log, "listening", "client_port=%u member=%llu applied=%llu",
-             host->listener.port, (unsigned long long)host->settings->node_id,
+             host->clients.listener.port, (unsigned long long)host->settings->node_id,
              (unsigned long long)machine_applied_index(host->machine));
     return STATUS_OK;
 }

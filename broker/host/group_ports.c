@@ -1,6 +1,6 @@
 /* How the broker core reaches the world: each port is a call into the host's parts. */
-#include "broker/host/group_describe.h"
 #include "broker/host/group_internal.h"
+#include "broker/host/monitor/group_describe.h"
 
 #include <stdlib.h>
 
@@ -118,8 +118,8 @@ static void port_storage(void *context, struct storage_view *storage)
     const struct group_host *host = context;
     struct replica_view view;
     *storage = (struct storage_view){
-        .disk_available = host->disk_available,
-        .disk_total = host->disk_total,
+        .disk_available = host->disk.available,
+        .disk_total = host->disk.total,
         .others_have_space = !host->pressure.group_full,
     };
     if (host->replica != NULL) {
@@ -132,7 +132,7 @@ static void port_storage(void *context, struct storage_view *storage)
 static void port_describe(void *context, struct buf *out)
 {
     const struct group_host *host = context;
-    group_describe(&host->broker, host->replica, host->connection_count, out);
+    group_describe(&host->broker, host->replica, host->clients.count, out);
 }
 
 static struct buf *port_leader_out(void *context)

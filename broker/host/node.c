@@ -17,6 +17,7 @@
 struct node {
     const struct log *log;
     int lock;
+    struct acl_files *acl_files;
     size_t group_count;
     struct group_host *groups[GROUPS_PER_NODE_MAX];
 };
@@ -73,7 +74,12 @@ enum status node_check(const struct settings *settings, const struct log *log)
     struct group_tls tls;
     enum status status = group_tls_open(&tls, settings, log);
     group_tls_close(&tls);
-    return status == STATUS_OK ? group_access_check(settings, log) : status;
+    struct acl_files *files = NULL;
+    struct log errors = *log;
+    errors.level = LOG_ERROR;
+    status = status == STATUS_OK ? acl_files_open(settings, &errors, &files) : status;
+    acl_files_close(files);
+    return status;
 }
 
 void node_reloaded(struct node *node)
@@ -96,9 +102,10 @@ enum status node_start(const struct settings *settings, struct group_feed *feeds
     }
     settings_warn_if_open(settings, log);
     status = mark_dledger(settings, log);
+    status = status == STATUS_OK ? acl_files_open(settings, log, &node->acl_files) : status;
     for (size_t i = 0; status == STATUS_OK && i < settings->group_count; i++) {
-        node->groups[node->group_count++] =
-            group_host_start(settings, &settings->groups[i], feeds == NULL ? NULL : &feeds[i]);
+        node->groups[node->group_count++] = group_host_start(
+            settings, &settings->groups[i], feeds == NULL ? NULL : &feeds[i], node->acl_files);
     }
     for (size_t i = 0; i < node->group_count; i++) {
         enum status started = group_host_started(node->groups[i]);
@@ -120,6 +127,7 @@ void node_stop(struct node *node)
     for (size_t i = 0; i < node->group_count; i++) {
         group_host_join(node->groups[i]);
     }
+    acl_files_close(node->acl_files);
     close(node->lock);
     free(node);
 }

@@ -53,7 +53,8 @@ enum {
     REQUEST_RAFTMQ_GATEWAY_HELLO = 7154,
 };
 
-/* Node-only: between broker groups, on the client port of any replica (broker/host/peer_calls.h).
+/* Node-only: between broker groups, on the client port of any replica
+ * (broker/host/links/peer_calls.h).
  */
 enum {
     /* ext claimant, target, topic, since; body: transaction identities. Response body: one byte

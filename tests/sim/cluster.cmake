@@ -57,7 +57,7 @@ file(GLOB_RECURSE SIM_PRODUCT_SOURCES CONFIGURE_DEPENDS
      ${CMAKE_SOURCE_DIR}/broker/host/*.c
      ${CMAKE_SOURCE_DIR}/nameserver/*.c ${CMAKE_SOURCE_DIR}/client/*.c)
 list(FILTER SIM_PRODUCT_SOURCES EXCLUDE
-     REGEX "/(nameserver/main|nameserver/monitor|huge_page|kv_rocksdb|directory_posix|host/tree)\\.c$")
+     REGEX "/(nameserver/main|nameserver/monitor|huge_page|kv_rocksdb|directory_posix|host/storage/tree)\\.c$")
 # raftmq_simulated_product(NAME): the product, with the limits of limits.h that suit a simulator.
 function(raftmq_simulated_product name)
   add_library(${name} STATIC ${SIM_PRODUCT_SOURCES})

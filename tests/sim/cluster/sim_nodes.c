@@ -214,7 +214,7 @@ static void node_main(void *argument)
     }
     ASSERT(uv_sem_init(&node->stop, 0) == 0);
     for (size_t i = 0; i < settings->group_count; i++) {
-        node->groups[i] = group_host_start(settings, &settings->groups[i], NULL);
+        node->groups[i] = group_host_start(settings, &settings->groups[i], NULL, NULL);
     }
     for (size_t i = 0; i < settings->group_count; i++) {
         enum status status = group_host_started(node->groups[i]);

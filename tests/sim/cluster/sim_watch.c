@@ -125,7 +125,7 @@ uint64_t sim_watch_stores_set_aside(void)
 
 void __wrap_group_tell_drained(struct group_host *host)
 {
-    laggards += host->lags;
+    laggards += host->fitness.lags;
     __real_group_tell_drained(host);
 }
 

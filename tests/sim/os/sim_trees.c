@@ -1,8 +1,8 @@
-/* Directories below a node's data directory, in place of broker/host/tree.c: names of the host's
- * stores. What they say is durable at once, as tree.h promises when its calls return. */
+/* Directories below a node's data directory, in place of broker/host/storage/tree.c: names of the
+ * host's stores. What they say is durable at once, as tree.h promises when its calls return. */
 #include "tests/sim/os/sim_thread.h"
 
-#include "broker/host/tree.h"
+#include "broker/host/storage/tree.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #include "tests/support/machine_driver.h"
 #include "tests/support/test.h"
 
-#include "broker/host/checkpointer.h"
+#include "broker/host/storage/checkpointer.h"
 #include "common/store/kv_internal.h"
 
 /* A store that passes everything on, unless it is told to have no room. */

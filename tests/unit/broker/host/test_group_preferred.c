@@ -1,7 +1,7 @@
 /* Who should lead a group: every member must name the same one. */
 #include "tests/support/test.h"
 
-#include "broker/host/group_preferred.h"
+#include "broker/host/rules/group_preferred.h"
 
 static void add(struct replica_view *view, uint64_t id, enum replica_member_role role)
 {

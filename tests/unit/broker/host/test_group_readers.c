@@ -1,7 +1,7 @@
 /* Which followers may serve readers that are far behind: each condition on its own. */
 #include "tests/support/test.h"
 
-#include "broker/host/group_readers.h"
+#include "broker/host/rules/group_readers.h"
 
 enum { ELECTION_MS = 200, POSITION = 1000000, END = 9000000, COMMIT = 5000 };
 

@@ -1,7 +1,7 @@
 /* When a group can do without one of its members: each condition on its own. */
 #include "tests/support/test.h"
 
-#include "broker/host/group_spare.h"
+#include "broker/host/rules/group_spare.h"
 
 enum { ELECTION_MS = 200, COMMIT = 5000, DAMAGED = 2 };
 

@@ -2,7 +2,7 @@
  * about a batch on its way when another one leads. */
 #include "tests/support/test.h"
 
-#include "broker/host/leader_link.h"
+#include "broker/host/links/leader_link.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "tests/support/broker_harness.h"

@@ -1,7 +1,7 @@
 /* The registrar against nameservers on loopback: what it says, to whom, and how often. */
 #include "tests/support/test.h"
 
-#include "broker/host/registrar.h"
+#include "broker/host/links/registrar.h"
 #include "common/remoting/body_register.h"
 #include "tests/support/broker_expect.h"
 #include "tests/support/loop_peer.h"

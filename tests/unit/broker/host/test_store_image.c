@@ -3,8 +3,8 @@
 #include "tests/support/machine_driver.h"
 #include "tests/support/test.h"
 
-#include "broker/host/store_image.h"
-#include "broker/host/tree.h"
+#include "broker/host/storage/store_image.h"
+#include "broker/host/storage/tree.h"
 #include "tests/support/temp_directory.h"
 
 enum { CACHE_SIZE = 1024 * 1024, PIECE_MAX = 4096 };

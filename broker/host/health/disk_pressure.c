@@ -1,0 +1,115 @@
+#include "broker/host/group_internal.h"
+#include "broker/host/storage/tree.h"
+
+#include <inttypes.h>
+
+enum {
+    SETTLE_MS = 1100, /* Longer than the period at which the disk is measured. */
+    /* Equal disks cross the ratio together: a leader gives the others time to report it. */
+    LEADER_GRACE_MS = 3000,
+    /* Declining leadership reconnects the links. If that hid the other members' space, the replica
+     * would stop declining and reconnect again, forever. */
+    RECONNECT_GRACE_MS = 3000,
+};
+
+static void purge(uv_work_t *work)
+{
+    struct group_host *host = work->data;
+    const struct settings *settings = host->settings;
+    char path[GROUP_PATH_SIZE];
+    host->pressure.quarantined = false;
+    for (size_t i = 0; i < settings->group_count; i++) {
+        snprintf(path, sizeof path, "%s/%s/damaged", settings->store_path.text,
+                 settings->groups[i].name.text);
+        host->pressure.quarantined |= tree_exists(path);
+    }
+    group_data_path(&host->data, "damaged", path);
+    if (host->pressure.may_purge && tree_exists(path)) {
+        enum status status = tree_remove(path);
+        log_warn(&host->log, "deleting quarantined files to free disk space",
+                 "directory=%s result=%s", path, status_name(status));
+    }
+}
+
+static void after_purge(uv_work_t *work, int status)
+{
+    struct group_host *host = work->data;
+    struct disk_pressure *pressure = &host->pressure;
+    (void)status; // Work is never canceled.
+    pressure->state = pressure->quarantined ? PRESSURE_SETTLING : PRESSURE_CONFIRMED;
+    pressure->due_ms = clock_monotonic_ms(clock_system()) + SETTLE_MS;
+}
+
+static void start_purge(struct group_host *host)
+{
+    struct disk_pressure *pressure = &host->pressure;
+    struct replica_view view;
+    replica_host_glance(host->replica, &view);
+    // Until the replica has recovered, quarantined files may hold the last copy of an entry.
+    pressure->may_purge = !view.abstaining && view.state.leader_id != 0;
+    pressure->state = PRESSURE_PURGING;
+    pressure->work.data = host;
+    int failed = uv_queue_work(&host->loop, &pressure->work, purge, after_purge);
+    ASSERT(failed == 0);
+}
+
+static void measure(struct group_host *host, uint64_t now)
+{
+    uint64_t ratio = host->settings->disk_ratio_forced;
+    bool over = ratio != 0 && host->disk.total != 0 &&
+                host->disk.total - host->disk.available >= host->disk.total / 100 * ratio;
+    if (over && !host->pressure.over_ratio) {
+        host->pressure.since_ms = now;
+        log_warn(&host->log, "disk usage is over diskSpaceCleanForciblyRatio",
+                 "available=%" PRIu64 " total=%" PRIu64 "; free some space or lower logSizeMax",
+                 host->disk.available, host->disk.total);
+    }
+    host->pressure.over_ratio = over;
+}
+
+/* A member that is away counts neither as full nor as having space. */
+static void compare_members(struct group_host *host, uint64_t now)
+{
+    struct disk_pressure *pressure = &host->pressure;
+    struct replica_view view;
+    size_t voters = 0;
+    size_t full = 0;
+    size_t spacious = 0;
+    size_t away = 0;
+    replica_host_view(host->replica, &view);
+    for (size_t i = 0; i < view.member_count; i++) {
+        const struct replica_member_view *member = &view.members[i];
+        if (member->role == REPLICA_MEMBER_VOTER) {
+            bool self = member->id == host->settings->node_id;
+            voters++;
+            full += member->connected && member->short_of_space;
+            spacious += member->connected && !member->short_of_space && !self;
+            away += !member->connected;
+        }
+    }
+    if (spacious > 0) {
+        pressure->space_until_ms = now + RECONNECT_GRACE_MS;
+    }
+    bool space = spacious > 0 || (away > 0 && now < pressure->space_until_ms);
+    bool grace = broker_leads(&host->broker) && now - pressure->since_ms < LEADER_GRACE_MS;
+    pressure->declines = space && !grace;
+    pressure->group_full = pressure->state == PRESSURE_CONFIRMED && !space && full > voters / 2;
+}
+
+void disk_pressure_tick(struct group_host *host, uint64_t now)
+{
+    struct disk_pressure *pressure = &host->pressure;
+    measure(host, now);
+    if (!pressure->over_ratio && !host->disk.low) {
+        pressure->state = pressure->state == PRESSURE_PURGING ? PRESSURE_PURGING : PRESSURE_NONE;
+    } else if (pressure->state == PRESSURE_NONE ||
+               (pressure->state == PRESSURE_SETTLING && now >= pressure->due_ms)) {
+        start_purge(host);
+    }
+    replica_host_report_space(host->replica,
+                              pressure->over_ratio && pressure->state == PRESSURE_CONFIRMED);
+    pressure->declines = pressure->group_full = false;
+    if (pressure->over_ratio) {
+        compare_members(host, now);
+    }
+}

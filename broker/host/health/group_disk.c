@@ -1,0 +1,69 @@
+/* What the disk has left for a group, and what follows.
+ *
+ * Messages are refused before anything breaks, and taken again when there is clearly room:
+ * decisions, offsets and Raft itself live from what is kept free, then from the log's reserve. When
+ * that is used up, too, the log waits for room. That a leader then hands over to a member that has
+ * some is group_fitness.c's.
+ */
+#include "broker/host/group_internal.h"
+
+#include <sys/statvfs.h>
+
+enum { DISK_LOOK_PERIOD_MS = 1000 };
+
+static bool free_space_low(struct group_host *host, uint64_t now);
+static void say(struct group_host *host, enum replica_room room);
+
+void group_look_at_disk(struct group_host *host, uint64_t now)
+{
+    struct replica_view view;
+    struct broker *broker = &host->broker;
+    replica_host_glance(host->replica, &view);
+    bool full = free_space_low(host, now) || view.log_room != REPLICA_ROOM_FINE ||
+                checkpointer_waits(&host->checkpointer);
+    disk_pressure_tick(host, now);
+    bool changed = full != broker->disk_full;
+    broker->disk_full = full;
+    broker->log_full = view.log_room == REPLICA_ROOM_NONE;
+    // Each time that the log tries again it looks as if it had room: that is told once.
+    if (changed || (broker->log_full && !host->disk.log_full_told)) {
+        say(host, view.log_room);
+    }
+    host->disk.log_full_told = full && (host->disk.log_full_told || broker->log_full);
+}
+
+/* Less free than is to be kept; once it is so, a quarter more than that is wanted. */
+static bool free_space_low(struct group_host *host, uint64_t now)
+{
+    struct statvfs disk;
+    if (now - host->disk.measured_ms >= DISK_LOOK_PERIOD_MS &&
+        statvfs(host->directory, &disk) == 0) {
+        host->disk.measured_ms = now;
+        host->disk.available = (uint64_t)disk.f_bavail * disk.f_frsize;
+        // As df counts: blocks reserved for root are neither used nor available.
+        host->disk.total = (uint64_t)(disk.f_blocks - disk.f_bfree + disk.f_bavail) * disk.f_frsize;
+    }
+    uint64_t reserve = host->settings->disk_reserve_size;
+    uint64_t wanted = host->disk.low ? reserve + reserve / 4 : reserve;
+    host->disk.low = host->disk.total != 0 && host->disk.available < wanted;
+    return host->disk.low;
+}
+
+static void say(struct group_host *host, enum replica_room room)
+{
+    unsigned long long available = host->disk.available;
+    unsigned long long reserve = host->settings->disk_reserve_size;
+    if (host->broker.log_full) {
+        log_error(&host->log, "disk full, the log waits for space",
+                  "available=%llu directory=%s; nothing is acknowledged meanwhile, nothing is "
+                  "lost; the log resumes when you free disk space",
+                  available, host->directory);
+    } else if (host->broker.disk_full) {
+        log_error(&host->log, "disk nearly full, rejecting messages",
+                  "available=%llu reserve=%llu log_reserve=%s directory=%s; writes resume when you "
+                  "free disk space; a member with space leads meanwhile",
+                  available, reserve, room == REPLICA_ROOM_FINE ? "kept" : "used", host->directory);
+    } else {
+        log_info(&host->log, "disk has room again, taking messages", "available=%llu", available);
+    }
+}

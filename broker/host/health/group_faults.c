@@ -1,0 +1,99 @@
+/* Faults of a running replica that an operator should know of: detection, log lines and status. */
+#include "broker/host/group_internal.h"
+#include "common/remoting/json_text.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum {
+    DISTRUST_MS = 5000, /* After a hung sync ends, before the replica takes leadership again. */
+    REPORT_MS = 5000,
+};
+
+void group_faults_open(struct group_host *host)
+{
+    host->faults.disk.waited_ms = 0;
+}
+
+bool group_disk_hangs(const struct group_host *host)
+{
+    return host->faults.disk.waited_ms >= host->settings->disk_stall_ms;
+}
+
+/* Counts ticks, not time, so that a pause of the whole process is not blamed on the disk. */
+static void watch_disk(struct group_host *host, const struct replica_view *view, uint64_t now)
+{
+    struct disk_watch *watch = &host->faults.disk;
+    bool hung = group_disk_hangs(host);
+    bool waits = view->syncing && view->sync_count == watch->sync_count;
+    watch->sync_count = view->sync_count;
+    watch->waited_ms = waits ? watch->waited_ms + BROKER_TICK_MS : 0;
+    if (group_disk_hangs(host)) {
+        watch->distrusted_until_ms = now + DISTRUST_MS;
+    }
+    if (!hung && group_disk_hangs(host)) {
+        log_error(&host->log, "the disk does not complete a sync",
+                  "directory=%s; declining leadership until it does; check the disk",
+                  host->directory);
+    } else if (hung && !waits) {
+        log_info(&host->log, "the disk completes syncs again", "directory=%s", host->directory);
+    }
+}
+
+/* A voter without which this replica does not vote; 0: none. */
+static uint64_t awaited_member(const struct group_host *host)
+{
+    struct replica_view view;
+    replica_host_view(host->replica, &view);
+    for (size_t i = 0; i < view.member_count; i++) {
+        if (view.members[i].awaited) {
+            return view.members[i].id;
+        }
+    }
+    return 0;
+}
+
+void group_watch_faults(struct group_host *host, uint64_t now)
+{
+    struct replica_view view;
+    replica_host_glance(host->replica, &view);
+    watch_disk(host, &view, now);
+    uint64_t awaited = view.cautious ? awaited_member(host) : 0;
+    if (awaited == 0 || host->faults.waiting_told_ms == 0) {
+        host->faults.waiting_told_ms = now;
+    } else if (now >= host->faults.waiting_told_ms + REPORT_MS) {
+        host->faults.waiting_told_ms = now;
+        log_error(&host->log, "waiting for a node that may hold acknowledged entries",
+                  "member=%" PRIu64
+                  "; start it, or if it is lost run 'raftmq group accept-loss %s'",
+                  awaited, host->group->name.text);
+    }
+}
+
+void group_describe_faults(const struct group_host *host, struct json_writer *json)
+{
+    struct replica_view view;
+    char waiting[48];
+    const char *fault = NULL;
+    uint64_t awaited = awaited_member(host);
+    replica_host_glance(host->replica, &view);
+    if (group_disk_hangs(host)) {
+        fault = "disk hangs";
+    } else if (awaited != 0) {
+        snprintf(waiting, sizeof waiting, "waiting for node %" PRIu64, awaited);
+        fault = waiting;
+    } else if (host->recovery == RECOVERY_STORE_CORRUPT || host->rebuild.postponed) {
+        fault = "store corrupt";
+    } else if (apply_gate_stalls(host)) {
+        fault = "store stalls";
+    }
+    if (fault != NULL) {
+        json_member_text(json, "fault", slice_text(fault));
+    }
+    json_member_bool(json, "diskHangs", group_disk_hangs(host));
+    json_member_int(json, "waitingFor", (int64_t)awaited);
+    json_member_int(json, "repairedFrames",
+                    (int64_t)(host->data.repaired.frames + view.repaired.frames));
+    json_member_int(json, "repairBytes",
+                    (int64_t)(host->data.repaired.bytes + view.repaired.bytes));
+}

@@ -1,0 +1,24 @@
+/* Node-only requests to other broker groups. All of them leave through peer_calls_ask(). Loop
+ * thread only. */
+#ifndef BROKER_HOST_LINKS_PEER_CALLS_H
+#define BROKER_HOST_LINKS_PEER_CALLS_H
+
+#include "broker/core/broker.h"
+
+#include <uv.h>
+
+struct peer_calls;
+struct tls;
+
+/* Borrows all arguments; without tls nothing is encrypted. */
+struct peer_calls *peer_calls_new(uv_loop_t *loop, struct broker *broker, struct tls *tls);
+
+/* End all calls without a response. The loop frees the memory afterwards. */
+void peer_calls_close(struct peer_calls *calls);
+
+/* Send a request (copied). done is called once, maybe before this returns, and gets NULL if no
+ * response arrives in time. */
+void peer_calls_ask(struct peer_calls *calls, struct host host, struct command *request,
+                    nameserver_cb *done, void *context);
+
+#endif

@@ -1,0 +1,147 @@
+#include "broker/host/monitor/group_monitor.h"
+
+#include "broker/host/group_internal.h"
+#include "broker/machine/feature.h"
+#include "common/base/config.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+enum { SCAN_PERIOD_MS = 1000 };
+
+void group_series_free(struct group_series *series)
+{
+    for (size_t i = 0; series != NULL && i < METER_COUNT; i++) {
+        buf_close(&series->tables[i]);
+    }
+    free(series);
+}
+
+void group_monitor_init(struct group_host *host, struct group_feed *feed)
+{
+    host->monitor = (struct group_monitor){.feed = feed};
+    meters_init(&host->monitor.meters,
+                (size_t)config_integer(host->settings->config, "metricsSeriesMax"));
+}
+
+/* A full disk is no reason: the replica still serves consumers and forwards sends. */
+static const char *why_unready(const struct group_host *host, const struct replica_view *view)
+{
+    const struct {
+        bool applies;
+        const char *reason;
+    } reasons[] = {
+        {host->stopping != RUNNING, "stopping"},
+        {view->removed, "removed"},
+        {group_disk_hangs(host), "disk hangs"},
+        {view->log_room == REPLICA_ROOM_NONE, "no space for the log"},
+        {host->recovery != RECOVERY_NONE || host->rebuild.postponed, "corrupt data"},
+        {apply_gate_stalls(host), "store stalls"},
+        {view->state.leader_id == 0 || view->state.role == REPLICA_ELECTED, "no leader"},
+        {view->state.role == REPLICA_LEADER && !replica_host_quorum_fresh(host->replica),
+         "no quorum"},
+        {host->fitness.lags || view->abstaining || view->behind != 0 || view->catching_up,
+         "catching up"},
+        {host->membership.drained, "drained"},
+    };
+    for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
+        if (reasons[i].applies) {
+            return reasons[i].reason;
+        }
+    }
+    return NULL;
+}
+
+/* The head of the list has been pending longest. An expired one that was rechecked may be older. */
+static uint64_t oldest_pending_ms(const struct broker *broker)
+{
+    const struct transaction *oldest =
+        machine_transaction_next(broker->machine, TRANSACTION_PENDING, NULL);
+    uint64_t now = broker_now_ms(broker);
+    return oldest != NULL && oldest->stored_ms < now ? now - oldest->stored_ms : 0;
+}
+
+static void publish_sample(struct group_host *host, uint64_t now)
+{
+    const struct broker *broker = &host->broker;
+    struct group_sample *sample = mem_alloc(sizeof *sample);
+    *sample = (struct group_sample){
+        .time_ms = now,
+        .open = true,
+        .broker = broker->counters,
+        .early = machine_early_deletion(broker->machine),
+        .commit_latency = host->monitor.commit_latency,
+        .elections = host->membership.elections.count,
+        .oldest_pending_ms = oldest_pending_ms(broker),
+        .topics = machine_topics(broker->machine)->count,
+        .consumer_groups = machine_groups(broker->machine)->count,
+        .popped = machine_popped_total(broker->machine),
+        .connections = host->clients.count,
+        .rejected_connections = host->clients.rejected,
+        .disk_available = host->disk.available,
+        .disk_total = host->disk.total,
+        .feature_level = machine_feature_level(broker->machine),
+        .leads = broker_leads(broker),
+        .has_leader = broker->state.leader_id != 0,
+        .disk_full = broker->disk_full,
+        .disk_hangs = group_disk_hangs(host),
+    };
+    machine_counters(broker->machine, &sample->machine);
+    replica_host_view(host->replica, &sample->view);
+    sample->view.repaired.frames += host->data.repaired.frames;
+    sample->log_bytes = sample->view.log_end_position - sample->view.log_first_position;
+    sample->unready = why_unready(host, &sample->view);
+    free(atomic_exchange(&host->monitor.feed->sample, sample));
+}
+
+void group_monitor_tick(struct group_host *host, uint64_t now)
+{
+    struct group_monitor *monitor = &host->monitor;
+    if (monitor->feed == NULL) {
+        return;
+    }
+    publish_sample(host, now);
+    if (now >= monitor->scan_due_ms && meters_scan(&monitor->meters, &host->broker)) {
+        struct group_series *series = mem_zalloc(sizeof *series);
+        for (size_t i = 0; i < METER_COUNT; i++) {
+            series_pack(&monitor->meters.tables[i], &series->tables[i]);
+        }
+        group_series_free(atomic_exchange(&monitor->feed->series, series));
+        monitor->scan_due_ms = now + SCAN_PERIOD_MS;
+    }
+}
+
+void group_monitor_closing(struct group_host *host)
+{
+    if (host->monitor.feed != NULL) {
+        struct group_sample *sample = mem_zalloc(sizeof *sample);
+        sample->unready = host->stop_wanted ? "stopping" : "recovering";
+        free(atomic_exchange(&host->monitor.feed->sample, sample));
+    }
+}
+
+static void put_latency(struct json_writer *json, const char *name, const struct latency *latency)
+{
+    json_key(json, name);
+    json_begin(json, '[');
+    for (size_t i = 0; i <= LATENCY_BOUNDS; i++) {
+        json_int(json, (int64_t)latency->counts[i]);
+    }
+    json_end(json, ']');
+}
+
+void group_monitor_describe(const struct group_host *host, const struct replica_view *view,
+                            struct json_writer *json)
+{
+    elections_describe(&host->membership.elections, json);
+    json_member_bool(json, "drained", host->membership.drained);
+    json_member_int(json, "messagesOut", (int64_t)host->broker.counters.messages_out);
+    json_key(json, "latencyBoundsUs");
+    json_begin(json, '[');
+    for (size_t i = 0; i < LATENCY_BOUNDS; i++) {
+        json_int(json, latency_bound_us(i));
+    }
+    json_end(json, ']');
+    put_latency(json, "commitLatency", &host->monitor.commit_latency);
+    put_latency(json, "fsyncLatency", &view->sync_latency);
+}

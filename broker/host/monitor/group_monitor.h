@@ -1,0 +1,32 @@
+/* Observes a group for operators and fills its feed. It outlives the replica, which closes for a
+ * resync. Loop thread only. */
+#ifndef BROKER_HOST_MONITOR_GROUP_MONITOR_H
+#define BROKER_HOST_MONITOR_GROUP_MONITOR_H
+
+#include "broker/host/group_feed.h"
+#include "common/remoting/json_text.h"
+#include "raft-glue/replica_host.h"
+
+struct group_host;
+struct reply_to;
+
+struct group_monitor {
+    struct group_feed *feed; /* NULL: HTTP is off. */
+    struct meters meters;
+    struct latency commit_latency;
+    uint64_t scan_due_ms;
+};
+
+void group_monitor_init(struct group_host *host, struct group_feed *feed);
+void group_monitor_tick(struct group_host *host, uint64_t now);
+/* The replica is closing; no tick follows until it opens again. */
+void group_monitor_closing(struct group_host *host);
+
+/* The port `diagnose`; context is the group_host. */
+enum status group_diagnose(void *context, const struct reply_to *to);
+
+/* Add elections, latencies and delivered messages to the status. */
+void group_monitor_describe(const struct group_host *host, const struct replica_view *view,
+                            struct json_writer *json);
+
+#endif

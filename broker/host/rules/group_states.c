@@ -1,0 +1,52 @@
+#include "broker/host/rules/group_states.h"
+
+#include "common/base/states.h"
+
+static const struct state_rule stopping_rules[] = {
+    [NOT_OPEN] = {"not open", STATE_BIT(RUNNING)},
+    [RUNNING] = {"running", STATE_BIT(TRANSFERRING) | STATE_BIT(CLOSING_NETWORK)},
+    [TRANSFERRING] = {"transferring", STATE_BIT(CLOSING_NETWORK)},
+    [CLOSING_NETWORK] = {"closing the network", STATE_BIT(CLOSING_REPLICA)},
+    [CLOSING_REPLICA] = {"closing the replica", STATE_BIT(CHECKPOINTING)},
+    [CHECKPOINTING] = {"checkpointing", STATE_BIT(STOPPED)},
+    [STOPPED] = {"stopped", STATE_BIT(RUNNING)},
+};
+
+/* Every state ends when the replica opens, and can give way to an operator's command. */
+#define ALWAYS (STATE_BIT(RECOVERY_NONE) | STATE_BIT(RECOVERY_ALONE))
+
+/* Only the leader's permission leads from a corrupt state to its remedy. */
+static const struct state_rule recovery_rules[] = {
+    [RECOVERY_NONE] = {"none", ALWAYS | STATE_BIT(RECOVERY_STORE_CORRUPT) |
+                                   STATE_BIT(RECOVERY_LOG_CORRUPT) | STATE_BIT(RECOVERY_REOPEN) |
+                                   STATE_BIT(RECOVERY_CATCH_UP)},
+    [RECOVERY_STORE_CORRUPT] = {"store corrupt", ALWAYS | STATE_BIT(RECOVERY_LOG_CORRUPT) |
+                                                     STATE_BIT(RECOVERY_CATCH_UP) |
+                                                     STATE_BIT(RECOVERY_REBUILD_STORE)},
+    [RECOVERY_LOG_CORRUPT] = {"log corrupt",
+                              ALWAYS | STATE_BIT(RECOVERY_CATCH_UP) | STATE_BIT(RECOVERY_REPLACE)},
+    [RECOVERY_REOPEN] = {"reopen", ALWAYS | STATE_BIT(RECOVERY_CATCH_UP)},
+    [RECOVERY_CATCH_UP] = {"catch up", ALWAYS},
+    [RECOVERY_REBUILD_STORE] = {"rebuild the store", ALWAYS},
+    [RECOVERY_REPLACE] = {"replace", ALWAYS},
+    [RECOVERY_ALONE] = {"alone", ALWAYS},
+};
+
+void stopping_move(enum stopping *state, enum stopping to)
+{
+    state_check(stopping_rules, *state, to);
+    *state = to;
+}
+
+void recovery_move(enum recovery *state, enum recovery to)
+{
+    state_check(recovery_rules, *state, to);
+    *state = to;
+}
+
+void recovery_escalate(enum recovery *state, enum recovery to)
+{
+    if (to > *state) {
+        recovery_move(state, to);
+    }
+}

@@ -1,0 +1,33 @@
+/* Holds back the next log entry while applying it would read the store on the loop, or would let
+ * unwritten changes grow without bound (a rebuild replays faster than the store writes).
+ * Loop thread only. */
+#ifndef BROKER_HOST_STORAGE_APPLY_GATE_H
+#define BROKER_HOST_STORAGE_APPLY_GATE_H
+
+#include "broker/machine/store_access.h"
+
+#include <uv.h>
+
+struct group_host;
+
+/* Open when zeroed. */
+struct apply_gate {
+    enum {
+        GATE_OPEN,
+        GATE_FETCHING,   /* What a CUT needs. */
+        GATE_CHECKPOINT, /* Until a checkpoint takes the changes. */
+        GATE_FAILED,     /* The fetch found the store damaged. */
+    } state;
+    uint64_t closed_ms; /* Counted in ticks, so that a pause of the process does not count. */
+    struct ends_fetch *fetch;
+    uv_work_t work;
+};
+
+/* The replica's `ready` callback; context is the group_host. */
+bool apply_gate_admits(void *context, struct slice payload);
+/* After the checkpointer's tick. */
+void apply_gate_tick(struct group_host *host);
+/* Has the store kept the gate closed for so long that another member should lead? */
+bool apply_gate_stalls(const struct group_host *host);
+
+#endif

@@ -1,0 +1,508 @@
+#include "broker/host/storage/group_data.h"
+
+#include "broker/host/storage/store_image.h"
+#include "broker/host/storage/tree.h"
+#include "common/base/random.h"
+#include "raft-glue/net/replica_admit.h"
+#include "raft-glue/replica_repair.h"
+#include "raft-glue/state/replica_recover.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/statvfs.h>
+
+void group_data_path(const struct group_data *data, const char *name, char to[GROUP_PATH_SIZE])
+{
+    int size = snprintf(to, GROUP_PATH_SIZE, "%s/%s", data->directory, name);
+    ASSERT(size > 0 && size < GROUP_PATH_SIZE); // settings_load() bounds storePathRootDir.
+}
+
+static enum status fail(const struct group_data *data, const char *what, enum status status)
+{
+    log_error(data->log, what, "directory=%s: %s; check the disk, its owner and its free space",
+              data->directory, status_text(status));
+    return status;
+}
+
+enum status group_data_fail(const struct group_data *data, const char *what, enum status status,
+                            char *error)
+{
+    log_error(data->log, what, "directory=%s: %s", data->directory,
+              error != NULL ? error : status_text(status));
+    free(error);
+    return status;
+}
+
+/* ---- Moving ---- */
+
+/* Give `from` the place of `to`. */
+static enum status replace_tree(const struct group_data *data, const char *from, const char *to)
+{
+    char source[GROUP_PATH_SIZE];
+    char target[GROUP_PATH_SIZE];
+    group_data_path(data, from, source);
+    group_data_path(data, to, target);
+    if (!tree_exists(source)) {
+        return STATUS_OK; // Moved by an earlier try.
+    }
+    enum status status = tree_remove(target);
+    return status == STATUS_OK ? tree_rename(source, target) : status;
+}
+
+/* A copy that is whole takes the place of log and store; again, if a crash interrupted that. */
+static enum status take_copy(const struct group_data *data)
+{
+    char complete[GROUP_PATH_SIZE];
+    char copy[GROUP_PATH_SIZE];
+    group_data_path(data, "copy/complete", complete);
+    group_data_path(data, "copy", copy);
+    if (!tree_exists(complete)) {
+        return STATUS_OK;
+    }
+    enum status status = replace_tree(data, "copy/store", "store");
+    if (status == STATUS_OK) {
+        status = replace_tree(data, "copy/log", "log");
+    }
+    return status == STATUS_OK ? tree_remove(copy) : status;
+}
+
+static enum status make_tree(const struct group_data *data, const char *name)
+{
+    char path[GROUP_PATH_SIZE];
+    group_data_path(data, name, path);
+    return tree_make(path);
+}
+
+enum status group_data_set_store_aside(struct group_data *data)
+{
+    log_error(data->log, "the state machine's store is corrupt",
+              "quarantining it in %s/damaged and rebuilding it", data->directory);
+    enum status status = make_tree(data, "damaged");
+    return status == STATUS_OK ? replace_tree(data, "store", "damaged/store") : status;
+}
+
+/* ---- Copying ---- */
+
+static void tell_wait(struct group_data *data)
+{
+    if (data->on_wait != NULL) {
+        data->on_wait(data->context);
+        data->on_wait = NULL;
+    }
+}
+
+static struct host own_client_host(const struct group_data *data)
+{
+    return group_settings_member(data->group, data->settings->node_id)->client_host;
+}
+
+/* With less than the reserve free, all groups of this node refuse messages (group_disk.c). A copy
+ * stops earlier: its next step may take a whole segment. */
+static bool has_room(void *context)
+{
+    const struct group_data *data = context;
+    uint64_t reserve = data->settings->disk_reserve_size;
+    struct statvfs disk;
+    return statvfs(data->directory, &disk) != 0 ||
+           (uint64_t)disk.f_bavail * disk.f_frsize >= reserve + reserve / 2;
+}
+
+/* The data that there is needs the room more than part of a copy does. */
+static enum status give_up_copy(const struct group_data *data)
+{
+    char copy[GROUP_PATH_SIZE];
+    group_data_path(data, "copy", copy);
+    enum status status = tree_remove(copy);
+    return status == STATUS_OK ? STATUS_DISK_FULL
+                               : fail(data, "cannot remove part of a copy", status);
+}
+
+static enum status run_copy(struct group_data *data, struct fetch_options *options)
+{
+    char log_path[GROUP_PATH_SIZE];
+    char store_path[GROUP_PATH_SIZE];
+    group_data_path(data, options->keep_log ? "log" : "copy/log", log_path);
+    group_data_path(data, "copy/store", store_path);
+    struct store_sink sink = {.path = store_path, .cache_size = data->settings->store_cache_size};
+    options->sink = store_image_sink(&sink);
+    enum status status = directory_posix_open(log_path, &options->directory);
+    if (status == STATUS_OK) {
+        status = fetch_run(options);
+        directory_posix_close(&options->directory);
+    }
+    store_sink_close(&sink);
+    return status;
+}
+
+static struct fetch_options copy_options(struct group_data *data, const struct group_copy *copy)
+{
+    return (struct fetch_options){
+        .loop = data->loop,
+        .tls = data->tls,
+        .log = data->log,
+        .clock = clock_system(),
+        .segment_size = SEGMENT_SIZE,
+        .cluster = name_slice(&data->settings->cluster),
+        .group = name_slice(&data->group->name),
+        .id = data->settings->node_id,
+        .identity = &data->identity,
+        .client_host = own_client_host(data),
+        .servers = copy->servers,
+        .server_count = copy->server_count,
+        .reach = copy->reach,
+        .has_room = has_room,
+        .context = data,
+        .state = copy->state,
+        .canceled = data->canceled,
+    };
+}
+
+enum status group_data_copy(struct group_data *data, const struct group_copy *copy)
+{
+    enum status status = make_tree(data, "copy");
+    if (status == STATUS_OK) {
+        status = make_tree(data, "copy/log");
+    }
+    if (status != STATUS_OK) {
+        return fail(data, "cannot make room for a copy", status);
+    }
+    tell_wait(data);
+    data->identity.begun = true;
+    struct fetch_options options = copy_options(data, copy);
+    status = run_copy(data, &options);
+    if (status == STATUS_CANCELED || status == STATUS_TIMED_OUT) {
+        return status;
+    }
+    if (status == STATUS_OK) {
+        status = make_tree(data, "copy/complete");
+    }
+    if (status == STATUS_DISK_FULL && copy->reach != 0) {
+        return give_up_copy(data);
+    }
+    if (status == STATUS_OK) {
+        status = take_copy(data);
+    }
+    return status == STATUS_OK ? status : fail(data, "cannot store a copy of the data", status);
+}
+
+/* ---- Beginning ---- */
+
+static size_t list_members(const struct group_data *data, struct replica_member *members)
+{
+    for (size_t i = 0; i < data->group->member_count; i++) {
+        members[i] = (struct replica_member){
+            .id = data->group->members[i].id,
+            .raft_host = data->group->members[i].raft_host,
+        };
+    }
+    return data->group->member_count;
+}
+
+static_assert((int)ADMISSION_PEERS_MAX <= (int)REPLICA_MEMBERS_KNOWN, "all may give a copy");
+
+/* All other servers that admission knows of. */
+static size_t list_peers(const struct admission *admission, struct replica_voter *servers)
+{
+    for (size_t i = 0; i < admission->peer_count; i++) {
+        servers[i] = admission->peers[i].server;
+    }
+    return admission->peer_count;
+}
+
+/* Store the identity's answer to "was there ever a log?" before there is one. */
+static enum status begin_new_group(struct group_data *data, const struct directory *directory,
+                                   const struct admission *admission)
+{
+    admission_count(admission, &data->identity);
+    data->identity.begun = true;
+    enum status status = replica_identity_store(directory, &data->identity);
+    return status == STATUS_OK ? status : fail(data, "cannot begin the log", status);
+}
+
+static enum status admit(struct group_data *data, const struct directory *directory)
+{
+    struct replica_member members[MEMBERS_MAX];
+    struct admission admission;
+    struct admission_decision decision;
+    char *error = NULL;
+    char damaged[GROUP_PATH_SIZE];
+    group_data_path(data, "damaged/log", damaged);
+    struct replica_admit_options options = {
+        .loop = data->loop,
+        .tls = data->tls,
+        .log = data->log,
+        .cluster = name_slice(&data->settings->cluster),
+        .group = name_slice(&data->group->name),
+        .id = data->settings->node_id,
+        .members = members,
+        .member_count = list_members(data, members),
+        .raft_bind = data->group->raft_bind,
+        .client_host = own_client_host(data),
+        .identity = &data->identity,
+        .set_aside = tree_exists(damaged),
+        .canceled = data->canceled,
+    };
+    tell_wait(data);
+    enum status status = replica_admit(&options, &admission, &decision, &error);
+    if (error != NULL) {
+        log_error(data->log, "cannot ask the other members", "%s", error);
+        free(error);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (decision.verdict == ADMISSION_BOOTSTRAP) {
+        return begin_new_group(data, directory, &admission);
+    }
+    log_warn(data->log,
+             decision.verdict == ADMISSION_JOIN ? "joining a group that exists"
+                                                : "this member's data is gone, resyncing",
+             "term=%" PRIu64, decision.state.term);
+    struct group_copy copy = {.state = decision.state};
+    copy.server_count = list_peers(&admission, copy.servers);
+    return group_data_copy(data, &copy);
+}
+
+static void list_configured(const struct group_data *data, struct group_copy *copy)
+{
+    for (size_t i = 0; i < data->group->member_count; i++) {
+        const struct member_settings *member = &data->group->members[i];
+        if (member->id != data->settings->node_id) {
+            struct replica_voter *server = &copy->servers[copy->server_count++];
+            server->id = member->id;
+            replica_address_format(member->raft_host, server->address);
+        }
+    }
+}
+
+/* Copy what a member had that still knows its term and vote. */
+static enum status copy_lost_log(struct group_data *data, const struct term_vote_state *state)
+{
+    struct group_copy copy = {.state = *state};
+    list_configured(data, &copy);
+    copy.state.rejoin_term = state->term > state->rejoin_term ? state->term : state->rejoin_term;
+    copy.state.rejoin_index = 0; // The leader says.
+    return group_data_copy(data, &copy);
+}
+
+/* Give the directory an identity: the one it has, unless its log is gone. */
+static enum status identify(struct group_data *data, const struct directory *directory, bool blank)
+{
+    struct random random = random_system();
+    uint64_t fresh = random_next(&random) | 1;
+    enum status status = replica_identity_open(directory, fresh, &data->identity);
+    if (status == STATUS_OK && blank && data->identity.begun) {
+        data->identity = (struct replica_identity){.number = fresh};
+        status = replica_identity_store(directory, &data->identity);
+    }
+    return status == STATUS_OK ? status : fail(data, "cannot use the log's directory", status);
+}
+
+/* Look at what there is and decide. */
+static enum status look(struct group_data *data, const struct directory *directory)
+{
+    enum replica_contents contents = REPLICA_BLANK;
+    struct term_vote_state state;
+    uint64_t group = replica_group_identity(name_slice(&data->settings->cluster),
+                                            name_slice(&data->group->name));
+    enum status status =
+        replica_storage_look(directory, group, data->settings->node_id, &contents, &state);
+    if (status != STATUS_OK) {
+        return fail(data, "cannot read the log's directory", status);
+    }
+    status = identify(data, directory, contents == REPLICA_BLANK);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (contents == REPLICA_BLANK) {
+        return admit(data, directory);
+    }
+    bool first_start = state.term <= 1 && state.voted_for == 0 && !state.empty_origin;
+    if (contents == REPLICA_VOTE && !first_start) {
+        log_error(data->log, "the log is gone", "directory=%s; resyncing", data->directory);
+        return copy_lost_log(data, &state);
+    }
+    return STATUS_OK;
+}
+
+enum status group_data_prepare(struct group_data *data)
+{
+    char path[GROUP_PATH_SIZE];
+    struct directory directory;
+    enum status status = tree_make(data->directory);
+    if (status == STATUS_OK) {
+        status = take_copy(data);
+    }
+    if (status == STATUS_OK) {
+        status = make_tree(data, "log");
+    }
+    group_data_path(data, "log", path);
+    if (status == STATUS_OK) {
+        status = directory_posix_open(path, &directory);
+    }
+    if (status != STATUS_OK) {
+        log_error(data->log, "cannot use the data directory",
+                  "directory=%s: %s; check storePathRootDir, its owner and the disk's free space",
+                  data->directory, status_text(status));
+        return status;
+    }
+    status = look(data, &directory);
+    directory_posix_close(&directory);
+    return status;
+}
+
+/* ---- Damage ---- */
+
+static enum status read_vote(const struct group_data *data, struct term_vote_state *state)
+{
+    char path[GROUP_PATH_SIZE];
+    struct directory directory;
+    struct term_vote vote = {0};
+    uint64_t group = replica_group_identity(name_slice(&data->settings->cluster),
+                                            name_slice(&data->group->name));
+    group_data_path(data, "log", path);
+    enum status status = directory_posix_open(path, &directory);
+    if (status == STATUS_OK) {
+        status = term_vote_open(&vote, &directory, group, data->settings->node_id, state);
+        term_vote_close(&vote);
+        directory_posix_close(&directory);
+    }
+    return status;
+}
+
+static enum status try_fetch_store(struct group_data *data)
+{
+    char path[GROUP_PATH_SIZE];
+    struct group_copy copy = {.reach = 1}; // Any member will do, leader or not.
+    list_configured(data, &copy);
+    struct fetch_options options = copy_options(data, &copy);
+    options.keep_log = true;
+    options.behind = &copy.reach;
+    enum status status = make_tree(data, "copy");
+    status = status == STATUS_OK ? run_copy(data, &options) : status;
+    if (status == STATUS_STALE) {
+        status = read_vote(data, &copy.state);
+        copy.state.caution_term = copy.state.term; // Its tail may have been torn.
+        return status == STATUS_OK ? group_data_copy(data, &copy) : status;
+    }
+    group_data_path(data, "copy/log", path); // Part of an earlier resync must not replace the log.
+    status = status == STATUS_OK ? tree_remove(path) : status;
+    status = status == STATUS_OK ? make_tree(data, "copy/complete") : status;
+    return status == STATUS_OK ? take_copy(data) : status;
+}
+
+static enum status fetch_store_only(struct group_data *data)
+{
+    enum { NO_SPACE_BACKOFF_MS = 5000 };
+    if (data->others == 0) {
+        return STATUS_CORRUPT;
+    }
+    tell_wait(data);
+    for (;;) {
+        enum status status = try_fetch_store(data);
+        if (status != STATUS_TIMED_OUT && status != STATUS_DISK_FULL) {
+            return status;
+        }
+        log_error(data->log, "waiting to fetch the store from another member", "%s",
+                  status == STATUS_DISK_FULL ? "free some disk space" : "start the other nodes");
+        if (status == STATUS_DISK_FULL &&
+            !fetch_pause(data->loop, data->canceled, NO_SPACE_BACKOFF_MS)) {
+            return STATUS_CANCELED;
+        }
+    }
+}
+
+static void on_repair_wait(void *context)
+{
+    tell_wait(context);
+}
+
+/* The operator's word counts once. */
+static bool loss_accepted(void *context)
+{
+    char path[GROUP_PATH_SIZE];
+    group_data_path(context, "accept-loss", path);
+    return tree_exists(path) && tree_remove(path) == STATUS_OK;
+}
+
+enum status group_data_repair(struct group_data *data, const struct replica_host_options *replica)
+{
+    const struct replica_repair repair = {
+        .host = replica,
+        .canceled = data->canceled,
+        .loss_accepted = loss_accepted,
+        .on_wait = on_repair_wait,
+        .context = data,
+        .counts = &data->repaired,
+    };
+    enum status status = replica_repair_run(&repair);
+    (void)loss_accepted(data); // It must not apply to a later fault.
+    if (status == STATUS_STALE) {
+        return group_data_set_store_aside(data);
+    }
+    if (status == STATUS_NOT_FOUND) {
+        status = fetch_store_only(data);
+    }
+    return status == STATUS_CORRUPT ? group_data_replace(data) : status;
+}
+
+enum status group_data_replace(struct group_data *data)
+{
+    if (data->others < 2) {
+        return STATUS_CORRUPT; // The others alone are no majority: nobody could lead.
+    }
+    log_error(data->log, "this replica's data is corrupt, resyncing",
+              "the old files are quarantined in %s/damaged, which you may delete after the resync",
+              data->directory);
+    enum status status = make_tree(data, "damaged");
+    if (status == STATUS_OK) {
+        status = replace_tree(data, "store", "damaged/store");
+    }
+    if (status == STATUS_OK) {
+        status = replace_tree(data, "log", "damaged/log");
+    }
+    if (status != STATUS_OK) {
+        return fail(data, "cannot set damaged data aside", status);
+    }
+    // What term and vote were is not carried over: a blank member asks for more than it needs, and
+    // that is the careful side.
+    return group_data_prepare(data);
+}
+
+/* ---- The last resort ---- */
+
+enum status group_data_recover_alone(struct group_data *data)
+{
+    char path[GROUP_PATH_SIZE];
+    char address[REPLICA_ADDRESS_SIZE];
+    char *error = NULL;
+    group_data_path(data, "log", path);
+    replica_address_format(group_settings_member(data->group, data->settings->node_id)->raft_host,
+                           address);
+    struct replica_recover_options options = {
+        .log = data->log,
+        .group = replica_group_identity(name_slice(&data->settings->cluster),
+                                        name_slice(&data->group->name)),
+        .id = data->settings->node_id,
+        .address = address,
+        .segment_size = SEGMENT_SIZE,
+    };
+    // What was copied for the group as it was is no beginning of a copy of what it becomes.
+    char copy[GROUP_PATH_SIZE];
+    group_data_path(data, "copy", copy);
+    enum status status = tree_remove(copy);
+    if (status == STATUS_OK) {
+        status = directory_posix_open(path, &options.directory);
+    }
+    if (status == STATUS_OK) {
+        status = replica_recover_alone(&options, &error);
+        directory_posix_close(&options.directory);
+    }
+    if (status != STATUS_OK) {
+        log_error(data->log, "cannot become the only member", "%s",
+                  error != NULL ? error : status_text(status));
+    }
+    free(error);
+    return status;
+}

@@ -1,0 +1,34 @@
+/* Verifies the store from disk, a step at a time in the thread pool, and saves how far this scrub
+ * and the log's have come in <group>/scrub, so that both resume after a restart. Corruption shows
+ * in kv_damaged(). Loop thread only. */
+#ifndef BROKER_HOST_STORAGE_STORE_SCRUB_H
+#define BROKER_HOST_STORAGE_STORE_SCRUB_H
+
+#include "common/store/kv.h"
+
+#include <uv.h>
+
+struct group_host;
+
+struct store_scrub {
+    uint64_t passes; /* Since the group was opened. */
+    uint64_t bytes;
+    uint64_t log_index; /* Where the log's scrub resumes; 0: at the beginning. */
+
+    struct kv_cursor cursor; /* private from here */
+    uint64_t due_ms;
+    uint64_t pass_bytes;
+    uint64_t save_due_ms;
+    bool unsaved;
+    bool busy;
+    enum status status;
+    uv_work_t work;
+};
+
+/* Loads the saved progress; blocks. Without a valid file both scrubs start over. */
+void store_scrub_open(struct group_host *host);
+void store_scrub_tick(struct group_host *host, uint64_t now);
+/* Saves the progress; blocks. The loop must have ended. */
+void store_scrub_close(struct group_host *host);
+
+#endif
