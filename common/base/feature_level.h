@@ -6,7 +6,8 @@
 enum {
     FEATURE_LEVEL_1 = 1, /* The first release, which advertises no level. */
     FEATURE_LEVEL_2 = 2,
-    FEATURE_LEVEL_SUPPORTED = FEATURE_LEVEL_2,
+    FEATURE_LEVEL_3 = 3,
+    FEATURE_LEVEL_SUPPORTED = FEATURE_LEVEL_3,
 };
 
 #endif

@@ -78,8 +78,8 @@ class SecuredCluster(Cluster):
         return super().cli(*arguments, *signed, **options)
 
     def wait_ready(self, seconds=30.0):
-        wait_for("feature level 2", lambda: all(
-            (self.status(node, group) or {}).get("featureLevel", 0) >= 2
+        wait_for("feature level 3", lambda: all(
+            (self.status(node, group) or {}).get("featureLevel", 0) >= 3
             for node in self.nodes if self.running(node) for group in self.group_names), seconds)
         super().wait_ready(seconds)
 

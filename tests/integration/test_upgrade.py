@@ -87,7 +87,7 @@ class Upgrade(unittest.TestCase):
                 restart(node, program)
                 self.assertEqual(levels(cluster), {1})
             restart(1, new)
-            wait_for("feature level 2", lambda: levels(cluster) == {2})
+            wait_for("feature level 3", lambda: levels(cluster) == {3})
             all_groups_take_writes()
             for sender in senders:
                 sender.stopping.set()
@@ -130,7 +130,7 @@ class Upgrade(unittest.TestCase):
             cluster.kill(1)
             del cluster.settings["featureLevelMax"]
             cluster.start(1)
-            wait_for("feature level 2", lambda: levels(cluster) == {2})
+            wait_for("feature level 3", lambda: levels(cluster) == {3})
 
             self.assertIn("plain", cluster.cli("message", "query", "T", "key", "-o", "json"))
             cluster.cli("message", "ack", "T", "Pop", popped[0]["handle"])

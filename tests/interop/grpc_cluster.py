@@ -49,7 +49,7 @@ class GrpcCluster(Cluster):
 
     def wait_ready(self, seconds=60.0):
         wait_for("feature level 2", lambda: all(
-            (self.status(node, group) or {}).get("featureLevel", 0) >= 2
+            (self.status(node, group) or {}).get("featureLevel", 0) >= 3
             for node in self.nodes if self.running(node) for group in self.group_names), seconds)
         super().wait_ready(seconds)
 
