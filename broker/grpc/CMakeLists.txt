@@ -13,7 +13,7 @@ target_include_directories(raftmq_grpc_schema SYSTEM PUBLIC ${CMAKE_CURRENT_BINA
 target_link_libraries(raftmq_grpc_schema PUBLIC PkgConfig::GRPC_LIBRARIES)
 
 # The gateway does no I/O; service.c gives it a thread and sockets.
-file(GLOB GATEWAY_SOURCES CONFIGURE_DEPENDS *.c)
+file(GLOB_RECURSE GATEWAY_SOURCES CONFIGURE_DEPENDS *.c)
 list(FILTER GATEWAY_SOURCES EXCLUDE REGEX "/service\\.c$")
 raftmq_library(raftmq_gateway SOURCES ${GATEWAY_SOURCES}
                LINK raftmq_grpc_schema raftmq_core raftmq_client)

@@ -1,24 +1,35 @@
 #include "broker/grpc/gateway.h"
-#include "broker/grpc/http2.h"
-#include "broker/grpc/leases.h"
-#include "broker/grpc/session.h"
-#include "broker/grpc/topics.h"
+#include "broker/grpc/deliveries/leases.h"
+#include "broker/grpc/methods/methods.h"
+#include "broker/grpc/sessions/session.h"
+#include "broker/grpc/sessions/topics.h"
+#include "broker/grpc/transport/http2.h"
 
 enum { SWEEP_PERIOD_MS = 1000, ANNOUNCE_MS = 500, FINISH_MAX_MS = 2000, DRAIN_TURN_MS = 20 };
+
+static const struct gateway_handlers handlers = {
+    .find_method = method_find,
+    .run_call = method_run,
+    .count_call = method_count,
+    .detach_call = session_detach,
+    .close_connection = sessions_disconnect,
+    .check_transaction = recover_orphaned_transaction,
+};
 
 void gateway_init(struct gateway *gateway, const struct gateway_ports *ports,
                   const struct settings *settings, struct random random)
 {
-    *gateway = (struct gateway){.ports = ports, .settings = settings, .random = random};
+    *gateway = (struct gateway){
+        .ports = ports, .handlers = &handlers, .settings = settings, .random = random};
     list_init(&gateway->connections);
     list_init(&gateway->unflushed);
     list_init(&gateway->leases);
-    catalog_init(gateway);
+    catalog_init(&gateway->catalog, ports, settings);
 }
 
 static void sweep(struct gateway *gateway)
 {
-    catalog_refresh(gateway);
+    catalog_refresh(&gateway->catalog);
     topics_expire(gateway);
     leases_renew(gateway);
     LIST_FOREACH(at, &gateway->connections)

@@ -1,5 +1,6 @@
 #include "broker/grpc/service.h"
-#include "broker/grpc/http2.h"
+#include "broker/grpc/gateway.h"
+#include "broker/grpc/transport/http2.h"
 #include "broker/host/links/group_tls.h"
 #include "common/base/config.h"
 #include "common/base/descriptors.h"
@@ -106,7 +107,7 @@ static void *port_dial(void *context, struct link *link, struct host host)
     if (!descriptor_take_client()) {
         return NULL;
     }
-    bool nameserver = link->target == &service->gateway.catalog.nameservers;
+    bool nameserver = link == &service->gateway.catalog.nameservers.link;
     const struct remote_options options = {
         .loop = &service->loop,
         .rpc = service->rpc,

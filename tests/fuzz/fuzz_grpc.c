@@ -2,7 +2,8 @@
  * leak, and gateway_close() asserts that all memory was accounted for.
  *
  * A step is a kind, an argument, a two-byte length and a payload. */
-#include "broker/grpc/http2.h"
+#include "broker/grpc/gateway.h"
+#include "broker/grpc/transport/http2.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/broker_harness.h"
 

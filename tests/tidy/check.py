@@ -74,6 +74,7 @@ LEVELS = {
     "broker/machine/": ["operations state", "segments", "queues", "consumers delays",
                         "transactions", "metadata retention"],
     "broker/host/": ["rules storage links clients", "health", "members", "recovery", "monitor"],
+    "broker/grpc/": ["format links", "transport deliveries", "sessions", "methods"],
     "broker/core/": ["config", "channel", "access", "replication read stats", "metadata txn",
                      "produce", "consume", "manage"],
     "raft-glue/": ["disk", "log", "state", "wire", "replica", "net"],
@@ -82,7 +83,7 @@ LEVELS = {
 }
 # Here one header of the parent declares the functions of many sub-folders, so includes prove
 # little: a sub-folder may also call only itself and lower levels, and never the parent's files.
-CALLS_BY_LEVEL = ["broker/machine/", "broker/host/"]
+CALLS_BY_LEVEL = ["broker/machine/", "broker/host/", "broker/grpc/"]
 LIBRARIES = {"uv.h", "raft.h", "rocksdb/c.h", "msgpack.h", "jansson.h", "zlib.h", "xxhash.h",
              "lz4frame.h", "zstd.h", "microhttpd.h", "sqlite3.h", "openssl", "yaml.h"}
 

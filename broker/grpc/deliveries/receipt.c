@@ -1,0 +1,73 @@
+#include "broker/grpc/deliveries/receipt.h"
+#include "common/remoting/names.h"
+
+#include <inttypes.h>
+
+enum { RETURN_AFTER_MS = 1000 };
+
+static struct slice move_to_arena(struct buf *text, struct arena *arena)
+{
+    struct slice copy = arena_copy(arena, buf_slice(text));
+    buf_close(text);
+    return copy;
+}
+
+struct slice receipt_format(const struct receipt *receipt, struct arena *arena)
+{
+    struct buf text = {0};
+    pop_handle_format(&receipt->handle, &text);
+    buf_printf(&text, " %" PRId64, receipt->position);
+    return move_to_arena(&text, arena);
+}
+
+bool receipt_parse(const struct catalog *catalog, struct slice text, struct receipt *receipt)
+{
+    const uint8_t *space = memrchr(text.data, ' ', text.size);
+    if (space == NULL || text.size > POP_HANDLE_SIZE_MAX) {
+        return false;
+    }
+    size_t size = (size_t)(space - text.data);
+    if (!pop_handle_parse(slice_of(text.data, size), &receipt->handle) ||
+        !decimal_parse(slice_from(text, size + 1), &receipt->position)) {
+        return false;
+    }
+    receipt->target = catalog_find(catalog, receipt->handle.broker);
+    return receipt->target != NULL;
+}
+
+void receipt_draft(const struct receipt *receipt, int32_t code, struct arena *arena,
+                   struct draft *draft)
+{
+    struct pop_handle handle = receipt->handle;
+    struct slice topic = receipt->topic;
+    struct name retry;
+    struct buf text = {0};
+    if (handle.kind == POP_KIND_RETRY && topic_retry_of(receipt->group, &retry)) {
+        topic = arena_copy(arena, name_slice(&retry));
+        handle.kind = POP_KIND_TOPIC;
+    }
+    pop_handle_format(&handle, &text);
+    draft_init(draft, code);
+    draft_text(draft, "consumerGroup", receipt->group);
+    draft_text(draft, "topic", topic);
+    draft_text(draft, "extraInfo", move_to_arena(&text, arena));
+    draft_number(draft, "queueId", handle.queue_id);
+    draft_number(draft, "offset", handle.offset);
+}
+
+void receipt_draft_renewal(const struct receipt *receipt, int64_t invisible_ms, struct arena *arena,
+                           struct draft *draft)
+{
+    receipt_draft(receipt, REQUEST_CHANGE_MESSAGE_INVISIBLETIME, arena, draft);
+    draft_number(draft, "invisibleTime", invisible_ms);
+    draft_flag(draft, "keepHandle", true);
+}
+
+void receipt_return(const struct receipt *receipt)
+{
+    struct arena arena = {0};
+    struct draft draft;
+    receipt_draft_renewal(receipt, RETURN_AFTER_MS, &arena, &draft);
+    link_notify(&receipt->target->link, &draft);
+    arena_close(&arena);
+}

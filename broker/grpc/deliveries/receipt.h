@@ -1,0 +1,35 @@
+/* Receipt handles: a pop handle, a space and the message's log position. They name the broker
+ * group and refer only to its replicated state, so every node accepts them. Gateway thread. */
+#ifndef BROKER_GRPC_DELIVERIES_RECEIPT_H
+#define BROKER_GRPC_DELIVERIES_RECEIPT_H
+
+#include "broker/grpc/links/catalog.h"
+#include "common/base/arena.h"
+#include "common/remoting/pop_handle.h"
+
+enum { RECEIPT_INVISIBLE_MAX_MS = 12 * 3600 * 1000 };
+
+/* A delivery. It borrows the names. */
+struct receipt {
+    struct target *target;
+    struct slice group;
+    struct slice topic;
+    struct pop_handle handle; /* POP_KIND_RETRY: from the group's retry topic instead. */
+    int64_t position;
+};
+
+struct slice receipt_format(const struct receipt *receipt, struct arena *arena);
+/* Fills all but the names; false if the text is no handle of this cluster. */
+bool receipt_parse(const struct catalog *catalog, struct slice text, struct receipt *receipt);
+
+/* Begin an ACK_MESSAGE or CHANGE_MESSAGE_INVISIBLETIME, which borrows from the arena. */
+void receipt_draft(const struct receipt *receipt, int32_t code, struct arena *arena,
+                   struct draft *draft);
+/* A whole request that changes the invisible time and leaves the handle valid. */
+void receipt_draft_renewal(const struct receipt *receipt, int64_t invisible_ms, struct arena *arena,
+                           struct draft *draft);
+
+/* No consumer has the message: make it visible again soon. Best effort, with the node's rights. */
+void receipt_return(const struct receipt *receipt);
+
+#endif

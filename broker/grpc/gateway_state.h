@@ -1,0 +1,65 @@
+/* The state that the gateway's parts share. gateway.c owns it. Gateway thread. */
+#ifndef BROKER_GRPC_GATEWAY_STATE_H
+#define BROKER_GRPC_GATEWAY_STATE_H
+
+#include "broker/grpc/links/catalog.h"
+#include "common/base/heap.h"
+#include "common/base/map.h"
+#include "common/base/random.h"
+
+struct call;
+struct connection;
+struct session;
+
+/* How the lower levels reach the higher ones. gateway.c fills it in. */
+struct gateway_handlers {
+    /* By HTTP path; NULL if it is not implemented. */
+    const struct method *(*find_method)(struct slice path);
+    /* A request is complete, or a stream has opened. Passes the call on; see call.h. */
+    void (*run_call)(struct call *call);
+    /* Called once for each call, with its outcome. */
+    void (*count_call)(const struct call *call, enum call_result result);
+    /* The call's metadata is about to be freed. May be called again for the same call. */
+    void (*detach_call)(struct call *call);
+    /* Precedes the cancellation of the connection's calls. */
+    void (*close_connection)(struct connection *connection);
+    /* A broker group's CHECK_TRANSACTION_STATE for a client. Borrows the request. */
+    void (*check_transaction)(struct session *session, struct target *target,
+                              const struct command *check);
+};
+
+enum gateway_state {
+    GATEWAY_SERVING,
+    GATEWAY_ANNOUNCING, /* Clients were told to leave; calls already on their way are accepted. */
+    GATEWAY_FINISHING,  /* No new calls. */
+    GATEWAY_CLOSING,
+};
+
+struct gateway {
+    const struct gateway_ports *ports;
+    const struct gateway_handlers *handlers;
+    const struct settings *settings;
+    struct random random;
+    struct catalog catalog;
+    struct map topics;
+    struct list connections;
+    struct list unflushed; /* Connections with output. */
+    struct heap timers;    /* Of calls. */
+    uint64_t timer_sequence;
+    struct list leases; /* By time of renewal. */
+    size_t lease_count;
+    size_t session_count;
+    size_t held;           /* Bytes held by all calls and sessions, */
+    size_t held_anonymous; /* and by connections that have not authenticated. */
+    size_t running_calls;  /* Except Telemetry streams, which never end. */
+    uint64_t sweep_ms;
+    enum gateway_state state;
+    uint64_t state_end_ms; /* Of ANNOUNCING and FINISHING. */
+};
+
+static inline uint64_t gateway_now(const struct gateway *gateway)
+{
+    return clock_monotonic_ms(gateway->ports->clock);
+}
+
+#endif

@@ -1,0 +1,83 @@
+#include "broker/grpc/links/link.h"
+#include "common/remoting/extension.h"
+
+/* After losing a connection that lasted this long, start again with the preferred address. */
+enum { STABLE_MS = 30000 };
+
+/* Gives up the node's rights, so no request of a client may precede it. */
+static bool introduce_client(struct link *link)
+{
+    struct draft hello;
+    char host[HOST_TEXT_SIZE];
+    draft_init(&hello, REQUEST_RAFTMQ_GATEWAY_HELLO);
+    draft_text(&hello, FIELD_FORWARD_HOST, slice_text(host_text(*link->client, host)));
+    return link->ports->request(link->remote, &hello.command, 0, NULL, NULL);
+}
+
+static void dial(struct link *link)
+{
+    const struct gateway_ports *ports = link->ports;
+    const struct link_addresses *addresses = link->addresses;
+    if (link->closed || addresses->count == 0) {
+        return;
+    }
+    link->dialed_ms = clock_monotonic_ms(ports->clock);
+    link->remote =
+        ports->dial(ports->context, link, addresses->hosts[link->attempt % addresses->count]);
+    if (link->remote != NULL && link->client != NULL && !introduce_client(link)) {
+        link_on_lost(link);
+    }
+}
+
+void link_request(struct link *link, struct draft *draft, uint64_t timeout_ms, link_cb *done,
+                  void *context)
+{
+    bool fresh = link->remote == NULL;
+    if (fresh) {
+        dial(link);
+    }
+    if (link->remote != NULL &&
+        link->ports->request(link->remote, &draft->command, timeout_ms, done, context)) {
+        return;
+    }
+    if (fresh && link->remote != NULL) {
+        link_on_lost(link);
+    }
+    if (done != NULL) {
+        done(context, STATUS_CONNECT_FAILED, NULL);
+    }
+}
+
+void link_notify(struct link *link, struct draft *draft)
+{
+    link_request(link, draft, 0, NULL, NULL);
+}
+
+static void hang_up(struct link *link)
+{
+    if (link->remote != NULL) {
+        link->ports->hang_up(link->remote);
+        link->remote = NULL;
+    }
+}
+
+void link_disconnect(struct link *link)
+{
+    link->closed = true;
+    hang_up(link);
+}
+
+void link_on_lost(struct link *link)
+{
+    hang_up(link);
+    link->attempt = clock_monotonic_ms(link->ports->clock) - link->dialed_ms > STABLE_MS
+                        ? 0
+                        : link->attempt + 1;
+}
+
+void link_on_request(struct link *link, const struct command *request)
+{
+    if (link->on_request != NULL) {
+        link->on_request(link, request);
+    }
+}

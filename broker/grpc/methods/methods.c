@@ -1,0 +1,112 @@
+#include "broker/grpc/methods/methods.h"
+#include "broker/grpc/sessions/session.h"
+#include "broker/grpc/sessions/upstream.h"
+#include "broker/grpc/transport/budget.h"
+#include "common/base/utf8.h"
+#include "common/remoting/names.h"
+
+#define SERVICE_PATH "/apache.rocketmq.v2.MessagingService/"
+
+enum { STARTUP_PAUSE_MS = 20 };
+
+static const struct method methods[] = {
+    {"SendMessage", METHOD_UNARY, &pb__send_message_request__descriptor, rpc_send_message, true},
+    {"AckMessage", METHOD_UNARY, &pb__ack_message_request__descriptor, rpc_ack, false},
+    {"ReceiveMessage", METHOD_LONG_POLL, &pb__receive_message_request__descriptor, rpc_receive,
+     false},
+    {"EndTransaction", METHOD_UNARY, &pb__end_transaction_request__descriptor, rpc_end_transaction,
+     false},
+    {"ChangeInvisibleDuration", METHOD_UNARY, &pb__change_invisible_duration_request__descriptor,
+     rpc_change_invisible, false},
+    {"ForwardMessageToDeadLetterQueue", METHOD_UNARY, &pb__dead_letter_request__descriptor,
+     rpc_dead_letter, false},
+    {"RecallMessage", METHOD_UNARY, &pb__recall_message_request__descriptor, rpc_recall, false},
+    {"QueryRoute", METHOD_UNARY, &pb__query_route_request__descriptor, rpc_query_route, false},
+    {"QueryAssignment", METHOD_UNARY, &pb__query_assignment_request__descriptor,
+     rpc_query_assignment, false},
+    {"Heartbeat", METHOD_UNARY, &pb__client_request__descriptor, rpc_heartbeat, false},
+    {"NotifyClientTermination", METHOD_UNARY, &pb__client_request__descriptor, rpc_terminate,
+     false},
+    {"Telemetry", METHOD_STREAM, &pb__telemetry_command__descriptor, rpc_telemetry, false},
+};
+
+const struct method *method_find(struct slice path)
+{
+    if (!slice_starts_with(path, SERVICE_PATH)) {
+        return NULL;
+    }
+    for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
+        if (slice_equals_text(slice_from(path, strlen(SERVICE_PATH)), methods[i].name)) {
+            return &methods[i];
+        }
+    }
+    return NULL;
+}
+
+void method_count(const struct call *call, enum call_result result)
+{
+    enum { OTHER = GATEWAY_METHOD_SLOTS - 1 };
+    _Static_assert(sizeof methods / sizeof methods[0] == OTHER, "a slot for each method");
+    struct gateway_stats *stats = call->gateway->ports->stats;
+    if (stats != NULL) {
+        struct method_stats *slot =
+            &stats->methods[call->method == NULL ? OTHER : call->method - methods];
+        slot->name = call->method == NULL ? "(other)" : call->method->name;
+        slot->calls[result]++;
+    }
+}
+
+static void on_authenticated(struct call *call)
+{
+    call->session->authenticated = true;
+    budget_admit(call->connection);
+    call->method->run(call);
+}
+
+void method_run(struct call *call)
+{
+    struct name id;
+    if (call->client_id.size == 0 || !name_set(&id, call->client_id) ||
+        !utf8_valid(call->client_id)) {
+        CALL_FAIL(call, CLIENT_ID_REQUIRED, "x-mq-client-id must be text of 1 to %d bytes",
+                  NAME_MAX_SIZE);
+    } else if (!call->gateway->catalog.ready) {
+        call_wait(call, NULL, STARTUP_PAUSE_MS, method_run);
+    } else if (call->session == NULL && !session_attach(call)) {
+        CALL_FAIL(call, TOO_MANY_REQUESTS, "too many clients on this connection or node");
+    } else if (!call->session->authenticated || call->method->kind == METHOD_STREAM) {
+        // Brokers check every request again. This check guards the gateway's own state.
+        upstream_authorize(call, "", NULL, NULL, on_authenticated);
+    } else {
+        call->method->run(call);
+    }
+}
+
+bool require_topic(struct call *call, const Pb__Resource *topic)
+{
+    if (topic != NULL && topic_name_valid(proto_name(topic))) {
+        return true;
+    }
+    CALL_FAIL(call, ILLEGAL_TOPIC, "a topic name has 1 to %d characters of A-Z a-z 0-9 _ - %% |",
+              TOPIC_NAME_MAX);
+    return false;
+}
+
+bool require_group(struct call *call, const Pb__Resource *group)
+{
+    if (group != NULL && group_name_valid(proto_name(group))) {
+        return true;
+    }
+    CALL_FAIL(call, ILLEGAL_CONSUMER_GROUP,
+              "a consumer group name has 1 to %zu characters of A-Z a-z 0-9 _ - %% |",
+              GROUP_NAME_MAX - strlen(RETRY_PREFIX));
+    return false;
+}
+
+Pb__Status *batch_status(struct call *call, Pb__Status *earlier, Pb__Status *entry)
+{
+    return earlier == NULL || earlier->code == entry->code
+               ? entry
+               : proto_status(&call->arena, PB__CODE__MULTIPLE_RESULTS,
+                              "the entries have different results");
+}

@@ -1,0 +1,224 @@
+/* AckMessage, ChangeInvisibleDuration and ForwardMessageToDeadLetterQueue.
+ *
+ * Push consumers repeat the first two until they get OK or INVALID_RECEIPT_HANDLE, and the third
+ * until they get OK. A delivery that is over must therefore end with those codes. */
+#include "broker/grpc/deliveries/leases.h"
+#include "broker/grpc/methods/methods.h"
+#include "broker/grpc/sessions/session.h"
+#include "broker/grpc/sessions/upstream.h"
+
+struct settling {
+    struct receipt receipt;
+    bool maybe_acked; /* An earlier attempt had an unknown outcome. */
+    Pb__AckMessageResponse *acks;
+};
+
+/* NULL if the call has failed. */
+static struct settling *begin(struct call *call, const Pb__Resource *group,
+                              const Pb__Resource *topic)
+{
+    if (!require_group(call, group) || !require_topic(call, topic)) {
+        return NULL;
+    }
+    struct settling *settling = arena_alloc(&call->arena, sizeof *settling);
+    settling->receipt.group = proto_name(group);
+    settling->receipt.topic = proto_name(topic);
+    call->work = settling;
+    return settling;
+}
+
+/* Parse the handle and stop renewing it. NULL on success. */
+static Pb__Status *take_handle(struct call *call, ProtobufCBinaryData handle)
+{
+    struct settling *settling = call->work;
+    if (!receipt_parse(&call->gateway->catalog, proto_slice(handle), &settling->receipt)) {
+        return proto_status(&call->arena, PB__CODE__INVALID_RECEIPT_HANDLE,
+                            "this cluster did not issue that receipt handle");
+    }
+    lease_end(&call->session->leases, &settling->receipt);
+    return NULL;
+}
+
+static Pb__Status *delivery_status(struct call *call, const struct command *response)
+{
+    Pb__Status *status = upstream_status(call, response);
+    if (status->code == PB__CODE__TOPIC_NOT_FOUND || status->code == PB__CODE__BAD_REQUEST) {
+        status->code = PB__CODE__INVALID_RECEIPT_HANDLE;
+    }
+    return status;
+}
+
+static void send_ack(struct call *call, call_response_step *step)
+{
+    struct settling *settling = call->work;
+    struct draft draft;
+    receipt_draft(&settling->receipt, REQUEST_ACK_MESSAGE, &call->arena, &draft);
+    upstream_ask(call, settling->receipt.target, &draft, step);
+}
+
+static void ack_next(struct call *call);
+
+static void end_entry(struct call *call, Pb__Status *status)
+{
+    const Pb__AckMessageRequest *request = call->request;
+    struct settling *settling = call->work;
+    Pb__AckMessageResponse *acks = settling->acks;
+    Pb__AckMessageResultEntry *entry = PROTO_NEW(&call->arena, ack_message_result_entry);
+    entry->message_id = request->entries[acks->n_entries]->message_id;
+    entry->receipt_handle = request->entries[acks->n_entries]->receipt_handle;
+    entry->status = status;
+    acks->status = batch_status(call, acks->status, status);
+    acks->entries[acks->n_entries++] = entry;
+    settling->maybe_acked = false;
+    if (acks->n_entries < request->n_entries) {
+        call_wait(call, NULL, 0, ack_next);
+    } else {
+        call_reply(call, &acks->base);
+    }
+}
+
+static void on_acked(struct call *call, const struct command *response)
+{
+    struct settling *settling = call->work;
+    if (upstream_unavailable(response) && response->code != UPSTREAM_NOT_SENT) {
+        settling->maybe_acked = true;
+    }
+    if (!upstream_retry(call, response, ack_next)) {
+        bool repeated =
+            settling->maybe_acked && response->code == status_response_code(STATUS_DELIVERY_OVER);
+        end_entry(call, repeated
+                            ? proto_status(
+                                  &call->arena, PB__CODE__INVALID_RECEIPT_HANDLE,
+                                  "the delivery ended during a failover, probably by this request")
+                            : delivery_status(call, response));
+    }
+}
+
+static void ack_next(struct call *call)
+{
+    const Pb__AckMessageRequest *request = call->request;
+    const struct settling *settling = call->work;
+    Pb__Status *error =
+        take_handle(call, request->entries[settling->acks->n_entries]->receipt_handle);
+    if (error != NULL) {
+        end_entry(call, error);
+    } else {
+        send_ack(call, on_acked);
+    }
+}
+
+void rpc_ack(struct call *call)
+{
+    const Pb__AckMessageRequest *request = call->request;
+    if (request->n_entries == 0 || request->n_entries > CALL_ENTRIES_MAX) {
+        CALL_FAIL(call, BAD_REQUEST, "a request must have 1 to %d entries", CALL_ENTRIES_MAX);
+        return;
+    }
+    struct settling *settling = begin(call, request->group, request->topic);
+    if (settling != NULL) {
+        settling->acks = PROTO_NEW(&call->arena, ack_message_response);
+        settling->acks->entries =
+            arena_array(&call->arena, request->n_entries, sizeof(Pb__AckMessageResultEntry *));
+        ack_next(call);
+    }
+}
+
+/* A failure echoes the old handle: Python stores the response's before it reads the status. */
+static void reply_changed(struct call *call, Pb__Status *status)
+{
+    const Pb__ChangeInvisibleDurationRequest *request = call->request;
+    const struct settling *settling = call->work;
+    Pb__ChangeInvisibleDurationResponse *response =
+        PROTO_NEW(&call->arena, change_invisible_duration_response);
+    response->status = status;
+    response->receipt_handle = status->code == PB__CODE__OK
+                                   ? proto_bytes(receipt_format(&settling->receipt, &call->arena))
+                                   : request->receipt_handle;
+    call_reply(call, &response->base);
+}
+
+static void on_changed(struct call *call, const struct command *response)
+{
+    struct settling *settling = call->work;
+    if (!upstream_retry(call, response, rpc_change_invisible)) {
+        settling->receipt.handle.pop_ms = (uint64_t)field_number(response, "popTime");
+        settling->receipt.handle.invisible_ms = (uint64_t)field_number(response, "invisibleTime");
+        reply_changed(call, delivery_status(call, response));
+    }
+}
+
+void rpc_change_invisible(struct call *call)
+{
+    const Pb__ChangeInvisibleDurationRequest *request = call->request;
+    int64_t invisible_ms = proto_ms(request->invisible_duration);
+    struct settling *settling = begin(call, request->group, request->topic);
+    Pb__Status *error;
+    if (settling == NULL) {
+        return;
+    }
+    if (request->suspend) {
+        error = proto_status(&call->arena, PB__CODE__NOT_IMPLEMENTED, "suspend is not implemented");
+    } else if (invisible_ms < 0) {
+        error = proto_status(&call->arena, PB__CODE__ILLEGAL_INVISIBLE_TIME,
+                             "the invisible duration is missing or negative");
+    } else {
+        error = take_handle(call, request->receipt_handle);
+    }
+    if (error != NULL) {
+        reply_changed(call, error);
+        return;
+    }
+    struct draft draft;
+    receipt_draft(&settling->receipt, REQUEST_CHANGE_MESSAGE_INVISIBLETIME, &call->arena, &draft);
+    draft_number(&draft, "invisibleTime", invisible_ms);
+    upstream_ask(call, settling->receipt.target, &draft, on_changed);
+}
+
+static void reply_forwarded(struct call *call, const struct command *response)
+{
+    Pb__Status *status = delivery_status(call, response);
+    call_reply_status(
+        call, status->code == PB__CODE__INVALID_RECEIPT_HANDLE ? proto_ok(&call->arena) : status);
+}
+
+static void on_dead_letter_stored(struct call *call, const struct command *response)
+{
+    if (response->code == RESPONSE_SUCCESS) {
+        send_ack(call, reply_forwarded);
+    } else {
+        call_reply_status(call, upstream_status(call, response));
+    }
+}
+
+static void on_delivery_confirmed(struct call *call, const struct command *response)
+{
+    const struct settling *settling = call->work;
+    if (response->code != RESPONSE_SUCCESS) {
+        reply_forwarded(call, response);
+        return;
+    }
+    struct draft draft;
+    draft_init(&draft, REQUEST_CONSUMER_SEND_MSG_BACK);
+    draft_text(&draft, "group", settling->receipt.group);
+    draft_number(&draft, "offset", settling->receipt.position);
+    draft_number(&draft, "delayLevel", -1);
+    upstream_ask(call, settling->receipt.target, &draft, on_dead_letter_stored);
+}
+
+/* Renew, store, acknowledge. The renewal fails if the request is a repeat. */
+void rpc_dead_letter(struct call *call)
+{
+    const Pb__DeadLetterRequest *request = call->request;
+    struct settling *settling = begin(call, request->group, request->topic);
+    if (settling == NULL) {
+        return;
+    }
+    Pb__Status *error = take_handle(call, request->receipt_handle);
+    if (error != NULL) {
+        call_reply_status(call, error);
+        return;
+    }
+    struct draft draft;
+    receipt_draft_renewal(&settling->receipt, LEASE_INVISIBLE_MS, &call->arena, &draft);
+    upstream_ask(call, settling->receipt.target, &draft, on_delivery_confirmed);
+}

@@ -1,0 +1,228 @@
+/* SendMessage and RecallMessage. The gateway chooses the queue: a request does not name its broker
+ * group, and SDKs hash FIFO keys differently. */
+#include "broker/core/produce/recall_handle.h"
+#include "broker/grpc/format/transaction_token.h"
+#include "broker/grpc/format/translate.h"
+#include "broker/grpc/methods/methods.h"
+#include "broker/grpc/sessions/session.h"
+#include "broker/grpc/sessions/topics.h"
+#include "broker/grpc/sessions/upstream.h"
+
+struct outgoing {
+    const Pb__Message *message;
+    struct slice properties;
+    struct target *target;
+    int32_t queue_id;
+};
+
+/* The messages of a batch are stored one after the other, up to the first failure. */
+struct sending {
+    size_t count;
+    struct outgoing *messages;
+    Pb__SendMessageResponse *response;
+};
+
+static void send_next(struct call *call);
+
+static struct outgoing *current(const struct sending *sending)
+{
+    return &sending->messages[sending->response->n_entries];
+}
+
+static Pb__SendResultEntry *add_entry(struct call *call, Pb__Status *status)
+{
+    struct sending *sending = call->work;
+    Pb__SendMessageResponse *response = sending->response;
+    Pb__SendResultEntry *entry = PROTO_NEW(&call->arena, send_result_entry);
+    entry->status = status;
+    entry->message_id = current(sending)->message->system_properties->message_id;
+    response->status = batch_status(call, response->status, status);
+    response->entries[response->n_entries++] = entry;
+    return entry;
+}
+
+static void add_stored(struct call *call, const struct command *response, bool half)
+{
+    Pb__SendResultEntry *entry = add_entry(call, proto_ok(&call->arena));
+    entry->offset = field_number(response, "queueOffset");
+    entry->recall_handle = proto_text(&call->arena, field_text(response, "recallHandle"));
+    struct transaction_token token = {.broker = name_slice(&call->target->name),
+                                      .half_offset = entry->offset};
+    struct host host;
+    if (half && offset_message_id_parse(field_text(response, "msgId"), &host, &token.position) ==
+                    STATUS_OK) {
+        entry->transaction_id = proto_bytes(
+            transaction_token_format(&token, proto_slice(entry->message_id), &call->arena));
+    }
+}
+
+static void on_sent(struct call *call, const struct command *response)
+{
+    struct sending *sending = call->work;
+    Pb__MessageType type = translate_type(current(sending)->message->system_properties);
+    bool half = type == PB__MESSAGE_TYPE__TRANSACTION;
+    // A group deduplicates half messages. Whether to risk any other duplicate is the SDK's choice.
+    if ((half || response->code == UPSTREAM_NOT_SENT) &&
+        upstream_retry(call, response, send_next)) {
+        return;
+    }
+    if (response->code == RESPONSE_SUCCESS) {
+        add_stored(call, response, half);
+    } else {
+        Pb__Status *status = upstream_status(call, response);
+        if (type == PB__MESSAGE_TYPE__DELAY && response->code == RESPONSE_MESSAGE_ILLEGAL) {
+            status->code = PB__CODE__ILLEGAL_DELIVERY_TIME;
+        }
+        while (sending->response->n_entries < sending->count) {
+            add_entry(call, status);
+        }
+    }
+    if (sending->response->n_entries < sending->count) {
+        send_next(call);
+    } else {
+        call_reply(call, &sending->response->base);
+    }
+}
+
+static void send_next(struct call *call)
+{
+    const struct outgoing *outgoing = current(call->work);
+    const Pb__Message *message = outgoing->message;
+    bool half = message->system_properties->message_type == PB__MESSAGE_TYPE__TRANSACTION;
+    int64_t born_ms = proto_ms(message->system_properties->born_timestamp);
+    struct draft draft;
+    draft_init(&draft, REQUEST_SEND_MESSAGE_V2); // The letters are those of send_header.c.
+    draft_text(&draft, "a", proto_name(message->topic));
+    draft_text(&draft, "b", proto_name(message->topic));
+    draft_number(&draft, "e", outgoing->queue_id);
+    draft_number(&draft, "f", half ? SYS_FLAG_PREPARED : 0);
+    draft_number(&draft, "g",
+                 born_ms >= 0 ? born_ms : (int64_t)clock_wall_ms(call->gateway->ports->clock));
+    draft_number(&draft, "h", 0);
+    draft_text(&draft, "i", outgoing->properties);
+    draft.command.body = proto_slice(message->body);
+    upstream_ask(call, outgoing->target, &draft, on_sent);
+}
+
+/* NULL if the message can be sent. */
+static Pb__Status *prepare(struct call *call, struct topic_view *view, struct outgoing *outgoing)
+{
+    const Pb__Message *message = outgoing->message;
+    struct arena *arena = &call->arena;
+    uint32_t body_max = call->gateway->settings->message_body_max;
+    if (!slice_equals(proto_name(message->topic), name_slice(&view->name))) {
+        return proto_status(arena, PB__CODE__MESSAGE_CORRUPTED, "a batch must have one topic");
+    }
+    if (message->body.len == 0) {
+        return proto_status(arena, PB__CODE__MESSAGE_BODY_EMPTY, "the body is empty");
+    }
+    if (message->body.len > body_max) {
+        return proto_status(arena, PB__CODE__MESSAGE_BODY_TOO_LARGE,
+                            "the body has %zu bytes; maxMessageSize is %u", message->body.len,
+                            body_max);
+    }
+    Pb__Status *error = translate_to_stored(arena, message, &outgoing->properties);
+    if (error != NULL) {
+        return error;
+    }
+    outgoing->target = topic_choose_queue(
+        view, proto_slice(message->system_properties->message_group), &outgoing->queue_id);
+    if (outgoing->target == NULL) {
+        return proto_status(arena, PB__CODE__FORBIDDEN, "topic %s is not writable",
+                            view->name.text);
+    }
+    Pb__MessageType type = translate_type(message->system_properties);
+    Pb__MessageType accepted = view->shards[outgoing->target->index].type;
+    if (accepted != PB__MESSAGE_TYPE__MESSAGE_TYPE_UNSPECIFIED && accepted != type) {
+        return proto_status(
+            arena, PB__CODE__MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "topic %s has message.type=%s",
+            view->name.text,
+            protobuf_c_enum_descriptor_get_value(&pb__message_type__descriptor, (int)accepted)
+                ->name);
+    }
+    // An SDK may take minutes to list a new topic in its Settings.
+    if (session_publish(call->session, name_slice(&view->name))) {
+        session_register(call);
+    }
+    return NULL;
+}
+
+static enum topic_need need_of(const Pb__SendMessageRequest *request)
+{
+    for (size_t i = 0; i < request->n_messages; i++) {
+        const Pb__SystemProperties *system = request->messages[i]->system_properties;
+        if (system != NULL && system->message_group.len > 0) {
+            return TOPIC_COMPLETE;
+        }
+    }
+    return TOPIC_CACHED;
+}
+
+void rpc_send_message(struct call *call)
+{
+    const Pb__SendMessageRequest *request = call->request;
+    size_t count = request->n_messages;
+    if (count == 0 || count > CALL_ENTRIES_MAX) {
+        CALL_FAIL(call, BAD_REQUEST, "a request must have 1 to %d messages", CALL_ENTRIES_MAX);
+        return;
+    }
+    const Pb__Resource *topic = request->messages[0]->topic;
+    struct topic_view *view =
+        require_topic(call, topic)
+            ? topics_require(call, proto_name(topic), need_of(request), rpc_send_message)
+            : NULL;
+    if (view == NULL) {
+        return;
+    }
+    struct sending *sending = arena_alloc(&call->arena, sizeof *sending);
+    sending->count = count;
+    sending->messages = arena_array(&call->arena, count, sizeof *sending->messages);
+    sending->response = PROTO_NEW(&call->arena, send_message_response);
+    sending->response->entries = arena_array(&call->arena, count, sizeof(Pb__SendResultEntry *));
+    for (size_t i = 0; i < count; i++) {
+        sending->messages[i].message = request->messages[i];
+        Pb__Status *error = prepare(call, view, &sending->messages[i]);
+        if (error != NULL) {
+            call_reply_status(call, error);
+            return;
+        }
+    }
+    call->work = sending;
+    send_next(call);
+}
+
+static void on_recalled(struct call *call, const struct command *response)
+{
+    if (response->code == UPSTREAM_NOT_SENT && upstream_retry(call, response, rpc_recall)) {
+        return;
+    }
+    Pb__RecallMessageResponse *recalled = PROTO_NEW(&call->arena, recall_message_response);
+    recalled->status = upstream_status(call, response);
+    recalled->message_id = proto_text(&call->arena, field_text(response, "msgId"));
+    call_reply(call, &recalled->base);
+}
+
+void rpc_recall(struct call *call)
+{
+    const Pb__RecallMessageRequest *request = call->request;
+    struct slice text = proto_slice(request->recall_handle);
+    struct recall_handle handle;
+    struct buf scratch = {0};
+    struct target *target = NULL;
+    if (!require_topic(call, request->topic)) {
+        return;
+    }
+    if (text.size <= RECALL_HANDLE_SIZE_MAX && recall_handle_parse(text, &scratch, &handle)) {
+        target = catalog_find(&call->gateway->catalog, handle.broker);
+    }
+    buf_close(&scratch);
+    if (target == NULL) {
+        CALL_FAIL(call, BAD_REQUEST, "this cluster did not issue that recall handle");
+        return;
+    }
+    struct draft draft;
+    draft_init(&draft, REQUEST_RECALL_MESSAGE);
+    draft_text(&draft, "topic", proto_name(request->topic));
+    draft_text(&draft, "recallHandle", text);
+    upstream_ask(call, target, &draft, on_recalled);
+}

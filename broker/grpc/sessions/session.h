@@ -1,0 +1,70 @@
+/* One client on one connection. It has a remoting connection of its own to each broker group, so
+ * brokers authorize it, list it and check transactions with it as with any client.
+ * Gateway thread. */
+#ifndef BROKER_GRPC_SESSIONS_SESSION_H
+#define BROKER_GRPC_SESSIONS_SESSION_H
+
+#include "broker/grpc/deliveries/leases.h"
+#include "broker/grpc/transport/call.h"
+#include "common/remoting/retry_policy.h"
+
+struct cached_group {
+    struct name name;
+    bool fifo;
+    int32_t retries_max;
+    struct retry_policy retry_policy;
+    uint64_t expires_ms;
+};
+
+/* A client's own connection to one broker group. */
+struct session_link {
+    struct link link;
+    struct session *session;
+    struct target *target;
+    uint64_t retry_topic_due_ms; /* See rpc_receive.c. */
+};
+
+struct session {
+    struct map_node node;
+    struct name client_id;
+    struct gateway *gateway;
+    struct connection *connection; /* NULL once the session has closed. */
+    size_t references;             /* The connection, calls and watches. */
+    size_t charged;
+    uint64_t used_ms;
+    uint64_t terminations; /* NotifyClientTermination calls; each ends the pending receives. */
+    int32_t language;
+    bool authenticated;
+    struct session_link *links[TARGETS_MAX];
+    struct call *telemetry;        /* The newest open stream, or NULL. */
+    struct map published;          /* Topics, which are also its producer groups. */
+    struct buf consumer_heartbeat; /* Encoded from its Settings. */
+    struct cached_group group;
+    struct leases leases;
+    struct map watches;
+};
+
+/* Set call->session; false if there are too many. The client id must be valid. */
+bool session_attach(struct call *call);
+/* Harmless without a session. */
+void session_detach(struct call *call);
+void session_release(struct session *session);
+
+/* Close the idle sessions, or all. */
+void sessions_expire(struct connection *connection);
+void sessions_disconnect(struct connection *connection);
+
+/* Lives as long as the session. */
+struct session_link *session_link(struct session *session, struct target *target);
+
+/* Note a topic that the client sends to; true if it is new. */
+bool session_publish(struct session *session, struct slice topic);
+/* Note its consumer group. Without a subscription, brokers keep the one that they know. */
+void session_subscribe(struct session *session, struct slice group,
+                       const Pb__Subscription *subscription);
+
+/* Register the call's client at every broker group, or unregister it. */
+void session_register(struct call *call);
+void session_unregister(struct call *call, struct slice consumer_group);
+
+#endif

@@ -1,0 +1,207 @@
+#include "broker/grpc/sessions/topics.h"
+#include "common/remoting/body_topic.h"
+#include "common/remoting/names.h"
+
+#include <stdlib.h>
+
+enum {
+    VIEWS_MAX = 16384,
+    REFRESH_AFTER_MS = 2000,
+    STALE_AFTER_MS = 10000,
+    EXPIRE_AFTER_MS = 120000, /* SDKs query their routes every 30 seconds. */
+    QUERY_TIMEOUT_MS = 1000,
+    RETRY_PAUSE_MS = 100,
+};
+
+struct query {
+    struct topic_view *view;
+    struct target *target;
+};
+
+static Pb__MessageType type_of(const struct topic_config *config, struct arena *arena)
+{
+    for (size_t i = 0; i < config->attribute_count; i++) {
+        if (slice_equals_text(config->attributes[i].name, "message.type")) {
+            const char *name = (const char *)arena_copy(arena, config->attributes[i].value).data;
+            const ProtobufCEnumValue *type =
+                protobuf_c_enum_descriptor_get_value_by_name(&pb__message_type__descriptor, name);
+            if (type != NULL) {
+                return (Pb__MessageType)type->value;
+            }
+        }
+    }
+    return PB__MESSAGE_TYPE__MESSAGE_TYPE_UNSPECIFIED;
+}
+
+static int32_t usable(int32_t count, int32_t permitted)
+{
+    return permitted != 0 && count > 0 && count <= QUEUES_PER_TOPIC_MAX ? count : 0;
+}
+
+static void on_config(void *context, enum status status, const struct command *response)
+{
+    struct query *query = context;
+    struct topic_view *view = query->view;
+    struct shard *shard = &view->shards[query->target->index];
+    struct body body = {0};
+    struct topic_config config;
+    int32_t code = status == STATUS_OK ? response->code : RESPONSE_SERVICE_NOT_AVAILABLE;
+    if (code == RESPONSE_TOPIC_NOT_EXIST) {
+        *shard = (struct shard){.state = SHARD_ABSENT};
+    } else if (code == RESPONSE_SUCCESS &&
+               topic_config_decode(response->body, &body, &config) == STATUS_OK) {
+        *shard = (struct shard){
+            .state = SHARD_PRESENT,
+            .readable = usable(config.read_queues, config.perm & PERM_READ),
+            .writable = usable(config.write_queues, config.perm & PERM_WRITE),
+            .type = type_of(&config, &body.arena),
+        };
+        body_close(&body);
+    } else {
+        target_avoid(query->target);
+    }
+    free(query);
+    if (--view->pending == 0) {
+        view->refreshed_ms = view->asked_ms;
+        calls_wake(&view->waiting);
+    }
+}
+
+static void refresh(struct topic_view *view)
+{
+    const struct catalog *catalog = &view->gateway->catalog;
+    struct draft draft;
+    draft_init(&draft, REQUEST_GET_TOPIC_CONFIG);
+    draft_text(&draft, "topic", name_slice(&view->name));
+    view->asked_ms = gateway_now(view->gateway);
+    view->pending = catalog->count;
+    for (size_t i = 0; i < catalog->count; i++) {
+        struct query *query = mem_alloc(sizeof *query);
+        *query = (struct query){view, catalog->groups[i]};
+        link_request(&query->target->link, &draft, QUERY_TIMEOUT_MS, on_config, query);
+    }
+}
+
+static struct topic_view *find_or_add(struct gateway *gateway, struct slice name)
+{
+    struct map_node *node = map_find(&gateway->topics, name);
+    if (node != NULL) {
+        return CONTAINER_OF(node, struct topic_view, node);
+    }
+    if (gateway->topics.count == VIEWS_MAX) {
+        return NULL;
+    }
+    struct topic_view *view = mem_zalloc(sizeof *view);
+    view->gateway = gateway;
+    view->rotation = random_below(&gateway->random, UINT32_MAX);
+    list_init(&view->waiting);
+    ASSERT(name_set(&view->name, name));
+    map_put(&gateway->topics, &view->node, name_slice(&view->name));
+    return view;
+}
+
+static const struct target *find_shard(const struct topic_view *view, enum shard_state state)
+{
+    const struct catalog *catalog = &view->gateway->catalog;
+    for (size_t i = 0; i < catalog->count; i++) {
+        if (view->shards[catalog->groups[i]->index].state == state) {
+            return catalog->groups[i];
+        }
+    }
+    return NULL;
+}
+
+struct topic_view *topics_require(struct call *call, struct slice name, enum topic_need need,
+                                  call_step *again)
+{
+    struct topic_view *view = find_or_add(call->gateway, name);
+    if (view == NULL) {
+        CALL_FAIL(call, TOO_MANY_REQUESTS, "gRPC clients use %d topics on this node", VIEWS_MAX);
+        return NULL;
+    }
+    uint64_t now = gateway_now(call->gateway);
+    const struct target *unknown = find_shard(view, SHARD_UNKNOWN);
+    bool fresh = view->refreshed_ms >= call->started_ms;
+    bool complete = unknown == NULL && now - view->refreshed_ms < STALE_AFTER_MS;
+    bool exists = find_shard(view, SHARD_PRESENT) != NULL;
+    bool satisfied = exists && (need == TOPIC_CACHED || (need == TOPIC_FRESH ? fresh : complete));
+    if (!exists && fresh && unknown == NULL) {
+        CALL_FAIL(call, TOPIC_NOT_FOUND, "topic %s does not exist", view->name.text);
+        return NULL;
+    }
+    uint64_t pause_ms = fresh ? RETRY_PAUSE_MS : 0;
+    if (view->pending == 0 && now - view->asked_ms >= (satisfied ? REFRESH_AFTER_MS : pause_ms)) {
+        refresh(view);
+    }
+    if (satisfied) {
+        return view;
+    }
+    if (call_remaining_ms(call) > 0) {
+        call_wait(call, &view->waiting, RETRY_PAUSE_MS, again);
+    } else {
+        CALL_FAIL(call, HA_NOT_AVAILABLE, "cannot list the queues of topic %s: %s is unavailable",
+                  view->name.text, unknown == NULL ? "a broker group" : unknown->name.text);
+    }
+    return NULL;
+}
+
+void topics_expire(struct gateway *gateway)
+{
+    uint64_t now = gateway_now(gateway);
+    MAP_FOREACH(node, &gateway->topics)
+    {
+        struct topic_view *view = CONTAINER_OF(node, struct topic_view, node);
+        uint64_t age_max_ms =
+            find_shard(view, SHARD_PRESENT) != NULL ? EXPIRE_AFTER_MS : REFRESH_AFTER_MS;
+        if (view->pending == 0 && list_empty(&view->waiting) &&
+            (gateway->state == GATEWAY_CLOSING || now - view->asked_ms > age_max_ms)) {
+            map_remove(&gateway->topics, node);
+            free(view);
+        }
+    }
+}
+
+/* Jump consistent hash (Lamping and Veach, 2014). Nodes of all versions must agree on it. */
+static int32_t jump_hash(uint64_t key, int32_t buckets)
+{
+    int64_t bucket = 0;
+    for (int64_t next = 0; next < buckets;) {
+        bucket = next;
+        key = key * 2862933555777941757U + 1;
+        next = ((bucket + 1) << 31) / (int64_t)((key >> 33) + 1);
+    }
+    return (int32_t)bucket;
+}
+
+/* Fills `counts`, in the catalog's order, and returns their sum. */
+static int32_t count_writable(const struct topic_view *view, bool healthy_only, int32_t *counts)
+{
+    const struct catalog *catalog = &view->gateway->catalog;
+    int32_t total = 0;
+    for (size_t i = 0; i < catalog->count; i++) {
+        const struct target *target = catalog->groups[i];
+        counts[i] =
+            healthy_only && target_avoided(target) ? 0 : view->shards[target->index].writable;
+        total += counts[i];
+    }
+    return total;
+}
+
+struct target *topic_choose_queue(struct topic_view *view, struct slice key, int32_t *queue_id)
+{
+    int32_t counts[TARGETS_MAX] = {0};
+    int32_t total = count_writable(view, key.size == 0, counts);
+    if (total == 0) {
+        total = count_writable(view, false, counts);
+    }
+    if (total == 0) {
+        return NULL;
+    }
+    *queue_id = key.size > 0 ? jump_hash((uint64_t)java_hash_code(key), total)
+                             : (int32_t)(view->rotation++ % (uint64_t)total);
+    size_t at = 0;
+    while (*queue_id >= counts[at]) {
+        *queue_id -= counts[at++];
+    }
+    return view->gateway->catalog.groups[at];
+}

@@ -1,0 +1,205 @@
+#include "broker/grpc/sessions/upstream.h"
+#include "broker/grpc/sessions/session.h"
+#include "common/remoting/body_group.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/signature.h"
+
+enum { RETRY_PAUSE_MS = 50, GROUP_MAX_AGE_MS = 5000, SLOW_MS = 1000 };
+
+struct question {
+    const char *actions;
+    struct slice topic;
+    struct slice group;
+};
+
+static void on_response(void *context, enum status status, const struct command *response)
+{
+    struct call *call = context;
+    struct command substitute;
+    if (status != STATUS_OK) {
+        int32_t code = status == STATUS_TIMED_OUT ? UPSTREAM_TIMED_OUT : UPSTREAM_LOST;
+        command_init_request(&substitute,
+                             status == STATUS_CONNECT_FAILED ? UPSTREAM_NOT_SENT : code, 0);
+        substitute.remark = slice_text(status_text(status));
+        response = &substitute;
+    }
+    // One client's short deadline says nothing about the group, and must not steer other clients.
+    bool impatient = status == STATUS_TIMED_OUT && call->timeout_ms < SLOW_MS;
+    if (upstream_unavailable(response) && !call_cancelled(call) && !impatient) {
+        target_avoid(call->target);
+    }
+    call->on_response(call, response);
+}
+
+void upstream_ask(struct call *call, struct target *target, struct draft *draft,
+                  call_response_step *step)
+{
+    ASSERT(call->state == CALL_RUNNING);
+    uint64_t remaining_ms = call_remaining_ms(call);
+    call->target = target;
+    call->on_response = step;
+    if (remaining_ms == 0) {
+        // The client may have retried already, and a late send would break its order.
+        on_response(call, STATUS_TIMED_OUT, NULL);
+        return;
+    }
+    command_add_grpc_credential(&draft->command, call->authorization, call->date_time);
+    link_request(&session_link(call->session, target)->link, draft, remaining_ms, on_response,
+                 call);
+}
+
+bool upstream_unavailable(const struct command *response)
+{
+    return response->code < 0 || response->code == RESPONSE_SERVICE_NOT_AVAILABLE;
+}
+
+bool upstream_retry(struct call *call, const struct command *response, call_step *step)
+{
+    if (!upstream_unavailable(response) ||
+        call_remaining_ms(call) <= 2 * (uint64_t)RETRY_PAUSE_MS) {
+        return false;
+    }
+    call_wait(call, NULL, RETRY_PAUSE_MS, step);
+    return true;
+}
+
+static Pb__Code code_of(const struct command *response)
+{
+    static const struct {
+        enum status status;
+        Pb__Code code;
+    } codes[] = {
+        {STATUS_OVERLOADED, PB__CODE__TOO_MANY_REQUESTS},
+        {STATUS_NOT_SUPPORTED, PB__CODE__NOT_IMPLEMENTED},
+        {STATUS_MESSAGE_ILLEGAL, PB__CODE__BAD_REQUEST},
+        {STATUS_INVALID_ARGUMENT, PB__CODE__BAD_REQUEST},
+        {STATUS_RECALL_REFUSED, PB__CODE__BAD_REQUEST},
+        {STATUS_NO_PERMISSION, PB__CODE__FORBIDDEN},
+        {STATUS_TOPIC_UNKNOWN, PB__CODE__TOPIC_NOT_FOUND},
+        {STATUS_GROUP_UNKNOWN, PB__CODE__CONSUMER_GROUP_NOT_FOUND},
+        {STATUS_SUBSCRIPTION_MALFORMED, PB__CODE__ILLEGAL_FILTER_EXPRESSION},
+        {STATUS_DELIVERY_OVER, PB__CODE__INVALID_RECEIPT_HANDLE},
+    };
+    if (upstream_unavailable(response)) {
+        return response->code == UPSTREAM_TIMED_OUT ? PB__CODE__PROXY_TIMEOUT
+                                                    : PB__CODE__HA_NOT_AVAILABLE;
+    }
+    // Remoting has one code for access control and for a feature that is switched off.
+    if (response->code == RESPONSE_NO_PERMISSION &&
+        (slice_starts_with(response->remark, "access denied") ||
+         slice_equals_text(response->remark, status_text(STATUS_NO_PERMISSION)))) {
+        return PB__CODE__UNAUTHORIZED;
+    }
+    for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {
+        if (status_response_code(codes[i].status) == response->code) {
+            return codes[i].code;
+        }
+    }
+    return PB__CODE__INTERNAL_SERVER_ERROR;
+}
+
+Pb__Status *upstream_status(struct call *call, const struct command *response)
+{
+    Pb__Status *status = proto_ok(&call->arena);
+    if (response->code != RESPONSE_SUCCESS) {
+        status->code = code_of(response);
+        status->message = proto_text(&call->arena, response->remark);
+    }
+    return status;
+}
+
+static void set_question(struct call *call, struct question question, call_step *then)
+{
+    call->question = arena_alloc(&call->arena, sizeof question);
+    *call->question = question;
+    call->then = then;
+}
+
+/* False if it has passed the call on. */
+static bool succeeded(struct call *call, const struct command *response, call_step *again)
+{
+    if (response->code == RESPONSE_SUCCESS && !call_cancelled(call)) {
+        return true;
+    }
+    if (!upstream_retry(call, response, again)) {
+        call_reply_status(call, upstream_status(call, response));
+    }
+    return false;
+}
+
+static void ask_permission(struct call *call);
+
+static void on_permission(struct call *call, const struct command *response)
+{
+    if (succeeded(call, response, ask_permission)) {
+        call->then(call);
+    }
+}
+
+static void ask_permission(struct call *call)
+{
+    struct draft draft;
+    draft_init(&draft, REQUEST_RAFTMQ_AUTHORIZE);
+    draft_text(&draft, "action", slice_text(call->question->actions));
+    draft_text(&draft, "topic", call->question->topic);
+    draft_text(&draft, "consumerGroup", call->question->group);
+    upstream_ask(call, catalog_any(&call->gateway->catalog), &draft, on_permission);
+}
+
+void upstream_authorize(struct call *call, const char *actions, const Pb__Resource *topic,
+                        const Pb__Resource *group, call_step *then)
+{
+    if (!call->gateway->settings->security.authentication) {
+        then(call);
+        return;
+    }
+    set_question(call, (struct question){actions, proto_name(topic), proto_name(group)}, then);
+    ask_permission(call);
+}
+
+static void ask_group(struct call *call);
+
+static void on_group(struct call *call, const struct command *response)
+{
+    struct body body = {0};
+    struct group_config config;
+    if (!succeeded(call, response, ask_group)) {
+        return;
+    }
+    if (group_config_decode(response->body, &body, &config) != STATUS_OK) {
+        CALL_FAIL(call, INTERNAL_SERVER_ERROR, "the consumer group's configuration is malformed");
+        return;
+    }
+    struct cached_group *group = &call->session->group;
+    *group = (struct cached_group){
+        .fifo = config.consume_orderly,
+        .retries_max = config.retry_times_max,
+        .expires_ms = gateway_now(call->gateway) + GROUP_MAX_AGE_MS,
+    };
+    if (retry_policy_valid(&config.retry_policy)) {
+        group->retry_policy = config.retry_policy;
+    }
+    (void)name_set(&group->name, call->question->group);
+    body_close(&body);
+    call->then(call);
+}
+
+static void ask_group(struct call *call)
+{
+    struct draft draft;
+    draft_init(&draft, REQUEST_GET_SUBSCRIPTIONGROUP_CONFIG);
+    draft_text(&draft, "group", call->question->group);
+    upstream_ask(call, catalog_any(&call->gateway->catalog), &draft, on_group);
+}
+
+void upstream_load_group(struct call *call, const Pb__Resource *group, call_step *then)
+{
+    const struct cached_group *cached = &call->session->group;
+    if (gateway_now(call->gateway) < cached->expires_ms &&
+        slice_equals(name_slice(&cached->name), proto_name(group))) {
+        then(call);
+        return;
+    }
+    set_question(call, (struct question){.group = proto_name(group)}, then);
+    ask_group(call);
+}
