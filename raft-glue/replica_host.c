@@ -345,11 +345,6 @@ void replica_host_on_room(struct replica_host *host, void (*on_room)(void *conte
     host->room_context = context;
 }
 
-struct replica_state replica_host_state(const struct replica_host *host)
-{
-    return replica_state(host->replica);
-}
-
 bool replica_host_quorum_fresh(const struct replica_host *host)
 {
     return replica_quorum_fresh(host->replica);

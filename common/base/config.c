@@ -85,11 +85,6 @@ static size_t index_of(const struct config *config, const char *name)
     return (size_t)(key - config->keys);
 }
 
-bool config_knows(const struct config *config, struct slice name)
-{
-    return find(config, name) != NULL;
-}
-
 static bool is_listed(const char *names, struct slice name)
 {
     struct slice rest = slice_text(names);

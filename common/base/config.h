@@ -86,9 +86,6 @@ enum status config_reject(const struct config *config, const char *name, const c
  * Errors: STATUS_INVALID_ARGUMENT  logged. */
 WARN_UNUSED enum status config_anchor_path(struct config *config, const char *name);
 
-/* Is there such a key? */
-bool config_knows(const struct config *config, struct slice name);
-
 /* The value of a declared key of that type (asserted). Texts are valid until it is set anew. */
 const char *config_text(const struct config *config, const char *name);
 int64_t config_integer(const struct config *config, const char *name);

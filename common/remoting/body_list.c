@@ -33,11 +33,6 @@ void consumer_list_encode(const struct name_list *client_ids, struct buf *out)
     names_encode("consumerIdList", client_ids, out);
 }
 
-enum status group_list_decode(struct slice text, struct body *body, struct name_list *out)
-{
-    return names_decode(text, "groupList", body, out);
-}
-
 void group_list_encode(const struct name_list *groups, struct buf *out)
 {
     names_encode("groupList", groups, out);

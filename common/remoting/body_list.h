@@ -21,8 +21,6 @@ WARN_UNUSED enum status consumer_list_decode(struct slice text, struct body *bod
 void consumer_list_encode(const struct name_list *client_ids, struct buf *out);
 
 /* GroupList (300). */
-WARN_UNUSED enum status group_list_decode(struct slice text, struct body *body,
-                                          struct name_list *out);
 void group_list_encode(const struct name_list *groups, struct buf *out);
 
 struct pair_table {
