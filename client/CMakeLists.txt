@@ -1,6 +1,6 @@
 file(GLOB_RECURSE CLIENT_SOURCES CONFIGURE_DEPENDS *.c)
 raftmq_library(raftmq_client SOURCES ${CLIENT_SOURCES}
-               LINK raftmq_net raftmq_remoting raftmq_base ZLIB::ZLIB PkgConfig::LZ4 PkgConfig::ZSTD)
+               LINK raftmq_net raftmq_remoting raftmq_base ZLIB::ZLIB)
 
 # libraftmq.a for applications: the client and all of ours that it stands on as one object, in which
 # nothing but the public functions can be seen. To be linked with libuv, jansson, libdeflate, zlib,

@@ -5,13 +5,13 @@
 #include "admin/cluster/brokers.h"
 #include "admin/format/message_json.h"
 #include "admin/format/time_text.h"
-#include "client/message/unpack.h"
 #include "common/base/utf8.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/subscription.h"
+#include "common/remoting/unpack.h"
 
 #include <inttypes.h>
 #include <time.h>

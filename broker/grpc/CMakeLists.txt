@@ -16,5 +16,5 @@ target_link_libraries(raftmq_grpc_schema PUBLIC PkgConfig::GRPC_LIBRARIES)
 file(GLOB_RECURSE GATEWAY_SOURCES CONFIGURE_DEPENDS *.c)
 list(FILTER GATEWAY_SOURCES EXCLUDE REGEX "/service\\.c$")
 raftmq_library(raftmq_gateway SOURCES ${GATEWAY_SOURCES}
-               LINK raftmq_grpc_schema raftmq_core raftmq_client)
+               LINK raftmq_grpc_schema raftmq_core)
 raftmq_library(raftmq_grpc SOURCES service.c LINK raftmq_gateway raftmq_host)

@@ -1,11 +1,11 @@
 #include "client/message/received.h"
 
-#include "client/message/unpack.h"
 #include "common/base/buf.h"
 #include "common/base/limits.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/unpack.h"
 
 enum { UNPACKED_MAX = 64 * 1024 * 1024 };
 

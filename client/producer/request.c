@@ -2,7 +2,6 @@
  * Source: RequestFutureHolder, MessageUtil.createReplyMessage, ReplyMessageRequestHeader. */
 #include "client/message/outgoing.h"
 #include "client/message/received.h"
-#include "client/message/unpack.h"
 #include "client/net/invoke.h"
 #include "client/producer/producer.h"
 #include "common/base/decimal.h"
@@ -10,6 +9,7 @@
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/unpack.h"
 
 #include <stdlib.h>
 

@@ -1,9 +1,9 @@
 #include "broker/grpc/format/translate.h"
-#include "client/message/unpack.h"
 #include "common/base/decimal.h"
 #include "common/base/limits.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/unpack.h"
 
 #include <openssl/evp.h>
 

@@ -4,7 +4,6 @@ set(FAKE_BROKER ${CMAKE_SOURCE_DIR}/tests/support/fake_broker.c
                 ${CMAKE_SOURCE_DIR}/tests/support/fake_broker_producer.c
                 ${CMAKE_SOURCE_DIR}/tests/support/loop_peer.c)
 raftmq_unit_test(client/parts LINK raftmq_client)
-raftmq_unit_test(client/message/unpack LINK raftmq_client SOURCES ${CMAKE_SOURCE_DIR}/tests/support/golden.c)
 set(PRODUCER_FIXTURE ${FAKE_BROKER} ${CMAKE_CURRENT_LIST_DIR}/producer/producer_fixture.c)
 raftmq_unit_test(client/producer/producer LINK raftmq_client SOURCES ${PRODUCER_FIXTURE})
 raftmq_unit_test(client/producer/producer_async LINK raftmq_client SOURCES ${PRODUCER_FIXTURE})

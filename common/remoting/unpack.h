@@ -1,6 +1,6 @@
 /* Bodies that their senders compressed. Pure; any thread. */
-#ifndef CLIENT_MESSAGE_UNPACK_H
-#define CLIENT_MESSAGE_UNPACK_H
+#ifndef COMMON_REMOTING_UNPACK_H
+#define COMMON_REMOTING_UNPACK_H
 
 #include "common/base/buf.h"
 #include "common/base/status.h"

@@ -1,6 +1,6 @@
 /* Source: CompressionType, MessageSysFlag; frames as LZ4FrameOutputStream and ZstdOutputStream
  * write them. */
-#include "client/message/unpack.h"
+#include "common/remoting/unpack.h"
 
 #include "common/remoting/inflate.h"
 
