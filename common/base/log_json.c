@@ -1,6 +1,6 @@
 #include "common/base/log_json.h"
 
-#include "common/base/utf8.h"
+#include "common/base/json_string.h"
 
 #include <strings.h>
 #include <unistd.h>
@@ -27,19 +27,8 @@ bool log_is_json(void)
 
 static void put_member(struct buf *out, const char *name, struct slice text)
 {
-    buf_printf(out, "%c\"%s\":\"", out->size == 0 ? '{' : ',', name);
-    while (text.size > 0) {
-        uint8_t bytes[UTF8_SIZE_MAX];
-        uint32_t point = utf8_next(&text);
-        if (point == '"' || point == '\\') {
-            buf_printf(out, "\\%c", (int)point);
-        } else if (point < ' ' || (point >= 0x7F && point < 0xA0)) {
-            buf_printf(out, "\\u%04x", point);
-        } else {
-            buf_put(out, bytes, utf8_put(point, bytes));
-        }
-    }
-    buf_put_u8(out, '"');
+    buf_printf(out, "%c\"%s\":", out->size == 0 ? '{' : ',', name);
+    json_put_string(out, text);
 }
 
 static struct slice take_word(struct slice *rest)

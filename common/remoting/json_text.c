@@ -1,49 +1,6 @@
 #include "common/remoting/json_text.h"
 
 #include "common/base/decimal.h"
-#include "common/base/utf8.h"
-
-static struct slice put_special(struct buf *out, struct slice rest);
-
-void json_put_string(struct buf *out, struct slice text)
-{
-    struct slice rest = text;
-    buf_put_u8(out, '"');
-    while (rest.size > 0) {
-        size_t plain = 0;
-        while (plain < rest.size && rest.data[plain] >= 0x20 && rest.data[plain] < 0x80 &&
-               rest.data[plain] != '"' && rest.data[plain] != '\\') {
-            plain++;
-        }
-        buf_put(out, rest.data, plain);
-        rest = slice_from(rest, plain);
-        if (rest.size > 0) {
-            rest = put_special(out, rest);
-        }
-    }
-    buf_put_u8(out, '"');
-}
-
-/* One character that cannot simply be copied; returns what follows it. */
-static struct slice put_special(struct buf *out, struct slice rest)
-{
-    static const char hex[] = "0123456789abcdef";
-    uint8_t byte = rest.data[0];
-    if (byte >= 0x80) {
-        uint8_t bytes[UTF8_SIZE_MAX];
-        buf_put(out, bytes, utf8_put(utf8_next(&rest), bytes));
-        return rest;
-    }
-    if (byte >= 0x20) {
-        const uint8_t escape[] = {'\\', byte};
-        buf_put(out, escape, sizeof escape);
-    } else {
-        const uint8_t escape[] = {
-            '\\', 'u', '0', '0', (uint8_t)hex[byte >> 4], (uint8_t)hex[byte & 15]};
-        buf_put(out, escape, sizeof escape);
-    }
-    return slice_from(rest, 1);
-}
 
 void json_put_number(struct buf *out, int64_t value)
 {

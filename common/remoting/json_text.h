@@ -2,10 +2,7 @@
 #ifndef COMMON_REMOTING_JSON_TEXT_H
 #define COMMON_REMOTING_JSON_TEXT_H
 
-#include "common/base/buf.h"
-
-/* Append a string with its quotes. Bytes that are no UTF-8 become U+FFFD. */
-void json_put_string(struct buf *out, struct slice text);
+#include "common/base/json_string.h"
 
 /* Append a number. */
 void json_put_number(struct buf *out, int64_t value);
