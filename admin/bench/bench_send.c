@@ -6,6 +6,7 @@
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/send_header.h"
 
 #include <stdlib.h>
 
@@ -48,18 +49,20 @@ void bench_send_template(struct frame_template *template, const struct bench_opt
     }
     command_init_request(&request, batch ? REQUEST_SEND_BATCH_MESSAGE : REQUEST_SEND_MESSAGE_V2,
                          HOLE_OPAQUE);
-    command_add(&request, "a", slice_text(options->group));
-    command_add(&request, "b", slice_text(topic));
-    command_add(&request, "c", slice_text(TOPIC_DEFAULT));
-    command_add(&request, "d", slice_text("4"));
-    command_add(&request, "e", slice_text(HOLE_QUEUE));
-    command_add(&request, "f", slice_text(half ? "4" : "0"));
-    command_add(&request, "g", slice_text(HOLE_TIME));
-    command_add(&request, "h", slice_text("0"));
-    command_add(&request, "i", buf_slice(&properties));
-    command_add(&request, "j", slice_text("0"));
-    command_add(&request, "k", slice_text("false"));
-    command_add(&request, "m", slice_text(batch ? "true" : "false"));
+    struct send_numbers numbers;
+    const struct send_header header = {
+        .producer_group = slice_text(options->group),
+        .topic = slice_text(topic),
+        .default_topic = slice_text(TOPIC_DEFAULT),
+        .default_queue_count = 4,
+        .queue_id = (int32_t)strtol(HOLE_QUEUE, NULL, 10),
+        .sys_flag = half ? SYS_FLAG_PREPARED : 0,
+        .born_time_ms = strtoll(HOLE_TIME, NULL, 10),
+        .properties = buf_slice(&properties),
+        .batch = batch,
+        .max_reconsume_times = -1,
+    };
+    send_header_encode(&header, &numbers, &request);
     request.body = slice_of(body, (size_t)options->size);
     if (batch) {
         put_batch(options, request.body, &items);

@@ -4,6 +4,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/send_header.h"
 
 /* What a message keeps of itself: how the body is packed. All else says how it was stored. */
 enum { SYS_FLAG_COMPRESSION_TYPE = 0x700 };
@@ -71,24 +72,24 @@ static enum cli_exit send_copy(struct cli *cli, const struct letter_queue *queue
                                int64_t *position)
 {
     struct command request;
-    struct buf scratch = {0};
     struct cli_reply reply = {0};
     struct slice id = {0};
     struct host host;
-    buf_reserve(&scratch, 256);
     command_init_request(&request, REQUEST_SEND_MESSAGE_V2, 1);
-    command_add(&request, "a", slice_text("raftmq-admin"));
-    command_add(&request, "b", name_slice(&queue->retry));
-    command_add(&request, "c", slice_text(TOPIC_DEFAULT));
-    command_add(&request, "d", slice_text("1"));
-    command_add(&request, "e", slice_text("-1")); // Any queue of the retry topic.
-    command_add_i64(&request, "f",
-                    letter->sys_flag & (SYS_FLAG_COMPRESSED | SYS_FLAG_COMPRESSION_TYPE), &scratch);
-    command_add_i64(&request, "g", letter->born_time_ms, &scratch);
-    command_add_i64(&request, "h", letter->flag, &scratch);
-    command_add(&request, "i", properties);
-    command_add(&request, "j", slice_text("0")); // Not delivered yet.
-    command_add(&request, "k", slice_text("false"));
+    struct send_numbers numbers;
+    const struct send_header header = {
+        .producer_group = slice_text("raftmq-admin"),
+        .topic = name_slice(&queue->retry),
+        .default_topic = slice_text(TOPIC_DEFAULT),
+        .default_queue_count = 1,
+        .queue_id = -1, // Any queue of the retry topic.
+        .sys_flag = letter->sys_flag & (SYS_FLAG_COMPRESSED | SYS_FLAG_COMPRESSION_TYPE),
+        .born_time_ms = letter->born_time_ms,
+        .flag = letter->flag,
+        .properties = properties,
+        .max_reconsume_times = -1,
+    };
+    send_header_encode(&header, &numbers, &request);
     request.body = letter->body;
     enum cli_exit code = call_leader_once(cli, queue->broker, &request, &reply);
     const struct command *answer = &reply.command;
@@ -99,7 +100,6 @@ static enum cli_exit send_copy(struct cli *cli, const struct letter_queue *queue
         code = cli_nonsense(cli, queue->broker->name);
     }
     cli_reply_close(&reply);
-    buf_close(&scratch);
     return code;
 }
 

@@ -12,6 +12,7 @@
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/send_header.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -175,10 +176,8 @@ static enum cli_exit send(struct cli *cli, const struct send_options *options, i
     char id[33];
     struct command request;
     struct buf properties = {0};
-    struct buf scratch = {0};
     struct cli_reply reply = {0};
     random_id_format(id);
-    buf_reserve(&scratch, 128);
     properties_append(&properties, 0, PROPERTY_UNIQUE_KEY, slice_text(id));
     if (options->tags != NULL) {
         properties_append(&properties, 0, PROPERTY_TAGS, slice_text(options->tags));
@@ -188,16 +187,18 @@ static enum cli_exit send(struct cli *cli, const struct send_options *options, i
     }
     add_delay(options, deliver_ms, &properties);
     command_init_request(&request, REQUEST_SEND_MESSAGE_V2, 1);
-    command_add(&request, "a", slice_text("raftmq-admin"));
-    command_add(&request, "b", slice_text(topic));
-    command_add(&request, "c", slice_text(TOPIC_DEFAULT));
-    command_add(&request, "d", slice_text("4"));
-    command_add_i64(&request, "e", options->queue_id, &scratch);
-    command_add(&request, "f", slice_text("0"));
-    command_add_i64(&request, "g", (int64_t)clock_wall_ms(clock_system()), &scratch);
-    command_add(&request, "h", slice_text("0"));
-    command_add(&request, "i", buf_slice(&properties));
-    command_add(&request, "j", slice_text("0"));
+    struct send_numbers numbers;
+    const struct send_header header = {
+        .producer_group = slice_text("raftmq-admin"),
+        .topic = slice_text(topic),
+        .default_topic = slice_text(TOPIC_DEFAULT),
+        .default_queue_count = 4,
+        .queue_id = (int32_t)options->queue_id,
+        .born_time_ms = (int64_t)clock_wall_ms(clock_system()),
+        .properties = buf_slice(&properties),
+        .max_reconsume_times = -1,
+    };
+    send_header_encode(&header, &numbers, &request);
     request.body = body;
     enum cli_exit code = call_leader_once(cli, broker, &request, &reply);
     if (code == CLI_OK && !is_stored(&reply.command)) {
@@ -206,7 +207,6 @@ static enum cli_exit send(struct cli *cli, const struct send_options *options, i
         code = print_sent(cli, broker, id, &reply.command);
     }
     cli_reply_close(&reply);
-    buf_close(&scratch);
     buf_close(&properties);
     return code;
 }

@@ -6,6 +6,7 @@
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/send_header.h"
 
 #include <zlib.h>
 
@@ -186,26 +187,27 @@ int32_t outgoing_body(const struct raftmq_message *message, size_t compress_abov
     return 0;
 }
 
-void outgoing_request(const struct outgoing *outgoing, struct buf *scratch, struct command *request)
+void outgoing_request(const struct outgoing *outgoing, struct send_numbers *numbers,
+                      struct command *request)
 {
-    buf_clear(scratch);
-    buf_reserve(scratch, 256);
     int32_t code = outgoing->batch   ? REQUEST_SEND_BATCH_MESSAGE
                    : outgoing->reply ? REQUEST_SEND_REPLY_MESSAGE_V2
                                      : REQUEST_SEND_MESSAGE_V2;
     command_init_request(request, code, 0);
-    command_add(request, "a", outgoing->group);
-    command_add(request, "b", outgoing->topic);
-    command_add(request, "c", slice_text(TOPIC_DEFAULT));
-    command_add_i64(request, "d", DEFAULT_TOPIC_QUEUES, scratch);
-    command_add_i64(request, "e", outgoing->queue_id, scratch);
-    command_add_i64(request, "f", outgoing->sys_flag, scratch);
-    command_add_i64(request, "g", outgoing->born_ms, scratch);
-    command_add_i64(request, "h", outgoing->flag, scratch);
-    command_add(request, "i", outgoing->properties);
-    command_add(request, "j", slice_text("0"));
-    command_add(request, "k", slice_text("false"));
-    command_add(request, "m", slice_text(outgoing->batch ? "true" : "false"));
+    const struct send_header header = {
+        .producer_group = outgoing->group,
+        .topic = outgoing->topic,
+        .default_topic = slice_text(TOPIC_DEFAULT),
+        .default_queue_count = DEFAULT_TOPIC_QUEUES,
+        .queue_id = outgoing->queue_id,
+        .sys_flag = outgoing->sys_flag,
+        .born_time_ms = outgoing->born_ms,
+        .flag = outgoing->flag,
+        .properties = outgoing->properties,
+        .batch = outgoing->batch,
+        .max_reconsume_times = -1,
+    };
+    send_header_encode(&header, numbers, request);
     command_add(request, "n", outgoing->broker);
     command_add(request, "bname", outgoing->broker);
     request->body = outgoing->body;

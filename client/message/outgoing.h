@@ -6,6 +6,7 @@
 
 #include "client/runtime/error.h"
 #include "common/base/buf.h"
+#include "common/remoting/send_header.h"
 
 /* Queues that a topic gets which is made by its first message. */
 enum { DEFAULT_TOPIC_QUEUES = 4 };
@@ -43,8 +44,8 @@ struct outgoing {
     bool reply; /* To a request. */
 };
 
-/* Make the request; texts of numbers go to scratch, which is cleared first. */
-void outgoing_request(const struct outgoing *outgoing, struct buf *scratch,
+/* Make the request, which borrows `numbers` until it is encoded. */
+void outgoing_request(const struct outgoing *outgoing, struct send_numbers *numbers,
                       struct command *request);
 
 #endif

@@ -46,7 +46,6 @@ struct send {
     struct host hint;
     struct route_waiter waiter;
     struct alarm alarm;
-    struct buf scratch;
 
     struct raftmq_send_result result;
     struct raftmq_error error;

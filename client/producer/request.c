@@ -235,7 +235,6 @@ enum raftmq_status raftmq_answer(struct raftmq_producer *producer,
     char id[1][UNIQUE_KEY_SIZE];
     struct buf properties = {0};
     struct buf topic = {0};
-    struct buf scratch = {0};
     struct reply reply = {0};
     const char *cluster = raftmq_received_property(request, PROPERTY_CLUSTER);
     if (body_size > MESSAGE_BODY_MAX || (body == NULL && body_size > 0)) {
@@ -262,14 +261,14 @@ enum raftmq_status raftmq_answer(struct raftmq_producer *producer,
             .body = slice_of(body, body_size),
             .reply = true,
         };
-        outgoing_request(&outgoing, &scratch, &command);
+        struct send_numbers numbers;
+        outgoing_request(&outgoing, &numbers, &command);
         // By the broker that had the request: its sender is connected there.
         status = invoke_broker(client, slice_text(request->topic), slice_text(request->broker),
                                &command, timeout_ms, NULL, &reply, error);
     }
     client_release_send(client);
     reply_close(&reply);
-    buf_close(&scratch);
     buf_close(&topic);
     buf_close(&properties);
     return status;

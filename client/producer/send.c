@@ -86,7 +86,6 @@ void send_free(struct send *send)
 {
     buf_close(&send->body);
     buf_close(&send->properties);
-    buf_close(&send->scratch);
     free(send);
 }
 
@@ -206,7 +205,8 @@ static void transmit(struct send *send, struct host host)
         .body = buf_slice(&send->body),
         .batch = send->batch,
     };
-    outgoing_request(&outgoing, &send->scratch, &request);
+    struct send_numbers numbers;
+    outgoing_request(&outgoing, &numbers, &request);
     struct connections *connections = &producer->client->connections;
     uint64_t left_ms = send->deadline_ms - now_of(send);
     enum status status =

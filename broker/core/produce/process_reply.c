@@ -5,10 +5,10 @@
  * and for as long as it waits. Source: ReplyMessageProcessor. */
 #include "broker/core/broker.h"
 #include "broker/core/produce/processors.h"
-#include "broker/core/produce/send_header.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/send_header.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -11,12 +11,12 @@
 #include "broker/core/produce/retry.h"
 #include "broker/core/produce/send_batch.h"
 #include "broker/core/produce/send_delay.h"
-#include "broker/core/produce/send_header.h"
 #include "broker/core/txn/transaction_id.h"
 #include "broker/machine/feature.h"
 #include "common/base/decimal.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/send_header.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -7,6 +7,7 @@
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/sessions/upstream.h"
+#include "common/remoting/send_header.h"
 
 struct outgoing {
     const Pb__Message *message;
@@ -91,15 +92,19 @@ static void send_next(struct call *call)
     bool half = message->system_properties->message_type == PB__MESSAGE_TYPE__TRANSACTION;
     int64_t born_ms = proto_ms(message->system_properties->born_timestamp);
     struct draft draft;
-    draft_init(&draft, REQUEST_SEND_MESSAGE_V2); // The letters are those of send_header.c.
-    draft_text(&draft, "a", proto_name(message->topic));
-    draft_text(&draft, "b", proto_name(message->topic));
-    draft_number(&draft, "e", outgoing->queue_id);
-    draft_number(&draft, "f", half ? SYS_FLAG_PREPARED : 0);
-    draft_number(&draft, "g",
-                 born_ms >= 0 ? born_ms : (int64_t)clock_wall_ms(call->gateway->ports->clock));
-    draft_number(&draft, "h", 0);
-    draft_text(&draft, "i", outgoing->properties);
+    draft_init(&draft, REQUEST_SEND_MESSAGE_V2);
+    struct send_numbers numbers;
+    const struct send_header header = {
+        .producer_group = proto_name(message->topic),
+        .topic = proto_name(message->topic),
+        .queue_id = outgoing->queue_id,
+        .sys_flag = half ? SYS_FLAG_PREPARED : 0,
+        .born_time_ms =
+            born_ms >= 0 ? born_ms : (int64_t)clock_wall_ms(call->gateway->ports->clock),
+        .properties = outgoing->properties,
+        .max_reconsume_times = -1,
+    };
+    send_header_encode(&header, &numbers, &draft.command);
     draft.command.body = proto_slice(message->body);
     upstream_ask(call, outgoing->target, &draft, on_sent);
 }

@@ -180,9 +180,9 @@ static void a_send_request_has_the_short_names(void **state)
         {"i", "A\1B\2"}, {"j", "0"},     {"k", "false"},         {"m", "false"},
         {"n", "b"},      {"bname", "b"},
     };
-    struct buf scratch = {0};
+    struct send_numbers numbers;
     struct command request;
-    outgoing_request(&outgoing, &scratch, &request);
+    outgoing_request(&outgoing, &numbers, &request);
     assert_int_equal(request.code, REQUEST_SEND_MESSAGE_V2);
     assert_int_equal(request.field_count, sizeof expected / sizeof expected[0]);
     for (size_t i = 0; i < request.field_count; i++) {
@@ -190,7 +190,6 @@ static void a_send_request_has_the_short_names(void **state)
         assert_true(command_find(&request, expected[i][0], &value));
         assert_true(slice_equals_text(value, expected[i][1]));
     }
-    buf_close(&scratch);
 }
 
 static struct buf encoded(struct message *message)

@@ -4,8 +4,8 @@
 #include "broker/core/channel/tag_filter.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/produce/send_batch.h"
-#include "broker/core/produce/send_header.h"
 #include "broker/core/replication/forwarded_results.h"
+#include "common/remoting/send_header.h"
 #include "tests/support/broker_expect.h"
 #include "tests/support/golden.h"
 

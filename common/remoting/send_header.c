@@ -1,4 +1,4 @@
-#include "broker/core/produce/send_header.h"
+#include "common/remoting/send_header.h"
 
 #include "common/remoting/codes.h"
 
@@ -111,4 +111,43 @@ enum status send_header_decode(const struct command *command, struct send_header
         optional_number_of(values[FIELD_RECONSUME_TIMES], 0, &header->reconsume_times) &&
         optional_number_of(values[FIELD_MAX_RECONSUME_TIMES], -1, &header->max_reconsume_times);
     return ok ? STATUS_OK : STATUS_FIELD_MISSING;
+}
+
+static void add_text(struct command *request, enum send_field field, struct slice text)
+{
+    static const char letters[FIELD_COUNT][2] = {"a", "b", "c", "d", "e", "f", "g",
+                                                 "h", "i", "j", "k", "l", "m"};
+    command_add(request, letters[field], text);
+}
+
+static void add_number(struct command *request, enum send_field field, int64_t value,
+                       struct send_numbers *numbers)
+{
+    ASSERT(numbers->count < sizeof numbers->text / sizeof numbers->text[0]);
+    char *text = numbers->text[numbers->count++];
+    add_text(request, field, slice_of(text, decimal_format(value, text)));
+}
+
+void send_header_encode(const struct send_header *header, struct send_numbers *numbers,
+                        struct command *request)
+{
+    ASSERT(request->code != REQUEST_SEND_MESSAGE && request->code != REQUEST_SEND_REPLY_MESSAGE);
+    numbers->count = 0;
+    add_text(request, FIELD_PRODUCER_GROUP, header->producer_group);
+    add_text(request, FIELD_TOPIC, header->topic);
+    if (header->default_topic.size > 0) {
+        add_text(request, FIELD_DEFAULT_TOPIC, header->default_topic);
+        add_number(request, FIELD_DEFAULT_QUEUES, header->default_queue_count, numbers);
+    }
+    add_number(request, FIELD_QUEUE_ID, header->queue_id, numbers);
+    add_number(request, FIELD_SYS_FLAG, header->sys_flag, numbers);
+    add_number(request, FIELD_BORN_TIME, header->born_time_ms, numbers);
+    add_number(request, FIELD_FLAG, header->flag, numbers);
+    add_text(request, FIELD_PROPERTIES, header->properties);
+    add_number(request, FIELD_RECONSUME_TIMES, header->reconsume_times, numbers);
+    add_text(request, FIELD_UNIT_MODE, slice_text("false"));
+    if (header->max_reconsume_times >= 0) {
+        add_number(request, FIELD_MAX_RECONSUME_TIMES, header->max_reconsume_times, numbers);
+    }
+    add_text(request, FIELD_BATCH, slice_text(header->batch ? "true" : "false"));
 }
