@@ -95,6 +95,12 @@ bool cli_flag_store(struct cli *cli, const struct cli_flag *flag, const char *va
 enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *format, ...)
     PRINTF_LIKE(3, 4);
 
+/* Advice that helps only at a command line: `hint`, or "" for the console. */
+static inline const char *cli_hint(const struct cli *cli, const char *hint)
+{
+    return cli->on_behalf == NULL ? hint : "";
+}
+
 /* The command tables; each has one noun and is ended by a row without a verb. */
 extern const struct cli_command cluster_commands[];
 extern const struct cli_command topic_commands[];

@@ -2,6 +2,7 @@
  * grants and revocations apply here too. */
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
 #include "common/remoting/signature.h"
 #include "nameserver/nameserver_internal.h"
 
@@ -25,7 +26,7 @@ static void respond(struct connection *connection, const struct command *command
     }
 }
 
-static void deny(struct connection *connection, const struct command *command, int32_t code,
+static void deny(struct connection *connection, const struct command *command, enum status status,
                  struct slice reason)
 {
     struct nameserver *nameserver = connection->nameserver;
@@ -35,8 +36,8 @@ static void deny(struct connection *connection, const struct command *command, i
     audit_denial(nameserver->options.log, &nameserver->denials,
                  clock_monotonic_ms(nameserver->options.clock), user, conn_peer(connection->conn),
                  command->code, reason);
-    command_init_response(&response, command, code);
-    response.remark = reason;
+    command_init_response(&response, command, 0);
+    response_set_status(&response, status, reason);
     if (!command_is_oneway(command)) {
         conn_send_command(connection->conn, &response);
     }
@@ -47,10 +48,10 @@ static void conclude(struct connection *client, const struct command *command,
 {
     struct slice user = {0};
     if (verdict == NULL) {
-        deny(client, command, RESPONSE_SERVICE_NOT_AVAILABLE,
+        deny(client, command, STATUS_NO_LEADER,
              slice_text("no broker is available to check the credentials; try again"));
     } else if (verdict->code != RESPONSE_SUCCESS) {
-        deny(client, command, RESPONSE_NO_PERMISSION, verdict->remark);
+        deny(client, command, STATUS_DENIED, verdict->remark);
     } else {
         command_find(verdict, "user", &user);
         if (command->code != REQUEST_GET_NAMESRV_CONFIG) {
@@ -125,8 +126,8 @@ void nameserver_serve(struct connection *connection, const struct command *comma
     if (node || !nameserver->key_required || access == ACCESS_OPEN) {
         respond(connection, command);
     } else if (access == ACCESS_NODE) {
-        deny(connection, command, RESPONSE_NO_PERMISSION,
-             slice_text("access denied: this request needs the cluster key"));
+        deny(connection, command, STATUS_DENIED,
+             slice_text(REMARK_DENIED ": this request needs the cluster key"));
     } else if (frame.size > CHANGE_SIZE_MAX) {
         deny(connection, command, RESPONSE_INVALID_PARAMETER,
              slice_text("the request is larger than 128 KiB"));

@@ -1,5 +1,6 @@
 /* Which request goes to which handler, and how a handler's status becomes an answer. */
 #include "common/remoting/codes.h"
+#include "common/remoting/response_status.h"
 #include "nameserver/nameserver_internal.h"
 
 struct route {
@@ -68,15 +69,12 @@ void nameserver_answer(struct nameserver *nameserver, const struct command *comm
         buf_put_text(&nameserver->remark, "the answer is larger than a frame");
         status = STATUS_INTERNAL;
     }
+    response->remark = buf_slice(&nameserver->remark);
     if (status != STATUS_OK) {
-        if (nameserver->remark.size == 0) {
-            buf_put_text(&nameserver->remark, status_text(status));
-        }
-        response->code = status_response_code(status);
         response->field_count = 0;
+        response_set_status(response, status, response->remark);
         buf_clear(&nameserver->body);
     }
-    response->remark = buf_slice(&nameserver->remark);
     response->body = buf_slice(&nameserver->body);
 }
 

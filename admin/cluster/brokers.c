@@ -2,6 +2,7 @@
 
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -73,9 +74,9 @@ enum cli_exit call_nameserver(struct cli *cli, const struct command *request,
 {
     return cli_call(cli, NULL, request, reply)
                ? CLI_OK
-               : cli_fail(cli, CLI_UNREACHABLE,
-                          "no nameserver answers at %s: %s (-n HOST:PORT names another one)",
-                          cli->nameservers, reply->error.remark);
+               : cli_fail(cli, CLI_UNREACHABLE, "no nameserver answers at %s: %s%s",
+                          cli->nameservers, reply->error.remark,
+                          cli_hint(cli, " (-n HOST:PORT names another one)"));
 }
 
 size_t call_all_nameservers(struct cli *cli, const struct command *request)
@@ -104,7 +105,7 @@ static void reason_note(struct reason *reason, const struct cli_reply *reply)
     if (reply->response != NULL) {
         struct slice remark = reply->command.remark;
         // Of the group "this replica does not lead" says nothing.
-        if (remark.size == 0 || slice_equals_text(remark, status_text(STATUS_NOT_LEADER))) {
+        if (remark.size == 0 || response_status(&reply->command) == STATUS_NOT_LEADER) {
             remark = slice_text(status_text(STATUS_NO_LEADER));
         }
         snprintf(reason->text, sizeof reason->text, "%.*s", SLICE_ARGS(remark));
@@ -140,12 +141,11 @@ static bool call_with_hints(struct cli *cli, struct slice first, const struct co
 }
 
 /* After an end without success: may it have been done all the same? A broker that lost the
- * leadership meanwhile says 14, too, and only its remark tells. */
+ * leadership meanwhile says 14, too, and only its status tells. */
 static bool outcome_unknown(const struct cli_reply *reply)
 {
-    return reply->response == NULL
-               ? reply->error.status != RAFTMQ_CONNECT_FAILED
-               : slice_equals_text(reply->command.remark, status_text(STATUS_UNKNOWN_OUTCOME));
+    return reply->response == NULL ? reply->error.status != RAFTMQ_CONNECT_FAILED
+                                   : response_status(&reply->command) == STATUS_UNKNOWN_OUTCOME;
 }
 
 static enum cli_exit call_in_turn(struct cli *cli, const struct broker_data *group,
@@ -248,9 +248,8 @@ enum cli_exit route_find(struct cli *cli, const char *topic, struct route *route
     enum cli_exit code = call_nameserver(cli, &request, &reply);
     if (code == CLI_OK && reply.command.code == RESPONSE_TOPIC_NOT_EXIST) {
         code = cli_fail(
-            cli, CLI_NOT_FOUND,
-            "no such topic: %s (`raftmq topic list` shows all, `raftmq topic create` makes one)",
-            topic);
+            cli, CLI_NOT_FOUND, "no such topic: %s%s", topic,
+            cli_hint(cli, " (`raftmq topic list` shows all, `raftmq topic create` makes one)"));
     } else if (code == CLI_OK && reply.command.code != RESPONSE_SUCCESS) {
         code = cli_refused(cli, slice_text("nameserver"), &reply.command);
     } else if (code == CLI_OK &&

@@ -12,6 +12,7 @@
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/response_status.h"
 #include "common/remoting/send_header.h"
 
 #include <errno.h>
@@ -372,7 +373,7 @@ static enum cli_exit run_get(struct cli *cli, const void *opaque, char **argumen
                         "%s, which the id names: %s; other replicas may have the message: "
                         "`raftmq message query TOPIC KEY`",
                         buf_text(&address), reply.error.remark);
-    } else if (slice_equals_text(reply.command.remark, status_text(STATUS_CORRUPT))) {
+    } else if (response_status(&reply.command) == STATUS_CORRUPT) {
         code = cli_fail(cli, CLI_FAILED,
                         "%s has a corrupt copy of the message; try other replicas: `raftmq message "
                         "query TOPIC KEY`",

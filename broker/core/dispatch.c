@@ -250,7 +250,7 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
                               request_code_name(command->code), RAFTMQ_VERSION);
     } else if (access_check(broker, &request, processor->actions, processor->resource,
                             dispatch->copy != NULL) != STATUS_OK) {
-        status = STATUS_NO_PERMISSION;
+        status = STATUS_DENIED;
     } else if (!permission_allows(broker->settings, command->code)) {
         status = request_fail(&request, STATUS_NO_PERMISSION,
                               "brokerPermission=%d does not allow this request",

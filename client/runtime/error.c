@@ -1,6 +1,7 @@
 #include "client/runtime/error.h"
 
 #include "common/remoting/codes.h"
+#include "common/remoting/response_status.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -62,9 +63,8 @@ enum raftmq_status error_of_status(struct raftmq_error *error, enum status statu
 
 enum raftmq_status error_of_response(struct raftmq_error *error, const struct command *response)
 {
-    // A broker that lost its leader meanwhile says 14, as one that has none; only the remark tells.
-    bool unknown = response->code == RESPONSE_SERVICE_NOT_AVAILABLE &&
-                   slice_equals_text(response->remark, status_text(STATUS_UNKNOWN_OUTCOME));
+    // A broker that lost its leader meanwhile says 14, as one that has none; only the status tells.
+    bool unknown = response_status(response) == STATUS_UNKNOWN_OUTCOME;
     enum raftmq_status status = unknown ? RAFTMQ_CONNECTION_LOST : RAFTMQ_REFUSED;
     if (response->remark.size > 0) {
         error_set(error, status, "%.*s", SLICE_ARGS(response->remark));

@@ -4,18 +4,20 @@
 
 struct status_row {
     const char *name;
+    const char *number;
     const char *text;
     int32_t response_code;
     enum retry retry;
 };
 
 static const struct status_row rows[] = {
-#define STATUS_ROW(name, number, response, retry, text) [number] = {#name, text, response, retry},
+#define STATUS_ROW(name, number, response, retry, text)                                            \
+    [number] = {#name, #number, text, response, retry},
     STATUS_TABLE(STATUS_ROW)
 #undef STATUS_ROW
 };
 
-static const struct status_row unknown = {"UNKNOWN", "unknown status", 1, RETRY_NEVER};
+static const struct status_row unknown = {"UNKNOWN", "", "unknown status", 1, RETRY_NEVER};
 
 static const struct status_row *row_of(enum status status)
 {
@@ -29,6 +31,16 @@ static const struct status_row *row_of(enum status status)
 const char *status_name(enum status status)
 {
     return row_of(status)->name;
+}
+
+const char *status_number_text(enum status status)
+{
+    return row_of(status)->number;
+}
+
+bool status_is_known(int32_t number)
+{
+    return number >= 0 && row_of((enum status)number) != &unknown;
 }
 
 const char *status_text(enum status status)

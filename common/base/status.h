@@ -2,10 +2,12 @@
  *
  * Code, fixed number (never reused), the RocketMQ response code a client gets, what a caller may do
  * about it, and one text. Foreign codes (libuv, RocksDB, C-Raft, msgpack) become a status in the
- * file that includes their library. */
+ * file that includes their library. Texts may be reworded, except those that released peers match
+ * (common/remoting/response_status.h). */
 #ifndef COMMON_BASE_STATUS_H
 #define COMMON_BASE_STATUS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* What the caller of a failed operation may do. A lost answer is an unknown outcome, never a
@@ -26,7 +28,8 @@ enum retry {
     X(UNKNOWN_OUTCOME, 4, 14, RETRY_UNKNOWN_OUTCOME,                                               \
       "leadership changed before the outcome was known")                                           \
     X(OVERLOADED, 5, 2, RETRY_LATER, "[OVERLOAD] too much is in flight, try again later")          \
-    X(DISK_FULL, 6, 14, RETRY_ELSEWHERE, "the disk is full, writes are refused until it has room") \
+    X(DISK_FULL, 6, 14, RETRY_ELSEWHERE,                                                           \
+      "the disk is full, writes are rejected until it has space")                                  \
     X(SHUTTING_DOWN, 7, 14, RETRY_ELSEWHERE, "this node is shutting down")                         \
     X(MALFORMED, 8, 1, RETRY_NEVER, "the request cannot be decoded")                               \
     X(FIELD_MISSING, 9, 29, RETRY_NEVER, "a required header field is absent or not valid")         \
@@ -55,14 +58,15 @@ enum retry {
       "the subscription here is older than the request's")                                         \
     X(SUBSCRIPTION_MALFORMED, 28, 23, RETRY_NEVER, "the subscription expression is not valid")     \
     X(CONSUMER_OFFLINE, 29, 206, RETRY_LATER, "no consumer of the group is connected")             \
-    X(TIMED_OUT, 30, 1, RETRY_UNKNOWN_OUTCOME, "no answer in time")                                \
-    X(CONNECTION_LOST, 31, 1, RETRY_UNKNOWN_OUTCOME, "the connection was lost before the answer")  \
+    X(TIMED_OUT, 30, 1, RETRY_UNKNOWN_OUTCOME, "no response in time")                              \
+    X(CONNECTION_LOST, 31, 1, RETRY_UNKNOWN_OUTCOME,                                               \
+      "the connection was lost before the response")                                               \
     X(CONNECT_FAILED, 32, 1, RETRY_ELSEWHERE, "could not connect")                                 \
     X(CANCELED, 33, 1, RETRY_UNKNOWN_OUTCOME, "canceled")                                          \
     X(IO, 34, 1, RETRY_ELSEWHERE, "input or output failed")                                        \
     X(CORRUPT, 35, 1, RETRY_ELSEWHERE, "stored data does not match its checksum")                  \
     X(LOCKED, 36, 1, RETRY_NEVER, "another process holds the data directory")                      \
-    X(REFUSED, 37, 1, RETRY_NEVER, "refused by the peer")                                          \
+    X(REFUSED, 37, 1, RETRY_NEVER, "rejected by the peer")                                         \
     X(BUSY, 38, 2, RETRY_LATER, "another such operation is under way")                             \
     X(EXISTS, 39, 18, RETRY_NEVER, "it already exists")                                            \
     X(INTERNAL, 40, 1, RETRY_LATER, "internal error")                                              \
@@ -70,7 +74,8 @@ enum retry {
     X(RECALL_REFUSED, 42, 604, RETRY_NEVER,                                                        \
       "no message waits by that handle: it is delivered, was recalled, or never was")              \
     X(DELIVERY_OVER, 43, 208, RETRY_NEVER,                                                         \
-      "that delivery is over: it was acknowledged, or the message is visible again or gone")
+      "that delivery is over: it was acknowledged, or the message is visible again or gone")       \
+    X(DENIED, 62, 16, RETRY_NEVER, "access denied")
 
 enum status {
 #define STATUS_ENUM(name, number, response, retry, text) STATUS_##name = number,
@@ -80,6 +85,12 @@ enum status {
 
 /* Name for logs ("NOT_LEADER"); static text. */
 const char *status_name(enum status status);
+
+/* The number in decimal, as responses carry it; static text. */
+const char *status_number_text(enum status status);
+
+/* False if this build has no status of that number. */
+bool status_is_known(int32_t number);
 
 /* One sentence for people; static text. */
 const char *status_text(enum status status);

@@ -68,7 +68,7 @@ enum {
 /* Whom the forwarder authenticated (broker/core/access/access.h). */
 #define FIELD_FORWARD_USER "rmqUser"
 
-/* On a refusal between replicas: number of the enum status (common/base/status.h). */
+/* On an error response: the number of the enum status (response_status.h). */
 #define FIELD_STATUS "status"
 
 /* On an answer with code 14: ip:port of the leader's client port, if known. */

@@ -4,6 +4,7 @@
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
+#include "common/remoting/response_status.h"
 
 #include <stdio.h>
 
@@ -302,7 +303,7 @@ static bool answer_deposed(struct fake_broker *fake, struct conn *conn,
     }
     atomic_fetch_sub(&fake->depose, 1);
     command_init_response(&response, command, RESPONSE_SERVICE_NOT_AVAILABLE);
-    response.remark = slice_text(status_text(STATUS_UNKNOWN_OUTCOME));
+    response_set_status(&response, STATUS_UNKNOWN_OUTCOME, slice_text("in other words"));
     conn_send_command(conn, &response);
     return true;
 }

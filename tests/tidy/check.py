@@ -97,6 +97,12 @@ BANNED = {
     r"\bgets\s*\(": "fgets",
     r"\brand\s*\(": "a struct random that one is given",
 }
+# Only this file may compare a remark: it knows the frozen ones of released peers.
+READS_REMARKS = "common/remoting/response_status.c"
+BY_REMARK = {
+    r"\b(slice_equals\w*|slice_starts_with|strn?cmp|strstr|memmem)\s*\([^;]*\b(remark|status_text)\b":
+        "response_status()",
+}
 # No clock, chance or environment where everything must be the same on every replica.
 PURE = ("broker/filter/", "broker/machine/", "broker/core/")
 IMPURE = {
@@ -206,7 +212,7 @@ def check_markers(name, text, say):
 def check_calls(name, code, say):
     if name.startswith("tests/"):
         return
-    rules = dict(BANNED)
+    rules = dict(BANNED) if name == READS_REMARKS else BANNED | BY_REMARK
     if name.startswith(PURE):
         rules.update(IMPURE)
     for number, line in enumerate(code.split("\n"), 1):

@@ -11,6 +11,12 @@ import links
 import lint
 
 
+def findings(rule, name, text):
+    found = []
+    rule(name, text, lambda *finding: found.append(finding))
+    return len(found)
+
+
 class Checks(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -54,16 +60,16 @@ class Checks(unittest.TestCase):
         self.assertEqual(lint.without_exempt([stays, moved, namesake], exempt), [namesake])
 
     def test_a_level_reaches_only_lower_levels(self):
-        def findings(rule, name, text):
-            found = []
-            rule(name, text, lambda *finding: found.append(finding))
-            return len(found)
-
         low, high = "broker/machine/queues/new.c", "broker/machine/retention/new.c"
         include = '#include "broker/machine/consumers/machine_popped.h"'
         for rule, text in ((check.check_levels, include), (check.check_call_levels, "popped_cut();")):
             self.assertEqual([findings(rule, name, text) for name in (low, high)], [1, 0])
         self.assertEqual(findings(check.check_call_levels, high, "machine_apply();"), 1)
+
+    def test_deciding_by_a_remark_fails(self):
+        code = 'return slice_equals_text(response->remark, "");'
+        names = ("admin/new.c", check.READS_REMARKS)
+        self.assertEqual([findings(check.check_calls, name, code) for name in names], [1, 0])
 
     def test_broken_links_and_anchors_are_found(self):
         self.write("b.md", "# The `log`, today\n## Twice\n## Twice\n```\n# code\n```\n")

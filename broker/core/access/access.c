@@ -11,6 +11,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
+#include "common/remoting/response_status.h"
 #include "common/remoting/signature.h"
 
 #include <inttypes.h>
@@ -201,7 +202,7 @@ static enum status authenticate(struct broker *broker, struct request *request)
         *principal = (struct principal){.kind = PRINCIPAL_GUEST, .address = address};
     }
     return guest ? STATUS_OK
-                 : request_fail(request, STATUS_NO_PERMISSION, "access denied: %s",
+                 : request_fail(request, STATUS_DENIED, REMARK_DENIED ": %s",
                                 name.size == 0 ? "the request is not signed; configure credentials"
                                                : "unknown or disabled user, or wrong signature");
 }
@@ -250,7 +251,7 @@ static bool allows(const struct broker *broker, const struct principal *principa
 
 static void describe_denial(struct need need, char *to, size_t size)
 {
-    snprintf(to, size, "access denied: needs %s on %s:%.*s", acl_action_name(need.actions),
+    snprintf(to, size, REMARK_DENIED ": needs %s on %s:%.*s", acl_action_name(need.actions),
              resource_type_name(need.type), (int)need.name.size,
              need.name.size == 0 ? "" : (const char *)need.name.data);
 }
@@ -294,8 +295,8 @@ static enum status check_client(struct broker *broker, struct request *request, 
 {
     struct check check = {{check_resource, actions}, broker, request, detail};
     if (rule == ON_NODE) {
-        return request_fail(request, STATUS_NO_PERMISSION,
-                            "access denied: this request needs the cluster key");
+        return request_fail(request, STATUS_DENIED,
+                            REMARK_DENIED ": this request needs the cluster key");
     }
     bool enabled = broker->settings->security.authentication;
     enum status status = enabled ? authenticate(broker, request) : STATUS_OK;
@@ -306,9 +307,9 @@ static enum status check_client(struct broker *broker, struct request *request, 
         return STATUS_OK;
     }
     return request->remark[0] != '\0'
-               ? STATUS_NO_PERMISSION
-               : request_fail(request, STATUS_NO_PERMISSION,
-                              "access denied: the resources of the request cannot be decoded");
+               ? STATUS_DENIED
+               : request_fail(request, STATUS_DENIED,
+                              REMARK_DENIED ": the resources of the request cannot be decoded");
 }
 
 enum status access_check(struct broker *broker, struct request *request, unsigned actions,
@@ -359,12 +360,12 @@ enum status access_check_stored(struct broker *broker, const struct principal *p
     describe_denial(need, reason, sizeof reason);
     record_denial(broker, name_slice(&principal->user),
                   (struct host){.address = principal->address}, code, reason);
-    return STATUS_NO_PERMISSION;
+    return STATUS_DENIED;
 }
 
 enum status access_deny(struct broker *broker, struct request *request, const char *reason)
 {
-    enum status status = request_fail(request, STATUS_NO_PERMISSION, "access denied: %s", reason);
+    enum status status = request_fail(request, STATUS_DENIED, REMARK_DENIED ": %s", reason);
     record_denial(broker, name_slice(&request->channel->principal.user), request->channel->host,
                   request->command->code, request->remark);
     return status;

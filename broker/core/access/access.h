@@ -19,7 +19,7 @@ void access_free(struct access *access);
 void access_set_plain_acl(struct access *access, const struct plain_acl *acl);
 
 /* Check a request against its rule, set its channel's principal, and write the audit line unless
- * the request is a `repeat`. Errors: STATUS_NO_PERMISSION, with a remark. */
+ * the request is a `repeat`. Errors: STATUS_DENIED, with a remark. */
 WARN_UNUSED enum status access_check(struct broker *broker, struct request *request,
                                      unsigned actions, enum resource_rule rule, bool repeat);
 
@@ -27,12 +27,12 @@ WARN_UNUSED enum status access_check(struct broker *broker, struct request *requ
 bool access_allows_topic(const struct broker *broker, const struct principal *principal,
                          int32_t code, unsigned actions, struct slice topic);
 
-/* The same for the topic of a stored message. Errors: STATUS_NO_PERMISSION, counted and logged. */
+/* The same for the topic of a stored message. Errors: STATUS_DENIED, counted and logged. */
 WARN_UNUSED enum status access_check_stored(struct broker *broker,
                                             const struct principal *principal, int32_t code,
                                             unsigned actions, struct slice topic);
 
-/* Deny a request that passed its rule. Returns STATUS_NO_PERMISSION, counted and logged. */
+/* Deny a request that passed its rule. Returns STATUS_DENIED, counted and logged. */
 enum status access_deny(struct broker *broker, struct request *request, const char *reason);
 
 /* For a long poll that is about to get messages: the user may have lost its rights meanwhile. */

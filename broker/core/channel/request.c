@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/config/settings_addresses.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -67,18 +68,17 @@ void broker_reply_status(struct broker *broker, const struct reply_to *to, enum 
     struct command response;
     struct host leader;
     struct buf hint = {0};
-    reply_init(&response, to, status_response_code(status));
-    response.remark =
-        slice_text(remark != NULL && remark[0] != '\0' ? remark : status_text(status));
+    reply_init(&response, to, 0);
+    if (status != STATUS_OK) {
+        response_set_status(&response, status, slice_text(remark));
+        broker->counters.requests_refused++;
+    }
     bool elsewhere = status == STATUS_NOT_LEADER || status == STATUS_NO_LEADER;
     // A client behind a load balancer or NAT may not be able to reach the leader's own address.
     bool direct = !group_settings_proxied(broker->group);
     if (elsewhere && direct && !broker_leads(broker) && broker_leader_host(broker, &leader)) {
         host_format(leader, &hint);
         command_add(&response, FIELD_LEADER_HINT, buf_slice(&hint));
-    }
-    if (status != STATUS_OK) {
-        broker->counters.requests_refused++;
     }
     broker_reply(broker, to, &response);
     buf_close(&hint);

@@ -173,7 +173,7 @@ static void answer_none(struct pops *pops, struct pop *pop)
 static void serve_choice(struct pops *pops, struct pop *pop, const struct pop_choice *choice)
 {
     if (!access_may_still_consume(pops->broker, &pop->to, &pop->topic, &pop->group)) {
-        broker_reply_status(pops->broker, &pop->to, STATUS_NO_PERMISSION, NULL);
+        broker_reply_status(pops->broker, &pop->to, STATUS_DENIED, NULL);
         message_filter_release(pop->filter);
         return;
     }

@@ -168,7 +168,7 @@ static void conclude(struct pulls *pulls, struct pull *pull, const struct pull_f
 {
     if (pull->parked &&
         !access_may_still_consume(pulls->broker, &pull->to, &pull->topic, &pull->group)) {
-        broker_reply_status(pulls->broker, &pull->to, STATUS_NO_PERMISSION, NULL);
+        broker_reply_status(pulls->broker, &pull->to, STATUS_DENIED, NULL);
         message_filter_release(pull->filter);
         return;
     }

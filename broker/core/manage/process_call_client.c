@@ -127,7 +127,7 @@ static enum status consume(struct broker *broker, const struct consume_call *cal
     }
     if (access_check_stored(broker, &call->principal, call->to.code, ACL_SUB, message.topic) !=
         STATUS_OK) {
-        return STATUS_NO_PERMISSION;
+        return STATUS_DENIED;
     }
     struct channel *channel = channels_find(&broker->channels, call->channel_id);
     if (channel == NULL) {

@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -202,11 +203,8 @@ static void refuse(struct broker *broker, const struct reply_to *to, enum status
                    const char *remark)
 {
     struct command response;
-    char number[16];
-    snprintf(number, sizeof number, "%d", (int)why);
-    reply_init(&response, to, status_response_code(why));
-    response.remark = slice_text(remark);
-    command_add(&response, FIELD_STATUS, slice_text(number));
+    reply_init(&response, to, 0);
+    response_set_status(&response, why, slice_text(remark));
     broker_reply(broker, to, &response);
 }
 

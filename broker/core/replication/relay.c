@@ -5,6 +5,7 @@
 #include "broker/core/dispatch.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -285,8 +286,7 @@ static bool hold_again(struct relay *relay, struct relayed *relayed, uint64_t re
 /* A leader that has just stepped down? Whatever else it says may be about something it has done. */
 static bool took_nothing(const struct command *answer)
 {
-    return answer->code == status_response_code(STATUS_NOT_LEADER) &&
-           slice_equals_text(answer->remark, status_text(STATUS_NOT_LEADER));
+    return response_status(answer) == STATUS_NOT_LEADER;
 }
 
 bool relay_on_answer(struct relay *relay, const struct command *answer)
@@ -332,8 +332,8 @@ static void on_client_answered(struct broker *broker, void *context, enum status
             copy = *answer;
             copy.opaque = call->opaque;
         } else {
-            reply_init(&copy, &to, status_response_code(status));
-            copy.remark = slice_text(status_text(status));
+            reply_init(&copy, &to, 0);
+            response_set_status(&copy, status, (struct slice){0});
         }
         command_encode(&copy, out);
         broker->ports->leader_flush(broker->ports->context);

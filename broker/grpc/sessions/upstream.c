@@ -2,6 +2,7 @@
 #include "broker/grpc/sessions/session.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
 #include "common/remoting/signature.h"
 
 enum { RETRY_PAUSE_MS = 50, GROUP_MAX_AGE_MS = 5000, SLOW_MS = 1000 };
@@ -85,9 +86,7 @@ static Pb__Code code_of(const struct command *response)
                                                     : PB__CODE__HA_NOT_AVAILABLE;
     }
     // Remoting has one code for access control and for a feature that is switched off.
-    if (response->code == RESPONSE_NO_PERMISSION &&
-        (slice_starts_with(response->remark, "access denied") ||
-         slice_equals_text(response->remark, status_text(STATUS_NO_PERMISSION)))) {
+    if (response_status(response) == STATUS_DENIED) {
         return PB__CODE__UNAUTHORIZED;
     }
     for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {

@@ -62,8 +62,8 @@ export function absent(error) {
   if (!(error instanceof ApiError && error.status === 404)) throw error;
 }
 
-/** Drops parenthesized hints that apply only to the command line. @param {unknown} error */
+/** An error as a sentence. @param {unknown} error */
 export function explain(error) {
   const text = error instanceof Error ? error.message : String(error);
-  return text.replace(/ \((`raftmq |-n )[^)]*\)/g, "").replace(/^[a-z](?=[a-z]* )/, (c) => c.toUpperCase());
+  return text.replace(/^[a-z](?=[a-z]* )/, (c) => c.toUpperCase());
 }

@@ -1,0 +1,40 @@
+#include "common/remoting/response_status.h"
+
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+
+void response_set_status(struct command *response, enum status status, struct slice remark)
+{
+    ASSERT(status != STATUS_OK);
+    response->code = status_response_code(status);
+    response->remark = remark.size > 0 ? remark : slice_text(status_text(status));
+    command_add(response, FIELD_STATUS, slice_text(status_number_text(status)));
+}
+
+static enum status status_of_released_remark(struct slice remark)
+{
+    static const enum status frozen[] = {STATUS_NOT_LEADER, STATUS_UNKNOWN_OUTCOME, STATUS_CORRUPT};
+    for (size_t i = 0; i < sizeof frozen / sizeof frozen[0]; i++) {
+        if (slice_equals_text(remark, status_text(frozen[i]))) {
+            return frozen[i];
+        }
+    }
+    bool denied = slice_starts_with(remark, REMARK_DENIED) ||
+                  slice_equals_text(remark, status_text(STATUS_NO_PERMISSION));
+    return denied ? STATUS_DENIED : STATUS_REFUSED;
+}
+
+enum status response_status(const struct command *response)
+{
+    int32_t number = 0;
+    if (response->code == RESPONSE_SUCCESS) {
+        return STATUS_OK;
+    }
+    if (command_i32(response, FIELD_STATUS, true, &number) != STATUS_OK) {
+        number = (int32_t)status_of_released_remark(response->remark);
+    }
+    // A foreign server may use a field of the same name for something else.
+    bool fits =
+        status_is_known(number) && status_response_code((enum status)number) == response->code;
+    return fits ? (enum status)number : STATUS_REFUSED;
+}

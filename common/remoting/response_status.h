@@ -1,0 +1,23 @@
+/* The status of an error response. RocketMQ's response codes are too coarse: SERVICE_NOT_AVAILABLE
+ * covers both "nothing was done" and "it may have been done". So raftmq adds the number of the
+ * status as FIELD_STATUS, and programs decide by that number, never by the remark.
+ *
+ * Releases 0.1 and 0.2 send no number and match five remarks instead. Those remarks are frozen; all
+ * others may be reworded. Pure; any thread. */
+#ifndef COMMON_REMOTING_RESPONSE_STATUS_H
+#define COMMON_REMOTING_RESPONSE_STATUS_H
+
+#include "common/remoting/command.h"
+
+/* Begins the remark of every STATUS_DENIED. */
+#define REMARK_DENIED "access denied"
+
+/* Set the code, the remark and the number. An empty remark stands for the status's text. The
+ * response borrows the remark. */
+void response_set_status(struct command *response, enum status status, struct slice remark);
+
+/* STATUS_OK for SUCCESS, else the status that the server stated. STATUS_REFUSED if it stated none
+ * that this build knows, as Apache's servers do: then only the response code tells. */
+enum status response_status(const struct command *response);
+
+#endif
