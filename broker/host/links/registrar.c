@@ -3,7 +3,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/config/permission.h"
 #include "broker/core/metadata/topic_tables.h"
-#include "common/net/conn.h"
+#include "common/net/rpc.h"
 #include "common/remoting/body_register.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -17,7 +17,8 @@ enum {
     REGISTRATION_LEASE_PERIODS = 4, /* A nameserver forgets us after so many missed ones. */
     ASK_TIMEOUT_MS = 1000,
     ASKED_MAX = 10000,
-    SILENCE_MAX_MS = 5000, /* Of one that was told something; then its connection is dead. */
+    CALLS_MAX = 2 * ASKED_MAX, /* Requests of the core leave room for registrations. */
+    SILENCE_MAX_MS = 5000,     /* Of one that was told something; then its connection is dead. */
     /* A registration of so many bytes is not repeated for a millisecond: with very many topics it
      * takes longer to make than they take to change. */
     BYTES_PER_REST_MS = 64 * 1024,
@@ -34,17 +35,12 @@ struct link {
     struct conn *conn;
     uint64_t retry_ms; /* No new connection before, monotonic. */
     bool unreachable;  /* Said once. */
-    uint64_t told_ms;  /* When the oldest registration was sent that is not answered; 0: none. */
-    int32_t awaited;   /* The opaque of a large registration without a response; 0: none. */
+    size_t awaited;    /* Bytes of a large registration without a response; 0: none. */
     bool outdated;     /* A newer registration was held back. */
 };
 
 /* A request of ours that a nameserver is to answer. */
 struct asked {
-    struct list link_node; /* In registrar.asked, oldest first. */
-    struct link *link;
-    int32_t opaque;
-    uint64_t since_ms;
     nameserver_cb *done;
     void *context;
 };
@@ -59,9 +55,7 @@ struct registrar {
     uint64_t registered_ms;
     uint64_t rest_ms; /* Until then, `soon` waits. */
     bool too_large;   /* Said once. */
-    int32_t next_opaque;
-    struct list asked;
-    size_t asked_count;
+    struct rpc *rpc;
     size_t ask_turn;
     bool was_leader; /* What the nameservers were told last. */
     bool closing;
@@ -73,7 +67,6 @@ struct registrar {
 static void on_command(struct conn *conn, const struct command *command, struct slice frame);
 static void on_close(struct conn *conn, enum status why);
 static void register_at(struct registrar *registrar, bool everywhere);
-static void asked_end_all(struct registrar *registrar, const struct link *link);
 static void unregister_all(struct registrar *registrar);
 static void finish(struct registrar *registrar);
 
@@ -86,7 +79,7 @@ struct registrar *registrar_new(uv_loop_t *loop, struct broker *broker, struct t
     registrar->broker = broker;
     registrar->tls = tls;
     registrar->soon = true;
-    list_init(&registrar->asked);
+    registrar->rpc = rpc_new(loop, CALLS_MAX);
     registrar->link_count = broker->settings->nameserver_count;
     for (size_t i = 0; i < registrar->link_count; i++) {
         registrar->links[i].registrar = registrar;
@@ -100,12 +93,12 @@ void registrar_close(struct registrar *registrar, void (*on_closed)(void *contex
     registrar->closing = true;
     registrar->on_closed = on_closed;
     registrar->context = context;
-    asked_end_all(registrar, NULL);
     unregister_all(registrar);
     registrar->open_count++; // So that the last connection does not finish within this loop.
     for (size_t i = 0; i < registrar->link_count; i++) {
         if (registrar->links[i].conn != NULL) {
             registrar->open_count++;
+            rpc_on_close(registrar->rpc, registrar->links[i].conn, STATUS_CANCELED);
             conn_close(registrar->links[i].conn, STATUS_OK); // Lets what was queued out.
         }
     }
@@ -119,6 +112,7 @@ static void finish(struct registrar *registrar)
     if (registrar->on_closed != NULL) {
         registrar->on_closed(registrar->context);
     }
+    rpc_close(registrar->rpc);
     free(registrar);
 }
 
@@ -135,58 +129,14 @@ void registrar_turn_end(struct registrar *registrar)
     }
 }
 
-static int32_t next_opaque(struct registrar *registrar)
-{
-    registrar->next_opaque = registrar->next_opaque == INT32_MAX ? 1 : registrar->next_opaque + 1;
-    return registrar->next_opaque;
-}
-
 /* --- Asking ------------------------------------------------------------------------------- */
 
-static void asked_end(struct registrar *registrar, struct asked *asked,
-                      const struct command *response)
+static void on_asked(void *context, enum status status, const struct command *response)
 {
-    list_remove(&asked->link_node);
-    registrar->asked_count--;
+    struct asked *asked = context;
+    (void)status;
     asked->done(asked->context, response);
     free(asked);
-}
-
-/* Nobody answers what was asked over a link, or over any (NULL). */
-static void asked_end_all(struct registrar *registrar, const struct link *link)
-{
-    LIST_FOREACH(at, &registrar->asked)
-    {
-        struct asked *asked = CONTAINER_OF(at, struct asked, link_node);
-        if (link == NULL || asked->link == link) {
-            asked_end(registrar, asked, NULL);
-        }
-    }
-}
-
-static void asked_tick(struct registrar *registrar, uint64_t now)
-{
-    while (!list_empty(&registrar->asked)) {
-        struct asked *asked = CONTAINER_OF(registrar->asked.next, struct asked, link_node);
-        if (now - asked->since_ms < ASK_TIMEOUT_MS) {
-            return;
-        }
-        asked_end(registrar, asked, NULL);
-    }
-}
-
-/* Is it the answer to what somebody asked? */
-static bool asked_answer(struct registrar *registrar, const struct command *response)
-{
-    LIST_FOREACH(at, &registrar->asked)
-    {
-        struct asked *asked = CONTAINER_OF(at, struct asked, link_node);
-        if (asked->opaque == response->opaque) {
-            asked_end(registrar, asked, response);
-            return true;
-        }
-    }
-    return false;
 }
 
 /* In turn, of those that can be reached; NULL if there is none. */
@@ -205,41 +155,25 @@ void registrar_ask(struct registrar *registrar, struct command *request, nameser
                    void *context)
 {
     struct link *link = registrar->closing ? NULL : link_to_ask(registrar);
-    if (link == NULL || registrar->asked_count >= ASKED_MAX) {
+    if (link == NULL || rpc_pending(registrar->rpc) >= ASKED_MAX) {
         done(context, NULL);
         return;
     }
-    struct asked *asked = mem_zalloc(sizeof *asked);
-    asked->link = link;
-    asked->opaque = next_opaque(registrar);
-    asked->since_ms = clock_monotonic_ms(registrar->broker->ports->clock);
-    asked->done = done;
-    asked->context = context;
-    list_append(&registrar->asked, &asked->link_node);
-    registrar->asked_count++;
-    request->opaque = asked->opaque;
-    conn_send_command(link->conn, request);
+    struct asked *asked = mem_alloc(sizeof *asked);
+    *asked = (struct asked){done, context};
+    enum status status =
+        rpc_call(registrar->rpc, link->conn, request, ASK_TIMEOUT_MS, on_asked, asked);
+    if (status != STATUS_PENDING) {
+        on_asked(asked, status, NULL);
+    }
 }
 
 /* --- Registering -------------------------------------------------------------------------- */
-
-/* One whose machine lost power does not say so, and TCP needs minutes to find out. */
-static void drop_silent(struct registrar *registrar, uint64_t now)
-{
-    for (size_t i = 0; i < registrar->link_count; i++) {
-        struct link *link = &registrar->links[i];
-        if (link->conn != NULL && link->told_ms != 0 && now >= link->told_ms + SILENCE_MAX_MS) {
-            conn_close(link->conn, STATUS_TIMED_OUT);
-        }
-    }
-}
 
 void registrar_tick(struct registrar *registrar)
 {
     const struct broker *broker = registrar->broker;
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
-    asked_tick(registrar, now);
-    drop_silent(registrar, now);
     bool due = now - registrar->registered_ms >= broker->settings->register_period_ms;
     bool away = false;
     for (size_t i = 0; i < registrar->link_count; i++) {
@@ -319,19 +253,41 @@ static uint64_t broker_id(const struct broker *broker, bool leads)
     return leads ? 0 : broker->self->id;
 }
 
-static void send_registration(struct link *link, const struct command *request, uint64_t now)
+static void on_registered(void *context, enum status status, const struct command *response)
 {
-    bool large = request->body.size >= LARGE_SIZE;
-    link->outdated = large && link->awaited != 0;
+    struct link *link = context;
+    const struct log *log = link->registrar->broker->log;
+    if (status == STATUS_TIMED_OUT) {
+        // One whose machine lost power does not say so, and TCP needs minutes to find out.
+        conn_close(link->conn, STATUS_TIMED_OUT);
+    } else if (status == STATUS_OK && response->code != RESPONSE_SUCCESS) {
+        log_warn(log, "a nameserver refuses the registration", "code=%d remark=%.*s",
+                 response->code, SLICE_ARGS(response->remark));
+    } else if (status == STATUS_OK && link->unreachable) {
+        link->unreachable = false;
+        log_info(log, "nameserver reached again", "");
+    }
+}
+
+static void on_large_registered(void *context, enum status status, const struct command *response)
+{
+    struct link *link = context;
+    link->awaited = 0;
+    on_registered(link, status, response);
+}
+
+static void send_registration(struct link *link, struct command *request)
+{
+    size_t large = request->body.size >= LARGE_SIZE ? request->body.size : 0;
+    link->outdated = large != 0 && link->awaited != 0;
     if (link->outdated) {
         return;
     }
-    conn_send_command(link->conn, request);
-    link->told_ms = link->told_ms == 0 ? now : link->told_ms;
-    if (large) {
-        link->awaited = request->opaque;
-        link->told_ms += request->body.size / BYTES_PER_PATIENCE_MS;
-    }
+    uint64_t timeout_ms = SILENCE_MAX_MS + (link->awaited + large) / BYTES_PER_PATIENCE_MS;
+    link->outdated =
+        rpc_call(link->registrar->rpc, link->conn, request, timeout_ms,
+                 large != 0 ? on_large_registered : on_registered, link) != STATUS_PENDING;
+    link->awaited += link->outdated ? 0 : large;
 }
 
 /* Register at all nameservers, or only at those that are disconnected or outdated. */
@@ -366,7 +322,7 @@ static void register_at(struct registrar *registrar, bool everywhere)
     encode_body(registrar, &tables.table, &body);
     registrar->rest_ms = now + body.size / BYTES_PER_REST_MS;
     topic_tables_close(&tables);
-    command_init_request(&request, REQUEST_REGISTER_BROKER, next_opaque(registrar));
+    command_init_request(&request, REQUEST_REGISTER_BROKER, 0);
     add_identity(registrar, &request, broker_id(broker, leads), &texts);
     command_add(&request, "haServerAddr", request.fields[1].value);
     command_add_i64(&request, "heartbeatTimeoutMillis",
@@ -380,7 +336,7 @@ static void register_at(struct registrar *registrar, bool everywhere)
         bool connected = registrar->links[i].conn != NULL;
         struct conn *conn = connect_link(&registrar->links[i], now);
         if (conn != NULL && (everywhere || !connected || registrar->links[i].outdated)) {
-            send_registration(&registrar->links[i], &request, now);
+            send_registration(&registrar->links[i], &request);
         }
     }
     buf_close(&body);
@@ -391,12 +347,11 @@ static void unregister_all(struct registrar *registrar)
 {
     struct command request;
     struct buf texts = {0};
-    command_init_request(&request, REQUEST_UNREGISTER_BROKER, next_opaque(registrar));
-    request.flag = COMMAND_FLAG_ONEWAY;
+    command_init_request(&request, REQUEST_UNREGISTER_BROKER, 0);
     add_identity(registrar, &request, broker_id(registrar->broker, registrar->was_leader), &texts);
     for (size_t i = 0; i < registrar->link_count; i++) {
         if (registrar->links[i].conn != NULL) {
-            conn_send_command(registrar->links[i].conn, &request);
+            rpc_send(registrar->rpc, registrar->links[i].conn, &request);
         }
     }
     buf_close(&texts);
@@ -407,27 +362,12 @@ static void on_command(struct conn *conn, const struct command *command, struct 
     struct link *link = conn_context(conn);
     struct broker *broker = link->registrar->broker;
     (void)frame;
-    if (!command_is_response(command) && command->code == REQUEST_RAFTMQ_AUTHORIZE_CHANGE &&
-        conn_has_cluster_key(conn)) {
+    // Other requests mean nothing here: a Java nameserver announces changes of slaves (905).
+    if (!rpc_on_command(link->registrar->rpc, conn, command) &&
+        command->code == REQUEST_RAFTMQ_AUTHORIZE_CHANGE && conn_has_cluster_key(conn)) {
         struct request verdict = {.command = command};
         access_check_nameserver_change(broker, &verdict);
         conn_send_command(conn, &verdict.response);
-        return;
-    }
-    if (!command_is_response(command)) {
-        return; // A Java nameserver announces changes of slaves (905), which mean nothing here.
-    }
-    link->awaited = command->opaque == link->awaited ? 0 : link->awaited;
-    link->told_ms = link->awaited == 0 ? 0 : link->told_ms;
-    if (asked_answer(link->registrar, command)) {
-        return;
-    }
-    if (command->code != 0) {
-        log_warn(broker->log, "a nameserver refuses the registration", "code=%d remark=%.*s",
-                 command->code, SLICE_ARGS(command->remark));
-    } else if (link->unreachable) {
-        link->unreachable = false;
-        log_info(broker->log, "nameserver reached again", "");
     }
 }
 
@@ -436,10 +376,8 @@ static void on_close(struct conn *conn, enum status why)
     struct link *link = conn_context(conn);
     struct registrar *registrar = link->registrar;
     link->conn = NULL;
-    link->told_ms = 0;
-    link->awaited = 0;
     link->outdated = false;
-    asked_end_all(registrar, link);
+    rpc_on_close(registrar->rpc, conn, why);
     if (registrar->closing) {
         if (--registrar->open_count == 0) {
             finish(registrar);

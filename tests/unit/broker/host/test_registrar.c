@@ -155,7 +155,10 @@ static void one_that_does_not_answer_gets_a_new_connection(void **state)
     stage.seen.dead = true;
     pass(&stage, 2000); // Another registration,
     assert_int_equal(stage.nameserver.accepted, 1);
-    pass(&stage, 6000); // and no answer to it.
+    while (!list_empty(&stage.nameserver.conns)) { // and no answer to it.
+        uv_run(&stage.loop, UV_RUN_ONCE);
+    }
+    pass(&stage, 1000);
     assert_int_equal(stage.nameserver.accepted, 2);
     stage.seen.dead = false;
     pass(&stage, 30000);
@@ -225,8 +228,13 @@ static void a_question_without_an_answer_ends(void **state)
     stage_open(&stage);
     stage.seen.mute = true;
     pass(&stage, 300);
-    assert_int_equal(ask(&stage, 1100), -1);
     command_init_request(&request, 105, 1);
+    registrar_ask(stage.registrar, &request, count_answer, &code);
+    while (code == 0) {
+        uv_run(&stage.loop, UV_RUN_ONCE);
+    }
+    assert_int_equal(code, -1);
+    code = 0;
     registrar_ask(stage.registrar, &request, count_answer, &code);
     pass(&stage, 100);
     loop_peer_drop(&stage.nameserver);
