@@ -129,7 +129,7 @@ void nameserver_serve(struct connection *connection, const struct command *comma
         deny(connection, command, STATUS_DENIED,
              slice_text(REMARK_DENIED ": this request needs the cluster key"));
     } else if (frame.size > CHANGE_SIZE_MAX) {
-        deny(connection, command, RESPONSE_INVALID_PARAMETER,
+        deny(connection, command, STATUS_INVALID_ARGUMENT,
              slice_text("the request is larger than 128 KiB"));
     } else {
         ask_broker(connection, frame);

@@ -33,7 +33,6 @@ TRIP(heartbeat, heartbeat)
 TRIP(group_config, group_config)
 TRIP(group_table, group_table)
 TRIP(consumer_list, name_list)
-TRIP(group_list, name_list)
 TRIP(kv_table, pair_table)
 TRIP(lock_request, lock_request)
 TRIP(topic_route, topic_route)
@@ -238,13 +237,13 @@ static bool trip_assignment(struct slice text, struct buf *out)
 
 /* In the order of tests/fuzz/seed.py; new ones come last, or the corpus means something else. */
 static trip *const trips[] = {
-    trip_heartbeat,    trip_group_config,      trip_group_table,       trip_consumer_list,
-    trip_group_list,   trip_kv_table,          trip_lock_request,      trip_topic_route,
-    trip_cluster_info, trip_topic_stats,       trip_consume_stats,     trip_topic_config,
-    trip_topic_table,  trip_topic_list,        trip_kv_config,         trip_lock_response,
-    trip_offset_table, trip_topic_config_list, trip_group_config_list, trip_data_version,
-    trip_client_check, trip_register_new,      trip_register_old,      trip_batch_ack,
-    trip_mode_request, trip_assignment,
+    trip_heartbeat,     trip_group_config,      trip_group_table,       trip_consumer_list,
+    trip_consumer_list, trip_kv_table,          trip_lock_request,      trip_topic_route,
+    trip_cluster_info,  trip_topic_stats,       trip_consume_stats,     trip_topic_config,
+    trip_topic_table,   trip_topic_list,        trip_kv_config,         trip_lock_response,
+    trip_offset_table,  trip_topic_config_list, trip_group_config_list, trip_data_version,
+    trip_client_check,  trip_register_new,      trip_register_old,      trip_batch_ack,
+    trip_mode_request,  trip_assignment,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
