@@ -1,13 +1,15 @@
 """The two test tiers. `tests/run --long` sets RAFTMQ_LONG=1."""
 
 import os
+import unittest
 
 LONG = os.environ.get("RAFTMQ_LONG") == "1"
+LEFT = "left to the long tier"  # tests/run counts skips by this reason.
 
 
 def long_only(test):
-    """Decorates a test method or class. The default tier does not see it, not even as skipped."""
-    return test if LONG else None
+    """Decorates a test method or class, which the default tier reports as skipped."""
+    return unittest.skipUnless(LONG, LEFT)(test)
 
 
 def by_tier(default, long):

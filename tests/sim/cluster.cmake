@@ -88,7 +88,7 @@ endif()
 
 # Not under ThreadSanitizer, which cannot follow threads that are none. It runs a dozen seeds: to
 # optimise it would take longer than that saves.
-option(RAFTMQ_SIM_CHECKED "Also build sim_cluster_checked, as the long test tier does" OFF)
+option(RAFTMQ_SIM_CHECKED "Also build sim_cluster_checked, as tests/run does" OFF)
 if(RAFTMQ_SIM_CHECKED AND RAFTMQ_SANITIZE MATCHES "address")
   raftmq_simulated_product(sim_product_checked)
   target_compile_options(sim_product_checked PRIVATE ${RAFTMQ_WARNINGS} -O0)
