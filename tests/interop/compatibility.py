@@ -1,18 +1,30 @@
 #!/usr/bin/env python3
 """Generates docs/compatibility.md from the test results; tests/run fails if the page is outdated.
 
-    tests/run interop
+    tests/run --long interop
     tests/interop/compatibility.py build/interop/noted > docs/compatibility.md
+    tests/interop/compatibility.py build/interop/noted --check docs/compatibility.md
+
+--check prints the differences from a page. It takes a cell from that page only if the cell has no
+result and a test that was left to the long tier would give one.
 """
 
+import argparse
+import difflib
 import json
 import sys
+import unittest
+from pathlib import Path
 
 from differences import INTENDED
 from features import CLIENTS, FEATURES
 from grpc_compatibility import grpc_section
 from probes import LIBRARIES
-from test_mqadmin import ALL, REFUSED, WORKS
+from test_mqadmin import ALL, REFUSED, SECURED, WORKS, Mqadmin
+from tier import LEFT
+
+UNTESTED = "not tested"
+LONG_TIER = "left to the long tier"  # Stands in a cell until the comparison.
 
 HEAD = """# Compatibility
 
@@ -42,7 +54,8 @@ and fails on any difference that is not listed here.
 MQADMIN = """
 ## mqadmin subcommands
 
-"rejected" means that mqadmin reports an error, and "–" that this version lacks the subcommand.
+"rejected" means that mqadmin reports an error, and "–" that this version lacks the subcommand. The user and ACL
+subcommands need a cluster key, which [`raftmq cluster init`](security.md) sets up.
 
 """
 
@@ -51,12 +64,33 @@ def row(*cells):
     return "| " + " | ".join(cells) + " |"
 
 
-def clients(noted):
-    words = {(line["client"], line["feature"]): line["word"] for line in noted}
+def cases(suite):
+    for each in suite:
+        yield from cases(each) if isinstance(each, unittest.TestSuite) else [each]
+
+
+def left_to_the_long_tier():
+    """The cells that the skipped tests fill: (client, feature), and ("mqadmin", version)."""
+    left = set()
+    for case in cases(unittest.TestLoader().discover(str(Path(__file__).parent))):
+        whole = getattr(case, "__unittest_skip_why__", None) == LEFT
+        if whole and isinstance(case, Mqadmin):
+            left.add(("mqadmin", case.version))
+        for name in dir(type(case)):
+            step = getattr(type(case), name)
+            if whole or getattr(step, "__unittest_skip_why__", None) == LEFT:
+                left |= {(case.client_name, each) for each in getattr(step, "features", ())}
+    return left
+
+
+def clients(noted, left):
+    words = dict.fromkeys(left, LONG_TIER)
+    for line in sorted(noted, key=lambda line: line["word"] == "fails"):
+        words[line["client"], line["feature"]] = line["word"]
     yield row("", *CLIENTS)
     yield row(*["---"] * (len(CLIENTS) + 1))
     for feature, text in FEATURES.items():
-        yield row(text, *(words.get((client, feature), "not tested") for client in CLIENTS))
+        yield row(text, *(words.get((client, feature), UNTESTED) for client in CLIENTS))
 
 
 def libraries(noted):
@@ -74,13 +108,14 @@ def differences():
         yield row(each.case, each.apache, each.raftmq, each.reason)
 
 
-def mqadmin(noted):
+def mqadmin(noted, left):
     rows = {}
-    for name, versions, _, expected, *reason in WORKS + REFUSED:
+    for name, versions, _, expected, *reason in WORKS + SECURED + REFUSED:
         entry = rows.setdefault(name, {"reason": reason[0] if reason else ""})
         for version in versions:
             held = (version, name, expected) in noted
             word = ("rejected" if reason else "yes") if held else "fails"
+            word = LONG_TIER if ("mqadmin", version) in left else word
             entry[version] = word if entry.get(version, word) == word else "in part"
     yield row("mqadmin", *ALL, "")
     yield row(*["---"] * (len(ALL) + 2))
@@ -89,17 +124,42 @@ def mqadmin(noted):
         yield row(name, *(entry.get(version, "–") for version in ALL), entry["reason"])
 
 
+def page(noted, left):
+    return "".join([
+        HEAD, "\n".join(clients([line for line in noted if isinstance(line, dict)], left)), "\n",
+        grpc_section(noted), "\n",
+        OTHERS, "\n".join(libraries(noted)), "\n",
+        DIFFERENCES, "\n".join(differences()), "\n",
+        MQADMIN, "\n".join(mqadmin({tuple(line) for line in noted if isinstance(line, list)}, left)),
+        "\n"])
+
+
+def changes(published, found):
+    """The lines of a unified diff, after the long tier's cells are taken from `published`."""
+    rows = {cells[1]: cells for line in published.splitlines() if len(cells := line.split("|")) > 2}
+    lines = []
+    for line in found.splitlines():
+        cells = line.split("|")
+        known = rows.get(cells[1], []) if len(cells) > 2 else []
+        lines.append("|".join(known[at] if cell.strip() == LONG_TIER and at < len(known) else cell
+                              for at, cell in enumerate(cells)))
+    return list(difflib.unified_diff(published.splitlines(), lines, "published", "found",
+                                     lineterm="", n=0))
+
+
 def main():
-    with open(sys.argv[1], encoding="utf-8") as lines:
-        noted = [json.loads(line) for line in lines]
-    sys.stdout.write(HEAD)
-    print("\n".join(clients([line for line in noted if isinstance(line, dict)])))
-    print(grpc_section(noted))
-    print(OTHERS + "\n".join(libraries(noted)))
-    print(DIFFERENCES + "\n".join(differences()))
-    sys.stdout.write(MQADMIN)
-    print("\n".join(mqadmin({tuple(line) for line in noted if isinstance(line, list)})))
-    return 0
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("noted", type=Path)
+    parser.add_argument("--check", type=Path, metavar="PAGE")
+    options = parser.parse_args()
+    noted = [json.loads(line) for line in options.noted.read_text("utf-8").splitlines()]
+    if options.check is None:
+        sys.stdout.write(page(noted, set()))
+        return 0
+    found = changes(options.check.read_text("utf-8"), page(noted, left_to_the_long_tier()))
+    print("\n".join(found))
+    return 1 if found else 0
 
 
 if __name__ == "__main__":

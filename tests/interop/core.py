@@ -1,7 +1,7 @@
 """What every client must be able to do with raftmq, whatever its language and age."""
 
 from cluster import Cluster, wait_for
-from features import LACKS_JAVA, LACKS_NODE, note, shows
+from features import LACKS_JAVA, LACKS_NODE, may_note, note, shows
 
 # Retries of which the first come within a few seconds.
 FAST_RETRIES = {"messageDelayLevel": "1s 1s 1s 1s 2s"}
@@ -23,6 +23,7 @@ class Core:
                 self.broadcast(one, two)
                 self.retry(one)
 
+    @may_note(*LACKS_JAVA, *LACKS_NODE)
     def note_what_it_lacks(self, one):
         features = LACKS_JAVA if self.client_name.startswith("Java") else LACKS_NODE
         for feature, where in features.items():

@@ -4,6 +4,7 @@ show. With COMPATIBILITY naming a file, what held is noted there for compatibili
 import functools
 import json
 import os
+import unittest
 
 CLIENTS = ("Java 5.5.0", "Java 5.3.3", "Java 4.9.8", "ali-ons", "rocketmq")
 
@@ -86,7 +87,7 @@ LACKS_NODE = {
 
 
 def note(client, feature, word):
-    """For the table: "yes", or "–" where the client has no such thing."""
+    """For the table: "yes", "fails", or "–" where the client has no such thing."""
     assert client in CLIENTS and feature in FEATURES, (client, feature)
     path = os.environ.get("COMPATIBILITY")
     if path:
@@ -102,13 +103,31 @@ def note_library(profile):
             out.write(json.dumps(["library", profile]) + "\n")
 
 
+def may_note(*features):
+    """Declares the cells of self.client_name that a test, or a step of one, fills by itself."""
+
+    def decorate(test):
+        test.features = features
+        return test
+
+    return decorate
+
+
 def shows(*features):
     """A test, or a step of one, that shows these features of self.client_name if it passes."""
 
     def decorate(test):
+        @may_note(*features)
         @functools.wraps(test)
         def run(self, *arguments):
-            test(self, *arguments)
+            try:
+                test(self, *arguments)
+            except unittest.SkipTest:
+                raise
+            except Exception:
+                for feature in features:
+                    note(self.client_name, feature, "fails")
+                raise
             for feature in features:
                 note(self.client_name, feature, "yes")
 

@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
 from agent import AgentError, java  # noqa: E402
 from allocation import STRATEGIES, configured  # noqa: E402
 from cluster import NotInTime, wait_for  # noqa: E402
-from features import note, shows  # noqa: E402
+from features import may_note, note, shows  # noqa: E402
 from shared_cluster import (  # noqa: E402, F401
     BODY_MAX, BROKERS, CUT_BROKER, SharedCluster, setUpModule, tearDownModule,
 )
@@ -80,6 +80,7 @@ class Consumers(SharedCluster):
 
     # --- Members of a group ---
 
+    @may_note(*STRATEGIES, "members")
     def test_members_share_a_topic_as_their_strategy_says(self):
         topic = self.topic("Shared", 5)
         queues = self.queues(5)

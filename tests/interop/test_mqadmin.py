@@ -13,6 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
 
 from agent import java, java_built  # noqa: E402
 from cluster import Cluster, wait_for  # noqa: E402
+from secured import SecuredCluster, secret_of  # noqa: E402
 from tier import long_only  # noqa: E402
 
 ALL = ("5.3.3", "4.9.8")
@@ -87,6 +88,21 @@ WORKS = [
     ("deleteTopic", ALL, "-c TestCluster -t T1", r"delete topic \[T1\] from NameServer success"),
 ]
 
+# On a cluster with a cluster key.
+ACL = "-c TestCluster -s User:u"
+SECURED = [
+    ("createUser", NEW, "-c TestCluster -u u -p first", r"success"),
+    ("updateUser", NEW, "-c TestCluster -u u -p second", r"success"),
+    ("getUser", NEW, "-c TestCluster -u u", r"Normal"),
+    ("listUser", NEW, "-c TestCluster", r"Normal"),
+    ("createAcl", NEW, ACL + " -r Topic:T -a Pub -d Allow", r"success"),
+    ("updateAcl", NEW, ACL + " -r Group:G -a Sub -d Allow", r"success"),
+    ("getAcl", NEW, ACL, r"Group:G"),
+    ("listAcl", NEW, "-c TestCluster", r"Topic:T"),
+    ("deleteAcl", NEW, ACL + " -r Topic:T", r"success"),
+    ("deleteUser", NEW, "-c TestCluster -u u", r"success"),
+]
+
 # What there is nothing for in raftmq, and what to do instead.
 REFUSED = [
     ("updateBrokerConfig", ALL, "-b {leader} -k traceOn -v false", r"CODE: 16 .*broker\.conf",
@@ -94,11 +110,6 @@ REFUSED = [
     ("haStatus", NEW, "-b {leader}", r"CODE: 3 ", "replication uses Raft; see `raftmq cluster status`"),
     ("getBrokerEpoch", NEW, "-b {leader}", r"^\s*$", "prints nothing; `raftmq cluster status` has the term"),
     ("resetMasterFlushOffset", NEW, "-b {leader} -o 0", r"CODE: 3 ", "there is no such offset"),
-    ("createUser", NEW, "-b {leader} -u u -p p", r"CODE: 3 ", "works with a cluster key"),
-    ("listUser", NEW, "-b {leader}", r"CODE: 3 ", "works with a cluster key"),
-    ("createAcl", NEW, "-b {leader} -s User:u -r Topic:T -a Pub -d Allow", r"CODE: 3 ",
-     "works with a cluster key"),
-    ("listAcl", NEW, "-b {leader}", r"CODE: 3 ", "works with a cluster key"),
     ("updateAclConfig", OLD, "-b {leader} -a key123456 -s secret123", r"CODE: 3 ", "edit plain_acl.yml"),
     ("clusterAclConfigVersion", OLD, "-b {leader}", r"CODE: 3 ", "edit plain_acl.yml"),
     ("updateGlobalWhiteAddr", OLD, "-b {leader} -g 10.0.0.1", r"CODE: 3 ", "edit plain_acl.yml"),
@@ -124,14 +135,16 @@ class Mqadmin:
             cluster.wait_ready()
             cluster.create_topic("Orders")
             with java(self.version, cluster) as client:
-                places = self.prepare(cluster, client)
-                for name, versions, arguments, expected, *_ in WORKS + REFUSED:
-                    if self.version in versions:
-                        with self.subTest(name=name, arguments=arguments):
-                            words = arguments.format(**places).split()
-                            printed = client.mqadmin(name, *words, "-n", cluster.namesrv)
-                            self.assertRegex(printed, re.compile(expected, re.S), name)
-                            self.noted(name, expected)
+                self.run_all(cluster, client, WORKS + REFUSED, self.prepare(cluster, client))
+
+    def run_all(self, cluster, client, subcommands, places):
+        for name, versions, arguments, expected, *_ in subcommands:
+            if self.version in versions:
+                with self.subTest(name=name, arguments=arguments):
+                    words = arguments.format(**places).split()
+                    printed = client.mqadmin(name, *words, "-n", cluster.namesrv)
+                    self.assertRegex(printed, re.compile(expected, re.S), name)
+                    self.noted(name, expected)
 
     def prepare(self, cluster, client):
         """Messages, a producer and a consumer to ask about."""
@@ -174,6 +187,15 @@ class Mqadmin:
 
 class Mqadmin533(Mqadmin, unittest.TestCase):
     version = "5.3.3"
+
+    def test_users_and_policies(self):
+        with SecuredCluster() as cluster:
+            cluster.wait_ready()
+            with java(self.version, cluster) as client:
+                with open(os.path.join(cluster.directory, "mqadmin/conf/tools.yml"), "w",
+                          encoding="ascii") as out:
+                    out.write(f"accessKey: admin\nsecretKey: {secret_of('admin')}\n")
+                self.run_all(cluster, client, SECURED, {})
 
 
 @long_only
