@@ -12,6 +12,7 @@ from agent import AgentError, java, java_built  # noqa: E402
 from cluster import Cluster, wait_for  # noqa: E402
 from core import FAST_RETRIES, Core  # noqa: E402
 from features import shows  # noqa: E402
+from remoting import read_queue, send_fields  # noqa: E402
 
 # Shortened so that check-backs take seconds; the protocol is the same.
 FAST_CHECKS = {
@@ -25,7 +26,6 @@ class JavaFeatures(Core):
     """Mixed into a test case of one version."""
 
     version = ""
-    late_max_ms = 4000  # The next delay level would be at least this much later.
 
     @classmethod
     def setUpClass(cls):
@@ -151,24 +151,35 @@ class JavaFeatures(Core):
 
     @shows("delay")
     def test_delayed_messages_arrive_on_time(self):
-        delays = {"1": 1000, "2": 5000, "3": 10000}
-        with Cluster() as cluster:
+        """Messages fire in the order of their times. So a message between two timers, one a
+        millisecond shorter and one longer, has exactly its delay, however slow the machine is."""
+        delays = {"level-1": ("DELAY", 1, 1000), "level-2": ("DELAY", 2, 5000),
+                  "level-3": ("DELAY", 3, 10000), "timer": ("TIMER_DELAY_MS", 2500, 2500)}
+        with Cluster(groups=1) as cluster:
             cluster.wait_ready()
-            with java(self.version, cluster) as client:
+            with java(self.version, cluster) as client, cluster.connect("broker-a") as connection:
                 # A consumer looks only every 20 s whether a topic has new queues.
-                cluster.create_topic("Later")
+                cluster.create_topic("Later", 1)
                 client("producer", "P")
-                client("consumer", "G", "Later", "*")
-                for level in delays:
-                    client("later", "Later", f"level-{level}", "DELAY", level)
-                client("later", "Later", "timer", "TIMER_DELAY_MS", 2500)
-                delays["timer"] = 2500
-                for name, delay_ms in delays.items():
-                    key = name if name == "timer" else f"level-{name}"
+                client("consumer", "G", "Later", "later")
+
+                def mark(key, delay_ms):
+                    connection.send(send_fields("Later", 0, {
+                        "KEYS": key, "TAGS": "mark", "TIMER_DELAY_MS": delay_ms}), b"mark")
+
+                def fired():
+                    return [each.properties["KEYS"] for each in read_queue(connection, "Later", 0)]
+
+                for key, (name, value, delay_ms) in delays.items():
+                    mark(f"{key}-before", delay_ms - 1)
+                    client("later", "Later", key, name, value)
+                    mark(f"{key}-after", delay_ms + 1)
+                for key, (_, _, delay_ms) in delays.items():
                     wait_for(key, lambda key=key: client.seen(key) == 1)
-                    took_ms = int(client("delay", key))
-                    self.assertGreaterEqual(took_ms, delay_ms)
-                    self.assertLess(took_ms, delay_ms + self.late_max_ms)
+                    self.assertGreaterEqual(int(client("delay", key)), delay_ms)
+                    wait_for("the later timer", lambda key=key: f"{key}-after" in fired())
+                    self.assertEqual([each for each in fired() if each.startswith(key)],
+                                     [f"{key}-before", key, f"{key}-after"])
                 with self.assertRaisesRegex(AgentError, "CODE: 13"):
                     client("later", "Later", "never", "TIMER_DELAY_SEC", 4 * 24 * 3600)
                 self.assertEqual(client("total"), "4 4")
