@@ -25,7 +25,6 @@ PLAIN_ACL = """accounts:
 """
 
 
-@long_only
 class Credentials(unittest.TestCase):
     def start(self, cluster):
         self.cluster = self.enterContext(cluster)
@@ -122,6 +121,7 @@ class Credentials(unittest.TestCase):
         path.write_text("accounts: []")
         wait_for("the revocation", self.is_rejected)
 
+    @long_only
     def test_go(self):
         self.start(SecuredCluster(settings=SETTINGS | {"transactionTimeOut": 8000}))
         self.cluster.add_user("payments", "Pub,Sub", "Topic:Orders", "Group:COrders")

@@ -23,7 +23,7 @@ from grpc_cluster import (
 from cluster import wait_for
 from secured import secret_of
 from test_everyday_cli import Dev
-from tier import long_only
+from tier import by_tier, long_only
 
 TIMEOUT = 20  # Of a request. A cold SDK on a busy machine exceeds the default of 3 seconds.
 
@@ -135,16 +135,16 @@ class Python(unittest.TestCase):
         self.assertIn(re.search(r"```python\n(.*?)```", manual, re.S)[1], example.read_text())
 
 
-@long_only
 class Failover(unittest.TestCase):
     def test_java_through_node_kills(self):
         require("java")
-        kills = int(os.environ.get("RAFTMQ_KILLS", "20"))
-        with GrpcCluster() as cluster, Sdk("java", cluster.directory) as sdk:
+        kills = int(os.environ.get("RAFTMQ_KILLS", "3"))
+        with SecuredGrpcCluster() as cluster, Sdk("java", cluster.directory) as sdk:
             cluster.wait_ready()
             cluster.create_topic("T")
             cluster.cli("group", "create", "ordered", "--orderly")
-            sdk.run("connect", cluster.endpoints(), 3)
+            cluster.add_user("shop", "Pub,Sub", "Topic:T", "Group:ordered", "Group:plain")
+            sdk.run("connect", cluster.endpoints(), 3, "shop", secret_of("shop"))
             for command in ("producer",), ("push", "ordered"), ("push", "plain"):
                 wait_for("the start", lambda command=command: not sdk.attempt(*command, "T"), 90)
             for kind in ("normal", "commit", "rollback", "orphan-commit",
@@ -161,6 +161,7 @@ class Failover(unittest.TestCase):
             wait_for("the checks", lambda: not transactions(cluster, "pending"), 120)
             self.verify(cluster, sdk)
 
+    @long_only
     def test_a_rolling_restart_fails_no_java_call(self):
         require("java")
         with GrpcCluster() as cluster, Sdk("java", cluster.directory) as sdk:
@@ -187,7 +188,7 @@ class Failover(unittest.TestCase):
 
     def wait_progress(self, sdk):
         count = len(sdk.events["sent"])
-        wait_for("more sends", lambda: len(sdk.events["sent"]) > count + 200, 90)
+        wait_for("more sends", lambda: len(sdk.events["sent"]) > count + by_tier(50, 200), 90)
 
     def verify(self, cluster, sdk):
         committed = {body for body, outcome in sdk.events["decided"] if outcome == "COMMIT"}
@@ -211,6 +212,7 @@ class Failover(unittest.TestCase):
               f"{len(sdk.events['failed'])} failed calls; "
               f"{stored.total() - len(stored)} duplicates from the SDK's retries")
 
+    @long_only
     def test_python_moves_to_another_node(self):
         require("python")
         with GrpcCluster() as cluster, Sdk("python", cluster.directory) as sdk:

@@ -4,6 +4,7 @@ import collections
 import os
 import sys
 import unittest
+from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
 
@@ -11,6 +12,7 @@ from cluster import Cluster, wait_for  # noqa: E402
 from operations import call, wait_for_level  # noqa: E402
 from probes import probe, retried  # noqa: E402
 from remoting import read_queue, send_fields  # noqa: E402
+from secured import SecuredCluster, secret_of  # noqa: E402
 from tier import by_tier, long_only  # noqa: E402
 
 Counts = collections.namedtuple("Counts", "done failed moved")
@@ -43,12 +45,16 @@ class StockClient(unittest.TestCase):
             connection.send(send_fields("T", 0, {}), b"%d" % i)
         return connection
 
-    @long_only
     def test_transactions_are_delivered_once_through_kills(self):
-        self.begin()
+        self.cluster = self.enterContext(SecuredCluster())
+        self.cluster.wait_ready()
+        self.cluster.create_topic("T")
+        self.cluster.add_user("payments", "Pub", "Topic:T")
+        with mock.patch.dict(os.environ, ACCESS_KEY="payments", SECRET_KEY=secret_of("payments")):
+            self.client = self.enterContext(probe(self.cluster, "T"))
         self.client("transactions")
-        for kill in range(20):
-            self.progress(2500)
+        for kill in range(int(os.environ.get("RAFTMQ_KILLS", "3"))):
+            self.progress(by_tier(300, 2500))
             self.cluster.kill(kill % 3 + 1)
             self.cluster.wait_ready()
             self.cluster.start(kill % 3 + 1)

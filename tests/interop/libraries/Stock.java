@@ -1,6 +1,7 @@
 import java.util.*;
 import java.util.concurrent.*;
 import java.util.concurrent.atomic.*;
+import org.apache.rocketmq.acl.common.*;
 import org.apache.rocketmq.client.consumer.*;
 import org.apache.rocketmq.client.consumer.listener.*;
 import org.apache.rocketmq.client.producer.*;
@@ -21,7 +22,9 @@ public class Stock implements TransactionListener {
     final AtomicInteger failed = new AtomicInteger();
     final AtomicInteger moved = new AtomicInteger();
     final List<Thread> threads = new ArrayList<>();
-    final TransactionMQProducer producer = new TransactionMQProducer("P" + Probe.TOPIC);
+    final TransactionMQProducer producer = new TransactionMQProducer("P" + Probe.TOPIC,
+        System.getenv("ACCESS_KEY") == null ? null : new AclClientRPCHook(
+            new SessionCredentials(System.getenv("ACCESS_KEY"), System.getenv("SECRET_KEY"))));
     volatile boolean stopping;
 
     /** One in ten rolls back, and one in 97 leaves its outcome to a check-back. */
