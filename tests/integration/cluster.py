@@ -50,6 +50,7 @@ class Cluster:
         self.node_settings = {}  # By node, above the others.
         self.nameserver_settings = {}
         self.broker_program = os.path.join(BINARIES, "raftmq-broker")
+        self.cli_program = os.path.join(BINARIES, "raftmq")
         self.tls = None  # An ssl.SSLContext to connect with.
         if isinstance(groups, int):
             groups = [f"broker-{chr(ord('a') + i)}" for i in range(groups)]
@@ -161,7 +162,7 @@ class Cluster:
     def cli(self, *arguments, expect=0, timeout=120):
         """Run the admin CLI; returns what it printed."""
         done = subprocess.run(
-            [os.path.join(BINARIES, "raftmq"), *arguments, "-n", self.namesrv],
+            [self.cli_program, *arguments, "-n", self.namesrv],
             stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, check=False,
         )
         if expect is not None and done.returncode != expect:

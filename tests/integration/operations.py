@@ -15,7 +15,7 @@ def call(connection, code, body=b"", expect=0, **fields):
 
 
 def wait_for_level(cluster):
-    wait_for("feature level 2", lambda: all(
+    wait_for("feature level 3", lambda: all(
         (cluster.status(node, group) or {}).get("featureLevel", 0) >= 3
         for node in cluster.nodes for group in cluster.group_names))
 

@@ -55,6 +55,8 @@ class Signed(Connection):
 class SecuredCluster(Cluster):
     """Its connections and CLI calls are those of the super user `admin`."""
 
+    level = 3  # The feature level that wait_ready() waits for.
+
     def __init__(self, *arguments, **options):
         super().__init__(*arguments, **options)
         self.key_file = Path(self.directory, "cluster.key")
@@ -78,8 +80,8 @@ class SecuredCluster(Cluster):
         return super().cli(*arguments, *signed, **options)
 
     def wait_ready(self, seconds=30.0):
-        wait_for("feature level 3", lambda: all(
-            (self.status(node, group) or {}).get("featureLevel", 0) >= 3
+        wait_for(f"feature level {self.level}", lambda: all(
+            (self.status(node, group) or {}).get("featureLevel", 0) >= self.level
             for node in self.nodes if self.running(node) for group in self.group_names), seconds)
         super().wait_ready(seconds)
 

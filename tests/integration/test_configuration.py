@@ -211,7 +211,7 @@ class FirstRelease(unittest.TestCase):
     @staticmethod
     def text(path):
         return subprocess.check_output(
-            ["git", "-C", released.ROOT, "show", f"{released.COMMIT}:{path}"], text=True)
+            ["git", "-C", released.ROOT, "show", f"{released.COMMITS[1]}:{path}"], text=True)
 
     @staticmethod
     def running(program, texts, address, request):

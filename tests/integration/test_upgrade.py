@@ -1,4 +1,4 @@
-"""Data and running clusters of the first release move to this build."""
+"""Data and running clusters of both earlier releases move to this build."""
 
 import json
 import threading
@@ -7,19 +7,14 @@ import unittest
 
 import released
 from cluster import Cluster, wait_for
+from operations import call, end, pop, send_half
 from remoting import RemotingError, message_position, read_queue, send_fields
+from secured import SecuredCluster, Signed
 
 MIB = 1024 * 1024
 QUERY_OFFSET, UPDATE_OFFSET, END_TRANSACTION, LOCK, SEND, RECALL = 14, 15, 37, 41, 310, 370
+ACK = 200051
 OFFSET = {"consumerGroup": "Pull", "topic": "T", "queueId": "0"}
-
-
-def old_cluster(**options):
-    """A cluster that starts the released broker, and the path of this build's."""
-    old = released.program("raftmq-broker")
-    cluster = Cluster(**options)
-    new, cluster.broker_program = cluster.broker_program, old
-    return cluster, new
 
 
 def levels(cluster):
@@ -59,9 +54,23 @@ class Sender(threading.Thread):
                 continue
 
 
-class Upgrade(unittest.TestCase):
+class Upgrade:
+    """Mixed into a test case of one release, named by its feature level."""
+
+    def old_cluster(self, **options):
+        """A cluster that starts the released broker, and the path of this build's."""
+        old = released.program("raftmq-broker", self.level)
+        cluster = self.cluster_type(**options)
+        cluster.level = self.level
+        new, cluster.broker_program = cluster.broker_program, old
+        return cluster, new
+
+    def store_more(self, cluster):
+        """Stores what this release added; returns a function that checks it after the upgrade."""
+        return lambda: None
+
     def test_a_rolling_upgrade_and_a_rollback_under_load_lose_nothing(self):
-        cluster, new = old_cluster()
+        cluster, new = self.old_cluster()
         old = cluster.broker_program
         senders = [Sender(cluster, group) for group in cluster.group_names]
 
@@ -85,7 +94,7 @@ class Upgrade(unittest.TestCase):
                 sender.start()
             for node, program in ((1, new), (2, new), (1, old), (3, new)):
                 restart(node, program)
-                self.assertEqual(levels(cluster), {1})
+                self.assertEqual(levels(cluster), {self.level})
             restart(1, new)
             wait_for("feature level 3", lambda: levels(cluster) == {3})
             all_groups_take_writes()
@@ -99,10 +108,11 @@ class Upgrade(unittest.TestCase):
             cluster.stop(3)
             cluster.broker_program = old
             cluster.start(3)
-            wait_for("a rejection", lambda: "below the group's feature level" in cluster.log(1))
+            wait_for("a rejection", lambda: "below the group's feature level" in cluster.log(1)
+                     or "a later release of raftmq wrote this data" in cluster.log(3))
 
-    def test_data_of_the_first_release_opens_whole(self):
-        cluster, new = old_cluster(nodes=1, groups=1, settings={
+    def test_its_data_opens_whole(self):
+        cluster, new = self.old_cluster(nodes=1, groups=1, settings={
             "logSizeMax": 128 * MIB, "checkpointIntervalMs": 200, "recallMessageEnable": "true",
             "lockMaxLiveTime": 600000})
         with cluster:
@@ -122,11 +132,12 @@ class Upgrade(unittest.TestCase):
                 connection.invoke(UPDATE_OFFSET, {**OFFSET, "commitOffset": "1"})
                 self.assertTrue(takes_lock(connection, "holder"))
                 connection.send(send_fields("T", 2, {"TIMER_DELAY_MS": 2000}), b"soon")
+            check_more = self.store_more(cluster)
             cluster.stop(1)
             cluster.broker_program = new
-            cluster.settings["featureLevelMax"] = 1
+            cluster.settings["featureLevelMax"] = self.level
             cluster.start(1)
-            self.assertEqual(levels(cluster), {1})
+            self.assertEqual(levels(cluster), {self.level})
             cluster.kill(1)
             del cluster.settings["featureLevelMax"]
             cluster.start(1)
@@ -146,4 +157,55 @@ class Upgrade(unittest.TestCase):
                 wait_for("the delayed message", lambda: read_queue(connection, "T", 2))
                 self.assertEqual([[m.body for m in read_queue(connection, "T", q)]
                                   for q in range(4)], [[b"plain"], [b"half"], [b"soon"], []])
+            check_more()
             self.assertNotIn("ERROR", cluster.log(1))
+
+    def test_its_cli_works_with_this_build(self):
+        with self.cluster_type() as cluster:
+            cluster.cli_program = released.program("raftmq", self.level)
+            cluster.wait_ready()
+            wait_for("a healthy cluster", lambda: json.loads(
+                cluster.cli("cluster", "status", "-o", "json", expect=None))[0]["healthy"])
+            cluster.create_topic("T")
+            cluster.cli("message", "send", "T", "hello", "--keys", "key")
+            self.assertIn("hello", cluster.cli("message", "query", "T", "key", "-o", "json"))
+            with cluster.connect("broker-a") as connection:
+                position = send_half(connection, "T", "H", b"half")["commitLogOffset"]
+                self.assertIn("pending", cluster.cli("txn", "list"))
+                cluster.cli("txn", "commit", f"broker-a:{position}")
+                wait_for("the commit", lambda: b"half" in [
+                    message.body for message in read_queue(connection, "T", 0)])
+            cluster.cli("txn", "show", "broker-a:1", expect=3)
+
+
+class FromFirstRelease(Upgrade, unittest.TestCase):
+    level = 1
+    cluster_type = Cluster
+
+
+class FromSecondRelease(Upgrade, unittest.TestCase):
+    level = 2
+    cluster_type = SecuredCluster
+
+    def store_more(self, cluster):
+        cluster.create_topic("More", 1)
+        cluster.add_user("reader", "Sub", "Topic:More", "Group:Fifo")
+        with cluster.connect("broker-a") as connection:
+            claimed = send_half(connection, "More", "claimed", b"first")
+            end(connection, claimed, check=True)
+            wait_for("the commit", lambda: read_queue(connection, "More", 0))
+            connection.send(send_fields("More", 0, {}), b"second")
+            (first,) = pop(connection, "Fifo", "More", order=True)
+
+        def check():
+            with Signed(cluster.address(1, "broker-a"), "reader") as reader:
+                self.assertEqual(pop(reader, "Fifo", "More", order=True), [])
+                call(reader, ACK, **first.receipt)
+                self.assertEqual([m.body for m in pop(reader, "Fifo", "More", order=True)],
+                                 [b"second"])
+                self.assertFalse(reader.allowed(SEND, send_fields("More", 0, {}), b"denied"))
+            with cluster.connect("broker-a") as connection:
+                end(connection, claimed, check=True)
+                self.assertEqual(len(read_queue(connection, "More", 0)), 2)
+
+        return check

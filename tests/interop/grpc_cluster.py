@@ -48,7 +48,7 @@ class GrpcCluster(Cluster):
                         for node in nodes or self.nodes)
 
     def wait_ready(self, seconds=60.0):
-        wait_for("feature level 2", lambda: all(
+        wait_for("feature level 3", lambda: all(
             (self.status(node, group) or {}).get("featureLevel", 0) >= 3
             for node in self.nodes if self.running(node) for group in self.group_names), seconds)
         super().wait_ready(seconds)
