@@ -2,6 +2,7 @@
 
 #include "common/base/config_syntax.h"
 #include "common/base/config_value.h"
+#include "common/base/config_words.h"
 #include "common/base/decimal.h"
 
 #include <ctype.h>
@@ -151,6 +152,24 @@ static const struct config_key *nearest(const struct config *config, struct slic
     return best;
 }
 
+/* A close spelling comes first, then the key that shares the most words, then a distant one. */
+static const struct config_key *suggest(const struct config *config, struct slice name)
+{
+    const struct config_key *best = nearest(config, name, TYPOS_MAX - 1);
+    if (best != NULL || name.size > NAME_SIZE_MAX) {
+        return best;
+    }
+    size_t most = 1;
+    for (size_t i = 0; i < config->count; i++) {
+        size_t shared = config_shared_words(name, slice_text(config->keys[i].name));
+        if (shared > most) {
+            most = shared;
+            best = &config->keys[i];
+        }
+    }
+    return best != NULL ? best : nearest(config, name, TYPOS_MAX);
+}
+
 /* Text for a log line: shortened, and escaped so that it stays one line. Appends to `out`. */
 static const char *shown(struct slice text, struct buf *out)
 {
@@ -193,7 +212,7 @@ static void report_unknown(const struct config *config, const char *origin, stru
                            enum log_level level)
 {
     struct buf text = {0};
-    const struct config_key *key = nearest(config, name, TYPOS_MAX);
+    const struct config_key *key = suggest(config, name);
     shown(name, &text);
     if (key != NULL) {
         buf_printf(&text, " did_you_mean=%s", key->name);

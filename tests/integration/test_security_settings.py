@@ -34,6 +34,9 @@ class Settings(unittest.TestCase):
         enabled = KEY + ADMIN + "authenticationEnabled=true\n"
         for text, reason in {
             "aclEnable=true": "needs clusterKeyPath",
+            "aclConfigFile=acl.yml": "did_you_mean=aclFilePath",
+            "acl.file=acl.yml": "did_you_mean=aclFilePath",
+            "clusterKeyFile=key": "did_you_mean=clusterKeyPath",
             "aclEnabled=true": "did_you_mean=aclEnable",
             "autenticationEnabled=true": "did_you_mean=authenticationEnabled",
             "authorizationEnabled=true": "needs authenticationEnabled",

@@ -1,0 +1,11 @@
+/* Compares setting names by their words, to suggest a key for one that was guessed. Pure. */
+#ifndef COMMON_BASE_CONFIG_WORDS_H
+#define COMMON_BASE_CONFIG_WORDS_H
+
+#include "common/base/slice.h"
+
+/* How many words of `given` occur in `key`, ignoring case; 0 unless both begin with the same word.
+ * A dot, an underscore or a capital after a small letter begins a word. */
+size_t config_shared_words(struct slice given, struct slice key);
+
+#endif
