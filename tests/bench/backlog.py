@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 """What a backlog costs: one replica is filled with messages of 100 bytes and measured at each size.
-Writes its table into docs/performance.md.
 
     tests/bench/backlog.py                  10 and 100 million: 35 GB of disk
 
@@ -60,9 +59,9 @@ def main():
                 count += result(begin(cluster, "send", TOPIC, seconds=5, warm_up=0, size=BODY_SIZE,
                                       batch=32))["messages"]
             for figure, value in measure(cluster):
-                found[figure][f"{millions:g} million"] = [value]
+                found[figure][f"{millions:g} million"] = value
                 print(f"{count:,} messages: {figure}: {value:,.2f}", flush=True)
-    report.publish("backlog", found)
+    print(report.table(found))
 
 
 if __name__ == "__main__":
