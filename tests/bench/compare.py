@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures raftmq and Apache RocketMQ in turns, and writes the tables and the chart of
+"""Measures raftmq and Apache RocketMQ in turns, and writes raftmq's figures into
 docs/performance.md. Needs an idle machine, Java, Maven, 12 GB of memory and 50 GB of disk."""
 
 import argparse

@@ -53,8 +53,12 @@ def publish(part, found):
         for figure, row in found.items()
     }
     print(table(rows), flush=True)
+    if part == "brokers":
+        (DOCS.parent / "build" / "performance.svg").write_text(chart(rows), "utf-8")
     for row in rows.values():
-        row.pop(BASELINE, None)
+        # Apache's JVM is not warm yet when it is measured.
+        for name in [name for name in row if name == BASELINE or name.startswith("Apache")]:
+            del row[name]
     page = DOCS / "performance.md"
     text, count = re.subn(
         rf"(?s)(<!-- {part} -->\n).*?(<!-- end -->)",
@@ -64,5 +68,3 @@ def publish(part, found):
     if count != 1:
         raise ValueError(f"{page} has no markers for {part}")
     page.write_text(text, "utf-8")
-    if part == "brokers":
-        (DOCS / "performance.svg").write_text(chart(rows), "utf-8")
