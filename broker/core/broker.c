@@ -8,6 +8,7 @@
 #include "broker/core/metadata/system_topics.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/stats/meters.h"
+#include "broker/core/txn/twin_holders.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
@@ -52,6 +53,10 @@ void broker_init(struct broker *broker, const struct settings *settings,
     pops_init(&broker->pops, broker);
     client_calls_init(&broker->client_calls, broker);
     checker_init(&broker->checker, broker);
+    claimer_init(&broker->claimer);
+    broker->twin_holders = twin_holders_new(broker);
+    commit_searches_init(&broker->commit_searches);
+    settle_waits_init(&broker->settle_waits);
     route_waits_init(&broker->route_waits);
     scheduler_init(&broker->scheduler, broker);
     balancer_init(&broker->balancer, broker);
@@ -68,12 +73,16 @@ void broker_close(struct broker *broker)
     client_calls_close(&broker->client_calls);
     store_reads_expire(broker);
     key_searches_close(&broker->key_searches);
+    commit_searches_close(broker);
     cold_reads_close(&broker->cold_reads);
     relay_free(broker->relay);
     broker->relay = NULL;
     pulls_close(&broker->pulls);
     proposer_close(&broker->proposer);
     pops_close(&broker->pops); // Those under way have ended with their operations.
+    settle_waits_close(broker);
+    twin_holders_free(broker->twin_holders);
+    broker->twin_holders = NULL;
     channels_close(&broker->channels);
     rates_close(&broker->rates);
     traffic_close(&broker->traffic);
@@ -303,6 +312,7 @@ void broker_turn_end(struct broker *broker)
 {
     cold_reads_turn(&broker->cold_reads);
     claimer_turn(broker);
+    settle_waits_turn(broker);
     key_searches_turn(&broker->key_searches);
     pulls_turn(&broker->pulls);
     pops_turn(&broker->pops);
@@ -346,6 +356,8 @@ void broker_tick(struct broker *broker)
     client_calls_tick(&broker->client_calls, now);
     rates_tick(&broker->rates, now);
     checker_tick(&broker->checker);
+    twin_holders_tick(broker->twin_holders);
+    commit_searches_tick(broker);
     scheduler_tick(&broker->scheduler);
     balancer_tick(&broker->balancer);
     retention_tick(&broker->retention);

@@ -30,6 +30,8 @@
 #include "broker/core/stats/traffic.h"
 #include "broker/core/txn/checker.h"
 #include "broker/core/txn/claimer.h"
+#include "broker/core/txn/commit_search.h"
+#include "broker/core/txn/settle_waits.h"
 #include "broker/machine/machine.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -95,6 +97,9 @@ struct broker_ports {
     /* The same for a node-only request to a replica of another broker group. */
     void (*ask_peer)(void *context, struct host host, struct command *request, nameserver_cb *done,
                      void *done_context);
+    /* The same over a connection such as a client makes, which any broker takes. */
+    void (*ask_broker)(void *context, struct host host, struct command *request,
+                       nameserver_cb *done, void *done_context);
     /* There is more to do: end another turn soon, though nothing else happens. */
     void (*turn_again)(void *context);
     struct transport_ports transport;
@@ -149,6 +154,9 @@ struct broker {
     struct client_calls client_calls;
     struct checker checker;
     struct claimer claimer;
+    struct twin_holders *twin_holders;
+    struct commit_searches commit_searches;
+    struct settle_waits settle_waits;
     struct scheduler scheduler;
     struct balancer balancer;
     struct retention retention;

@@ -240,6 +240,10 @@ static void close_network(struct group_host *host)
         peer_calls_close(host->peer_calls);
         host->peer_calls = NULL;
     }
+    if (host->broker_calls != NULL) {
+        peer_calls_close(host->broker_calls);
+        host->broker_calls = NULL;
+    }
     registrar_close(host->registrar, on_registrar_closed, host);
     group_clients_close(host, on_clients_gone);
 }

@@ -67,7 +67,8 @@ struct group_host {
     struct group_tls tls;
     struct leader_link leader;
     struct registrar *registrar;
-    struct peer_calls *peer_calls; /* NULL until first used. */
+    struct peer_calls *peer_calls;   /* NULL until first used. */
+    struct peer_calls *broker_calls; /* The same, without the cluster key. */
     struct group_clients clients;
     struct group_access access;
 

@@ -181,6 +181,20 @@ static void port_ask_peer(void *context, struct host peer, struct command *reque
     peer_calls_ask(host->peer_calls, peer, request, done, done_context);
 }
 
+static void port_ask_broker(void *context, struct host peer, struct command *request,
+                            nameserver_cb *done, void *done_context)
+{
+    struct group_host *host = context;
+    if (host->stopping != RUNNING) {
+        done(done_context, NULL);
+        return;
+    }
+    if (host->broker_calls == NULL) {
+        host->broker_calls = peer_calls_new(&host->loop, &host->broker, host->tls.made);
+    }
+    peer_calls_ask(host->broker_calls, peer, request, done, done_context);
+}
+
 static void port_turn_again(void *context)
 {
     struct group_host *host = context;
@@ -228,6 +242,7 @@ void group_ports_init(struct group_host *host)
         .register_soon = port_register_soon,
         .ask_nameserver = port_ask_nameserver,
         .ask_peer = port_ask_peer,
+        .ask_broker = port_ask_broker,
         .turn_again = port_turn_again,
         .transport = {transport_out, transport_flush, transport_congested},
     };

@@ -53,6 +53,8 @@ void machine_close(struct machine *machine)
         return;
     }
     transactions_close(machine);
+    history_close(machine);
+    peers_close(machine);
     delayed_close(machine);
     uniques_close(machine);
     popped_close(machine);
@@ -108,6 +110,8 @@ static const struct {
     {KEY_PRODUCER_GROUP, "a producer group", producer_group_load},
     {KEY_TRANSACTION, "a transaction", transaction_load},
     {KEY_OUTCOMES, "transaction outcomes", outcomes_load},
+    {KEY_HISTORY, "the commit history", history_load},
+    {KEY_PEER, "another broker group", peer_load},
     {KEY_DELAYED, "a delayed message", delayed_load},
     {KEY_UNIQUES, "messages recognised when sent again", uniques_load},
 };
@@ -333,6 +337,9 @@ static void operation_apply(struct machine *machine, const struct operation *ope
     case OPERATION_RESOLVE:
         apply_resolve(machine, operation, result);
         return;
+    case OPERATION_PEER:
+        apply_peer(machine, &operation->peer, result);
+        return;
     default:
         consumer_operation_apply(machine, operation, result);
     }
@@ -367,6 +374,8 @@ struct kv_batch *machine_checkpoint_begin(struct machine *machine)
     users_checkpoint(machine, batch);
     popped_checkpoint(machine, batch);
     transactions_checkpoint(machine, batch);
+    history_checkpoint(machine, batch);
+    peers_checkpoint(machine, batch);
     delayed_checkpoint(machine, batch);
     uniques_checkpoint(machine, batch);
     keys_freeze(machine, batch);
@@ -418,6 +427,7 @@ uint64_t machine_memory_hash(struct machine *machine)
             locks_hash(machine) + transactions_hash(machine) + delayed_hash(machine) +
             uniques_hash(machine) + modes_hash(machine) + popped_hash(machine);
     hash += users_hash(machine);
+    hash += history_hash(machine) + peers_hash(machine);
     hash += machine->feature_level - FEATURE_LEVEL_1;
     return hash + keys_hash(machine) + relocations_hash(machine) + early_deletion_hash(machine);
 }

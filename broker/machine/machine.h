@@ -100,7 +100,9 @@ enum transaction_state {
 /* Which broker group delivers a transaction that may be stored in several (machine_claim.c). */
 enum transaction_claim {
     CLAIM_NONE = 0,
-    CLAIM_OPEN = 1, /* Committed by a check-back; invisible until the other groups agree. */
+    /* Committed by a check-back or an operator; invisible until the other groups agree. While it is
+     * EXPIRED, the claim waits for an operator (enum claim_halt). */
+    CLAIM_OPEN = 1,
     CLAIM_LOST = 2, /* ROLLED_BACK as a duplicate: another group delivers it. */
 };
 
@@ -143,16 +145,17 @@ struct transaction {
     struct list hold;            /* In its segment while PENDING. */
     struct transaction *next[2]; /* In its bucket, by position and by identity. */
     struct transaction_slab *slab;
+    struct check_schedule *schedule;
 };
 
 /* A producer group with half messages: what the checker walks. */
 struct producer_group {
     struct map_node node; /* By name. */
     struct name name;
-    struct heap due; /* struct transaction.due by (due_ms, position) */
     uint64_t pending_count;
     uint64_t expired_count;
     /* private from here */
+    struct map schedules;       /* One for each topic. */
     uint64_t transaction_count; /* Open and remembered; at 0 the group is forgotten. */
     uint64_t id;
     bool stored;
@@ -453,20 +456,13 @@ const struct map *machine_producer_groups(const struct machine *machine); /* .no
 /* Pending ones of a group that are due at now_ms, soonest first, at most max; how many. */
 uint32_t machine_transactions_due(const struct machine *machine, const struct producer_group *group,
                                   uint64_t now_ms, uint32_t max, const struct transaction **out);
-/* Pending transactions with an open claim, lowest position first, at most max; returns how many. */
-uint32_t machine_claims(const struct machine *machine, uint32_t max,
-                        const struct transaction **out);
-
-/* The same in every broker group. At feature level 2 a commit adds it to the key index of its
- * topic, where it outlives the outcome. Borrows. */
-struct slice machine_transaction_identity(const struct transaction *transaction);
-
-/* Is a commit with this identity (TRANSACTION_IDENTITY_SIZE bytes) among the remembered outcomes?
- */
-bool machine_remembers_commit(const struct machine *machine, const uint8_t *identity);
-
-/* Has any outcome left memory yet? */
-bool machine_forgot_outcomes(const struct machine *machine);
+/* Is called with one pending transaction of each topic of a producer group. */
+typedef bool topic_filter(void *context, const struct transaction *sample);
+/* The same, but only of the topics that the filter accepts. The others cost one call each, however
+ * many transactions they have. */
+uint32_t machine_transactions_due_if(const struct producer_group *group, uint64_t now_ms,
+                                     topic_filter *filter, void *context, uint32_t max,
+                                     const struct transaction **out);
 
 /* Those in the given state (PENDING, EXPIRED, COMMITTED, ROLLED_BACK); NULL at the end. previous
  * NULL = start. Valid only until the next apply. They come in the order in which they got into that
@@ -491,6 +487,7 @@ struct key_search {
     uint64_t end_ms;        /* until then, both inclusive. */
     uint64_t body_position; /* Only the message that is stored there; 0: any. */
     uint32_t max;           /* At most KEY_FOUND_MAX. */
+    bool deleted_topic_too; /* Search also if the topic does not exist now. */
     uint32_t count;
     struct index_entry entries[KEY_FOUND_MAX];
     enum { KEY_SEARCH_MEMORY, KEY_SEARCH_STORE, KEY_SEARCH_DONE } phase; /* private from here */

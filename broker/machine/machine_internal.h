@@ -6,6 +6,7 @@
 #ifndef BROKER_MACHINE_MACHINE_INTERNAL_H
 #define BROKER_MACHINE_MACHINE_INTERNAL_H
 
+#include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/machine.h"
 #include "broker/machine/operations/operation_fields.h"
@@ -118,6 +119,26 @@ struct segment {
     uint8_t *ends; /* row.ends_count packed ones; NULL if there are none or the store has them. */
 };
 
+/* The pending transactions of one producer group in one topic. */
+struct check_schedule {
+    struct map_node node; /* By topic_hash. */
+    uint64_t topic_hash;
+    struct heap due;            /* struct transaction.due by (due_ms, position) */
+    uint64_t transaction_count; /* Open and remembered; at 0 the schedule is freed. */
+};
+
+/* The latest commits, numbered from 0 (machine_history.c). */
+struct commit_history {
+    uint64_t first; /* [first, next) are in memory; first begins a row. */
+    uint64_t next;
+    uint64_t floor_ms;     /* No commit before `first` is later; 0: there is none. */
+    uint64_t unindexed_ms; /* The same of commits that never got into the key index. */
+    uint64_t written;      /* The first that no checkpoint has. */
+    bool head_dirty;
+    struct history_row **rows; /* A ring of HISTORY_ROWS_MAX; NULL before the first commit. */
+    uint64_t *buckets;         /* 1 + the number of the latest commit in each; 0: none. */
+};
+
 /* While loading: what has been read so far, by id. Rows come in order of their ids. */
 struct loader {
     struct producer_group **groups;
@@ -184,6 +205,9 @@ struct machine {
     struct list ages[TRANSACTION_EXPIRED + 1];
     struct heap expired; /* struct transaction.due by position */
     struct heap claims;  /* The same, of pending transactions with an open claim. */
+    uint64_t claims_halted;
+    struct commit_history history;
+    struct map peers;
     struct list outcomes;
     struct list transactions_dirty;
     struct list slabs;          /* Those with room. */
@@ -407,12 +431,35 @@ void apply_claim(struct machine *machine, const struct operation_claim *claim,
 void apply_resolve(struct machine *machine, const struct operation *operation,
                    struct operation_result *result);
 
-/* Take a valid END if it opens a claim, or repeats one; false if it is an ordinary decision. */
+/* Open a claim, or resume it; false, and nothing changes, if the transaction cannot claim. */
+bool claim_open(struct machine *machine, struct transaction *transaction,
+                struct operation_result *result);
+
+/* Take a valid END that opens, repeats or contradicts a claim; false for an ordinary decision. */
 bool claim_take_end(struct machine *machine, struct transaction *transaction,
                     const struct operation_end *end, struct operation_result *result);
 
 /* The operation at `position` has committed the transaction. */
 void claim_note_commit(struct machine *machine, struct transaction *transaction, uint64_t position);
+
+/* --- machine_history.c -------------------------------------------------------------------- */
+
+/* The feature level is about to reach 3. */
+void history_begin(struct machine *machine);
+void history_add(struct machine *machine, const struct transaction *committed);
+enum status history_load(struct machine *machine, struct slice key, struct slice value);
+void history_checkpoint(struct machine *machine, struct kv_batch *batch);
+uint64_t history_hash(const struct machine *machine);
+void history_close(struct machine *machine);
+
+/* --- machine_peer.c ----------------------------------------------------------------------- */
+
+void apply_peer(struct machine *machine, const struct operation_peer *operation,
+                struct operation_result *result);
+enum status peer_load(struct machine *machine, struct slice key, struct slice value);
+void peers_checkpoint(struct machine *machine, struct kv_batch *batch);
+uint64_t peers_hash(const struct machine *machine);
+void peers_close(struct machine *machine);
 
 /* --- machine_transaction_table.c ---------------------------------------------------------- */
 

@@ -53,7 +53,8 @@ enum operation_type {
     OPERATION_GROUP_PUT_POLICY = 30, /* GROUP_PUT with a retry policy. */
     OPERATION_RENEW = 31,            /* INVISIBLE that keeps the delivery's handle valid. */
     OPERATION_USER_PUT = 32,         /* Replaces or deletes a user with its policies. */
-    OPERATION_LAST = OPERATION_USER_PUT,
+    OPERATION_PEER = 33,             /* Level 3: what is known of another broker group. */
+    OPERATION_LAST = OPERATION_PEER,
 };
 
 /* A log that is applied again must come to what it came to at first: so a new meaning is a new
@@ -73,6 +74,7 @@ enum decision {
     DECISION_COMMIT = 8,  /* MessageSysFlag.TRANSACTION_COMMIT_TYPE */
     DECISION_ROLLBACK = 12,
     DECISION_RECHECK = 100, /* SETTLE only: attempts back to 0, due at once, age anew. */
+    DECISION_CLAIM = 101,   /* SETTLE only, feature level 3: a commit that opens a claim. */
 };
 
 /* MESSAGE body: the stored messages back to back (each begins with its size). Queue offset,
@@ -120,14 +122,22 @@ struct operation_checked {
     uint64_t half_positions[CHECKED_MAX];
 };
 
+/* Why an open claim cannot go on without an operator. */
+enum claim_halt {
+    HALT_NONE = 0,
+    HALT_TOPIC_DELETED = 1,
+    HALT_IN_DOUBT = 2, /* Another group no longer knows whether it has committed a twin. */
+};
+
 struct operation_expire {
     uint64_t half_position;
-    bool age; /* Too old, else too many checks. */
+    bool age;             /* Too old, else too many checks. */
+    enum claim_halt halt; /* Feature level 3: it expires an open claim, and nothing else. */
 };
 
 struct operation_settle {
     uint64_t half_position;
-    enum decision decision; /* COMMIT, ROLLBACK or RECHECK */
+    enum decision decision; /* Any but UNKNOWN. */
 };
 
 enum { TRANSACTION_IDENTITY_SIZE = 16 };
@@ -141,6 +151,22 @@ struct operation_claim {
 struct operation_resolve {
     uint64_t half_position;
     bool granted; /* By every other group; otherwise the half message is a duplicate. */
+};
+
+/* What runs under the name of another broker group. */
+enum peer_kind {
+    PEER_FORGOTTEN = 0, /* In an operation only: removes the group. */
+    PEER_UNKNOWN = 1,   /* It has not responded yet. */
+    PEER_FOREIGN = 2,   /* Not raftmq: it takes no part in claims. */
+    PEER_RAFTMQ = 3,
+};
+
+/* Result: STATUS_LIMIT if PEERS_REMEMBERED_MAX others are known. */
+struct operation_peer {
+    struct slice name;
+    enum peer_kind kind;
+    uint64_t clock_ms; /* A time that its log has reached; 0: none is known. */
+    bool complete;     /* At that time it still knew every commit that it had made. */
 };
 
 struct offset_commit {
@@ -357,6 +383,7 @@ struct operation {
         struct operation_user_put user_put;
         struct operation_claim claim;
         struct operation_resolve resolve;
+        struct operation_peer peer;
         struct operation_offset_set offset_set;
         struct operation_dead_letter dead_letter;
         struct operation_lock lock;
@@ -392,6 +419,7 @@ void entry_put_tick(struct buf *entry);
 void entry_put_feature_level(struct buf *entry, uint32_t level);
 void entry_put_claim(struct buf *entry, const struct operation_claim *claim);
 void entry_put_resolve(struct buf *entry, const struct operation_resolve *resolve);
+void entry_put_peer(struct buf *entry, const struct operation_peer *peer);
 void entry_put_offset_set(struct buf *entry, const struct operation_offset_set *set);
 void entry_put_dead_letter(struct buf *entry, const struct operation_dead_letter *letter);
 void entry_put_cut(struct buf *entry, const struct operation_cut *cut);

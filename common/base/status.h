@@ -75,6 +75,8 @@ enum retry {
       "no message waits by that handle: it is delivered, was recalled, or never was")              \
     X(DELIVERY_OVER, 43, 208, RETRY_NEVER,                                                         \
       "that delivery is over: it was acknowledged, or the message is visible again or gone")       \
+    X(TRANSACTION_IN_DOUBT, 44, 1, RETRY_NEVER,                                                    \
+      "another broker group may have delivered this transaction")                                  \
     X(DENIED, 62, 16, RETRY_NEVER, "access denied")
 
 enum status {

@@ -20,6 +20,8 @@ static const char *name_of(int32_t code)
         return "RAFTMQ_RECOVER";
     case REQUEST_RAFTMQ_TXN_SETTLE:
         return "RAFTMQ_TXN_SETTLE";
+    case REQUEST_RAFTMQ_TXN_FORGET:
+        return "RAFTMQ_TXN_FORGET";
     case REQUEST_RAFTMQ_PUT_USER:
         return "RAFTMQ_PUT_USER";
     default:

@@ -21,10 +21,12 @@ enum {
     REQUEST_RAFTMQ_TXN_LIST = 7110,
     /* ext position, or transactionId with producerGroup. */
     REQUEST_RAFTMQ_TXN_SHOW = 7111,
-    /* ext position, action commit|rollback|recheck. */
+    /* ext position, action commit|rollback|recheck, and for a commit force. */
     REQUEST_RAFTMQ_TXN_SETTLE = 7112,
     /* As TXN_LIST, but what this replica knows, leader or not. */
     REQUEST_RAFTMQ_TXN_LIST_HERE = 7113,
+    /* ext brokerName: claims no longer wait for that broker group. */
+    REQUEST_RAFTMQ_TXN_FORGET = 7114,
     /* The node's clock, fsync latency, disk space and descriptors, as JSON. */
     REQUEST_RAFTMQ_DIAGNOSE = 7120,
     /* Check the signature and, with ext action ("Pub", or "Pub,Sub" for either), that the user may
@@ -57,9 +59,11 @@ enum {
  * (broker/host/links/peer_calls.h).
  */
 enum {
-    /* ext claimant, target, topic, since; body: transaction identities. Response body: one byte
-       each, 1 if the target group delivers that transaction. */
+    /* ext claimant, target, topic, since, partial; body: transaction identities.
+     * Response: ext lostUntil; body: an enum claim_verdict of one byte for each identity. */
     REQUEST_RAFTMQ_TXN_CLAIM = 7160,
+    /* ext target. Response: ext clock, commits and lostUntil of that group's log. */
+    REQUEST_RAFTMQ_TXN_CLOCK = 7161,
 };
 
 /* Of forwarded commands: the forwarder's number of the client's connection, and its ip:port. */

@@ -106,6 +106,9 @@ static void encode(const struct operation *operation, struct buf *entry)
     case OPERATION_CLAIM:
         entry_put_claim(entry, &operation->claim);
         return;
+    case OPERATION_PEER:
+        entry_put_peer(entry, &operation->peer);
+        return;
     case OPERATION_RESOLVE:
         entry_put_resolve(entry, &operation->resolve);
         return;

@@ -51,6 +51,8 @@ LEAST_AT_ALL = ["recalls", "calls of unknown outcome", "halves sent again", "mes
                 "segments cut", "members added", "members promoted", "members removed",
                 "fault: node drained", "halves with a delay", "messages consumed in order",
                 "messages recognised", "messages popped again", "popped messages acknowledged",
+                "fault: operator decided transactions", "fault: topic deleted in one group",
+                "fault: all nameservers lost", "twins in other groups", "claims by operators",
                 "readers sent to followers", "readers kept by followers"]
 
 

@@ -152,29 +152,45 @@ static struct channel *pick_in_turn(struct broker *broker, struct client_group *
     return member->channel;
 }
 
-/* Halves that no connected producer may decide stay due, so the search looks past them. */
-static uint32_t find_due(const struct broker *broker, const struct producer_group *group,
-                         uint32_t max, const struct transaction **due)
+/* With access control, the halves of a topic that nobody may be asked about stay due. Each class
+ * of topics is searched by itself, so that they cannot crowd out the others. */
+enum topic_class {
+    TOPICS_ASKABLE,
+    TOPICS_DELETED, /* Only the message names the topic, so hand_out() checks the right. */
+    TOPICS_PARKED,
+    TOPIC_CLASSES,
+};
+
+struct class_filter {
+    const struct broker *broker;
+    enum topic_class wanted;
+};
+
+static bool is_of_class(void *context, const struct transaction *sample)
 {
-    enum { SEARCH_MAX = 16 * ROUND_MAX };
+    const struct class_filter *filter = context;
+    if (sample->topic == NULL) {
+        return filter->wanted == TOPICS_DELETED;
+    }
+    return filter->wanted ==
+           (lacks_publisher(filter->broker, sample) ? TOPICS_PARKED : TOPICS_ASKABLE);
+}
+
+/* The due halves of each class below `end`, at most max of all together. */
+static uint32_t find_due(const struct broker *broker, const struct producer_group *group,
+                         enum topic_class end, uint32_t max, const struct transaction **due)
+{
     uint64_t now = broker_now_ms(broker);
-    uint32_t count = machine_transactions_due(broker->machine, group, now, max, due);
-    if (count == 0 || !broker->settings->security.authentication) {
-        return count;
+    if (!broker->settings->security.authentication) {
+        return machine_transactions_due(broker->machine, group, now, max, due);
     }
-    const struct transaction **all = mem_alloc(SEARCH_MAX * sizeof(void *));
-    uint32_t found = machine_transactions_due(broker->machine, group, now, SEARCH_MAX, all);
-    bool parked = false;
-    count = 0;
-    for (uint32_t i = 0; i < found && count < max; i++) {
-        if (i == 0 || all[i]->topic != all[i - 1]->topic) {
-            parked = lacks_publisher(broker, all[i]);
-        }
-        if (!parked) {
-            due[count++] = all[i];
-        }
+    uint32_t count = 0;
+    for (enum topic_class wanted = TOPICS_ASKABLE; wanted < end && count < max; wanted++) {
+        count += machine_transactions_due_if(group, now, is_of_class,
+                                             &(struct class_filter){broker, wanted}, max - count,
+                                             due + count);
     }
-    free(all);
+    ASSERT(count <= max);
     return count;
 }
 
@@ -190,7 +206,7 @@ static void gather_group(struct check_round *round, const struct producer_group 
         !client_group_reachable(producers, &broker->channels)) {
         return;
     }
-    uint32_t count = find_due(broker, group, ROUND_MAX - round->count, due);
+    uint32_t count = find_due(broker, group, TOPICS_PARKED, ROUND_MAX - round->count, due);
     for (uint32_t i = 0; i < count; i++) {
         if (due[i]->attempts < broker->settings->transaction_check_max &&
             read_has_room(&round->bytes, due[i]->size)) {
@@ -247,7 +263,7 @@ static void give_up_exhausted(struct checker *checker)
     MAP_FOREACH(node, groups)
     {
         const struct producer_group *group = CONTAINER_OF(node, struct producer_group, node);
-        uint32_t count = machine_transactions_due(broker->machine, group, now, ROUND_MAX, due);
+        uint32_t count = find_due(broker, group, TOPIC_CLASSES, ROUND_MAX, due);
         for (uint32_t i = 0; i < count && given_up < ROUND_MAX; i++) {
             if (due[i]->attempts >= settings->transaction_check_max) {
                 given_up += propose_expire(broker, due[i]->position, false);
@@ -411,6 +427,12 @@ static void round_finish(struct check_round *round)
 const char *checker_reason(const struct checker *checker, const struct transaction *transaction)
 {
     const struct broker *broker = checker->broker;
+    if (transaction->claim == CLAIM_OPEN) {
+        return claimer_reason(&broker->claimer, transaction);
+    }
+    if (transaction->state == TRANSACTION_EXPIRED && transaction->topic == NULL) {
+        return "its topic was deleted; create the topic and run txn commit, or run txn rollback";
+    }
     switch (transaction->state) {
     case TRANSACTION_COMMITTED:
         if (machine_delayed_find(broker->machine, transaction->position) != NULL) {
@@ -431,9 +453,6 @@ const char *checker_reason(const struct checker *checker, const struct transacti
                                              "it with txn commit|rollback";
     case TRANSACTION_PENDING:
         break;
-    }
-    if (transaction->claim == CLAIM_OPEN) {
-        return claimer_reason(&broker->claimer);
     }
     if (channels_group(&broker->channels, MEMBER_PRODUCER, name_slice(&transaction->group->name)) ==
         NULL) {

@@ -1,291 +1,491 @@
 #include "broker/core/txn/claimer.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/config/settings_addresses.h"
-#include "broker/core/txn/commit_search.h"
-#include "common/base/config.h"
-#include "common/remoting/body_route.h"
+#include "broker/core/txn/twin_holders.h"
+#include "broker/machine/claims.h"
+#include "broker/machine/feature.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/json_text.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 enum {
-    RETRY_MS = 200,
-    RESOLVE_SIZE_ABOUT = 24,
-    /* A twin can commit before our half message is stored: the request may have waited in a frozen
-       node, and the clocks of two groups may differ. */
-    LOOK_BACK_MS = 3600 * 1000,
+    PAUSE_MIN_MS = 100,
+    PAUSE_MAX_MS = 1600,
+    OWN_SEARCH_WAIT_MS = 1000,
+    SLOW_ROUND_MS = 4000, /* A request that fails so late has timed out. */
+    VERDICT_SIZE_ABOUT = 24,
 };
 
-/* Another broker group that may hold twins. */
-struct peer {
-    struct map_node node;
-    struct round *round;
-    struct name name;
+const struct state_rule claim_phase_rules[CLAIMER_PHASES] = {
+    // Claims of a deleted topic halt without a request.
+    [CLAIMER_IDLE] = {"idle", STATE_BIT(CLAIMER_FINDING) | STATE_BIT(CLAIMER_RESOLVING)},
+    [CLAIMER_FINDING] = {"finding", STATE_BIT(CLAIMER_ASKING)},
+    [CLAIMER_ASKING] = {"asking", STATE_BIT(CLAIMER_SEARCHING)},
+    [CLAIMER_SEARCHING] = {"searching", STATE_BIT(CLAIMER_RESOLVING)},
+    [CLAIMER_RESOLVING] = {"resolving", STATE_BIT(CLAIMER_IDLE)},
+};
+
+/* What a round has found out about a claim. Each outweighs those before it. */
+enum finding {
+    FOUND_NO_TWIN,
+    FOUND_DOUBT,     /* A group has lost the commits among which a twin's would be. */
+    FOUND_SEARCHING, /* A group has not finished looking. */
+    FOUND_NO_ANSWER,
+    FOUND_NO_TOPIC,
+    FOUND_TWIN, /* Another copy is delivered. */
+};
+
+struct claim {
+    uint64_t position;
+    int64_t half_offset;
+    uint64_t stored_ms; /* Going by the clocks, and early rather than late. */
+    enum finding finding;
 };
 
 struct round {
     struct broker *broker;
-    struct commit_search search; /* Its `taken` also collects the responses of the peers. */
-    uint64_t positions[CLAIM_BATCH_MAX];
-    struct map peers;
-    size_t waiting;     /* For peers, then for the log. */
-    struct name silent; /* A group that gave no verdict; empty if all did. */
+    struct commit_search search; /* Has the topic, the count and the identities. */
+    struct claim claims[CLAIM_BATCH_MAX];
+    size_t waiting; /* For peers, then for the log. */
+    uint64_t asked_ms;
+    bool resolved;        /* Some claim has ended. */
+    bool blocked;         /* A server gave no answer, or the log took nothing. */
+    struct name silent;   /* The last group that gave no answer, */
+    struct name searcher; /* that is still searching, */
+    struct name doubter;  /* and that has lost commits. */
 };
 
-static void round_end(struct round *round, bool failed)
+struct peer_call {
+    struct round *round;
+    struct name name;
+    /* For each claim: a twin's commit has at least this time in that group's log. */
+    uint64_t earliest_ms[CLAIM_BATCH_MAX];
+};
+
+void claimer_init(struct claimer *claimer)
 {
-    struct broker *broker = round->broker;
-    broker->claimer.running = false;
-    if (failed) {
-        broker->claimer.failures++;
-        broker->claimer.retry_ms = clock_monotonic_ms(broker->ports->clock) + RETRY_MS;
+    *claimer = (struct claimer){.batch_max = CLAIM_BATCH_MAX, .pause_ms = PAUSE_MIN_MS};
+}
+
+static void move(struct claimer *claimer, enum claim_phase to)
+{
+    state_check(claim_phase_rules, claimer->phase, to);
+    claimer->phase = to;
+}
+
+static void note(struct claim *claim, enum finding finding)
+{
+    claim->finding = finding > claim->finding ? finding : claim->finding;
+}
+
+static void note_no_answer(struct round *round)
+{
+    round->blocked = true;
+    for (uint32_t i = 0; i < round->search.count; i++) {
+        note(&round->claims[i], FOUND_NO_ANSWER);
     }
-    for (struct map_node *node; (node = map_first(&round->peers)) != NULL;) {
-        map_remove(&round->peers, node);
-        free(CONTAINER_OF(node, struct peer, node));
-    }
-    map_close(&round->peers);
-    free(round);
+}
+
+static uint64_t looking_back(uint64_t time_ms)
+{
+    return time_ms > CLAIM_LOOK_BACK_MS ? time_ms - CLAIM_LOOK_BACK_MS : 0;
+}
+
+static void back_off(struct broker *broker)
+{
+    struct claimer *claimer = &broker->claimer;
+    claimer->retry_ms = clock_monotonic_ms(broker->ports->clock) + claimer->pause_ms;
+    claimer->pause_ms = claimer->pause_ms < PAUSE_MAX_MS ? 2 * claimer->pause_ms : PAUSE_MAX_MS;
 }
 
 /* --- Step 3: log the verdicts --------------------------------------------------------------- */
 
-static void on_resolved(struct broker *broker, const struct waiter *waiter,
-                        const struct operation *operation, const struct operation_result *result)
+static void resolving_done(struct round *round)
+{
+    struct broker *broker = round->broker;
+    ASSERT(broker->claimer.phase == CLAIMER_RESOLVING && round->waiting > 0);
+    if (--round->waiting > 0) {
+        return;
+    }
+    move(&broker->claimer, CLAIMER_IDLE);
+    if (round->resolved) {
+        broker->claimer.pause_ms = PAUSE_MIN_MS;
+    }
+    if (round->blocked) {
+        broker->claimer.left_open = true;
+        back_off(broker);
+    }
+    free(round);
+}
+
+static void on_logged(struct broker *broker, const struct waiter *waiter,
+                      const struct operation *operation, const struct operation_result *result)
 {
     struct round *round = waiter->context;
     (void)broker;
-    (void)operation;
-    if (--round->waiting == 0) {
-        round_end(round, round->silent.size > 0 || result->status != STATUS_OK);
-    }
+    (void)result;
+    round->resolved |= operation != NULL;
+    round->blocked |= operation == NULL;
+    resolving_done(round);
 }
 
-static void report_silent(struct broker *broker, const struct name *silent)
+static void report(struct round *round)
 {
+    struct broker *broker = round->broker;
     struct claimer *claimer = &broker->claimer;
-    if (silent->size == 0) {
-        claimer->blocked[0] = '\0';
-        return;
+    bool was_blocked = claimer->blocked[0] != '\0';
+    claimer->blocked[0] = '\0';
+    if (round->silent.size > 0) {
+        snprintf(claimer->blocked, sizeof claimer->blocked,
+                 "committed; waiting for broker group %s to rule out a duplicate; if that group is "
+                 "gone for good, run txn forget %s",
+                 round->silent.text, round->silent.text);
+    } else if (round->blocked) {
+        snprintf(claimer->blocked, sizeof claimer->blocked,
+                 "committed; waiting for a nameserver to name the broker groups of the topic");
+    } else if (round->searcher.size > 0) {
+        snprintf(claimer->blocked, sizeof claimer->blocked,
+                 "committed; broker group %s is searching its older commits for a duplicate",
+                 round->searcher.text);
     }
-    if (claimer->blocked[0] == '\0') {
-        log_warn(broker->log, "committed transactions are waiting for another broker group",
-                 "group=%s; see raftmq txn list", silent->text);
+    if (!was_blocked && claimer->blocked[0] != '\0' && !broker->stopping) {
+        log_warn(broker->log, "committed transactions are waiting", "%s; see raftmq txn list",
+                 claimer->blocked);
     }
-    snprintf(claimer->blocked, sizeof claimer->blocked,
-             "committed by a check-back; waiting for broker group %s to rule out a duplicate",
-             silent->text);
 }
 
-/* One group that delivers a transaction settles it; a grant needs all of them. */
-static void resolve(struct broker *broker, struct commit_search *search, enum status status)
+static void put_back(struct claimer *claimer, uint64_t position)
 {
-    struct round *round = CONTAINER_OF(search, struct round, search);
-    struct buf *entry;
-    if (status != STATUS_OK ||
-        proposer_begin(&broker->proposer, (size_t)search->count * RESOLVE_SIZE_ABOUT, &entry) !=
-            STATUS_OK) {
-        round_end(round, true);
+    ASSERT(claimer->window_count < CLAIM_BATCH_MAX);
+    uint32_t at = claimer->window_count++;
+    for (; at > 0 && claimer->window[at - 1] > position; at--) {
+        claimer->window[at] = claimer->window[at - 1];
+    }
+    claimer->window[at] = position;
+}
+
+/* Appends the operation that ends a claim; false if it stays open. */
+static bool put_verdict(struct round *round, const struct claim *claim, struct buf *entry)
+{
+    struct claimer *claimer = &round->broker->claimer;
+    bool in_doubt = claim->finding == FOUND_DOUBT;
+    if (claim->finding == FOUND_NO_TWIN || claim->finding == FOUND_TWIN) {
+        ASSERT(claim->finding == FOUND_TWIN || round->silent.size == 0);
+        entry_put_resolve(
+            entry, &(struct operation_resolve){claim->position, claim->finding == FOUND_NO_TWIN});
+        return true;
+    }
+    if (claim->finding == FOUND_SEARCHING) {
+        put_back(claimer, claim->position); // A result is kept only while somebody asks for it.
+        return false;
+    }
+    if ((in_doubt || claim->finding == FOUND_NO_TOPIC) &&
+        machine_feature_level(round->broker->machine) >= FEATURE_LEVEL_3) {
+        entry_put_expire(entry, &(struct operation_expire){.half_position = claim->position,
+                                                           .halt = in_doubt ? HALT_IN_DOUBT
+                                                                            : HALT_TOPIC_DELETED});
+        return true;
+    }
+    if (in_doubt && claim->position > claimer->doubt_end) {
+        claimer->doubt_end = claim->position;
+    }
+    claimer->left_open = true;
+    return false;
+}
+
+static void resolve(struct round *round)
+{
+    struct broker *broker = round->broker;
+    uint64_t doubt_end = broker->claimer.doubt_end;
+    struct buf *entry = NULL;
+    move(&broker->claimer, CLAIMER_RESOLVING);
+    round->waiting = 1;
+    if (broker->stopping ||
+        proposer_begin(&broker->proposer, (size_t)round->search.count * VERDICT_SIZE_ABOUT,
+                       &entry) != STATUS_OK) {
+        round->blocked = true;
+        resolving_done(round);
         return;
     }
-    report_silent(broker, &round->silent);
-    for (uint32_t i = 0; i < search->count; i++) {
-        if (search->taken[i] || round->silent.size == 0) {
-            entry_put_resolve(entry,
-                              &(struct operation_resolve){round->positions[i], !search->taken[i]});
-            proposer_add(&broker->proposer,
-                         &(struct waiter){.done = on_resolved, .context = round});
+    for (uint32_t i = 0; i < round->search.count; i++) {
+        const struct claim *claim = &round->claims[i];
+        if (claim->finding == FOUND_DOUBT && claim->position > doubt_end) {
+            log_warn(broker->log, "a committed transaction waits for an operator",
+                     "position=%" PRIu64
+                     "; broker group %s no longer knows its commits of that time",
+                     claim->position, round->doubter.text);
+        }
+        if (put_verdict(round, claim, entry)) {
+            proposer_add(&broker->proposer, &(struct waiter){.done = on_logged, .context = round});
             round->waiting++;
         }
     }
-    if (round->waiting == 0) {
-        round_end(round, true);
-    }
+    resolving_done(round);
 }
 
-/* --- Step 2: ask the peers ------------------------------------------------------------------ */
+/* --- Step 2: ask the other groups, then this one -------------------------------------------- */
 
-static void peer_done(struct round *round)
+/* False unless it is a verdict for each claim. */
+static bool take_verdicts(struct round *round, const struct name *from, struct slice verdicts)
 {
-    if (--round->waiting == 0) {
-        // This group may have committed and forgotten a twin, too.
-        commit_search_start(round->broker, &round->search, resolve);
+    if (verdicts.size != round->search.count) {
+        return false;
     }
+    for (uint32_t i = 0; i < round->search.count; i++) {
+        if (verdicts.data[i] > VERDICT_SEARCHING) {
+            return false;
+        }
+    }
+    for (uint32_t i = 0; i < round->search.count; i++) {
+        if (verdicts.data[i] == VERDICT_TAKEN) {
+            note(&round->claims[i], FOUND_TWIN);
+        } else if (verdicts.data[i] == VERDICT_SEARCHING) {
+            note(&round->claims[i], FOUND_SEARCHING);
+            round->searcher = *from;
+        }
+    }
+    return true;
+}
+
+static void on_searched(struct broker *broker, struct commit_search *search)
+{
+    struct round *round = CONTAINER_OF(search, struct round, search);
+    bool valid =
+        take_verdicts(round, &broker->group->name, slice_of(search->verdicts, search->count));
+    ASSERT(valid);
+    report(round);
+    resolve(round);
+}
+
+static void asking_done(struct round *round)
+{
+    struct broker *broker = round->broker;
+    ASSERT(broker->claimer.phase == CLAIMER_ASKING && round->waiting > 0);
+    if (--round->waiting > 0) {
+        return;
+    }
+    // Release 0.2 keeps no progress, so a slow search there ends only if it is smaller.
+    uint32_t *batch_max = &broker->claimer.batch_max;
+    if (round->silent.size == 0) {
+        *batch_max = *batch_max < CLAIM_BATCH_MAX / 2 ? 2 * *batch_max : CLAIM_BATCH_MAX;
+    } else if (clock_monotonic_ms(broker->ports->clock) - round->asked_ms >= SLOW_ROUND_MS) {
+        *batch_max = (round->search.count + 3) / 4;
+    }
+    // This group may have committed a twin whose outcome it no longer remembers.
+    for (uint32_t i = 0; i < round->search.count; i++) {
+        round->search.verdicts[i] =
+            round->claims[i].finding == FOUND_TWIN ? VERDICT_TAKEN : VERDICT_GRANTED;
+    }
+    move(&broker->claimer, CLAIMER_SEARCHING);
+    commit_search_start(broker, &round->search, OWN_SEARCH_WAIT_MS, on_searched);
 }
 
 static void on_verdicts(void *context, const struct command *response)
 {
-    struct peer *peer = context;
-    struct round *round = peer->round;
-    // An earlier release, or Apache's broker, takes no part and must not block us.
-    bool abstains =
-        response != NULL && response->code == status_response_code(STATUS_NOT_SUPPORTED);
+    struct peer_call *call = context;
+    struct round *round = call->round;
+    int64_t lost_ms = 0; // Release 0.2 does not tell.
     if (response != NULL && response->code == RESPONSE_SUCCESS &&
-        response->body.size == round->search.count) {
-        for (uint32_t i = 0; i < round->search.count; i++) {
-            round->search.taken[i] |= response->body.data[i] != 0;
+        command_i64(response, "lostUntil", false, &lost_ms) == STATUS_OK &&
+        take_verdicts(round, &call->name, response->body)) {
+        for (uint32_t i = 0; lost_ms > 0 && i < round->search.count; i++) {
+            if (call->earliest_ms[i] <= (uint64_t)lost_ms) {
+                note(&round->claims[i], FOUND_DOUBT);
+                round->doubter = call->name;
+            }
         }
-    } else if (!abstains) {
-        round->silent = peer->name;
+    } else if (response == NULL || response->code != status_response_code(STATUS_NOT_SUPPORTED)) {
+        note_no_answer(round); // Only a broker that has no claims at all abstains.
+        round->silent = call->name;
+        twin_holders_failed(round->broker->twin_holders, &call->name);
     }
-    peer_done(round);
+    free(call);
+    asking_done(round);
 }
 
-/* Any replica relays to its leader. Failed rounds go through the registered ones and this node's
- * own, which needs no nameserver. */
-static bool address_of(const struct broker *broker, const struct cluster_info *cluster,
-                       struct slice name, struct host *host)
+static void ask(struct round *round, const struct twin_holder *holder)
 {
-    const struct settings *settings = broker->settings;
-    const struct member_settings *own = NULL;
-    struct broker_data registered = {0};
-    for (size_t i = 0; i < settings->group_count; i++) {
-        if (slice_equals(name_slice(&settings->groups[i].name), name)) {
-            own = group_settings_member(&settings->groups[i], settings->node_id);
+    const struct commit_search *search = &round->search;
+    struct broker *broker = round->broker;
+    const struct stored_peer *peer = machine_peer_find(broker->machine, name_slice(&holder->name));
+    struct peer_call *call = mem_alloc(sizeof *call);
+    uint64_t since_ms = search->since_ms;
+    call->round = round;
+    call->name = holder->name;
+    for (uint32_t i = 0; i < search->count; i++) {
+        uint64_t *earliest_ms = &call->earliest_ms[i];
+        if (!peer_clock_before(peer, round->claims[i].half_offset, earliest_ms)) {
+            *earliest_ms = round->claims[i].stored_ms;
         }
+        since_ms = looking_back(*earliest_ms) < since_ms ? looking_back(*earliest_ms) : since_ms;
     }
-    for (size_t i = 0; i < cluster->broker_count; i++) {
-        if (slice_equals(cluster->brokers[i].name, name)) {
-            registered = cluster->brokers[i];
-        }
+    round->waiting++;
+    if (holder->host.port == 0) {
+        on_verdicts(call, NULL);
+        return;
     }
-    size_t count = registered.address_count + (own != NULL);
-    size_t choice = count == 0 ? 0 : broker->claimer.failures % count;
-    if (choice < registered.address_count) {
-        return host_parse(registered.addresses[choice].address, host) == STATUS_OK;
-    }
-    if (own != NULL) {
-        *host = own->client_host;
-    }
-    return own != NULL;
-}
-
-static void ask_peer(struct peer *peer, struct host host)
-{
-    const struct commit_search *search = &peer->round->search;
-    struct broker *broker = peer->round->broker;
     struct command request;
     char since[24];
-    snprintf(since, sizeof since, "%llu", (unsigned long long)search->since_ms);
+    snprintf(since, sizeof since, "%" PRIu64, since_ms);
     command_init_request(&request, REQUEST_RAFTMQ_TXN_CLAIM, 0);
     command_add(&request, "claimant", name_slice(&broker->group->name));
-    command_add(&request, "target", name_slice(&peer->name));
+    command_add(&request, "target", name_slice(&holder->name));
     command_add(&request, "topic", name_slice(&search->topic));
     command_add(&request, "since", slice_text(since));
+    command_add(&request, "partial", slice_text("true"));
     request.body = slice_of(search->identities, search->count * sizeof search->identities[0]);
-    broker->ports->ask_peer(broker->ports->context, host, &request, on_verdicts, peer);
+    broker->ports->ask_peer(broker->ports->context, holder->host, &request, on_verdicts, call);
 }
 
-static void on_cluster(void *context, const struct command *response)
+static void on_holders(void *context, const struct twin_holder_list *list)
 {
     struct round *round = context;
-    struct body body = {0};
-    struct cluster_info cluster;
-    if (response == NULL || response->code != RESPONSE_SUCCESS ||
-        cluster_info_decode(response->body, &body, &cluster) != STATUS_OK) {
-        cluster = (struct cluster_info){0};
+    move(&round->broker->claimer, CLAIMER_ASKING);
+    round->asked_ms = clock_monotonic_ms(round->broker->ports->clock);
+    round->waiting = 1;
+    if (!list->complete) {
+        note_no_answer(round); // A group that is known can still show a twin.
     }
-    round->waiting = round->peers.count + 1;
-    MAP_FOREACH(node, &round->peers)
-    {
-        struct peer *peer = CONTAINER_OF(node, struct peer, node);
-        struct host host;
-        if (address_of(round->broker, &cluster, name_slice(&peer->name), &host)) {
-            ask_peer(peer, host);
-        } else {
-            on_verdicts(peer, NULL);
-        }
+    for (size_t i = 0; i < list->count; i++) {
+        ask(round, &list->holders[i]);
     }
-    body_close(&body);
-    peer_done(round);
+    asking_done(round);
 }
 
-/* --- Step 1: find the peers ----------------------------------------------------------------- */
+/* --- Step 1: choose the claims -------------------------------------------------------------- */
 
-static void add_peer(struct round *round, struct slice name)
+/* A log that was ahead of the wall clocks runs at no less than half speed until they have caught
+ * up. So the half message is at most twice as old as the log says. */
+static uint64_t stored_at_the_earliest(const struct broker *broker, const struct transaction *half)
 {
-    struct name fitted;
-    if (slice_equals(name, name_slice(&round->broker->group->name)) ||
-        map_find(&round->peers, name) != NULL || name.size == 0 || !name_set(&fitted, name)) {
-        return;
-    }
-    struct peer *peer = mem_zalloc(sizeof *peer);
-    peer->round = round;
-    peer->name = fitted;
-    map_put(&round->peers, &peer->node, name_slice(&peer->name));
+    uint64_t now_ms = broker_now_ms(broker);
+    uint64_t age_ms = now_ms > half->stored_ms ? 2 * (now_ms - half->stored_ms) : 0;
+    uint64_t wall_ms = clock_wall_ms(broker->ports->clock);
+    uint64_t by_age_ms = wall_ms > age_ms ? wall_ms - age_ms : 0;
+    return by_age_ms < half->stored_ms ? by_age_ms : half->stored_ms;
 }
 
-/* A route omits groups that are down, so every configured group is asked as well. */
-static void on_route(void *context, const struct command *response)
-{
-    struct round *round = context;
-    struct broker *broker = round->broker;
-    struct body body = {0};
-    struct topic_route route;
-    struct slice name;
-    struct slice configured = slice_text(config_text(broker->settings->config, "groups"));
-    while (settings_next_group(&configured, &name)) {
-        add_peer(round, name);
-    }
-    if (response != NULL && response->code == RESPONSE_SUCCESS &&
-        topic_route_decode(response->body, &body, &route) == STATUS_OK) {
-        for (size_t i = 0; i < route.broker_count; i++) {
-            add_peer(round, route.brokers[i].name);
-        }
-    }
-    body_close(&body);
-    if (response == NULL || round->peers.count == 0) {
-        on_cluster(round, NULL);
-        return;
-    }
-    struct command request;
-    command_init_request(&request, REQUEST_GET_BROKER_CLUSTER_INFO, 0);
-    broker->ports->ask_nameserver(broker->ports->context, &request, on_cluster, round);
-}
-
-static void gather(struct round *round, const struct transaction **open, uint32_t count)
+static void add_claim(struct round *round, const struct transaction *half)
 {
     struct commit_search *search = &round->search;
-    const struct topic *topic = open[round->broker->claimer.failures % count]->topic;
-    uint64_t oldest_ms = UINT64_MAX;
-    for (uint32_t i = 0; i < count; i++) {
-        if (open[i]->topic == topic) {
-            struct slice identity = machine_transaction_identity(open[i]);
-            memcpy(search->identities[search->count], identity.data, identity.size);
-            round->positions[search->count++] = open[i]->position;
-            oldest_ms = open[i]->stored_ms < oldest_ms ? open[i]->stored_ms : oldest_ms;
+    struct slice identity = machine_transaction_identity(half);
+    struct claim *claim = &round->claims[search->count];
+    ASSERT(search->count < CLAIM_BATCH_MAX && identity.size == sizeof search->identities[0]);
+    *claim = (struct claim){
+        .position = half->position,
+        .half_offset = half->half_offset,
+        .stored_ms = stored_at_the_earliest(round->broker, half),
+        .finding = half->topic == NULL ? FOUND_NO_TOPIC : FOUND_NO_TWIN,
+    };
+    memcpy(search->identities[search->count++], identity.data, identity.size);
+    if (looking_back(claim->stored_ms) < search->since_ms) {
+        search->since_ms = looking_back(claim->stored_ms);
+    }
+}
+
+/* Moves the claims of the window's first topic into the round. Returns that topic, or NULL if it is
+ * deleted. */
+static const struct topic *gather(struct round *round)
+{
+    struct claimer *claimer = &round->broker->claimer;
+    const struct topic *topic = NULL;
+    uint32_t kept = 0;
+    round->search.since_ms = UINT64_MAX;
+    for (uint32_t i = 0; i < claimer->window_count; i++) {
+        const struct transaction *half =
+            machine_transaction_find(round->broker->machine, claimer->window[i]);
+        if (half == NULL || half->claim != CLAIM_OPEN || half->state != TRANSACTION_PENDING) {
+            continue;
+        }
+        topic = round->search.count == 0 ? half->topic : topic;
+        if (half->topic == topic && round->search.count < claimer->batch_max) {
+            add_claim(round, half);
+        } else {
+            claimer->window[kept++] = half->position;
         }
     }
-    search->since_ms = oldest_ms > LOOK_BACK_MS ? oldest_ms - LOOK_BACK_MS : 0;
-    if (topic != NULL) {
-        search->topic = topic->name;
+    claimer->window_count = kept;
+    return topic;
+}
+
+/* False at the end of a pass that has left claims open. */
+static bool fill_window(struct broker *broker)
+{
+    struct claimer *claimer = &broker->claimer;
+    const struct transaction *open[CLAIM_BATCH_MAX];
+    claimer->window_count = machine_claims(
+        broker->machine, claimer->left_open ? claimer->window_end : 0, CLAIM_BATCH_MAX, open);
+    for (uint32_t i = 0; i < claimer->window_count; i++) {
+        claimer->window_end = claimer->window[i] = open[i]->position;
     }
+    if (claimer->window_count == 0) {
+        claimer->left_open = false;
+        back_off(broker);
+    }
+    return claimer->window_count > 0;
 }
 
 void claimer_turn(struct broker *broker)
 {
-    const struct transaction *open[CLAIM_BATCH_MAX];
-    if (broker->claimer.running || !broker_leads(broker) ||
-        machine_claims(broker->machine, 1, open) == 0 ||
-        clock_monotonic_ms(broker->ports->clock) < broker->claimer.retry_ms) {
+    struct claimer *claimer = &broker->claimer;
+    if (claimer->phase != CLAIMER_IDLE) {
+        return;
+    }
+    if (!broker_leads(broker) || broker->stopping ||
+        machine_claim_counts(broker->machine).pending == 0) {
+        if (claimer->window_end != 0) {
+            claimer_init(claimer);
+        }
+        return;
+    }
+    if (clock_monotonic_ms(broker->ports->clock) < claimer->retry_ms ||
+        (claimer->window_count == 0 && !fill_window(broker))) {
         return;
     }
     struct round *round = mem_zalloc(sizeof *round);
     round->broker = broker;
-    gather(round, open, machine_claims(broker->machine, CLAIM_BATCH_MAX, open));
-    broker->claimer.running = true;
-    struct command request;
-    command_init_request(&request, REQUEST_GET_ROUTEINFO_BY_TOPIC, 0);
-    command_add(&request, "topic", name_slice(&round->search.topic));
-    broker->ports->ask_nameserver(broker->ports->context, &request, on_route, round);
+    const struct topic *topic = gather(round);
+    if (topic == NULL) {
+        resolve(round);
+        return;
+    }
+    round->search.topic = topic->name;
+    move(claimer, CLAIMER_FINDING);
+    twin_holders_find(broker->twin_holders, &round->search.topic, on_holders, round);
 }
 
-const char *claimer_reason(const struct claimer *claimer)
+/* --- For operators -------------------------------------------------------------------------- */
+
+const char *claimer_reason(const struct claimer *claimer, const struct transaction *claim)
 {
+    ASSERT(claim->claim == CLAIM_OPEN);
+    if (claim->topic == NULL) {
+        return "committed, but its topic was deleted; create the topic to deliver it";
+    }
+    if (claim->state == TRANSACTION_EXPIRED ||
+        (claimer->blocked[0] == '\0' && claim->position <= claimer->doubt_end)) {
+        return "committed, but another broker group no longer knows whether it delivered a copy; "
+               "an operator must check, and run txn commit --force if consumers never got it";
+    }
     return claimer->blocked[0] != '\0'
                ? claimer->blocked
-               : "committed by a check-back; asking the other broker groups about duplicates";
+               : "committed; asking the other broker groups about duplicates";
+}
+
+void claimer_describe(const struct broker *broker, struct json_writer *json)
+{
+    const struct claimer *claimer = &broker->claimer;
+    struct claim_counts counts = machine_claim_counts(broker->machine);
+    const struct transaction *first = NULL;
+    bool waits = broker_leads(broker) && machine_claims(broker->machine, 0, 1, &first) == 1 &&
+                 (claimer->blocked[0] != '\0' || first->topic == NULL ||
+                  first->position <= claimer->doubt_end);
+    json_member_int(json, "claims", (int64_t)counts.pending);
+    json_member_int(json, "claimsHalted", (int64_t)counts.halted);
+    json_member_text(json, "claimsWaitFor",
+                     slice_text(waits ? claimer_reason(claimer, first) : ""));
 }

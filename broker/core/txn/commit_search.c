@@ -1,47 +1,208 @@
 #include "broker/core/txn/commit_search.h"
 
 #include "broker/core/broker.h"
+#include "broker/machine/claims.h"
+
+#include <stdlib.h>
+
+enum {
+    LOOKUPS_MAX = LIMITS_PICK(32, 2) * CLAIM_BATCH_MAX,
+    WAITING_MAX = 1024,
+    UNWANTED_MS = 60 * 1000,
+    /* A claimant's `since` creeps back from one request to the next, within a far larger margin. */
+    SINCE_SLACK_MS = 10 * 60 * 1000,
+};
+
+/* One identity's search in the key index. */
+struct commit_lookup {
+    struct map_node node;
+    struct list in_queue;
+    uint8_t identity[TRANSACTION_IDENTITY_SIZE];
+    struct name topic;
+    uint64_t since_ms;
+    uint64_t wanted_ms; /* Monotonic. */
+    enum claim_verdict verdict;
+};
+
+void commit_searches_init(struct commit_searches *searches)
+{
+    *searches = (struct commit_searches){0};
+    list_init(&searches->queue);
+    list_init(&searches->waiting);
+}
+
+static void lookup_free(struct commit_searches *searches, struct commit_lookup *lookup)
+{
+    ASSERT(lookup != searches->running);
+    map_remove(&searches->lookups, &lookup->node);
+    list_remove(&lookup->in_queue);
+    free(lookup);
+}
+
+/* Drops those that nobody asks for, and finished ones while the table is full. */
+static void drop_unwanted(struct commit_searches *searches, uint64_t now_ms)
+{
+    MAP_FOREACH(node, &searches->lookups)
+    {
+        struct commit_lookup *lookup = CONTAINER_OF(node, struct commit_lookup, node);
+        bool in_the_way = searches->lookups.count > LOOKUPS_MAX - CLAIM_BATCH_MAX &&
+                          lookup->verdict != VERDICT_SEARCHING;
+        if (lookup == searches->running ||
+            (!in_the_way && now_ms - lookup->wanted_ms < UNWANTED_MS)) {
+            return;
+        }
+        lookup_free(searches, lookup);
+    }
+}
+
+static enum claim_verdict verdict_of(struct broker *broker, const struct commit_search *search,
+                                     const uint8_t *identity, uint64_t now_ms)
+{
+    struct commit_searches *searches = &broker->commit_searches;
+    uint64_t memory_ms = machine_commit_horizon(broker->machine).memory_ms;
+    if (machine_remembers_commit(broker->machine, identity)) {
+        return VERDICT_TAKEN;
+    }
+    if (memory_ms == 0 || search->since_ms > memory_ms) {
+        return VERDICT_GRANTED;
+    }
+    struct map_node *node =
+        map_find(&searches->lookups, slice_of(identity, TRANSACTION_IDENTITY_SIZE));
+    struct commit_lookup *lookup = NULL;
+    if (node != NULL) {
+        lookup = CONTAINER_OF(node, struct commit_lookup, node);
+        map_remove(&searches->lookups, node);
+    } else if (searches->lookups.count < LOOKUPS_MAX) {
+        lookup = mem_zalloc(sizeof *lookup);
+        memcpy(lookup->identity, identity, sizeof lookup->identity);
+    } else {
+        return VERDICT_SEARCHING;
+    }
+    map_put(&searches->lookups, &lookup->node, slice_of(lookup->identity, sizeof lookup->identity));
+    lookup->wanted_ms = now_ms;
+    bool too_shallow =
+        lookup->verdict == VERDICT_GRANTED && lookup->since_ms > search->since_ms + SINCE_SLACK_MS;
+    if (node == NULL || too_shallow) {
+        lookup->topic = search->topic;
+        lookup->since_ms = search->since_ms;
+        lookup->verdict = VERDICT_SEARCHING;
+        list_append(&searches->queue, &lookup->in_queue);
+    }
+    return lookup->verdict;
+}
+
+/* Returns whether all verdicts are known. */
+static bool update(struct broker *broker, struct commit_search *search, uint64_t now_ms)
+{
+    bool known = true;
+    for (uint32_t i = 0; i < search->count; i++) {
+        if (search->verdicts[i] == VERDICT_SEARCHING) {
+            search->verdicts[i] =
+                (uint8_t)verdict_of(broker, search, search->identities[i], now_ms);
+            known &= search->verdicts[i] != VERDICT_SEARCHING;
+        }
+    }
+    return known;
+}
+
+static void end_waiting(struct broker *broker)
+{
+    struct commit_searches *searches = &broker->commit_searches;
+    LIST_FOREACH(at, &searches->waiting)
+    {
+        struct commit_search *search = CONTAINER_OF(at, struct commit_search, link);
+        uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
+        if (broker->stopping || update(broker, search, now_ms) || now_ms >= search->deadline_ms) {
+            list_remove(at);
+            searches->waiting_count--;
+            search->done(broker, search);
+        }
+    }
+}
 
 static void on_searched(struct broker *broker, struct key_job *job, enum status status);
 
-static void search_on(struct broker *broker, struct commit_search *search)
+static void start_next(struct broker *broker)
 {
-    enum status status = broker->stopping ? STATUS_SHUTTING_DOWN : STATUS_OK;
-    for (; status == STATUS_OK && search->next < search->count; search->next++) {
-        const uint8_t *identity = search->identities[search->next];
-        search->taken[search->next] |= machine_remembers_commit(broker->machine, identity);
-        if (search->taken[search->next] || !machine_forgot_outcomes(broker->machine)) {
-            continue;
-        }
-        search->job = (struct key_job){
-            .search = {.begin_ms = search->since_ms, .end_ms = UINT64_MAX, .max = 1},
-            .done = on_searched,
-        };
-        status = key_searches_start(&broker->key_searches, name_slice(&search->topic),
-                                    slice_of(identity, TRANSACTION_IDENTITY_SIZE), &search->job);
-        if (status == STATUS_OK) {
-            broker->ports->turn_again(broker->ports->context);
-            return;
-        }
+    struct commit_searches *searches = &broker->commit_searches;
+    if (searches->running != NULL || list_empty(&searches->queue) || broker->stopping) {
+        return;
     }
-    search->done(broker, search, status);
+    struct commit_lookup *lookup =
+        CONTAINER_OF(searches->queue.next, struct commit_lookup, in_queue);
+    ASSERT(lookup->verdict == VERDICT_SEARCHING);
+    searches->job = (struct key_job){
+        .search = {.begin_ms = lookup->since_ms,
+                   .end_ms = UINT64_MAX,
+                   .max = 1,
+                   .deleted_topic_too = true},
+        .done = on_searched,
+    };
+    if (key_searches_start(&broker->key_searches, name_slice(&lookup->topic),
+                           slice_of(lookup->identity, sizeof lookup->identity),
+                           &searches->job) == STATUS_OK) {
+        list_remove(&lookup->in_queue);
+        searches->running = lookup;
+        broker->ports->turn_again(broker->ports->context);
+    }
 }
 
 static void on_searched(struct broker *broker, struct key_job *job, enum status status)
 {
-    struct commit_search *search = CONTAINER_OF(job, struct commit_search, job);
+    struct commit_searches *searches = &broker->commit_searches;
+    struct commit_lookup *lookup = searches->running;
+    ASSERT(lookup != NULL && job == &searches->job);
+    searches->running = NULL;
     if (status != STATUS_OK) {
-        search->done(broker, search, status);
+        list_append(&searches->queue, &lookup->in_queue); // The next tick goes on.
         return;
     }
-    search->taken[search->next++] |= job->search.count > 0;
-    search_on(broker, search);
+    lookup->verdict = job->search.count > 0 ? VERDICT_TAKEN : VERDICT_GRANTED;
+    if (list_empty(&searches->queue)) {
+        end_waiting(broker);
+    }
+    start_next(broker);
 }
 
-void commit_search_start(struct broker *broker, struct commit_search *search,
+void commit_search_start(struct broker *broker, struct commit_search *search, uint64_t wait_ms,
                          commit_search_cb *done)
 {
+    struct commit_searches *searches = &broker->commit_searches;
+    uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
+    ASSERT(search->count <= CLAIM_BATCH_MAX);
+    for (uint32_t i = 0; i < search->count; i++) {
+        search->verdicts[i] =
+            search->verdicts[i] == VERDICT_TAKEN ? VERDICT_TAKEN : VERDICT_SEARCHING;
+    }
+    drop_unwanted(searches, now_ms);
+    if (broker->stopping || update(broker, search, now_ms) ||
+        searches->waiting_count == WAITING_MAX) {
+        done(broker, search);
+        return;
+    }
     search->done = done;
-    search->next = 0;
-    search_on(broker, search);
+    search->deadline_ms = now_ms + wait_ms;
+    list_append(&searches->waiting, &search->link);
+    searches->waiting_count++;
+    start_next(broker);
+}
+
+void commit_searches_tick(struct broker *broker)
+{
+    end_waiting(broker);
+    drop_unwanted(&broker->commit_searches, clock_monotonic_ms(broker->ports->clock));
+    start_next(broker);
+}
+
+void commit_searches_close(struct broker *broker)
+{
+    struct commit_searches *searches = &broker->commit_searches;
+    ASSERT(broker->stopping);
+    end_waiting(broker);
+    searches->running = NULL;
+    MAP_FOREACH(node, &searches->lookups)
+    {
+        lookup_free(searches, CONTAINER_OF(node, struct commit_lookup, node));
+    }
+    map_close(&searches->lookups);
 }

@@ -1,29 +1,56 @@
 /* RAFTMQ_TXN_CLAIM, node-only: another broker group asks to deliver transactions (claimer.h).
  *
  * Each claim goes through the log first, which ends any open twin. Only then are old commits
- * searched, so no commit can fall between the two steps. */
+ * searched, so no commit can fall between the two steps.
+ *
+ * RAFTMQ_TXN_CLOCK, node-only: how far this group's log has come (peer_groups.h). */
 #include "broker/core/broker.h"
 #include "broker/core/replication/several.h"
 #include "broker/core/txn/commit_search.h"
 #include "broker/core/txn/processors.h"
+#include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
-enum { CLAIM_SIZE_ABOUT = 32 };
+enum {
+    CLAIM_SIZE_ABOUT = 32,
+    PARTIAL_WAIT_MS = 1000,
+    WHOLE_WAIT_MS = 4000, /* Release 0.2 waits for 5 s. */
+};
 
 struct claim_call {
     struct several several;
     struct commit_search search;
+    bool partial; /* The claimant understands VERDICT_SEARCHING and lostUntil. */
 };
 
-static void respond(struct broker *broker, struct commit_search *search, enum status status)
+/* Release 0.2 takes any verdict but GRANTED for TAKEN, so only an error makes it wait. */
+static enum status check_whole(const struct commit_search *search, uint64_t lost_ms)
+{
+    if (memchr(search->verdicts, VERDICT_SEARCHING, search->count) != NULL) {
+        return STATUS_BUSY;
+    }
+    bool grants = memchr(search->verdicts, VERDICT_GRANTED, search->count) != NULL;
+    return grants && lost_ms >= search->since_ms + CLAIM_LOOK_BACK_MS ? STATUS_TRANSACTION_IN_DOUBT
+                                                                      : STATUS_OK;
+}
+
+static void respond(struct broker *broker, struct commit_search *search)
 {
     struct claim_call *call = CONTAINER_OF(search, struct claim_call, search);
+    // Read after the search: retention may have overtaken it.
+    uint64_t lost_ms = machine_commit_horizon(broker->machine).lost_ms;
+    enum status status = call->partial ? STATUS_OK : check_whole(search, lost_ms);
     if (status == STATUS_OK) {
         struct command response;
+        char lost[24];
+        snprintf(lost, sizeof lost, "%" PRIu64, lost_ms);
         reply_init(&response, &call->several.to, 0);
-        response.body = slice_of(search->taken, search->count);
+        command_add(&response, "lostUntil", slice_text(lost));
+        response.body = slice_of(search->verdicts, search->count);
         broker_reply(broker, &call->several.to, &response);
     } else {
         broker_reply_status(broker, &call->several.to, status, NULL);
@@ -35,9 +62,11 @@ static void on_all_applied(struct broker *broker, struct several *several, enum 
 {
     struct claim_call *call = CONTAINER_OF(several, struct claim_call, several);
     if (status == STATUS_OK) {
-        commit_search_start(broker, &call->search, respond);
+        commit_search_start(broker, &call->search, call->partial ? PARTIAL_WAIT_MS : WHOLE_WAIT_MS,
+                            respond);
     } else {
-        respond(broker, &call->search, status);
+        broker_reply_status(broker, &several->to, status, NULL);
+        free(call);
     }
 }
 
@@ -45,7 +74,9 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
                        const struct operation *operation, const struct operation_result *result)
 {
     struct claim_call *call = waiter->context;
-    call->search.taken[waiter->number] = result->status == STATUS_EXISTS;
+    ASSERT(waiter->number < call->search.count);
+    call->search.verdicts[waiter->number] =
+        result->status == STATUS_EXISTS ? VERDICT_TAKEN : VERDICT_GRANTED;
     // Unless this replica applied it, its key index may lack earlier commits.
     several_result(broker, &call->several, operation != NULL ? STATUS_OK : STATUS_NOT_LEADER);
 }
@@ -74,10 +105,12 @@ enum status process_txn_claim(struct broker *broker, struct request *request)
     struct slice target;
     struct slice topic;
     int64_t since_ms = 0;
+    bool partial = false;
     size_t count = command->body.size / TRANSACTION_IDENTITY_SIZE;
     if (command_text(command, "claimant", NAME_MAX_SIZE, &claimant) != STATUS_OK ||
         command_text(command, "target", NAME_MAX_SIZE, &target) != STATUS_OK ||
         command_text(command, "topic", NAME_MAX_SIZE, &topic) != STATUS_OK ||
+        command_bool(command, "partial", &partial) != STATUS_OK ||
         command_i64(command, "since", true, &since_ms) != STATUS_OK || since_ms < 0 || count == 0 ||
         count > CLAIM_BATCH_MAX || command->body.size % TRANSACTION_IDENTITY_SIZE != 0) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
@@ -89,7 +122,11 @@ enum status process_txn_claim(struct broker *broker, struct request *request)
                             broker->group->name.text);
     }
     struct claim_call *call = mem_zalloc(sizeof *call);
-    (void)name_set(&call->search.topic, topic); // Its size was checked.
+    if (!name_set(&call->search.topic, topic)) {
+        free(call);
+        return STATUS_TOPIC_INVALID;
+    }
+    call->partial = partial;
     call->search.since_ms = (uint64_t)since_ms;
     call->search.count = (uint32_t)count;
     memcpy(call->search.identities, command->body.data, command->body.size);
@@ -100,4 +137,20 @@ enum status process_txn_claim(struct broker *broker, struct request *request)
                              : STATUS_OK;
     several_proposed(broker, &call->several, status);
     return STATUS_PENDING;
+}
+
+enum status process_txn_clock(struct broker *broker, struct request *request)
+{
+    struct slice target = {0};
+    struct machine_counters counters;
+    command_find(request->command, "target", &target);
+    if (!slice_equals(target, name_slice(&broker->group->name))) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT, "this request is not for %s",
+                            broker->group->name.text);
+    }
+    machine_counters(broker->machine, &counters);
+    request_add_i64(request, "clock", (int64_t)machine_clock_ms(broker->machine));
+    request_add_i64(request, "commits", (int64_t)counters.commits);
+    request_add_i64(request, "lostUntil", (int64_t)machine_commit_horizon(broker->machine).lost_ms);
+    return STATUS_OK;
 }

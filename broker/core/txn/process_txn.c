@@ -1,4 +1,4 @@
-/* Transactions for people: list, show, settle (extension.h). docs/protocol.md has the bodies. */
+/* Transactions for people: list and show (extension.h). docs/protocol.md has the bodies. */
 #include "broker/core/broker.h"
 #include "broker/core/read/reader.h"
 #include "broker/core/txn/processors.h"
@@ -6,7 +6,6 @@
 #include "common/remoting/json_text.h"
 #include "common/remoting/properties.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 
 enum { LIST_DEFAULT = 100 };
@@ -66,6 +65,7 @@ static void put_transaction(struct broker *broker, struct json_writer *json,
     json_member_int(json, "decidedTime", open ? 0 : (int64_t)transaction->decided_ms);
     json_member_int(json, "visibleOffset", transaction->visible_offset);
     json_member_bool(json, "duplicate", transaction->claim == CLAIM_LOST);
+    json_member_bool(json, "claiming", transaction->claim == CLAIM_OPEN);
     json_member_text(json, "why", slice_text(checker_reason(&broker->checker, transaction)));
     json_end(json, '}');
 }
@@ -266,39 +266,5 @@ enum status process_txn_show(struct broker *broker, struct request *request)
     listing->count = 1;
     listing->positions[0] = transaction->position;
     read_listing(broker, listing);
-    return STATUS_PENDING;
-}
-
-enum status process_txn_settle(struct broker *broker, struct request *request)
-{
-    struct operation_settle settle = {0};
-    struct slice action = {0};
-    int64_t position = -1;
-    struct buf *entry;
-    enum status status = command_i64(request->command, "position", true, &position);
-    command_find(request->command, "action", &action);
-    if (slice_equals_text(action, "commit")) {
-        settle.decision = DECISION_COMMIT;
-    } else if (slice_equals_text(action, "rollback")) {
-        settle.decision = DECISION_ROLLBACK;
-    } else if (slice_equals_text(action, "recheck")) {
-        settle.decision = DECISION_RECHECK;
-    } else {
-        status = STATUS_INVALID_ARGUMENT;
-    }
-    if (status != STATUS_OK || position < 0) {
-        return request_fail(request, STATUS_INVALID_ARGUMENT,
-                            "position and action (commit, rollback, recheck) are required");
-    }
-    status = proposer_begin(&broker->proposer, 64, &entry);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    settle.half_position = (uint64_t)position;
-    entry_put_settle(entry, &settle);
-    log_info(broker->log, "operator settles a transaction", "position=%" PRId64 " action=%.*s",
-             position, SLICE_ARGS(action));
-    const struct waiter waiter = {.done = reply_with_status, .to = request->to};
-    proposer_add(&broker->proposer, &waiter);
     return STATUS_PENDING;
 }

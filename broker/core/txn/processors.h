@@ -10,9 +10,12 @@ enum status process_end_transaction(struct broker *broker, struct request *reque
 /* process_txn.c: extension.h */
 enum status process_txn_list(struct broker *broker, struct request *request);
 enum status process_txn_show(struct broker *broker, struct request *request);
+/* process_settle.c: extension.h */
 enum status process_txn_settle(struct broker *broker, struct request *request);
+enum status process_txn_forget(struct broker *broker, struct request *request);
 
 /* process_claim.c: node-only */
 enum status process_txn_claim(struct broker *broker, struct request *request);
+enum status process_txn_clock(struct broker *broker, struct request *request);
 
 #endif

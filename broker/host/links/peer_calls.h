@@ -1,5 +1,5 @@
-/* Node-only requests to other broker groups. All of them leave through peer_calls_ask(). Loop
- * thread only. */
+/* Requests to other broker groups. All of them leave through peer_calls_ask(). Loop thread
+ * only. */
 #ifndef BROKER_HOST_LINKS_PEER_CALLS_H
 #define BROKER_HOST_LINKS_PEER_CALLS_H
 

@@ -194,6 +194,7 @@ void group_describe(const struct broker *broker, const struct replica_host *repl
     put_groups(&json, broker->settings);
     put_members(&json, broker, &view);
     put_counters(&json, broker);
+    claimer_describe(broker, &json);
     json_member_int(&json, "clientConnections", (int64_t)connection_count);
     json_member_int(&json, "dataRequests", (int64_t)broker->traffic.data_requests);
     json_member_int(&json, "featureLevel", machine_feature_level(broker->machine));

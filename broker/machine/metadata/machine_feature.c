@@ -13,6 +13,9 @@ uint32_t machine_feature_level(const struct machine *machine)
 
 void apply_feature_level(struct machine *machine, uint32_t level)
 {
+    if (level >= FEATURE_LEVEL_3 && machine->feature_level < FEATURE_LEVEL_3) {
+        history_begin(machine);
+    }
     if (level > machine->feature_level) {
         machine->feature_level = level;
         machine->dirty_size += ROW_SIZE;

@@ -50,7 +50,7 @@ static enum decision decision_read(struct map_reader *reader, bool recheck_allow
 {
     uint64_t value = map_reader_u64(reader);
     if (value != DECISION_COMMIT && value != DECISION_ROLLBACK &&
-        !(recheck_allowed && value == DECISION_RECHECK)) {
+        !(recheck_allowed && (value == DECISION_RECHECK || value == DECISION_CLAIM))) {
         map_reader_fail(reader);
         return DECISION_UNKNOWN;
     }
@@ -111,6 +111,7 @@ static enum status checked_decode(struct slice body, struct operation_checked *c
 
 static enum status expire_decode(struct slice body, struct operation_expire *expire)
 {
+    expire->halt = HALT_NONE;
     struct map_reader reader;
     map_reader_init(&reader, body);
     uint32_t key;
@@ -122,11 +123,16 @@ static enum status expire_decode(struct slice body, struct operation_expire *exp
         case EXPIRE_AGE:
             expire->age = map_reader_bool(&reader);
             break;
+        case EXPIRE_HALT: {
+            uint64_t halt = map_reader_u64(&reader);
+            expire->halt = halt <= HALT_IN_DOUBT ? (enum claim_halt)halt : HALT_NONE;
+            break;
+        }
         default:
             map_reader_fail(&reader);
         }
     }
-    return map_reader_end(&reader, EXPIRE_FIELDS);
+    return map_reader_end(&reader, expire->halt == HALT_NONE ? EXPIRE_FIELDS : EXPIRE_HALT);
 }
 
 static enum status settle_decode(struct slice body, struct operation_settle *settle)
@@ -584,6 +590,8 @@ enum status operation_body_decode(struct operation *operation)
         return operation_claim_decode(body, &operation->claim);
     case OPERATION_RESOLVE:
         return operation_resolve_decode(body, &operation->resolve);
+    case OPERATION_PEER:
+        return operation_peer_decode(body, &operation->peer);
     case OPERATION_OFFSET_SET:
         return offset_set_decode(body, &operation->offset_set);
     case OPERATION_DEAD_LETTER:

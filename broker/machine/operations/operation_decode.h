@@ -24,6 +24,7 @@ WARN_UNUSED enum status operation_dead_letter_decode(struct slice body,
 WARN_UNUSED enum status operation_claim_decode(struct slice body, struct operation_claim *claim);
 WARN_UNUSED enum status operation_resolve_decode(struct slice body,
                                                  struct operation_resolve *resolve);
+WARN_UNUSED enum status operation_peer_decode(struct slice body, struct operation_peer *peer);
 
 /* operation_user.c */
 WARN_UNUSED enum status operation_user_put_decode(struct slice body,

@@ -2,6 +2,7 @@
 #include "broker/machine/operations/map_reader.h"
 #include "broker/machine/operations/operation_decode.h"
 #include "broker/machine/operations/operation_fields.h"
+#include "common/base/name.h"
 
 static void identity_read(struct map_reader *reader, uint8_t *identity)
 {
@@ -51,4 +52,37 @@ enum status operation_resolve_decode(struct slice body, struct operation_resolve
         }
     }
     return map_reader_end(&reader, RESOLVE_FIELDS);
+}
+
+enum status operation_peer_decode(struct slice body, struct operation_peer *peer)
+{
+    struct map_reader reader;
+    struct name fitted;
+    uint64_t kind = 0;
+    uint32_t key;
+    *peer = (struct operation_peer){0};
+    map_reader_init(&reader, body);
+    while (map_reader_key(&reader, &key)) {
+        switch (key) {
+        case PEER_NAME:
+            peer->name = map_reader_text(&reader, NAME_MAX_SIZE);
+            break;
+        case PEER_KIND:
+            kind = map_reader_u64(&reader);
+            break;
+        case PEER_CLOCK:
+            peer->clock_ms = map_reader_u64(&reader);
+            break;
+        case PEER_COMPLETE:
+            peer->complete = map_reader_bool(&reader);
+            break;
+        default:
+            map_reader_fail(&reader);
+        }
+    }
+    if (kind > PEER_RAFTMQ || peer->name.size == 0 || !name_set(&fitted, peer->name)) {
+        return STATUS_MALFORMED;
+    }
+    peer->kind = (enum peer_kind)kind;
+    return map_reader_end(&reader, PEER_FIELDS);
 }

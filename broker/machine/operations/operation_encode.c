@@ -2,6 +2,7 @@
 #include "broker/machine/operation.h"
 
 #include "broker/machine/operations/operation_fields.h"
+#include "common/base/name.h"
 
 #include <msgpack.h>
 
@@ -97,9 +98,12 @@ void entry_put_expire(struct buf *entry, const struct operation_expire *expire)
 {
     size_t begin = entry_operation_begin(entry, OPERATION_EXPIRE);
     struct msgpack_packer packer = packer_of(entry);
-    msgpack_pack_map(&packer, EXPIRE_FIELDS);
+    msgpack_pack_map(&packer, expire->halt == HALT_NONE ? EXPIRE_FIELDS : EXPIRE_HALT);
     put_u64(&packer, EXPIRE_POSITION, expire->half_position);
     put_bool(&packer, EXPIRE_AGE, expire->age);
+    if (expire->halt != HALT_NONE) {
+        put_u64(&packer, EXPIRE_HALT, expire->halt);
+    }
     entry_operation_end(entry, begin);
 }
 
@@ -374,6 +378,18 @@ void entry_put_resolve(struct buf *entry, const struct operation_resolve *resolv
     msgpack_pack_map(&packer, RESOLVE_FIELDS);
     put_u64(&packer, RESOLVE_POSITION, resolve->half_position);
     put_bool(&packer, RESOLVE_GRANTED, resolve->granted);
+    entry_operation_end(entry, begin);
+}
+
+void entry_put_peer(struct buf *entry, const struct operation_peer *peer)
+{
+    size_t begin = entry_operation_begin(entry, OPERATION_PEER);
+    struct msgpack_packer packer = packer_of(entry);
+    msgpack_pack_map(&packer, PEER_FIELDS);
+    put_text(&packer, PEER_NAME, peer->name, NAME_MAX_SIZE);
+    put_u64(&packer, PEER_KIND, peer->kind);
+    put_u64(&packer, PEER_CLOCK, peer->clock_ms);
+    put_bool(&packer, PEER_COMPLETE, peer->complete);
     entry_operation_end(entry, begin);
 }
 

@@ -23,7 +23,8 @@ enum checked_field {
     CHECKED_FIELDS = CHECKED_POSITIONS
 };
 
-enum expire_field { EXPIRE_POSITION = 1, EXPIRE_AGE, EXPIRE_FIELDS = EXPIRE_AGE };
+/* EXPIRE_HALT is present only if it is not HALT_NONE. */
+enum expire_field { EXPIRE_POSITION = 1, EXPIRE_AGE, EXPIRE_FIELDS = EXPIRE_AGE, EXPIRE_HALT };
 
 enum settle_field { SETTLE_POSITION = 1, SETTLE_DECISION, SETTLE_FIELDS = SETTLE_DECISION };
 
@@ -134,6 +135,14 @@ enum mode_put_field {
 enum claim_field { CLAIM_IDENTITY = 1, CLAIM_OUTRANKS, CLAIM_FIELDS = CLAIM_OUTRANKS };
 
 enum resolve_field { RESOLVE_POSITION = 1, RESOLVE_GRANTED, RESOLVE_FIELDS = RESOLVE_GRANTED };
+
+enum peer_field {
+    PEER_NAME = 1,
+    PEER_KIND,
+    PEER_CLOCK,
+    PEER_COMPLETE,
+    PEER_FIELDS = PEER_COMPLETE
+};
 
 enum offset_set_field {
     OFFSET_SET_GROUP = 1,

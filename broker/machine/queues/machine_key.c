@@ -200,10 +200,10 @@ void keys_close(struct machine *machine)
 void machine_key_search_begin(const struct machine *machine, struct slice topic_name,
                               struct slice key, struct key_search *search)
 {
-    const struct topic *topic = topic_find(machine, topic_name);
+    bool known = search->deleted_topic_too || topic_find(machine, topic_name) != NULL;
     search->count = 0;
-    search->phase = topic == NULL || key.size == 0 ? KEY_SEARCH_DONE : KEY_SEARCH_MEMORY;
-    search->hash = topic == NULL ? 0 : message_key_hash(topic_hash_of(topic), key);
+    search->phase = !known || key.size == 0 ? KEY_SEARCH_DONE : KEY_SEARCH_MEMORY;
+    search->hash = known ? message_key_hash(map_hash(topic_name), key) : 0;
     search->stretch = stretch_of(machine_segment_newest(machine) * SEGMENT_SIZE);
     search->next_time_ms = UINT64_MAX;
     search->next_applied = UINT64_MAX;

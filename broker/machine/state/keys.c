@@ -109,6 +109,20 @@ struct key key_delayed(uint64_t position)
     return id_key(KEY_DELAYED, position);
 }
 
+struct key key_history(uint64_t row)
+{
+    return id_key(KEY_HISTORY, row);
+}
+
+struct key key_peer(struct slice name)
+{
+    struct key key = key_family_first(KEY_PEER);
+    ASSERT(name.size > 0 && name.size < KEY_BYTES_MAX);
+    memcpy(key.bytes + key.size, name.data, name.size);
+    key.size += (uint32_t)name.size;
+    return key;
+}
+
 struct key key_outcomes(uint64_t row)
 {
     return id_key(KEY_OUTCOMES, row);

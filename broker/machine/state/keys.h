@@ -24,6 +24,9 @@
  *   z                                                   early deletion, if there was any
  *   s  number of the segment                            segment of the log
  *   e  number of the segment, part (4)                  where queues stood at its end
+ *   A                                                   where the commit history begins
+ *   A  number of the row                                row of the commit history
+ *   B  group name                                       another broker group
  *
  * Ids are given in order of creation and never again, so what is left of a deleted topic cannot be
  * taken for its successor's. 8 bytes where nothing is said. */
@@ -54,6 +57,8 @@ enum key_family {
     KEY_EARLY_DELETION = 'z',
     KEY_SEGMENT = 's',
     KEY_ENDS = 'e',
+    KEY_HISTORY = 'A',
+    KEY_PEER = 'B',
 };
 
 enum { KEY_NAMES_MAX = 1 + 255 + 1 + 255, KEY_BYTES_MAX = KEY_NAMES_MAX + 1 + 4 + 8 };
@@ -81,6 +86,8 @@ struct key key_producer_group(uint64_t id);
 struct key key_transaction(uint64_t position);
 struct key key_delayed(uint64_t position);
 struct key key_outcomes(uint64_t row);
+struct key key_history(uint64_t row);
+struct key key_peer(struct slice name);
 struct key key_uniques(uint64_t row);
 struct key key_run(uint32_t stretch, uint16_t bucket, uint64_t time_ms, uint64_t applied_index);
 struct key key_relocation(uint64_t body_position);

@@ -1,10 +1,10 @@
 /* Transactions: half messages and their one outcome.
  *
  * PENDING -> COMMITTED | ROLLED_BACK    a decision of its producer group, or of a person
- * PENDING -> EXPIRED                    checks or age exhausted, or its topic is gone
- * EXPIRED -> COMMITTED | ROLLED_BACK    a late decision is still one
- * EXPIRED -> PENDING                    a person has the checks begin anew
- * EXPIRED -> ROLLED_BACK                retention cuts the half itself
+ * PENDING -> EXPIRED                    checks or age exhausted, its topic is gone, or its claim
+ * halts EXPIRED -> COMMITTED | ROLLED_BACK    a late decision is still one EXPIRED -> PENDING a
+ * person has the checks begin anew EXPIRED -> ROLLED_BACK                retention cuts the half
+ * itself
  *
  * The first decision in the log stands. Outcomes are remembered for a while, so that the same
  * decision again is answered alike and a contrary one refused. */
@@ -34,7 +34,7 @@ static void count_end(struct machine *machine, const struct operation_result *re
 /* Of one that is pending. */
 static void reschedule(struct machine *machine, struct transaction *transaction, uint64_t due_ms)
 {
-    struct heap *due = &transaction->group->due;
+    struct heap *due = &transaction->schedule->due;
     heap_remove(due, &transaction->due);
     heap_put(due, &transaction->due, due_ms, transaction->position);
     transaction_mark_dirty(machine, transaction);
@@ -343,6 +343,17 @@ void apply_checked(struct machine *machine, const struct operation_checked *chec
     result->status = STATUS_OK;
 }
 
+/* A halt ends only a pending claim, and an ordinary EXPIRE only what has none. */
+static bool is_outdated(const struct machine *machine, const struct operation_expire *operation,
+                        const struct transaction *transaction)
+{
+    if (operation->halt == HALT_NONE) {
+        return is_begun_again(machine, transaction) || transaction->claim == CLAIM_OPEN;
+    }
+    return transaction->claim != CLAIM_OPEN ||
+           (operation->halt == HALT_TOPIC_DELETED && transaction->topic != NULL);
+}
+
 void apply_expire(struct machine *machine, const struct operation *operation,
                   struct operation_result *result)
 {
@@ -351,7 +362,7 @@ void apply_expire(struct machine *machine, const struct operation *operation,
         result->status = STATUS_TRANSACTION_UNKNOWN;
         return;
     }
-    if (is_begun_again(machine, transaction) || transaction->claim == CLAIM_OPEN) {
+    if (is_outdated(machine, &operation->expire, transaction)) {
         result->status = STATUS_OK; // The leader had not seen that when it gave it up.
     } else if (transaction->state == TRANSACTION_PENDING) {
         expire(machine, transaction, operation->expire.age,
@@ -399,8 +410,11 @@ void apply_settle(struct machine *machine, const struct operation *operation,
         return;
     }
     if (settle->decision != DECISION_RECHECK) {
-        decide(machine, transaction, settle->decision, machine->entry_position + operation->offset,
-               result);
+        bool claims = settle->decision == DECISION_CLAIM;
+        if (!claims || !claim_open(machine, transaction, result)) {
+            decide(machine, transaction, claims ? DECISION_COMMIT : settle->decision,
+                   machine->entry_position + operation->offset, result);
+        }
         if (result->transaction.changed) {
             transaction->settled_by_hand = true;
         }
@@ -460,6 +474,10 @@ static void adopt(struct machine *machine, enum transaction_state state, struct 
             transaction->topic = topic;
             topic_queues_grow(machine, topic, (uint32_t)transaction->queue_id + 1);
             machine->orphans--;
+            if (machine->feature_level >= FEATURE_LEVEL_3 && state == TRANSACTION_EXPIRED &&
+                transaction->claim == CLAIM_OPEN) {
+                transaction_set_state(machine, transaction, TRANSACTION_PENDING, 0);
+            }
             transaction_mark_dirty(machine, transaction);
         }
     }

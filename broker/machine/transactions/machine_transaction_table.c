@@ -90,6 +90,33 @@ static void slab_give_back(struct machine *machine, struct transaction *transact
     }
 }
 
+static void schedule_join(struct transaction *transaction)
+{
+    struct map *schedules = &transaction->group->schedules;
+    struct map_node *node =
+        map_find(schedules, slice_of(&transaction->topic_hash, sizeof transaction->topic_hash));
+    if (node == NULL) {
+        struct check_schedule *schedule = mem_zalloc(sizeof *schedule);
+        schedule->topic_hash = transaction->topic_hash;
+        node = &schedule->node;
+        map_put(schedules, node, slice_of(&schedule->topic_hash, sizeof schedule->topic_hash));
+    }
+    transaction->schedule = CONTAINER_OF(node, struct check_schedule, node);
+    transaction->schedule->transaction_count++;
+}
+
+static void schedule_leave(struct transaction *transaction)
+{
+    struct check_schedule *schedule = transaction->schedule;
+    ASSERT(schedule->transaction_count > 0);
+    if (--schedule->transaction_count == 0) {
+        ASSERT(heap_first(&schedule->due) == NULL);
+        map_remove(&transaction->group->schedules, &schedule->node);
+        heap_close(&schedule->due);
+        free(schedule);
+    }
+}
+
 void transaction_free(struct machine *machine, struct transaction *transaction)
 {
     struct producer_group *group = transaction->group;
@@ -109,6 +136,7 @@ void transaction_free(struct machine *machine, struct transaction *transaction)
     if (transaction->keys != transaction->keys_inline) {
         free(transaction->keys);
     }
+    schedule_leave(transaction);
     slab_give_back(machine, transaction);
     if (--group->transaction_count == 0) {
         producer_group_free(machine, group);
@@ -130,6 +158,7 @@ void transaction_link(struct machine *machine, struct transaction *transaction)
         identity_put(machine, transaction);
     }
     transaction->group->transaction_count++;
+    schedule_join(transaction);
     list_append(&machine->ages[transaction->state], &transaction->age);
     count_add(machine, transaction, 1);
     if (is_decided(transaction->state)) {
@@ -142,7 +171,7 @@ static struct heap *schedule_of(struct machine *machine, const struct transactio
     if (transaction->state == TRANSACTION_EXPIRED) {
         return &machine->expired;
     }
-    return transaction->claim == CLAIM_OPEN ? &machine->claims : &transaction->group->due;
+    return transaction->claim == CLAIM_OPEN ? &machine->claims : &transaction->schedule->due;
 }
 
 void transaction_schedule(struct machine *machine, struct transaction *transaction, uint64_t due_ms)
@@ -205,7 +234,8 @@ static void producer_group_free(struct machine *machine, struct producer_group *
     }
     map_remove(&machine->producer_groups, &group->node);
     list_remove(&group->dirty);
-    heap_close(&group->due);
+    ASSERT(group->schedules.count == 0);
+    map_close(&group->schedules);
     free(group);
 }
 
@@ -258,6 +288,7 @@ static void count_add(struct machine *machine, struct transaction *transaction, 
     } else if (transaction->state == TRANSACTION_EXPIRED) {
         counters->expired += (uint64_t)step;
         transaction->group->expired_count += (uint64_t)step;
+        machine->claims_halted += transaction->claim == CLAIM_OPEN ? (uint64_t)step : 0;
     }
     if (!is_decided(transaction->state) && transaction->delay.ms != 0) {
         counters->delayed_halves += (uint64_t)step;
@@ -294,19 +325,57 @@ const struct transaction *machine_transaction_next(const struct machine *machine
     return node == head ? NULL : CONTAINER_OF(node, struct transaction, age);
 }
 
+static bool is_due_before(const struct heap_node *a, const struct heap_node *b)
+{
+    return a->due != b->due ? a->due < b->due : a->tie < b->tie;
+}
+
+/* Merges two sorted lists into `out`, from the back, and keeps the first `max`. */
+static uint32_t merge_due(const struct transaction **out, uint32_t count, uint32_t max,
+                          struct heap_node *const *more, uint32_t more_count)
+{
+    uint32_t total = count + more_count;
+    while (more_count > 0) {
+        uint32_t place = count + more_count - 1;
+        const struct transaction *last =
+            count > 0 && is_due_before(more[more_count - 1], &out[count - 1]->due)
+                ? out[--count]
+                : CONTAINER_OF(more[--more_count], struct transaction, due);
+        if (place < max) {
+            out[place] = last;
+        }
+    }
+    return total < max ? total : max;
+}
+
+uint32_t machine_transactions_due_if(const struct producer_group *group, uint64_t now_ms,
+                                     topic_filter *filter, void *context, uint32_t max,
+                                     const struct transaction **out)
+{
+    struct heap_node **nodes = NULL;
+    uint32_t count = 0;
+    MAP_FOREACH(node, &group->schedules)
+    {
+        const struct heap *due = &CONTAINER_OF(node, struct check_schedule, node)->due;
+        struct heap_node *first = heap_first(due);
+        uint64_t until_ms = count > 0 && count == max ? out[count - 1]->due.due : now_ms;
+        if (first == NULL || first->due > until_ms ||
+            (filter != NULL && !filter(context, CONTAINER_OF(first, struct transaction, due)))) {
+            continue; // Most topics, at most times.
+        }
+        if (nodes == NULL) {
+            nodes = mem_alloc(((size_t)max + 1) * sizeof(struct heap_node *));
+        }
+        count =
+            merge_due(out, count, max, nodes, (uint32_t)heap_find_due(due, until_ms, max, nodes));
+    }
+    free(nodes);
+    return count;
+}
+
 uint32_t machine_transactions_due(const struct machine *machine, const struct producer_group *group,
                                   uint64_t now_ms, uint32_t max, const struct transaction **out)
 {
     (void)machine;
-    const struct heap_node *first = heap_first(&group->due);
-    if (first == NULL || first->due > now_ms) {
-        return 0; // Most groups, at most times.
-    }
-    struct heap_node **nodes = mem_alloc(((size_t)max + 1) * sizeof(struct heap_node *));
-    uint32_t count = (uint32_t)heap_find_due(&group->due, now_ms, max, nodes);
-    for (uint32_t i = 0; i < count; i++) {
-        out[i] = CONTAINER_OF(nodes[i], struct transaction, due);
-    }
-    free(nodes);
-    return count;
+    return machine_transactions_due_if(group, now_ms, NULL, NULL, max, out);
 }

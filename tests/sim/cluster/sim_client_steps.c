@@ -9,6 +9,7 @@
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_order.h"
+#include "tests/sim/cluster/sim_twins.h"
 #include "tests/sim/os/sim_thread.h"
 
 #include <inttypes.h>
@@ -248,7 +249,8 @@ void sim_client_send_plain(struct sim_client *client)
 struct attempt {
     struct sim_client *client;
     uint64_t id;
-    bool raced; /* Decided later, by others. */
+    const struct raftmq_message *message; /* While it is sent. */
+    bool raced;                           /* Decided later, by others. */
     uint64_t position;
     int64_t half_offset;
     char broker[RAFTMQ_NAME_SIZE];
@@ -271,6 +273,7 @@ static enum raftmq_transaction execute(void *context, const struct raftmq_send_r
     if (attempt->raced) {
         return RAFTMQ_TRANSACTION_UNKNOWN;
     }
+    sim_twins_store(attempt->client, attempt->message, result);
     if (sim_one_in(SIM_LOAD, 8)) {
         return RAFTMQ_TRANSACTION_UNKNOWN; // As if it died before it did anything.
     }
@@ -298,8 +301,10 @@ static enum raftmq_status send_half(struct attempt *attempt, const char *topic,
         .delay_ms = sim_one_in(SIM_LOAD, 8) ? HALF_DELAY_MS : 0,
     };
     client->counts->transactions++;
+    attempt->message = &message;
     enum raftmq_status status = raftmq_send_transaction(client->producer, &message, 0, execute,
                                                         attempt, &result, &outcome, &error);
+    attempt->message = NULL;
     count_end(client, status);
     sim_trace(client->host->name, "sent half", attempt->id, (uint64_t)status);
     return status;
@@ -308,7 +313,8 @@ static enum raftmq_status send_half(struct attempt *attempt, const char *topic,
 void sim_client_transfer(struct sim_client *client)
 {
     struct attempt attempt = {.client = client, .id = bank_begin()};
-    (void)send_half(&attempt, "bank", LEDGER_BANK);
+    (void)send_half(&attempt, sim_twins_topic(client), LEDGER_BANK);
+    sim_twins_operate(client);
 }
 
 enum raftmq_transaction sim_client_check_bank(void *context, const struct raftmq_received *message)

@@ -6,6 +6,7 @@
 #include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_scatter.h"
+#include "tests/sim/cluster/sim_twins.h"
 
 enum {
     STALL_MAX_US = 30 * SIM_SECOND,
@@ -428,6 +429,12 @@ bool fault_strike(enum sim_fault kind)
     case SIM_FAULT_CLOCK_DRIFT:
     case SIM_FAULT_CLOCK_FREEZE:
         return hurt_clock(kind);
+    case SIM_FAULT_OPERATOR:
+        return sim_twins_order_decisions();
+    case SIM_FAULT_DELETE_TOPIC:
+        return sim_twins_order_deletion();
+    case SIM_FAULT_NAMESERVER_OUTAGE:
+        return sim_twins_lose_nameservers();
     case SIM_FAULT_KILL_CLIENT:
         return kill_host(any_client());
     case SIM_FAULT_PAUSE_CLIENT:

@@ -14,6 +14,10 @@
 
 enum { LEDGER_GROUPS_MAX = 8 };
 
+/* Transfers that nobody consumes, so that the topic can be deleted: they arrive with their commit.
+ */
+#define LEDGER_DOOMED_TOPIC "doomed"
+
 /* What the simulator's own messages say of themselves, at the begin of their bodies. */
 enum ledger_kind {
     LEDGER_PLAIN = 'M',
@@ -56,6 +60,11 @@ struct ledger_half {
     bool claiming;    /* A check-back committed it; the other groups have yet to agree. */
     bool duplicate;   /* Rolled back in favour of a twin. */
     bool unprotected; /* Stored while some group was at feature level 1. */
+    unsigned marked;  /* Bit of each group whose log time was known here before it was stored. */
+    uint64_t late_ms; /* 1 + how long before it was stored a twin was committed; 0: none was. */
+    uint64_t committed_at;  /* The position of its commit, */
+    uint64_t committed_ms;  /* the log's time then, */
+    uint64_t commit_number; /* and how many the group had made before. */
 };
 
 /* One message that can be seen. */
@@ -134,6 +143,8 @@ struct ledger_group {
     uint64_t cut_position; /* As in struct machine_cut. */
     uint64_t log_first;
     uint32_t feature_level;
+    uint64_t commits;
+    unsigned marked;     /* As in struct ledger_half. */
     struct map moved;    /* Original position to that of the copy. */
     struct map referred; /* Segment to the last entry that made a message in it visible. */
 };
@@ -144,7 +155,11 @@ struct ledger_counts {
     uint64_t messages;
     uint64_t halves;
     uint64_t half_duplicates;
-    uint64_t twins;          /* Half messages that ended as duplicates of one in another group. */
+    uint64_t twins; /* Half messages that ended as duplicates of one in another group. */
+    uint64_t operator_claims;
+    uint64_t claims_in_doubt;
+    uint64_t claims_orphaned;
+    uint64_t excused;        /* Second deliveries of a kind that the guarantees name. */
     uint64_t halves_delayed; /* Those whose commit begins a delay. */
     uint64_t commits;
     uint64_t rollbacks;

@@ -1,58 +1,189 @@
 /* The cluster-wide checker: a transaction becomes visible once, in however many broker groups its
  * half message is stored. It knows twins by the tag in their bodies, not by the broker's hash. */
+#include "broker/core/txn/claimer.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
+#include "tests/sim/cluster/sim_bank.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
 #include "tests/sim/os/sim_world.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 /* A group's clients never reuse an id, so this part of an identity is enough to read a CLAIM. */
 enum { ID_HASH_SIZE = TRANSACTION_IDENTITY_SIZE / 2 };
 
-void ledger_half_stored(struct ledger_half *half, const struct message *message)
+static bool is_open(const struct ledger_half *half)
+{
+    return half->state == LEDGER_PENDING || half->state == LEDGER_EXPIRED;
+}
+
+/* A twin that matches, and the place of its group; NULL if there is none. */
+static const struct ledger_half *find_twin(const struct ledger_half *half,
+                                           bool (*matches)(const struct ledger_half *),
+                                           size_t *place)
+{
+    for (*place = 0; *place < ledger_group_count(); ++*place) {
+        LIST_FOREACH(at, &ledger_group_at(*place)->order)
+        {
+            const struct ledger_half *twin = CONTAINER_OF(at, struct ledger_half, in_order);
+            if (twin->id == half->id && twin->kind == half->kind && twin != half && matches(twin)) {
+                return twin;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* A halted claim counts: it waits for an operator with its body, until retention takes it. */
+static bool delivers(const struct ledger_half *half)
+{
+    return half->state == LEDGER_COMMITTED || half->claiming;
+}
+
+static bool was_delivered(const struct ledger_half *half)
+{
+    return half->state == LEDGER_COMMITTED;
+}
+
+void ledger_half_stored(const struct ledger_group *group, struct ledger_half *half,
+                        const struct message *message)
 {
     struct slice id = {0};
+    size_t place = 0;
     properties_find(message->properties, PROPERTY_TRANSACTION_ID, &id);
     half_identity(name_slice(&half->producer_group), id, 0, half->identity);
     for (size_t i = 0; i < ledger_group_count(); i++) {
         half->unprotected |= ledger_group_at(i)->feature_level < FEATURE_LEVEL_2;
     }
+    half->marked = group->marked;
+    const struct ledger_half *first = find_twin(half, was_delivered, &place);
+    if (first != NULL) {
+        half->late_ms = 1 + ledger_group_at(place)->clock_ms - first->committed_ms;
+    }
 }
 
-static bool any_twin(const struct ledger_half *half,
-                     bool (*matches)(const struct ledger_group *, const struct ledger_half *))
+void ledger_apply_peer(struct ledger_group *group, const struct operation_peer *peer)
 {
     for (size_t i = 0; i < ledger_group_count(); i++) {
-        const struct ledger_group *group = ledger_group_at(i);
-        LIST_FOREACH(at, &group->order)
-        {
-            const struct ledger_half *twin = CONTAINER_OF(at, struct ledger_half, in_order);
-            if (twin->id == half->id && twin->kind == half->kind && twin != half &&
-                matches(group, twin)) {
-                return true;
+        const struct ledger_group *other = ledger_group_at(i);
+        if (!slice_equals(name_slice(&other->name), peer->name)) {
+            continue;
+        }
+        if (peer->kind == PEER_FOREIGN || peer->clock_ms > other->clock_ms) {
+            sim_violation("exactly once", "%s logs what is not true of %s", group->name.text,
+                          other->name.text);
+        }
+        if (peer->complete && (group->marked & 1U << i) == 0) {
+            LIST_FOREACH(at, &group->order)
+            {
+                CONTAINER_OF(at, struct ledger_half, in_order)->marked |= 1U << i;
             }
         }
+        group->marked |= peer->clock_ms > 0 ? 1U << i : 0;
     }
-    return false;
 }
 
-static bool delivers(const struct ledger_group *group, const struct ledger_half *half)
+bool ledger_open_claim(struct ledger_group *group, struct ledger_half *half)
 {
-    (void)group;
-    return half->state == LEDGER_COMMITTED || half->claiming;
+    if (!is_open(half) || group->feature_level < FEATURE_LEVEL_2 ||
+        !ledger_queue_exists(group, name_slice(&half->topic), 0)) {
+        return false;
+    }
+    group->pending += half->state == LEDGER_EXPIRED;
+    half->state = LEDGER_PENDING;
+    half->claiming = true;
+    return true;
 }
 
-static bool was_delivered(const struct ledger_group *group, const struct ledger_half *half)
+void ledger_expire(struct ledger_group *group, struct ledger_half *half, uint64_t position)
 {
-    (void)group;
-    return half->state == LEDGER_COMMITTED && !half->unprotected;
+    ASSERT(half->state == LEDGER_PENDING);
+    half->state = LEDGER_EXPIRED;
+    ledger_refer(group, half->position, position);
+    group->pending--;
+    ledger_counts()->expirations++;
+}
+
+static bool another_has_lost_commits(const struct ledger_group *group)
+{
+    bool lost = false;
+    for (size_t i = 0; i < ledger_group_count(); i++) {
+        const struct ledger_group *other = ledger_group_at(i);
+        lost |=
+            other != group && (other->feature_level < FEATURE_LEVEL_3 ||
+                               (other->commits > HISTORY_COMMITS_MIN && other->cut_position > 0));
+        LIST_FOREACH(at, &other->order)
+        {
+            lost |= CONTAINER_OF(at, struct ledger_half, in_order)->unprotected;
+        }
+    }
+    return lost;
+}
+
+void ledger_apply_halt(struct ledger_group *group, const struct operation_expire *expire,
+                       uint64_t position)
+{
+    struct ledger_half *half = ledger_half_find(group, expire->half_position);
+    bool in_doubt = expire->halt == HALT_IN_DOUBT;
+    if (half == NULL || !half->claiming || half->state != LEDGER_PENDING ||
+        (!in_doubt && ledger_queue_exists(group, name_slice(&half->topic), 0))) {
+        return;
+    }
+    if (in_doubt && !another_has_lost_commits(group)) {
+        sim_violation("exactly once",
+                      "%s leaves transaction %" PRIx64
+                      " to an operator, though all commits are known",
+                      group->name.text, half->id);
+    }
+    ledger_counts()->claims_in_doubt += in_doubt;
+    ledger_counts()->claims_orphaned += !in_doubt;
+    ledger_expire(group, half, position);
+}
+
+void ledger_topic_created(struct ledger_group *group, struct slice topic)
+{
+    LIST_FOREACH(at, &group->order)
+    {
+        struct ledger_half *half = CONTAINER_OF(at, struct ledger_half, in_order);
+        if (half->claiming && half->state == LEDGER_EXPIRED &&
+            group->feature_level >= FEATURE_LEVEL_3 &&
+            slice_equals(name_slice(&half->topic), topic)) {
+            half->state = LEDGER_PENDING;
+            group->pending++;
+        }
+    }
+}
+
+void ledger_topic_deleted(struct ledger_group *group, struct slice topic)
+{
+    ASSERT(slice_equals_text(topic, LEDGER_DOOMED_TOPIC)); // It has no offsets and no pops.
+    MAP_FOREACH(node, &group->queues)
+    {
+        struct ledger_queue *queue = CONTAINER_OF(node, struct ledger_queue, by_key);
+        if (slice_equals(name_slice(&queue->topic), topic)) {
+            map_remove(&group->queues, node);
+            buf_close(&queue->key);
+            free(queue->items);
+            free(queue);
+        }
+    }
+    MAP_FOREACH(node, &group->delayed)
+    {
+        struct ledger_delayed *delayed = CONTAINER_OF(node, struct ledger_delayed, by_position);
+        if (delayed->fired_at == 0 && !delayed->recalled &&
+            slice_equals(name_slice(&delayed->topic), topic)) {
+            delayed->recalled = true;
+            group->delayed_waiting--;
+        }
+    }
 }
 
 void ledger_drop_twin(struct ledger_group *group, struct ledger_half *half)
 {
-    if (!any_twin(half, delivers)) {
+    size_t place = 0;
+    if (find_twin(half, delivers, &place) == NULL) {
         sim_violation("exactly once",
                       "%s drops transaction %" PRIx64 " as a duplicate, but no group delivers it",
                       group->name.text, half->id);
@@ -64,12 +195,34 @@ void ledger_drop_twin(struct ledger_group *group, struct ledger_half *half)
     ledger_counts()->twins++;
 }
 
-void ledger_check_once(const struct ledger_group *group, const struct ledger_half *half)
+/* The cases of docs/guarantees.md that the simulator can reach. */
+static bool is_documented(const struct ledger_half *half, const struct ledger_half *first,
+                          size_t first_place)
 {
+    const struct ledger_group *other = ledger_group_at(first_place);
+    bool out_of_memory = other->commits - first->commit_number > HISTORY_COMMITS_MIN;
+    bool cut = first->committed_at < other->cut_position;
+    bool held_up = half->late_ms > 0 && (cut || half->late_ms > CLAIM_LOOK_BACK_MS);
+    bool by_clocks = (half->marked & 1U << first_place) == 0 && cut;
     // Racers answer check-backs at random, even before their half message is acknowledged.
-    if (half->kind == LEDGER_BANK && !half->unprotected && any_twin(half, was_delivered)) {
+    return half->kind == LEDGER_RACE || half->unprotected || first->unprotected ||
+           (out_of_memory && (held_up || by_clocks));
+}
+
+void ledger_check_once(struct ledger_group *group, struct ledger_half *half, uint64_t position)
+{
+    size_t place = 0;
+    const struct ledger_half *first = find_twin(half, was_delivered, &place);
+    if (first != NULL && !is_documented(half, first, place)) {
         sim_violation("exactly once", "%s delivers transaction %" PRIx64 " a second time",
                       group->name.text, half->id);
+    }
+    ledger_counts()->excused += first != NULL;
+    half->committed_at = position;
+    half->committed_ms = group->clock_ms;
+    half->commit_number = group->commits++;
+    if (slice_equals_text(name_slice(&half->topic), LEDGER_DOOMED_TOPIC)) {
+        bank_arrived(half->id, group->name.text);
     }
 }
 
@@ -78,8 +231,7 @@ void ledger_apply_claim(struct ledger_group *group, const struct operation_claim
     LIST_FOREACH(at, &group->order)
     {
         struct ledger_half *half = CONTAINER_OF(at, struct ledger_half, in_order);
-        bool open = half->state == LEDGER_PENDING || half->state == LEDGER_EXPIRED;
-        if (open && memcmp(half->identity, claim->identity, ID_HASH_SIZE) == 0 &&
+        if (is_open(half) && memcmp(half->identity, claim->identity, ID_HASH_SIZE) == 0 &&
             (!half->claiming || claim->outranks)) {
             ledger_drop_twin(group, half);
         }

@@ -40,14 +40,25 @@ uint32_t ledger_window(const struct ledger_group *group, struct slice topic);
 
 struct message;
 
-void ledger_half_stored(struct ledger_half *half, const struct message *message);
+void ledger_half_stored(const struct ledger_group *group, struct ledger_half *half,
+                        const struct message *message);
+/* Opens or resumes a claim; false if the half message cannot claim. */
+bool ledger_open_claim(struct ledger_group *group, struct ledger_half *half);
+/* The operation at `position` expires a pending half message. */
+void ledger_expire(struct ledger_group *group, struct ledger_half *half, uint64_t position);
+void ledger_apply_halt(struct ledger_group *group, const struct operation_expire *expire,
+                       uint64_t position);
+void ledger_apply_peer(struct ledger_group *group, const struct operation_peer *peer);
+void ledger_topic_created(struct ledger_group *group, struct slice topic);
+/* Its queues and delayed messages go. */
+void ledger_topic_deleted(struct ledger_group *group, struct slice topic);
 void ledger_apply_claim(struct ledger_group *group, const struct operation_claim *claim);
 
 /* End an open half message as a duplicate, and check that a twin is left to deliver it. */
 void ledger_drop_twin(struct ledger_group *group, struct ledger_half *half);
 
-/* The half message is about to be committed: check that no twin was. */
-void ledger_check_once(const struct ledger_group *group, const struct ledger_half *half);
+/* The half message is about to be committed at `position`: check that no twin was. */
+void ledger_check_once(struct ledger_group *group, struct ledger_half *half, uint64_t position);
 
 /* sim_ledger_pop.c */
 void ledger_apply_pop(struct ledger_group *group, const struct operation_pop *pop);

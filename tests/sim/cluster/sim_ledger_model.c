@@ -165,6 +165,9 @@ static void apply_half(struct ledger_group *group, const struct operation *opera
     }
     properties_find(message.properties, PROPERTY_PRODUCER_GROUP, &producers);
     properties_find(message.properties, PROPERTY_TRANSACTION_ID, &id);
+    if (topic_find(group, message.topic) == NULL) {
+        return;
+    }
     struct buf unique = {0};
     buf_put_slice(&unique, producers);
     buf_put_u8(&unique, 0);
@@ -202,7 +205,7 @@ static void apply_half(struct ledger_group *group, const struct operation *opera
     half->queue_id = message.queue_id;
     half->kind = ledger_tag_read(message.body, &half->id);
     half->body_crc = crc32c(0, message.body.data, message.body.size);
-    ledger_half_stored(half, &message);
+    ledger_half_stored(group, half, &message);
     map_put(&group->halves, &half->by_position, slice_of(&half->position, sizeof half->position));
     map_put(&group->uniques, &half->by_unique, buf_slice(&half->unique));
     list_append(&group->order, &half->in_order);
@@ -220,13 +223,19 @@ static void decide(struct ledger_group *group, struct ledger_half *half, enum de
         ledger_counts()->late_ends++;
         return;
     }
+    if (decision == DECISION_COMMIT && topic_find(group, name_slice(&half->topic)) == NULL) {
+        if (half->state == LEDGER_PENDING) {
+            ledger_expire(group, half, position);
+        }
+        return;
+    }
     group->pending -= half->state == LEDGER_PENDING;
     if (decision == DECISION_ROLLBACK) {
         half->state = LEDGER_ROLLED_BACK;
         ledger_counts()->rollbacks++;
         return;
     }
-    ledger_check_once(group, half);
+    ledger_check_once(group, half, position);
     half->claiming = false;
     half->state = LEDGER_COMMITTED;
     ledger_counts()->commits++;
@@ -259,12 +268,7 @@ static void apply_end(struct ledger_group *group, const struct operation_end *en
         end->decision == DECISION_ROLLBACK) {
         return; // It was said before the client began.
     }
-    bool open = half->state == LEDGER_PENDING || half->state == LEDGER_EXPIRED;
-    if (open && end->from_check && end->decision == DECISION_COMMIT &&
-        group->feature_level >= FEATURE_LEVEL_2) {
-        group->pending += half->state == LEDGER_EXPIRED;
-        half->state = LEDGER_PENDING;
-        half->claiming = true;
+    if (end->from_check && end->decision == DECISION_COMMIT && ledger_open_claim(group, half)) {
         return;
     }
     decide(group, half, end->decision, position);
@@ -274,7 +278,7 @@ static void apply_resolve(struct ledger_group *group, const struct operation_res
                           uint64_t position)
 {
     struct ledger_half *half = ledger_half_find(group, resolve->half_position);
-    if (half == NULL || !half->claiming) {
+    if (half == NULL || !half->claiming || half->state == LEDGER_ROLLED_BACK) {
         return;
     }
     if (resolve->granted) {
@@ -319,10 +323,7 @@ static void apply_expire(struct ledger_group *group, const struct operation_expi
                       "the half at %" PRIu64 " of %s is given up after %u of %u attempts",
                       half->position, group->name.text, half->attempts, ledger_check_max());
     }
-    half->state = LEDGER_EXPIRED;
-    ledger_refer(group, half->position, position);
-    group->pending--;
-    ledger_counts()->expirations++;
+    ledger_expire(group, half, position);
 }
 
 static void apply_settle(struct ledger_group *group, const struct operation_settle *settle,
@@ -332,7 +333,13 @@ static void apply_settle(struct ledger_group *group, const struct operation_sett
     if (half == NULL) {
         return;
     }
-    if (settle->decision != DECISION_RECHECK) {
+    if (settle->decision == DECISION_CLAIM) {
+        if (ledger_open_claim(group, half)) {
+            ledger_counts()->operator_claims++;
+        } else {
+            decide(group, half, DECISION_COMMIT, position);
+        }
+    } else if (settle->decision != DECISION_RECHECK) {
         decide(group, half, settle->decision, position);
     } else {
         check_anew(group, half, group->clock_ms);
@@ -354,9 +361,20 @@ static void apply_topic_put(struct ledger_group *group, const struct operation_t
         topic = mem_zalloc(sizeof *topic);
         ASSERT(name_set(&topic->name, put->config.name));
         map_put(&group->topics, &topic->by_name, name_slice(&topic->name));
+        ledger_topic_created(group, put->config.name);
     }
     topic->queues = most;
     topic->window_s = (uint32_t)put->config.unique_window_s;
+}
+
+static void apply_topic_delete(struct ledger_group *group, struct slice name)
+{
+    struct topic *topic = topic_find(group, name);
+    if (topic != NULL) {
+        map_remove(&group->topics, &topic->by_name);
+        free(topic);
+        ledger_topic_deleted(group, name);
+    }
 }
 
 static struct ledger_offset *offset_find(const struct ledger_group *group, struct slice consumers,
@@ -475,7 +493,8 @@ static void apply_operation(struct ledger_group *group, const struct operation *
         apply_checked(group, &operation->checked);
         return;
     case OPERATION_EXPIRE:
-        apply_expire(group, &operation->expire, position);
+        (operation->expire.halt == HALT_NONE ? apply_expire : ledger_apply_halt)(
+            group, &operation->expire, position);
         return;
     case OPERATION_SETTLE:
         apply_settle(group, &operation->settle, position);
@@ -484,6 +503,11 @@ static void apply_operation(struct ledger_group *group, const struct operation *
         apply_topic_put(group, &operation->topic_put);
         return;
     case OPERATION_TOPIC_DELETE:
+        apply_topic_delete(group, operation->topic_delete);
+        return;
+    case OPERATION_PEER:
+        ledger_apply_peer(group, &operation->peer);
+        return;
     case OPERATION_GROUP_PUT:
     case OPERATION_GROUP_PUT_POLICY:
     case OPERATION_GROUP_DELETE:

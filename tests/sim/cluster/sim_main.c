@@ -78,6 +78,10 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("halves", r->ledger.halves)                                                                  \
     X("halves sent again", r->ledger.half_duplicates)                                              \
     X("twins in other groups", r->ledger.twins)                                                    \
+    X("claims by operators", r->ledger.operator_claims)                                            \
+    X("claims in doubt", r->ledger.claims_in_doubt)                                                \
+    X("claims without a topic", r->ledger.claims_orphaned)                                         \
+    X("second deliveries excused", r->ledger.excused)                                              \
     X("halves with a delay", r->ledger.halves_delayed)                                             \
     X("commits", r->ledger.commits)                                                                \
     X("rollbacks", r->ledger.rollbacks)                                                            \

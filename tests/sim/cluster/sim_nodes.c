@@ -14,6 +14,7 @@ enum {
     NODE_ADDRESS = 0x0A000100, /* 10.0.1.0 */
     NAMESERVER_ADDRESS = 0x0A000200,
     TEXT_SIZE = 256,
+    PORT_STEP = 10,
     SETTINGS_MAX = 32,
 };
 
@@ -40,8 +41,6 @@ static struct {
     const struct sim_plan *plan;
     struct node nodes[SIM_NODES_MAX];
     struct server servers[SIM_NAMESERVERS_MAX];
-    char node_list[TEXT_SIZE];
-    char spare_list[TEXT_SIZE]; /* As a spare node has it: with itself. */
     char group_list[TEXT_SIZE];
     char server_list[TEXT_SIZE];
     struct sim_deaths deaths;
@@ -75,14 +74,6 @@ static void add_text(char *list, const char *text)
 static void make_names(void)
 {
     char text[64];
-    for (uint32_t i = 0; i < sim_node_count(); i++) {
-        snprintf(text, sizeof text, "%u@10.0.1.%u:%d:%d", i + 1, i + 1, SIM_CLIENT_PORT,
-                 SIM_RAFT_PORT);
-        add_text(cluster.spare_list, text);
-        if (i < cluster.plan->nodes) {
-            add_text(cluster.node_list, text);
-        }
-    }
     for (uint32_t i = 0; i < cluster.plan->groups; i++) {
         add_text(cluster.group_list, sim_group_name(i));
     }
@@ -156,7 +147,22 @@ void sim_nodes_close(void)
 
 /* ---- Nodes ---- */
 
-static enum status load(struct settings *settings, const struct node *node, const struct log *log)
+/* As `nodes` is for a process that has only this group. */
+static void list_nodes_of_group(const struct node *node, size_t group, char list[TEXT_SIZE])
+{
+    size_t count = node->number < cluster.plan->nodes ? cluster.plan->nodes : sim_node_count();
+    list[0] = '\0';
+    for (size_t i = 1; i <= count; i++) {
+        char text[64];
+        snprintf(text, sizeof text, "%zu@10.0.1.%zu:%zu:%zu", i, i,
+                 SIM_CLIENT_PORT + (PORT_STEP * group), SIM_RAFT_PORT + (PORT_STEP * group));
+        add_text(list, text);
+    }
+}
+
+/* `group` matters only if each has its own settings. */
+static enum status load(struct settings *settings, const struct node *node, size_t group,
+                        const struct log *log)
 {
     const struct sim_plan *plan = cluster.plan;
     static char texts[SETTINGS_MAX][TEXT_SIZE + 32]; // Read before anything else can run.
@@ -165,8 +171,10 @@ static enum status load(struct settings *settings, const struct node *node, cons
 #define SET(...) snprintf(texts[count++], sizeof texts[0], __VA_ARGS__)
     SET("brokerClusterName=sim");
     SET("nodeId=%zu", node->number + 1);
-    SET("nodes=%s", node->number < plan->nodes ? cluster.node_list : cluster.spare_list);
-    SET("groups=%s", cluster.group_list);
+    char nodes[TEXT_SIZE];
+    list_nodes_of_group(node, group, nodes);
+    SET("nodes=%s", nodes);
+    SET("groups=%s", plan->by_route ? sim_group_name(group) : cluster.group_list);
     SET("namesrvAddr=%s", cluster.server_list);
     SET("storePathRootDir=/data");
     SET("defaultTopicQueueNums=%u", plan->queues);
@@ -207,23 +215,28 @@ static void node_main(void *argument)
 {
     struct node *node = argument;
     struct log log;
-    struct settings *settings = mem_zalloc(sizeof *settings);
+    size_t settings_count = cluster.plan->by_route ? sim_group_count() : 1;
+    struct settings *settings = mem_zalloc(settings_count * sizeof *settings);
     log_init(&log, stderr, LOG_INFO, node->host->name);
-    if (load(settings, node, &log) != STATUS_OK) {
-        sim_violation("settings", "%s does not take its settings", node->host->name);
+    for (size_t i = 0; i < settings_count; i++) {
+        if (load(&settings[i], node, i, &log) != STATUS_OK) {
+            sim_violation("settings", "%s does not take its settings", node->host->name);
+        }
     }
     ASSERT(uv_sem_init(&node->stop, 0) == 0);
-    for (size_t i = 0; i < settings->group_count; i++) {
-        node->groups[i] = group_host_start(settings, &settings->groups[i], NULL, NULL);
+    for (size_t i = 0; i < sim_group_count(); i++) {
+        struct settings *own = &settings[cluster.plan->by_route ? i : 0];
+        node->groups[i] =
+            group_host_start(own, &own->groups[cluster.plan->by_route ? 0 : i], NULL, NULL);
     }
-    for (size_t i = 0; i < settings->group_count; i++) {
+    for (size_t i = 0; i < sim_group_count(); i++) {
         enum status status = group_host_started(node->groups[i]);
         if (status != STATUS_OK && node->host->disk_faults.failed) {
             sim_process_die(SIM_FATAL);
         }
         if (status != STATUS_OK) {
             sim_violation("recovery", "%s cannot start %s again: %s", node->host->name,
-                          settings->groups[i].name.text, status_text(status));
+                          sim_group_name(i), status_text(status));
         }
     }
     node->ready = true;
@@ -231,15 +244,17 @@ static void node_main(void *argument)
         uv_sem_wait(&node->stop);
     }
     node->ready = false;
-    for (size_t i = 0; i < settings->group_count; i++) {
+    for (size_t i = 0; i < sim_group_count(); i++) {
         group_host_stop(node->groups[i]);
     }
-    for (size_t i = 0; i < settings->group_count; i++) {
+    for (size_t i = 0; i < sim_group_count(); i++) {
         group_host_join(node->groups[i]);
         node->groups[i] = NULL;
     }
     uv_sem_destroy(&node->stop);
-    settings_close(settings);
+    for (size_t i = 0; i < settings_count; i++) {
+        settings_close(&settings[i]);
+    }
     free(settings);
     sim_process_die(SIM_EXIT);
 }

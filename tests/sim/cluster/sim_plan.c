@@ -158,6 +158,11 @@ void sim_plan_draw(struct sim_plan *plan, uint64_t chaos_ms, bool glacial)
     }
     plan->weights[SIM_FAULT_LOSE_TAIL] *= 3;
     plan->lasting_fault = likely(25);
+    plan->by_route = plan->groups > 1 && likely(40);
+    plan->stores_twins = plan->groups > 1 && likely(60);
+    if (plan->stores_twins && plan->weights[SIM_FAULT_OPERATOR] > 0 && likely(50)) {
+        plan->check_max = between(1, 2); // Expired transactions are an operator's usual work.
+    }
 }
 
 void sim_plan_print(const struct sim_plan *plan)
@@ -183,6 +188,9 @@ void sim_plan_print(const struct sim_plan *plan)
     if (plan->slave_read_lag > 0) {
         sim_tell("plan", "consumers that lag by %" PRIu64 " bytes read from followers",
                  plan->slave_read_lag);
+    }
+    if (plan->by_route) {
+        sim_tell("plan", "groups know each other only by route");
     }
     if (plan->recognises) {
         sim_tell("plan", "messages sent again are recognised, now and then");

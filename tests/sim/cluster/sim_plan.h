@@ -37,6 +37,9 @@
     X(CLOCK_JUMP, "wall clock jumped")                                                             \
     X(CLOCK_DRIFT, "clock drifts")                                                                 \
     X(CLOCK_FREEZE, "wall clock frozen")                                                           \
+    X(OPERATOR, "operator decided transactions")                                                   \
+    X(DELETE_TOPIC, "topic deleted in one group")                                                  \
+    X(NAMESERVER_OUTAGE, "all nameservers lost")                                                   \
     X(KILL_CLIENT, "client killed")                                                                \
     X(PAUSE_CLIENT, "client paused")                                                               \
     X(KILL_NAMESERVER, "nameserver killed")
@@ -60,6 +63,8 @@ struct sim_plan {
     uint32_t orderly_consumers;
     bool by_sql;             /* They subscribe by SQL92. */
     bool recognises;         /* Topics get and lose windows in which a UNIQ_KEY is recognised. */
+    bool by_route;           /* Each group has its own settings, which name no other. */
+    bool stores_twins;       /* Transfers often leave a twin in another group. */
     uint32_t poppers;        /* 0 in most seeds. */
     uint64_t slave_read_lag; /* Bytes by which a consumer lags far; 0: followers get none. */
     uint32_t threads;        /* Of each client. */

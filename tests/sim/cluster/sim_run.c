@@ -7,6 +7,7 @@
 #include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_order.h"
 #include "tests/sim/cluster/sim_progress.h"
+#include "tests/sim/cluster/sim_twins.h"
 #include "tests/sim/cluster/sim_watch.h"
 
 #include <inttypes.h>
@@ -139,6 +140,7 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     sim_watch_open(plan.cache_size);
     ledger_open(plan.check_max);
     bank_open();
+    sim_twins_open();
     order_open();
     atlas_open();
     progress_open(&plan);

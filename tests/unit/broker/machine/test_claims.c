@@ -1,4 +1,5 @@
 /* Claims between the state machines of three broker groups that hold twins of one half message. */
+#include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
 #include "common/base/random.h"
 #include "tests/support/machine_driver.h"
@@ -21,12 +22,12 @@ static uint8_t identity[TRANSACTION_IDENTITY_SIZE];
 
 static int open_groups(void **state)
 {
-    (void)state;
+    uint32_t level = *(const uint32_t *)*state;
     for (int i = 0; i < GROUPS; i++) {
         struct driver *driver = &twins[i].driver;
         driver_open(driver, NULL);
         driver_put_topic(driver, "T", 1);
-        entry_put_feature_level(&driver->entry, FEATURE_LEVEL_2);
+        entry_put_feature_level(&driver->entry, level);
         driver_apply(driver);
     }
     return 0;
@@ -95,6 +96,14 @@ static void random_step(struct random *random, int acknowledged, const char *key
                          STATUS_OK);
     } else if (step == 2) {
         driver_expire(&twin->driver, twin->half.message.position);
+    } else if (step == 3 && machine_feature_level(twin->driver.machine) >= FEATURE_LEVEL_3) {
+        entry_put_expire(&twin->driver.entry,
+                         &(struct operation_expire){.half_position = twin->half.message.position,
+                                                    .halt = HALT_IN_DOUBT});
+        driver_apply(&twin->driver);
+    } else if (step == 4 && machine_feature_level(twin->driver.machine) >= FEATURE_LEVEL_3) {
+        driver_settle(&twin->driver, twin->half.message.position, DECISION_CLAIM);
+        twin->claimed |= transaction_of(twin)->claim == CLAIM_OPEN;
     } else if (step < 6 || !twin->claimed) {
         commit_by_check(twin);
     } else if (step < 13) {
@@ -148,7 +157,7 @@ static void test_an_open_claim_is_a_decision(void **state)
                      STATUS_TRANSACTION_DECIDED);
     driver_expire(&twin->driver, twin->half.message.position);
     driver_restart_unchanged(&twin->driver);
-    assert_int_equal(machine_claims(twin->driver.machine, 1, &open), 1);
+    assert_int_equal(machine_claims(twin->driver.machine, 0, 1, &open), 1);
     assert_int_equal(
         machine_transactions_due(twin->driver.machine, open->group, UINT64_MAX, 1, &open), 0);
     assert_int_equal(driver_next(&twin->driver, "T", 0), 0);
@@ -156,13 +165,130 @@ static void test_an_open_claim_is_a_decision(void **state)
     assert_int_equal(driver_next(&twin->driver, "T", 0), 1);
 }
 
+static void test_claims_are_listed_after_a_position(void **state)
+{
+    (void)state;
+    enum { COUNT = 40, MAX = 7 };
+    struct twin *twin = &twins[0];
+    struct operation_result halves[COUNT];
+    const struct transaction *open[MAX];
+    for (int i = 0; i < COUNT; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "K%d", i);
+        halves[i] = driver_send_half(&twin->driver, "T", 0, "P", key);
+    }
+    for (int i = 0; i < COUNT; i++) {
+        twin->half = halves[i * 17 % COUNT];
+        commit_by_check(twin);
+    }
+    int seen = 0;
+    for (uint32_t count = 1; count > 0;) {
+        count = machine_claims(twin->driver.machine,
+                               seen == 0 ? 0 : halves[seen - 1].message.position, MAX, open);
+        for (uint32_t i = 0; i < count; i++) {
+            assert_int_equal(open[i]->position, halves[seen++].message.position);
+        }
+    }
+    assert_int_equal(seen, COUNT);
+}
+
+static void put_peer(struct driver *driver, enum peer_kind kind, uint64_t clock_ms, bool complete)
+{
+    entry_put_peer(&driver->entry,
+                   &(struct operation_peer){slice_text("b"), kind, clock_ms, complete});
+    assert_int_equal(driver_apply(driver).status, STATUS_OK);
+}
+
+static void test_marks_never_run_ahead_and_stay_near(void **state)
+{
+    (void)state;
+    enum { COUNT = 2000, STEP_MS = 30000 };
+    struct driver *driver = &twins[0].driver;
+    uint64_t clock_ms = 0;
+    for (int i = 0; i < COUNT; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "K%d", i);
+        driver_send_half(driver, "T", 0, "P", key);
+        put_peer(driver, PEER_RAFTMQ, (uint64_t)(i + 1) * STEP_MS, false);
+    }
+    put_peer(driver, PEER_FOREIGN, 1, true); // None of this counts any more.
+    driver_restart_unchanged(driver);
+    const struct stored_peer *peer = machine_peer_find(driver->machine, slice_text("b"));
+    assert_int_equal(peer->kind, PEER_RAFTMQ);
+    assert_false(peer_clock_before(peer, 0, &clock_ms));
+    for (int64_t half = 1; half <= COUNT; half++) {
+        assert_true(peer_clock_before(peer, half, &clock_ms));
+        assert_in_range(half - (int64_t)(clock_ms / STEP_MS), 0, (COUNT - half) / 3);
+    }
+    put_peer(driver, PEER_FORGOTTEN, 0, false);
+    driver_restart_unchanged(driver);
+    assert_null(machine_peer_find(driver->machine, slice_text("b")));
+    put_peer(driver, PEER_RAFTMQ, STEP_MS, true);
+    assert_true(
+        peer_clock_before(machine_peer_find(driver->machine, slice_text("b")), 0, &clock_ms));
+    assert_int_equal(clock_ms, 0);
+}
+
+static void test_the_history_takes_over_the_remembered_commits(void **state)
+{
+    (void)state;
+    struct twin *twin = &twins[0];
+    struct driver *driver = &twin->driver;
+    store(twin, "K");
+    driver_end(driver, &twin->half, "P", DECISION_COMMIT);
+    entry_put_feature_level(&driver->entry, FEATURE_LEVEL_3);
+    driver_apply(driver);
+    driver->time_ms += OUTCOME_RETENTION_MS;
+    driver_next_segment(driver);
+    driver_cut(driver, 1);
+    driver_restart_unchanged(driver);
+    assert_null(transaction_of(twin));
+    assert_true(machine_remembers_commit(driver->machine, identity));
+    assert_int_equal(machine_commit_horizon(driver->machine).memory_ms, 0);
+    identity[0] ^= 1;
+    assert_false(machine_remembers_commit(driver->machine, identity));
+}
+
+static void test_due_transactions_of_topics_are_merged(void **state)
+{
+    (void)state;
+    enum { COUNT = 30, MAX = 12 };
+    struct driver *driver = &twins[0].driver;
+    static const char *const topics[] = {"T", "U", "V"};
+    uint64_t positions[COUNT];
+    const struct transaction *due[MAX];
+    driver_put_topic(driver, "U", 1);
+    driver_put_topic(driver, "V", 1);
+    for (int i = 0; i < COUNT; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "K%d", i);
+        positions[i] =
+            driver_send_half(driver, topics[i * i / 3 % 3], 0, "P", key).message.position;
+    }
+    const struct producer_group *group =
+        machine_transaction_find(driver->machine, positions[0])->group;
+    assert_int_equal(machine_transactions_due(driver->machine, group, UINT64_MAX, MAX, due), MAX);
+    for (int i = 0; i < MAX; i++) {
+        assert_int_equal(due[i]->position, positions[i]);
+    }
+}
+
 int main(void)
 {
+    static uint32_t levels[] = {[2] = FEATURE_LEVEL_2, [3] = FEATURE_LEVEL_3};
+#define AT_LEVEL(level, test)                                                                      \
+    {                                                                                              \
+#test " at level " #level, test, open_groups, close_groups, &levels[level]                 \
+    }
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_any_interleaving_delivers_once, open_groups,
-                                        close_groups),
-        cmocka_unit_test_setup_teardown(test_an_open_claim_is_a_decision, open_groups,
-                                        close_groups),
+        AT_LEVEL(2, test_any_interleaving_delivers_once),
+        AT_LEVEL(3, test_any_interleaving_delivers_once),
+        AT_LEVEL(2, test_an_open_claim_is_a_decision),
+        AT_LEVEL(3, test_an_open_claim_is_a_decision),
+        AT_LEVEL(3, test_claims_are_listed_after_a_position),
+        AT_LEVEL(3, test_marks_never_run_ahead_and_stay_near),
+        AT_LEVEL(2, test_the_history_takes_over_the_remembered_commits),
+        AT_LEVEL(3, test_due_transactions_of_topics_are_merged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

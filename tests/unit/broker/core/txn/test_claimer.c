@@ -1,137 +1,245 @@
-/* Two broker groups, each in a harness, that hold twins of one half message. */
-#include "tests/support/halves.h"
+/* Claims between two broker groups: each case ends in one delivery, or waits and says why. */
 #include "tests/support/test.h"
+#include "tests/unit/broker/core/txn/twin_fixture.h"
 
-static const char nameserver[] =
-    "{\"brokerDatas\":[{\"brokerName\":\"other\",\"brokerAddrs\":{\"0\":\"10.0.0.9:1\"}}],"
-    "\"queueDatas\":[],\"clusterAddrTable\":{},\"brokerAddrTable\":{\"other\":{\"brokerName\":"
-    "\"other\",\"brokerAddrs\":{\"0\":\"10.0.0.9:1\"}}}}";
+#include <stdio.h>
 
-static struct side {
-    struct harness *harness;
-    struct harness_pipe *pipe;
-    struct half half;
-} own, other;
+#define DUPLICATE "\"duplicate\":true"
+#define PENDING "\"state\":\"pending\""
+#define EXPIRED "\"state\":\"expired\""
 
-static int32_t other_code; /* Not 0: it responds with this. */
+enum { HOUR_MS = 3600 * 1000, NO_LEADER = 14, NOT_SUPPORTED = 3, NO_PERMISSION = 16 };
 
-static void ask_other(void *context, struct host host, struct command *request, nameserver_cb *done,
-                      void *done_context)
+/* Our group's clock is wrong while it stores a new pair of twins. */
+static void store_twins_with_clock_ahead(uint64_t ms)
 {
-    (void)context;
-    (void)host;
-    struct command response;
-    command_init_response(&response, request, other_code);
-    if (other_code == 0) {
-        broker_on_command(&other.pipe->replica->broker, other.pipe->channel, request);
-        harness_advance(other.harness, 500);
-        assert_true(harness_receive(other.pipe, &response));
+    twins.own.harness->now_ms += ms;
+    twins.own.half = make_half(twins.own.pipe, "AHEAD");
+    twins.own.harness->now_ms -= ms;
+    twins.other.half = make_half(twins.other.pipe, "AHEAD");
+}
+
+/* Opens a claim that ends the other twin and then waits, since no nameserver responds. */
+static void end_the_other_twin(void)
+{
+    struct harness_replica *own = twins.own.pipe->replica;
+    const char *route = own->route;
+    own->route = NULL;
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown("waiting for a nameserver");
+    assert_int_equal(end_half(twins.other.pipe, &twins.other.half, "8", "P"), 0);
+    assert_int_equal(visible(&twins.other), 0);
+    own->route = route;
+}
+
+static void a_twin_committed_long_ago_is_found(void **state)
+{
+    (void)state;
+    decide_and_forget(&twins.other, "8");
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown(DUPLICATE);
+}
+
+static void a_twin_rolled_back_long_ago_is_no_obstacle(void **state)
+{
+    (void)state;
+    decide_and_forget(&twins.other, "12");
+    assert_int_equal(commit_by_check(), 1);
+}
+
+static void a_forgotten_twin_in_the_same_group_is_found(void **state)
+{
+    (void)state;
+    decide_and_forget(&twins.own, "8");
+    twins.own.half = make_half(twins.own.pipe, "KEY");
+    assert_shown(PENDING);
+    assert_int_equal(commit_by_check(), 1);
+    assert_shown(DUPLICATE);
+}
+
+static void only_a_broker_without_claims_abstains(void **state)
+{
+    (void)state;
+    twins.other_code = NO_LEADER;
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown("waiting for broker group other");
+    twins.other_code = NO_PERMISSION; // As a raftmq group with another cluster key.
+    assert_int_equal(commit_by_check(), 0);
+    twins.other_code = NOT_SUPPORTED;
+    assert_int_equal(commit_by_check(), 1);
+}
+
+static void an_operators_commit_claims(void **state)
+{
+    (void)state;
+    assert_int_equal(end_half(twins.other.pipe, &twins.other.half, "8", "P"), 0);
+    assert_int_equal(settle("commit", false), 0);
+    assert_int_equal(visible(&twins.own), 0);
+    assert_shown(DUPLICATE);
+}
+
+static void a_silent_nameserver_names_no_peers(void **state)
+{
+    (void)state;
+    assert_int_equal(end_half(twins.other.pipe, &twins.other.half, "8", "P"), 0);
+    twins.own.pipe->replica->route = NULL;
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown(DUPLICATE);
+}
+
+static void a_commit_outlives_its_topic(void **state)
+{
+    (void)state;
+    decide_and_forget(&twins.other, "8");
+    delete_topic(&twins.other);
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown(DUPLICATE);
+}
+
+static void the_claimants_clock_hides_no_commit(void **state)
+{
+    (void)state;
+    store_twins_with_clock_ahead(2 * HOUR_MS);
+    decide_and_forget(&twins.other, "8");
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown(DUPLICATE);
+}
+
+static void a_commit_outlives_retention(void **state)
+{
+    (void)state;
+    decide_and_forget(&twins.other, "8");
+    trim_log(&twins.other);
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown(DUPLICATE);
+}
+
+static void a_lost_commit_leaves_the_claim_to_an_operator(void **state)
+{
+    (void)state;
+    decide_and_forget(&twins.other, "8");
+    trim_log(&twins.other);
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown(PENDING);
+    assert_shown("no longer knows");
+
+    struct half doubted = twins.own.half;
+    twins.own.half = make_half(twins.own.pipe, "LATER");
+    assert_int_equal(commit_by_check(), 1); // It does not wait behind the other one.
+
+    twins.own.half = doubted;
+    harness_raise_level(twins.own.harness);
+    harness_raise_level(twins.other.harness);
+    twins_advance(5000);
+    assert_shown(EXPIRED);
+    assert_shown("no longer knows");
+    assert_int_not_equal(end_half(twins.own.pipe, &doubted, "12", "P"), 0);
+    assert_int_not_equal(settle("commit", false), 0);
+    assert_int_equal(visible(&twins.own), 1);
+    assert_int_equal(settle("commit", true), 0);
+    assert_int_equal(visible(&twins.own), 2);
+}
+
+static void doubt_is_judged_by_the_other_groups_log_time(void **state)
+{
+    (void)state;
+    decide_and_forget(&twins.other, "12");
+    twins.other.half = make_half(twins.other.pipe, "OLD");
+    harness_raise_level(twins.own.harness);
+    twins_advance(500);
+    // By our clock, the commit is lost long before the half message is stored.
+    twins.own.harness->now_ms += 24 * HOUR_MS;
+    twins_advance(500);
+    twins.own.half = make_half(twins.own.pipe, "OLD");
+    decide_and_forget(&twins.other, "8");
+    trim_log(&twins.other);
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown(EXPIRED);
+}
+
+static void a_claim_without_its_topic_expires_and_resumes(void **state)
+{
+    (void)state;
+    end_the_other_twin();
+    delete_topic(&twins.own);
+    twins_advance(3000);
+    assert_shown(EXPIRED);
+    assert_shown("its topic was deleted");
+    make_half(twins.own.pipe, "CREATES THE TOPIC");
+    twins_advance(3000);
+    assert_int_equal(visible(&twins.own), 1);
+}
+
+static void a_claim_without_its_topic_says_so_at_level_2(void **state)
+{
+    (void)state;
+    end_the_other_twin();
+    delete_topic(&twins.own);
+    twins_advance(3000);
+    assert_shown("its topic was deleted");
+    make_half(twins.own.pipe, "CREATES THE TOPIC");
+    twins_advance(5000);
+    assert_int_equal(visible(&twins.own), 1);
+}
+
+/* All searches together take far longer than a request may. */
+static void slow_searches_keep_their_progress(void **state)
+{
+    (void)state;
+    enum { COUNT = 256 };
+    static struct half halves[COUNT];
+    halves[0] = twins.own.half;
+    for (int i = 1; i < COUNT; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "K%d", i);
+        halves[i] = make_half(twins.own.pipe, key);
     }
-    done(done_context, &response);
+    decide_and_forget(&twins.other, "8");
+    twins.slow_store = true;
+    for (int i = 0; i < COUNT; i++) {
+        send_check_commit(&halves[i]);
+    }
+    twins_advance(3000);
+    assert_in_range(visible(&twins.own), 1, COUNT - 2);
+    twins_advance(20000);
+    assert_int_equal(visible(&twins.own), COUNT - 1);
+    assert_shown(DUPLICATE);
 }
 
-static void side_open(struct side *side)
-{
-    side->harness = harness_new(1);
-    harness_raise_level(side->harness);
-    side->pipe = harness_connect(harness_leader(side->harness), 5000);
-    side->half = make_half(side->pipe, "KEY");
-}
-
-static int setup(void **state)
-{
-    (void)state;
-    side_open(&own);
-    side_open(&other);
-    assert_true(name_set(&other.pipe->replica->group.name, slice_text("other")));
-    own.pipe->replica->route = nameserver;
-    own.pipe->replica->ports.ask_peer = ask_other;
-    other_code = 0;
-    return 0;
-}
-
-static int teardown(void **state)
-{
-    (void)state;
-    harness_pipe_free(own.pipe);
-    harness_pipe_free(other.pipe);
-    harness_free(own.harness);
-    harness_free(other.harness);
-    return 0;
-}
-
-/* Returns how many messages our own group shows afterwards. */
-static int64_t commit_by_check(void)
-{
-    struct message message;
-    harness_send(own.pipe, 37, 2, COMMAND_FLAG_ONEWAY, slice_of(NULL, 0), "producerGroup", "P",
-                 "tranStateTableOffset", own.half.offset, "commitLogOffset", own.half.position,
-                 "commitOrRollback", "8", "fromTransactionCheck", "true", NULL);
-    harness_advance(own.harness, 1000);
-    return count_visible(own.pipe, &message);
-}
-
-static uint64_t pending(void)
-{
-    struct machine_counters counters;
-    machine_counters(own.pipe->replica->machine, &counters);
-    return counters.pending;
-}
-
-static void decide_and_forget(struct side *side, const char *decision)
-{
-    assert_int_equal(end_half(side->pipe, &side->half, decision, "P"), 0);
-    side->harness->now_ms += OUTCOME_RETENTION_MS;
-    harness_advance(side->harness, 100);
-    harness_reopen(side->pipe->replica);
-    assert_true(machine_forgot_outcomes(side->pipe->replica->machine));
-}
-
-static void test_a_twin_committed_long_ago_is_found(void **state)
-{
-    (void)state;
-    decide_and_forget(&other, "8");
-    assert_int_equal(commit_by_check(), 0);
-    assert_int_equal(pending(), 0);
-}
-
-static void test_a_twin_rolled_back_long_ago_is_no_obstacle(void **state)
-{
-    (void)state;
-    decide_and_forget(&other, "12");
-    assert_int_equal(commit_by_check(), 1);
-}
-
-static void test_a_forgotten_twin_in_the_same_group_is_found(void **state)
-{
-    (void)state;
-    decide_and_forget(&own, "8");
-    own.half = make_half(own.pipe, "KEY");
-    assert_int_equal(pending(), 1);
-    assert_int_equal(commit_by_check(), 1);
-    assert_int_equal(pending(), 0);
-}
-
-static void test_a_leaderless_group_blocks_but_an_old_release_does_not(void **state)
-{
-    (void)state;
-    other_code = status_response_code(STATUS_NO_LEADER);
-    assert_int_equal(commit_by_check(), 0);
-    assert_int_equal(pending(), 1);
-    other_code = status_response_code(STATUS_NOT_SUPPORTED);
-    assert_int_equal(commit_by_check(), 1);
-}
+#define AT_LEVEL_3(test)                                                                           \
+    {                                                                                              \
+#test, test, twins_setup, twins_teardown, NULL                                             \
+    }
+#define AT_LEVEL_2(test)                                                                           \
+    {                                                                                              \
+#test " at level 2", test, twins_setup_level_2, twins_teardown, NULL                       \
+    }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_twin_committed_long_ago_is_found, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_twin_rolled_back_long_ago_is_no_obstacle, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_a_forgotten_twin_in_the_same_group_is_found, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_a_leaderless_group_blocks_but_an_old_release_does_not,
-                                        setup, teardown),
+        AT_LEVEL_3(a_twin_committed_long_ago_is_found),
+        AT_LEVEL_2(a_twin_committed_long_ago_is_found),
+        AT_LEVEL_3(a_twin_rolled_back_long_ago_is_no_obstacle),
+        AT_LEVEL_2(a_twin_rolled_back_long_ago_is_no_obstacle),
+        AT_LEVEL_3(a_forgotten_twin_in_the_same_group_is_found),
+        AT_LEVEL_2(a_forgotten_twin_in_the_same_group_is_found),
+        AT_LEVEL_3(only_a_broker_without_claims_abstains),
+        AT_LEVEL_2(only_a_broker_without_claims_abstains),
+        AT_LEVEL_3(an_operators_commit_claims),
+        AT_LEVEL_2(an_operators_commit_claims),
+        AT_LEVEL_3(a_silent_nameserver_names_no_peers),
+        AT_LEVEL_2(a_silent_nameserver_names_no_peers),
+        AT_LEVEL_3(a_commit_outlives_its_topic),
+        AT_LEVEL_2(a_commit_outlives_its_topic),
+        AT_LEVEL_3(the_claimants_clock_hides_no_commit),
+        AT_LEVEL_2(the_claimants_clock_hides_no_commit),
+        AT_LEVEL_3(a_commit_outlives_retention),
+        AT_LEVEL_2(a_lost_commit_leaves_the_claim_to_an_operator),
+        AT_LEVEL_2(doubt_is_judged_by_the_other_groups_log_time),
+        AT_LEVEL_3(a_claim_without_its_topic_expires_and_resumes),
+        AT_LEVEL_2(a_claim_without_its_topic_says_so_at_level_2),
+        AT_LEVEL_2(slow_searches_keep_their_progress),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

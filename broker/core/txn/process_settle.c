@@ -1,0 +1,101 @@
+/* An operator's word on transactions: RAFTMQ_TXN_SETTLE and RAFTMQ_TXN_FORGET (extension.h). */
+#include "broker/core/broker.h"
+#include "broker/core/txn/processors.h"
+#include "broker/core/txn/twin_holders.h"
+#include "broker/machine/feature.h"
+
+#include <inttypes.h>
+
+enum { SETTLE_SIZE_ABOUT = 64 + GROUP_NAME_MAX };
+
+static void on_committed(struct broker *broker, const struct waiter *waiter,
+                         const struct operation *operation, const struct operation_result *result)
+{
+    if (result->status == STATUS_OK) {
+        settle_waits_add(broker, &waiter->to, waiter->number);
+    } else {
+        reply_with_status(broker, waiter, operation, result);
+    }
+}
+
+/* At feature level 2 only an END opens a claim, and at level 1 nothing does. */
+static void put_claim(const struct broker *broker, struct buf *entry,
+                      const struct transaction *half)
+{
+    if (machine_feature_level(broker->machine) >= FEATURE_LEVEL_3) {
+        entry_put_settle(entry, &(struct operation_settle){half->position, DECISION_CLAIM});
+    } else if (machine_feature_level(broker->machine) == FEATURE_LEVEL_2) {
+        entry_put_end(entry,
+                      &(struct operation_end){.half_position = half->position,
+                                              .half_offset = half->half_offset,
+                                              .decision = DECISION_COMMIT,
+                                              .from_check = true,
+                                              .producer_group = name_slice(&half->group->name)});
+    } else {
+        entry_put_settle(entry, &(struct operation_settle){half->position, DECISION_COMMIT});
+    }
+}
+
+static enum decision decision_of(struct slice action)
+{
+    if (slice_equals_text(action, "commit")) {
+        return DECISION_COMMIT;
+    }
+    if (slice_equals_text(action, "rollback")) {
+        return DECISION_ROLLBACK;
+    }
+    return slice_equals_text(action, "recheck") ? DECISION_RECHECK : DECISION_UNKNOWN;
+}
+
+enum status process_txn_settle(struct broker *broker, struct request *request)
+{
+    struct slice action = {0};
+    int64_t position = -1;
+    bool force = false;
+    command_find(request->command, "action", &action);
+    enum decision decision = decision_of(action);
+    if (command_i64(request->command, "position", true, &position) != STATUS_OK || position < 0 ||
+        decision == DECISION_UNKNOWN) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "position and action (commit, rollback, recheck) are required");
+    }
+    if (command_bool(request->command, "force", &force) != STATUS_OK ||
+        (force && decision != DECISION_COMMIT)) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "force is true or false, and only a commit takes it");
+    }
+    const struct transaction *half = machine_transaction_find(broker->machine, (uint64_t)position);
+    if (half == NULL) {
+        return STATUS_TRANSACTION_UNKNOWN;
+    }
+    struct buf *entry = NULL;
+    enum status status = proposer_begin(&broker->proposer, SETTLE_SIZE_ABOUT, &entry);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (decision == DECISION_COMMIT && !force) {
+        put_claim(broker, entry, half);
+    } else {
+        entry_put_settle(entry, &(struct operation_settle){half->position, decision});
+    }
+    log_info(broker->log, "operator settles a transaction", "position=%" PRId64 " action=%.*s%s",
+             position, SLICE_ARGS(action), force ? " force=true" : "");
+    proposer_add(&broker->proposer,
+                 &(struct waiter){
+                     .done = decision == DECISION_COMMIT ? on_committed : reply_with_status,
+                     .to = request->to,
+                     .number = half->position,
+                 });
+    return STATUS_PENDING;
+}
+
+enum status process_txn_forget(struct broker *broker, struct request *request)
+{
+    struct slice text = {0};
+    struct name name;
+    if (!command_find(request->command, "brokerName", &text) || text.size == 0 ||
+        !name_set(&name, text)) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT, "brokerName is required");
+    }
+    return twin_holders_forget(broker->twin_holders, &name, request);
+}

@@ -1,0 +1,88 @@
+#include "broker/core/txn/settle_waits.h"
+
+#include "broker/core/broker.h"
+#include "common/remoting/json_text.h"
+
+#include <stdlib.h>
+
+enum { WAITS_MAX = 1024, WAIT_MS = 2000 /* Below the request timeout of every admin tool. */ };
+
+struct settle_wait {
+    struct list link;
+    struct reply_to to;
+    uint64_t position;
+    uint64_t deadline_ms; /* Monotonic. */
+};
+
+void settle_waits_init(struct settle_waits *waits)
+{
+    *waits = (struct settle_waits){0};
+    list_init(&waits->waits);
+}
+
+static void respond(struct broker *broker, const struct reply_to *to,
+                    const struct transaction *transaction)
+{
+    const char *why = transaction == NULL ? "" : checker_reason(&broker->checker, transaction);
+    if (transaction != NULL && transaction->state == TRANSACTION_EXPIRED) {
+        broker_reply_status(
+            broker, to,
+            transaction->topic == NULL ? STATUS_TOPIC_UNKNOWN : STATUS_TRANSACTION_IN_DOUBT, why);
+        return;
+    }
+    struct command response;
+    struct buf body = {0};
+    struct json_writer json = {.out = &body};
+    json_begin(&json, '{');
+    json_member_bool(&json, "claiming", transaction != NULL && transaction->claim == CLAIM_OPEN);
+    json_member_bool(&json, "duplicate", transaction != NULL && transaction->claim == CLAIM_LOST);
+    json_member_text(&json, "why", slice_text(why));
+    json_end(&json, '}');
+    reply_init(&response, to, 0);
+    response.body = buf_slice(&body);
+    broker_reply(broker, to, &response);
+    buf_close(&body);
+}
+
+void settle_waits_add(struct broker *broker, const struct reply_to *to, uint64_t position)
+{
+    struct settle_waits *waits = &broker->settle_waits;
+    const struct transaction *transaction = machine_transaction_find(broker->machine, position);
+    if (waits->count == WAITS_MAX || transaction == NULL || transaction->claim != CLAIM_OPEN) {
+        respond(broker, to, transaction);
+        return;
+    }
+    struct settle_wait *wait = mem_alloc(sizeof *wait);
+    *wait = (struct settle_wait){
+        .to = *to,
+        .position = position,
+        .deadline_ms = clock_monotonic_ms(broker->ports->clock) + WAIT_MS,
+    };
+    list_append(&waits->waits, &wait->link);
+    waits->count++;
+}
+
+void settle_waits_turn(struct broker *broker)
+{
+    struct settle_waits *waits = &broker->settle_waits;
+    LIST_FOREACH(at, &waits->waits)
+    {
+        struct settle_wait *wait = CONTAINER_OF(at, struct settle_wait, link);
+        const struct transaction *transaction =
+            machine_transaction_find(broker->machine, wait->position);
+        if (transaction == NULL || transaction->state != TRANSACTION_PENDING || broker->stopping ||
+            clock_monotonic_ms(broker->ports->clock) >= wait->deadline_ms) {
+            respond(broker, &wait->to, transaction);
+            list_remove(at);
+            waits->count--;
+            free(wait);
+        }
+    }
+}
+
+void settle_waits_close(struct broker *broker)
+{
+    ASSERT(broker->stopping);
+    settle_waits_turn(broker);
+    ASSERT(broker->settle_waits.count == 0);
+}

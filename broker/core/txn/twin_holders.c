@@ -1,0 +1,269 @@
+/* Feeds the table of peer_groups.h from the nameservers. A route omits a group that is down or has
+ * lost the topic, so the leader looks ahead of any claim: at the whole cluster, and at the route of
+ * each topic with pending half messages. */
+#include "broker/core/txn/twin_holders.h"
+
+#include "broker/core/broker.h"
+#include "broker/core/txn/peer_groups.h"
+#include "broker/machine/feature.h"
+#include "common/remoting/codes.h"
+
+#include <stdlib.h>
+
+enum { SURVEY_PERIOD_MS = 5000, SURVEY_GAP_MS = 200 };
+
+struct surveyed_topic {
+    struct map_node node;
+    uint64_t id;
+};
+
+struct twin_holders {
+    struct broker *broker;
+    struct peer_groups groups;
+    bool listing;            /* A request for the cluster's brokers is under way, */
+    bool routing;            /* or one of the survey for a route. */
+    bool list_soon;          /* An address may have changed. */
+    uint64_t listed_ms;      /* Monotonic. */
+    uint64_t listed_term;    /* Our term at that time, */
+    uint64_t listed_version; /* and the version of our topics. */
+    struct map surveyed;     /* Topics whose route was asked for since surveyed_ms. */
+    uint64_t surveyed_ms;
+};
+
+struct finding {
+    struct twin_holders *holders;
+    twin_holders_cb *done;
+    void *context;
+};
+
+struct twin_holders *twin_holders_new(struct broker *broker)
+{
+    struct twin_holders *holders = mem_zalloc(sizeof *holders);
+    holders->broker = broker;
+    holders->groups.broker = broker;
+    return holders;
+}
+
+static void clear_surveyed(struct twin_holders *holders)
+{
+    MAP_FOREACH(node, &holders->surveyed)
+    {
+        map_remove(&holders->surveyed, node);
+        free(CONTAINER_OF(node, struct surveyed_topic, node));
+    }
+}
+
+void twin_holders_free(struct twin_holders *holders)
+{
+    if (holders != NULL) {
+        clear_surveyed(holders);
+        map_close(&holders->surveyed);
+        peer_groups_close(&holders->groups);
+        free(holders);
+    }
+}
+
+static void ask_for_route(struct broker *broker, const struct name *topic, nameserver_cb *done,
+                          void *context)
+{
+    struct command request;
+    command_init_request(&request, REQUEST_GET_ROUTEINFO_BY_TOPIC, 0);
+    command_add(&request, "topic", name_slice(topic));
+    broker->ports->ask_nameserver(broker->ports->context, &request, done, context);
+}
+
+/* False unless all groups of the route are known now. A nameserver that lacks the topic knows less
+ * than we do: it has just started. */
+static bool take_route(struct twin_holders *holders, const struct command *response)
+{
+    struct body body = {0};
+    struct topic_route route;
+    bool known = response != NULL && response->code == RESPONSE_SUCCESS &&
+                 topic_route_decode(response->body, &body, &route) == STATUS_OK;
+    for (size_t i = 0; known && i < route.broker_count; i++) {
+        known = peer_groups_note(&holders->groups, &route.brokers[i], SEEN_IN_ROUTE);
+    }
+    body_close(&body);
+    return known;
+}
+
+/* --- The survey --------------------------------------------------------------------------- */
+
+static void on_listed(void *context, const struct command *response)
+{
+    struct twin_holders *holders = context;
+    struct slice cluster = name_slice(&holders->broker->settings->cluster);
+    struct body body = {0};
+    struct cluster_info info;
+    bool known = response != NULL && response->code == RESPONSE_SUCCESS &&
+                 cluster_info_decode(response->body, &body, &info) == STATUS_OK;
+    for (size_t i = 0; known && i < info.broker_count; i++) {
+        peer_groups_note(&holders->groups, &info.brokers[i],
+                         slice_equals(info.brokers[i].cluster, cluster) ? SEEN_IN_CLUSTER
+                                                                        : SEEN_ELSEWHERE);
+    }
+    body_close(&body);
+    holders->listing = false;
+    holders->list_soon |= !known;
+}
+
+static void survey_cluster(struct twin_holders *holders, uint64_t now_ms)
+{
+    struct broker *broker = holders->broker;
+    uint64_t version = machine_topics_version(broker->machine).counter;
+    // Topics are created in all groups before the first half message, so that is a time to look.
+    bool soon = holders->list_soon || version != holders->listed_version ||
+                broker->state.term != holders->listed_term;
+    if (holders->listing ||
+        now_ms - holders->listed_ms < (soon ? SURVEY_GAP_MS : SURVEY_PERIOD_MS)) {
+        return;
+    }
+    struct command request;
+    holders->listing = true;
+    holders->list_soon = false;
+    holders->listed_ms = now_ms;
+    holders->listed_term = broker->state.term;
+    holders->listed_version = version;
+    command_init_request(&request, REQUEST_GET_BROKER_CLUSTER_INFO, 0);
+    broker->ports->ask_nameserver(broker->ports->context, &request, on_listed, holders);
+}
+
+static void on_surveyed(void *context, const struct command *response)
+{
+    struct twin_holders *holders = context;
+    take_route(holders, response);
+    holders->routing = false;
+}
+
+static bool is_unsurveyed(void *context, const struct transaction *sample)
+{
+    const struct twin_holders *holders = context;
+    return sample->topic != NULL &&
+           map_find(&holders->surveyed, slice_of(&sample->topic->id, sizeof(uint64_t))) == NULL;
+}
+
+static void survey_route(struct twin_holders *holders, uint64_t now_ms)
+{
+    if (holders->routing) {
+        return;
+    }
+    MAP_FOREACH(node, machine_producer_groups(holders->broker->machine))
+    {
+        const struct transaction *half = NULL;
+        if (machine_transactions_due_if(CONTAINER_OF(node, struct producer_group, node), UINT64_MAX,
+                                        is_unsurveyed, holders, 1, &half) == 1) {
+            struct surveyed_topic *topic = mem_zalloc(sizeof *topic);
+            topic->id = half->topic->id;
+            map_put(&holders->surveyed, &topic->node, slice_of(&topic->id, sizeof topic->id));
+            holders->routing = true;
+            ask_for_route(holders->broker, &half->topic->name, on_surveyed, holders);
+            return;
+        }
+    }
+    if (now_ms - holders->surveyed_ms >= SURVEY_PERIOD_MS) {
+        holders->surveyed_ms = now_ms;
+        clear_surveyed(holders);
+    }
+}
+
+void twin_holders_tick(struct twin_holders *holders)
+{
+    struct broker *broker = holders->broker;
+    if (!broker_leads(broker) || broker->stopping ||
+        machine_feature_level(broker->machine) < FEATURE_LEVEL_2) {
+        return;
+    }
+    uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
+    peer_groups_refresh(&holders->groups);
+    if (broker->settings->nameserver_count > 0) {
+        survey_cluster(holders, now_ms);
+        survey_route(holders, now_ms);
+    }
+    peer_groups_tick(&holders->groups);
+}
+
+/* --- For the claimer ---------------------------------------------------------------------- */
+
+static void on_found(void *context, const struct command *response)
+{
+    struct finding finding = *(struct finding *)context;
+    struct peer_groups *groups = &finding.holders->groups;
+    free(context);
+    peer_groups_refresh(groups);
+    bool routed = take_route(finding.holders, response);
+    peer_groups_tick(groups); // Logs the groups that are new.
+    struct twin_holder *found = mem_alloc((groups->table.count + 1) * sizeof *found);
+    struct twin_holder_list list = {
+        .complete = routed || groups->broker->settings->nameserver_count == 0,
+        .holders = found,
+    };
+    MAP_FOREACH(node, &groups->table)
+    {
+        const struct peer_group *group = CONTAINER_OF(node, struct peer_group, node);
+        // A `groups` setting that names other groups describes the cluster without a nameserver.
+        list.complete |= group->configured;
+        if (group->may_hold && group->kind != PEER_FOREIGN) {
+            found[list.count++] = (struct twin_holder){group->name, peer_group_host(group)};
+        }
+    }
+    finding.done(finding.context, &list);
+    free(found);
+}
+
+void twin_holders_find(struct twin_holders *holders, const struct name *topic,
+                       twin_holders_cb *done, void *context)
+{
+    struct finding *finding = mem_alloc(sizeof *finding);
+    *finding = (struct finding){holders, done, context};
+    ask_for_route(holders->broker, topic, on_found, finding);
+}
+
+void twin_holders_failed(struct twin_holders *holders, const struct name *group)
+{
+    struct peer_group *known = peer_groups_find(&holders->groups, name_slice(group));
+    if (known != NULL) {
+        known->turn++;
+    }
+    holders->list_soon = true;
+}
+
+static void on_forgotten(struct broker *broker, const struct waiter *waiter,
+                         const struct operation *operation, const struct operation_result *result)
+{
+    struct twin_holders *holders = waiter->context;
+    if (operation != NULL) {
+        peer_groups_drop(&holders->groups, operation->peer.name);
+    }
+    reply_with_status(broker, waiter, operation, result);
+}
+
+enum status twin_holders_forget(struct twin_holders *holders, const struct name *group,
+                                struct request *request)
+{
+    struct broker *broker = holders->broker;
+    peer_groups_refresh(&holders->groups);
+    const struct peer_group *known = peer_groups_find(&holders->groups, name_slice(group));
+    if (known == NULL || !known->may_hold) {
+        return request_fail(request, STATUS_NOT_FOUND, "%s does not ask that broker group",
+                            broker->group->name.text);
+    }
+    if (known->configured) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "%s is in the groups setting; remove it there first", group->text);
+    }
+    log_warn(broker->log, "operator removes a broker group from claims", "group=%s", group->text);
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+        peer_groups_drop(&holders->groups, name_slice(group));
+        return STATUS_OK;
+    }
+    struct buf *entry = NULL;
+    enum status status = proposer_begin(&broker->proposer, PEER_OPERATION_SIZE_ABOUT, &entry);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    entry_put_peer(entry,
+                   &(struct operation_peer){.name = name_slice(group), .kind = PEER_FORGOTTEN});
+    proposer_add(&broker->proposer,
+                 &(struct waiter){.done = on_forgotten, .to = request->to, .context = holders});
+    return STATUS_PENDING;
+}

@@ -1,0 +1,227 @@
+/* Which transactions this group has committed, and since when it can tell (claims.h).
+ *
+ * From feature level 3 on, the latest commits stay in memory as 64-bit fingerprints. Only further
+ * commits displace them: no clock, no retention and no deletion of a topic. Below that level the
+ * remembered outcomes take their place. Older commits are in the key index until retention. */
+#include "broker/machine/machine_internal.h"
+
+#include <stdlib.h>
+
+enum {
+    BUCKETS = LIMITS_PICK(65536, 16),
+    HEAD_SIZE = 3 * 8, /* first, floor_ms, unindexed_ms */
+    TIME_SIZE = 8,
+    FINGERPRINT_SIZE = 8,
+};
+
+struct history_row {
+    /* As stored: the time of the row's latest commit, then the fingerprints. */
+    uint8_t value[TIME_SIZE + (HISTORY_ROW_COMMITS * FINGERPRINT_SIZE)];
+    /* How many commits earlier the previous one of the bucket came; 0: it is gone. */
+    uint32_t back[HISTORY_ROW_COMMITS];
+};
+
+static uint64_t fingerprint_of(const uint8_t *identity)
+{
+    return le64_get(identity) ^ le64_get(identity + FINGERPRINT_SIZE);
+}
+
+static struct history_row **slot_of(const struct commit_history *history, uint64_t number)
+{
+    return &history->rows[number / HISTORY_ROW_COMMITS % HISTORY_ROWS_MAX];
+}
+
+static size_t offset_of(uint64_t number)
+{
+    return TIME_SIZE + (number % HISTORY_ROW_COMMITS * FINGERPRINT_SIZE);
+}
+
+static void append(struct commit_history *history, uint64_t fingerprint, uint64_t time_ms)
+{
+    if (history->rows == NULL) {
+        history->rows = (struct history_row **)mem_zalloc(HISTORY_ROWS_MAX * sizeof(void *));
+        history->buckets = mem_zalloc(BUCKETS * sizeof *history->buckets);
+    }
+    uint64_t number = history->next++;
+    ASSERT(history->next - history->first <= (uint64_t)HISTORY_ROWS_MAX * HISTORY_ROW_COMMITS);
+    struct history_row **slot = slot_of(history, number);
+    if (*slot == NULL) {
+        *slot = mem_alloc(sizeof **slot);
+    }
+    uint64_t *bucket = &history->buckets[fingerprint % BUCKETS];
+    le64_put((*slot)->value, time_ms);
+    le64_put((*slot)->value + offset_of(number), fingerprint);
+    (*slot)->back[number % HISTORY_ROW_COMMITS] =
+        *bucket > history->first ? (uint32_t)(history->next - *bucket) : 0;
+    *bucket = history->next;
+}
+
+static bool contains(const struct commit_history *history, uint64_t fingerprint)
+{
+    uint64_t end = history->rows == NULL ? 0 : history->buckets[fingerprint % BUCKETS];
+    while (end > history->first) {
+        const struct history_row *row = *slot_of(history, end - 1);
+        if (le64_get(row->value + offset_of(end - 1)) == fingerprint) {
+            return true;
+        }
+        uint32_t back = row->back[(end - 1) % HISTORY_ROW_COMMITS];
+        end = back == 0 ? 0 : end - back;
+    }
+    return false;
+}
+
+void history_add(struct machine *machine, const struct transaction *committed)
+{
+    struct commit_history *history = &machine->history;
+    ASSERT(committed->state == TRANSACTION_COMMITTED && committed->has_identity);
+    if (history->next - history->first == (uint64_t)HISTORY_ROWS_MAX * HISTORY_ROW_COMMITS) {
+        struct key key = key_history(history->first / HISTORY_ROW_COMMITS);
+        uint64_t last_ms = le64_get((*slot_of(history, history->first))->value);
+        kv_batch_delete(machine->deletes, key_slice(&key));
+        history->floor_ms = last_ms > history->floor_ms ? last_ms : history->floor_ms;
+        history->first += HISTORY_ROW_COMMITS;
+        history->head_dirty = true;
+    }
+    append(history, fingerprint_of(committed->identity), committed->decided_ms);
+    machine->dirty_size += FINGERPRINT_SIZE;
+}
+
+/* No commit that is missing from the remembered outcomes is later; 0: none is missing. */
+static uint64_t outcomes_floor_ms(const struct machine *machine)
+{
+    const struct meta_row *meta = &machine->meta;
+    if (meta->outcome_first == 0 || meta->counters.commits == 0) {
+        return 0;
+    }
+    if (meta->outcome_next - meta->outcome_first >= OUTCOMES_MAX) {
+        return CONTAINER_OF(machine->outcomes.next, struct transaction, outcome)->decided_ms;
+    }
+    // There is room, so the last one left for its age.
+    return meta->clock_ms > OUTCOME_RETENTION_MS ? meta->clock_ms - OUTCOME_RETENTION_MS : 1;
+}
+
+void history_begin(struct machine *machine)
+{
+    struct commit_history *history = &machine->history;
+    ASSERT(history->next == 0);
+    history->floor_ms = outcomes_floor_ms(machine);
+    history->unindexed_ms = machine->feature_level < FEATURE_LEVEL_2 ? history->floor_ms : 0;
+    history->head_dirty = history->floor_ms > 0;
+    LIST_FOREACH(at, &machine->outcomes)
+    {
+        const struct transaction *outcome = CONTAINER_OF(at, struct transaction, outcome);
+        if (outcome->state == TRANSACTION_COMMITTED && outcome->has_identity) {
+            history_add(machine, outcome);
+        }
+    }
+}
+
+bool machine_remembers_commit(const struct machine *machine, const uint8_t *identity)
+{
+    const struct transaction *twin =
+        transaction_index_find_identity(&machine->identities, identity);
+    return (twin != NULL && twin->state == TRANSACTION_COMMITTED) ||
+           contains(&machine->history, fingerprint_of(identity));
+}
+
+struct commit_horizon machine_commit_horizon(const struct machine *machine)
+{
+    uint64_t memory_ms = machine->feature_level >= FEATURE_LEVEL_3 ? machine->history.floor_ms
+                                                                   : outcomes_floor_ms(machine);
+    uint64_t index_ms =
+        machine->feature_level >= FEATURE_LEVEL_2 ? machine->history.unindexed_ms : memory_ms;
+    if (machine->meta.cut_position > 0) {
+        const struct segment *oldest = segment_at(machine, machine->meta.cut_position);
+        ASSERT(oldest != NULL);
+        index_ms = oldest->row.first_ms > index_ms ? oldest->row.first_ms : index_ms;
+    }
+    return (struct commit_horizon){memory_ms, index_ms < memory_ms ? index_ms : memory_ms};
+}
+
+/* --- The store ---------------------------------------------------------------------------- */
+
+static struct slice head_encode(const struct commit_history *history, uint8_t head[HEAD_SIZE])
+{
+    le64_put(head, history->first);
+    le64_put(head + 8, history->floor_ms);
+    le64_put(head + 16, history->unindexed_ms);
+    return slice_of(head, HEAD_SIZE);
+}
+
+/* Of the row that begins with commit `number`. */
+static struct slice row_value(const struct commit_history *history, uint64_t number)
+{
+    uint64_t left = history->next - number;
+    size_t count = left < HISTORY_ROW_COMMITS ? left : HISTORY_ROW_COMMITS;
+    return slice_of((*slot_of(history, number))->value, TIME_SIZE + (count * FINGERPRINT_SIZE));
+}
+
+/* The head's key sorts first. It is absent while all its members are 0. */
+enum status history_load(struct machine *machine, struct slice key, struct slice value)
+{
+    struct commit_history *history = &machine->history;
+    uint64_t row = 0;
+    if (key.size == 1 && value.size == HEAD_SIZE) {
+        history->first = history->next = history->written = le64_get(value.data);
+        history->floor_ms = le64_get(value.data + 8);
+        history->unindexed_ms = le64_get(value.data + 16);
+        return history->first % HISTORY_ROW_COMMITS == 0 ? STATUS_OK : STATUS_CORRUPT;
+    }
+    if (!key_id_parse(key, &row) || history->next % HISTORY_ROW_COMMITS != 0 ||
+        row != history->next / HISTORY_ROW_COMMITS ||
+        row - (history->first / HISTORY_ROW_COMMITS) >= HISTORY_ROWS_MAX ||
+        value.size <= TIME_SIZE || value.size % FINGERPRINT_SIZE != 0 ||
+        value.size > TIME_SIZE + (HISTORY_ROW_COMMITS * FINGERPRINT_SIZE)) {
+        return STATUS_CORRUPT;
+    }
+    for (size_t at = TIME_SIZE; at < value.size; at += FINGERPRINT_SIZE) {
+        append(history, le64_get(value.data + at), le64_get(value.data));
+    }
+    history->written = history->next;
+    return STATUS_OK;
+}
+
+void history_checkpoint(struct machine *machine, struct kv_batch *batch)
+{
+    struct commit_history *history = &machine->history;
+    if (history->head_dirty) {
+        uint8_t head[HEAD_SIZE];
+        struct key key = key_family_first(KEY_HISTORY);
+        kv_batch_put(batch, key_slice(&key), head_encode(history, head));
+        history->head_dirty = false;
+    }
+    if (history->written == history->next) {
+        return;
+    }
+    uint64_t number = history->written / HISTORY_ROW_COMMITS * HISTORY_ROW_COMMITS;
+    for (number = number > history->first ? number : history->first; number < history->next;
+         number += HISTORY_ROW_COMMITS) {
+        struct key key = key_history(number / HISTORY_ROW_COMMITS);
+        kv_batch_put(batch, key_slice(&key), row_value(history, number));
+    }
+    history->written = history->next;
+}
+
+uint64_t history_hash(const struct machine *machine)
+{
+    const struct commit_history *history = &machine->history;
+    uint8_t head[HEAD_SIZE];
+    uint64_t hash = history->floor_ms == 0 ? 0
+                                           : machine_item_hash(KEY_HISTORY, slice_of(NULL, 0),
+                                                               head_encode(history, head));
+    for (uint64_t number = history->first; number < history->next; number += HISTORY_ROW_COMMITS) {
+        struct key key = key_history(number / HISTORY_ROW_COMMITS);
+        hash += machine_item_hash(KEY_HISTORY, key_slice(&key), row_value(history, number));
+    }
+    return hash;
+}
+
+void history_close(struct machine *machine)
+{
+    struct commit_history *history = &machine->history;
+    for (size_t i = 0; history->rows != NULL && i < HISTORY_ROWS_MAX; i++) {
+        free(history->rows[i]);
+    }
+    free((void *)history->rows);
+    free(history->buckets);
+}
