@@ -46,6 +46,7 @@ struct cli {
     /* For the console, which runs commands inside the broker. */
     struct json_t *results; /* If set, an array that collects JSON output in place of `out`. */
     size_t body_max;        /* If set, message bodies are decompressed and truncated to this. */
+    bool hides_messages;    /* A command that shows more than messages leaves them out. */
     const char *on_behalf;  /* If set, every request carries it as FIELD_ON_BEHALF. */
     uint64_t deadline_ms;   /* If set, no request is sent after this monotonic time. */
     bool denied;            /* A server has responded NO_PERMISSION. */

@@ -1,7 +1,9 @@
 /* raftmq cluster: how all groups and replicas are. */
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
+#include "common/base/utf8.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -71,6 +73,30 @@ static void print_space_warnings(struct cli *cli, const json_t *replica)
     }
 }
 
+/* No matter of health either: the leader serves while some commits wait. */
+static void print_claim_warnings(struct cli *cli, const json_t *replica)
+{
+    const json_t *status = json_object_get(replica, "status");
+    const char *group = json_string_value(json_object_get(replica, "group"));
+    const char *role = json_string_value(json_object_get(status, "role"));
+    const char *why = json_string_value(json_object_get(status, "claimsWaitFor"));
+    json_int_t halted = json_integer_value(json_object_get(status, "claimsHalted"));
+    if (why != NULL && why[0] != '\0') {
+        char *text = mem_copy_text(slice_text(why));
+        utf8_mask_controls(text, strlen(text));
+        fprintf(cli->out, "warning: %s: %lld transactions are not visible yet: %s\n", group,
+                json_integer_value(json_object_get(status, "claims")), text);
+        free(text);
+    }
+    if (halted > 0 && role != NULL && strcmp(role, "leader") == 0) {
+        fprintf(cli->out,
+                "warning: %s: %lld committed transactions wait for an operator, because their "
+                "topic was deleted or a duplicate cannot be ruled out; see raftmq txn list --state "
+                "expired\n",
+                group, halted);
+    }
+}
+
 static void print(struct cli *cli, json_t *groups)
 {
     if (cli->json) {
@@ -89,6 +115,7 @@ static void print(struct cli *cli, json_t *groups)
     output_table(cli->out, replicas, replica_columns, OUTPUT_COUNT(replica_columns));
     for (i = 0; i < json_array_size(replicas); i++) {
         print_space_warnings(cli, json_array_get(replicas, i));
+        print_claim_warnings(cli, json_array_get(replicas, i));
     }
     json_decref(replicas);
     json_decref(groups);

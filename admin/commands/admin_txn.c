@@ -3,15 +3,17 @@
  * A transaction is named BROKER:POSITION, the broker group and the position of its half message in
  * that group's log. */
 #include "admin/cluster/brokers.h"
+#include "admin/format/message_json.h"
 #include "admin/format/output.h"
 #include "common/base/decimal.h"
+#include "common/base/utf8.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { PAGE_SIZE = 200, LIST_MAX = 1000000 };
+enum { PAGE_SIZE = 200, LIST_MAX = 1000000, BODY_SHOWN_MAX = 16 * 1024 * 1024 };
 
 struct list_options {
     const char *state;
@@ -31,6 +33,16 @@ static const struct cli_flag list_flags[] = {
      offsetof(struct list_options, broker), 0, 0},
     {'m', "max", CLI_NUMBER, "COUNT", "maximum per broker group (default: 100)",
      offsetof(struct list_options, max), 1, LIST_MAX},
+    {0},
+};
+
+struct commit_options {
+    bool force;
+};
+
+static const struct cli_flag commit_flags[] = {
+    {'f', "force", CLI_SWITCH, NULL, "do not ask the other broker groups; may deliver twice",
+     offsetof(struct commit_options, force), 0, 0},
     {0},
 };
 
@@ -57,6 +69,13 @@ static const struct column members[] = {
     {"last check", "lastCheckTime"},
     {"decided", "decidedTime"},
 };
+
+/* They follow `members` in the table of `txn show`. */
+static const struct column shown_members[] = {
+    {"tag", "tag"},       {"keys", "keys"}, {"properties", "propertyText"},
+    {"size", "bodySize"}, {"body", "body"},
+};
+static const struct column hidden_member = {"message", "messageError"};
 
 /* Add what people want to read: the name, and times as durations. */
 static void decorate(json_t *transaction, struct slice broker)
@@ -197,6 +216,52 @@ static enum cli_exit target_find(struct cli *cli, const char *id, struct brokers
     return code;
 }
 
+/* Adds `message`, or `messageError`. It is read as any message is, so the same rights apply. */
+static void add_message(const struct cli *cli, const struct broker_data *broker,
+                        struct slice position, json_t *transaction)
+{
+    struct cli quiet = *cli; // The transaction is worth showing without its message.
+    struct command request;
+    struct cli_reply reply = {0};
+    struct message message;
+    size_t size;
+    quiet.err = NULL;
+    quiet.body_max = cli->body_max > 0 ? cli->body_max : BODY_SHOWN_MAX; // Also decompresses.
+    command_init_request(&request, REQUEST_VIEW_MESSAGE_BY_ID, 1);
+    command_add(&request, "offset", position);
+    const char *error = NULL;
+    if (cli->hides_messages) {
+        error = "not shown: messages are served only on loopback";
+    } else if (call_leader(&quiet, broker, &request, &reply) != CLI_OK) {
+        error = "not shown: the broker did not respond";
+    } else if (reply.command.code == RESPONSE_NO_PERMISSION) {
+        error = "not shown: needs Sub or Get on the topic";
+    } else if (reply.command.code != RESPONSE_SUCCESS ||
+               message_decode(reply.command.body, &message, &size) != STATUS_OK) {
+        error = "not shown: the broker cannot read it; retention may have deleted it";
+    }
+    json_object_set_new(transaction, error == NULL ? "message" : "messageError",
+                        error == NULL ? message_json_for(&quiet, &message) : json_string(error));
+    cli_reply_close(&reply);
+}
+
+/* Takes the transaction. */
+static void print_transaction(struct cli *cli, json_t *transaction)
+{
+    struct column all[OUTPUT_COUNT(members) + OUTPUT_COUNT(shown_members)];
+    json_t *message = json_object_get(transaction, "message");
+    size_t count = OUTPUT_COUNT(members);
+    memcpy(all, members, sizeof members);
+    if (message == NULL) {
+        all[count++] = hidden_member;
+    } else if (!cli->json) {
+        json_object_update_missing(transaction, message);
+        memcpy(all + count, shown_members, sizeof shown_members);
+        count += OUTPUT_COUNT(shown_members);
+    }
+    output_object(cli, transaction, all, count);
+}
+
 static enum cli_exit run_show(struct cli *cli, const void *options, char **arguments)
 {
     (void)options;
@@ -212,7 +277,8 @@ static enum cli_exit run_show(struct cli *cli, const void *options, char **argum
         json_t *found = json_array_get(json_object_get(answer, "transactions"), 0);
         if (json_is_object(found)) {
             decorate(found, broker->name);
-            output_object(cli, json_incref(found), members, OUTPUT_COUNT(members));
+            add_message(cli, broker, position, found);
+            print_transaction(cli, json_incref(found));
         } else if (code == CLI_OK) {
             code = cli_nonsense(cli, broker->name);
         }
@@ -235,7 +301,22 @@ static bool is_unknown(struct cli *cli, const struct broker_data *broker, struct
     return unknown;
 }
 
-static enum cli_exit settle(struct cli *cli, const char *id, const char *action)
+/* A commit that has made the message visible needs no comment. */
+static void print_outcome(struct cli *cli, const char *id, json_t *outcome)
+{
+    const char *why = json_string_value(json_object_get(outcome, "why"));
+    if (cli->json && outcome != NULL) {
+        output_json(cli, json_incref(outcome));
+    } else if (why != NULL && (json_is_true(json_object_get(outcome, "claiming")) ||
+                               json_is_true(json_object_get(outcome, "duplicate")))) {
+        char *text = mem_copy_text(slice_text(why));
+        utf8_mask_controls(text, strlen(text));
+        fprintf(cli->out, "%s: %s\n", id, text);
+        free(text);
+    }
+}
+
+static enum cli_exit settle(struct cli *cli, const char *id, const char *action, bool force)
 {
     struct brokers brokers;
     const struct broker_data *broker = NULL;
@@ -246,7 +327,12 @@ static enum cli_exit settle(struct cli *cli, const char *id, const char *action)
         command_init_request(&request, REQUEST_RAFTMQ_TXN_SETTLE, 1);
         command_add(&request, "position", position);
         command_add(&request, "action", slice_text(action));
-        json_decref(call(cli, broker, &request, &code));
+        if (force) {
+            command_add(&request, "force", slice_text("true"));
+        }
+        json_t *outcome = call(cli, broker, &request, &code);
+        print_outcome(cli, id, outcome);
+        json_decref(outcome);
         if (code == CLI_FAILED && is_unknown(cli, broker, position)) {
             code = CLI_NOT_FOUND;
         }
@@ -257,24 +343,73 @@ static enum cli_exit settle(struct cli *cli, const char *id, const char *action)
 
 static enum cli_exit run_commit(struct cli *cli, const void *options, char **arguments)
 {
-    (void)options;
-    return settle(cli, arguments[0], "commit");
+    bool force = ((const struct commit_options *)options)->force;
+    if (force && cli->err != NULL) {
+        fprintf(cli->err, "warning: --force does not ask the other broker groups. If one of them "
+                          "delivers a copy of this message, consumers get it twice.\n");
+    }
+    return settle(cli, arguments[0], "commit", force);
 }
 
 static enum cli_exit run_rollback(struct cli *cli, const void *options, char **arguments)
 {
     (void)options;
-    return settle(cli, arguments[0], "rollback");
+    return settle(cli, arguments[0], "rollback", false);
 }
 
 static enum cli_exit run_recheck(struct cli *cli, const void *options, char **arguments)
 {
     (void)options;
-    return settle(cli, arguments[0], "recheck");
+    return settle(cli, arguments[0], "recheck", false);
+}
+
+static enum cli_exit run_forget(struct cli *cli, const void *options, char **arguments)
+{
+    (void)options;
+    struct brokers brokers;
+    enum cli_exit code = brokers_find(cli, &brokers);
+    if (code == CLI_OK && brokers_group(&brokers, arguments[0]) != NULL) {
+        code = cli_fail(cli, CLI_FAILED,
+                        "%s is still registered with the nameserver; stop it first", arguments[0]);
+    }
+    size_t count = code == CLI_OK ? brokers.info.broker_count : 0;
+    bool known = false;
+    for (size_t i = 0; i < count; i++) {
+        const struct broker_data *broker = &brokers.info.brokers[i];
+        struct command request;
+        struct cli_reply reply = {0};
+        command_init_request(&request, REQUEST_RAFTMQ_TXN_FORGET, 1);
+        command_add(&request, "brokerName", slice_text(arguments[0]));
+        enum cli_exit result = call_leader(cli, broker, &request, &reply);
+        int32_t response = reply.command.code;
+        if (result == CLI_OK && response != RESPONSE_SUCCESS &&
+            response != RESPONSE_QUERY_NOT_FOUND &&
+            response != status_response_code(STATUS_NOT_SUPPORTED)) {
+            result = cli_refused(cli, broker->name, &reply.command);
+        }
+        known |= result == CLI_OK && response == RESPONSE_SUCCESS;
+        code = result == CLI_OK ? code : result;
+        cli_reply_close(&reply);
+    }
+    brokers_close(&brokers);
+    return code == CLI_OK && !known
+               ? cli_fail(cli, CLI_NOT_FOUND, "no broker group remembers %s", arguments[0])
+               : code;
 }
 
 static const char name_notes[] = "BROKER:POSITION is the name that `txn list` shows: of a broker "
                                  "group, and a place in its log.\n";
+
+static const char commit_notes[] =
+    "BROKER:POSITION is the name that `txn list` shows.\n"
+    "A producer's retry may have stored the same half message in another broker group, so the\n"
+    "commit asks the other groups first and delivers at most one copy. With --force it does not\n"
+    "ask, and consumers may get the message twice.\n";
+
+static const char forget_notes[] =
+    "Commits by check-back wait for every broker group that may hold a copy of their half\n"
+    "message. Forget a group only when it is gone for good: a transaction that it has delivered\n"
+    "can then be delivered again. A group that comes back is asked again.\n";
 
 const struct cli_command txn_commands[] = {
     {
@@ -291,7 +426,7 @@ const struct cli_command txn_commands[] = {
         .noun = "txn",
         .verb = "show",
         .arguments = "BROKER:POSITION",
-        .summary = "Show one transaction",
+        .summary = "Show one transaction and its message",
         .notes = name_notes,
         .arguments_min = 1,
         .arguments_max = 1,
@@ -302,7 +437,9 @@ const struct cli_command txn_commands[] = {
         .verb = "commit",
         .arguments = "BROKER:POSITION",
         .summary = "Commit a transaction and deliver its message",
-        .notes = name_notes,
+        .notes = commit_notes,
+        .flags = commit_flags,
+        .options_size = sizeof(struct commit_options),
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_commit,
@@ -326,6 +463,16 @@ const struct cli_command txn_commands[] = {
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_recheck,
+    },
+    {
+        .noun = "txn",
+        .verb = "forget",
+        .arguments = "BROKER",
+        .summary = "Stop waiting for a broker group that is gone for good",
+        .notes = forget_notes,
+        .arguments_min = 1,
+        .arguments_max = 1,
+        .run = run_forget,
     },
     {.noun = NULL},
 };

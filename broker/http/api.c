@@ -349,6 +349,8 @@ static void run(struct exchange *exchange, const struct endpoint *endpoint)
 {
     json_t *result;
     struct buf notice = {0};
+    exchange->cli.hides_messages =
+        !needs_login(exchange) && !guard_trusts(exchange->api->settings, exchange->request);
     enum cli_exit code = endpoint_run(endpoint, &exchange->cli, exchange->parameters, &result);
     if (code != CLI_OK) {
         fail(exchange, code);

@@ -14,7 +14,7 @@ static const struct endpoint endpoints[] = {
     {txn_commands, "list", ENDPOINT_METADATA,
      .flags = {"state", "producer-group", "broker", "max"}},
     {txn_commands, "show", ENDPOINT_METADATA, .arguments = {"id"}},
-    {txn_commands, "commit", ENDPOINT_ACTION, .arguments = {"id"}},
+    {txn_commands, "commit", ENDPOINT_ACTION, .arguments = {"id"}, .flags = {"force"}},
     {txn_commands, "rollback", ENDPOINT_ACTION, .arguments = {"id"}},
     {txn_commands, "recheck", ENDPOINT_ACTION, .arguments = {"id"}},
     {topic_commands, "list", ENDPOINT_METADATA, .flags = {"all"}, .fold_by = "topic"},

@@ -128,7 +128,7 @@ class OneNode(unittest.TestCase):
             "message/query": "topic key since unique", "group/describe": "group",
             "dlq/list": "broker", "dlq/show": "group letter broker topic key all max"}
         actions = {
-            "leader/transfer": "broker member", "node/drain": "node undo", "txn/commit": "id",
+            "leader/transfer": "broker member", "node/drain": "node undo", "txn/commit": "id force",
             "topic/create": "topic queues broker perm order attributes",
             "offset/reset": "group topic time earliest latest offset queue broker",
             "dlq/replay": "group letter broker topic key all max"}

@@ -3,7 +3,7 @@ import { get, post } from "./api.js";
 import { actionButton } from "./dialogs.js";
 import {
   back, badge, banner, button, capitalize, card, count, empty, facts, h, heading, href, link, pageOf,
-  pager, refresh, search, table, tabs, time, toolbar, twoLines,
+  pager, plural, refresh, search, table, tabs, time, toolbar, twoLines,
 } from "./ui.js";
 
 const PER_BROKER = 500;
@@ -20,7 +20,8 @@ const TONES = { pending: "warn", expired: "bad", committed: "good", rolledback: 
 const isOpen = (state) => state === "pending" || state === "expired";
 
 /** Without the hint at CLI commands that follows a semicolon. @param {Transaction} txn */
-const why = (txn) => capitalize(txn.state === "expired" ? txn.why.split(";")[0] : txn.why);
+const why = (txn) => capitalize(
+  txn.state === "expired" ? txn.why.replace(/;[^;]*\btxn (commit|rollback).*/, "") : txn.why);
 
 /** @type {View} */
 export async function transactions(route) {
@@ -55,9 +56,9 @@ function timeline(txn) {
   return h("ol", "timeline",
     step("Half message stored", time(txn.storedTime)),
     txn.lastCheckTime > 0 && step(`Producer last checked (${txn.attempts} so far)`, time(txn.lastCheckTime)),
-    txn.state === "pending" && step("Next check", txn.next === "due" ? "Due now" : `In ${txn.next}`, "open"),
+    txn.state === "pending" && !txn.claiming && step("Next check", txn.next === "due" ? "Due now" : `In ${txn.next}`, "open"),
     txn.state === "expired" && step("Expired", "The broker has stopped checking"),
-    isOpen(txn.state) ? step("Commit or rollback", "Undecided", "open")
+    isOpen(txn.state) ? step("Commit or rollback", txn.claiming ? "Committed, not visible yet" : "Undecided", "open")
       : step(STATES[txn.state], time(txn.decidedTime)),
     txn.visibleOffset >= 0 && step("Visible to consumers", h("a", {
       href: href("topics", txn.topic, { queue: `${txn.broker}:${txn.queueId}`, offset: txn.visibleOffset }),
@@ -65,7 +66,21 @@ function timeline(txn) {
 }
 
 /** @param {Transaction} txn */
-function actions({ id, topic }) {
+function messageCard({ message, messageError }) {
+  if (!message) return card("Message", h("p", "padded muted", capitalize(messageError ?? "not shown")));
+  return card("Message", h("div", "padded stack",
+    message.bodyTruncated && banner("Only the first 64 KiB of the body are shown.", "warn"),
+    h("pre", { tabIndex: 0 }, message.body ?? message.bodyHex?.replace(/../g, "$& ")),
+    facts([["Tag", message.tag ?? "–"], ["Keys", message.keys ?? "–"], ["Size", plural(message.bodySize, "byte")]]),
+    h("h3", {}, "Properties"),
+    facts(Object.entries(message.properties).map(([name, value]) => [name, h("code", {}, value)]))));
+}
+
+/** @param {Transaction} txn */
+function actions({ id, topic, claiming }) {
+  /** @param {boolean} force */
+  const commit = (force) => post("txn/commit", { id, force: String(force) }).then((outcome) =>
+    outcome.claiming || outcome.duplicate ? `${capitalize(outcome.why ?? "")}.` : "The transaction was committed.");
   return [
     actionButton("Recheck", {
       title: `Recheck ${id}`,
@@ -78,11 +93,16 @@ function actions({ id, topic }) {
         + "failed. This cannot be undone.",
       run: () => post("txn/rollback", { id }).then(() => "The transaction was rolled back."),
     }),
-    actionButton("Commit", {
+    claiming ? actionButton("Force commit", {
+      title: `Force commit ${id}`, style: "danger",
+      effect: `The message is delivered to consumers of ${topic} without asking the other broker `
+        + "groups. If one of them delivers a copy, consumers get it twice. This cannot be undone.",
+      run: () => commit(true),
+    }) : actionButton("Commit", {
       title: `Commit ${id}`, style: "primary",
-      effect: `The message is delivered to consumers of ${topic}. Confirm first that the `
-        + "producer's local transaction succeeded. This cannot be undone.",
-      run: () => post("txn/commit", { id }).then(() => "The transaction was committed."),
+      effect: `The message is delivered to consumers of ${topic}, unless another broker group delivers `
+        + "a copy. Confirm first that the producer's local transaction succeeded. This cannot be undone.",
+      run: () => commit(false),
     }),
   ];
 }
@@ -103,5 +123,6 @@ export async function transaction({ name }) {
         ["Age", txn.age],
       ]))),
       card("Timeline", timeline(txn))),
+    messageCard(txn),
   ];
 }
