@@ -1,11 +1,13 @@
 """A half message that a client's retry stored in several broker groups is delivered once."""
 
 import json
+import unittest
 
 from cluster import wait_for
 from one_cluster import OneCluster
 from operations import call, end, send_half, wait_for_level
-from remoting import messages, read_queue
+from remoting import message_position, messages, read_queue, send_fields
+from secured import SecuredCluster
 
 A, B, C = "broker-a", "broker-b", "broker-c"
 
@@ -79,6 +81,22 @@ class Twins(OneCluster):
         self.end(B, check=True)
         self.assertEqual(self.visible(), [A, B])
 
+    def name(self, group):
+        return f"{group}:{self.halves[group]['commitLogOffset']}"
+
+    def test_an_operators_commit_claims(self):
+        self.store(A, B, C)
+        self.assertEqual(self.cluster.cli("txn", "commit", self.name(B)), "")
+        self.assertIn("duplicate", self.cluster.cli("txn", "commit", self.name(A)))
+        self.end(C)
+        self.assertEqual(self.visible(), [B])
+
+    def test_force_skips_the_claim_and_says_so(self):
+        self.store(A, B)
+        self.end(B)
+        self.assertIn("twice", self.cluster.cli("txn", "commit", "--force", self.name(A)))
+        self.assertEqual(self.visible(), [A, B])
+
     def restart(self, groups):
         for node in self.cluster.nodes:
             self.cluster.kill(node)
@@ -100,3 +118,38 @@ class Twins(OneCluster):
         self.restart(f"{A};{B};{C}")
         self.cluster.wait_ready()
         self.assertEqual(self.visible(), [C])
+
+
+class Expired(unittest.TestCase):
+    def test_an_operator_sees_the_message_and_commits_it_once(self):
+        with SecuredCluster(settings={"transactionAgeMax": 1000}) as cluster:
+            cluster.wait_ready()
+            cluster.create_topic("T", 1)
+            cluster.add_user("watcher", "Get", "Cluster:TestCluster")
+            pairs = {"UNIQ_KEY": "KEY", "TRAN_MSG": "true", "PGROUP": "P", "TAGS": "größe",
+                     "KEYS": "order-7", "note": "\x1b[2J<b>"}
+            names = {}
+            for group in (A, B):
+                with cluster.connect(group) as connection:
+                    sent = connection.send(send_fields("T", 0, pairs) | {"f": "4"}, "100 €".encode())
+                names[group] = f"{group}:{message_position(sent.fields['msgId'])}"
+            cluster.cli("txn", "commit", "--force", names[B])
+
+            def shown(**how):
+                return json.loads(cluster.cli("txn", "show", names[A], "-o", "json", **how))
+
+            wait_for("the expiry", lambda: shown()["state"] == "expired")
+            message = shown()["message"]
+            self.assertEqual((message["tag"], message["keys"], message["body"]),
+                             ("größe", "order-7", "100 €"))
+            self.assertEqual(message["properties"]["note"], pairs["note"])
+            table = cluster.cli("txn", "show", names[A])
+            self.assertRegex(table, "(?s)tag +größe\n.*keys +order-7\n.*note=.*body +100 €\n")
+            self.assertNotIn("\x1b", table)
+            hidden = shown(user="watcher")
+            self.assertNotIn("message", hidden)
+            self.assertIn("Sub or Get", hidden["messageError"])
+
+            self.assertIn("duplicate", cluster.cli("txn", "commit", names[A]))
+            with cluster.connect(A) as connection:
+                self.assertEqual(read_queue(connection, "T", 0), [])

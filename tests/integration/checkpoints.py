@@ -1,0 +1,48 @@
+"""Transactions as Flink's sink makes them: it stores the half messages of a checkpoint, and then
+commits all at once, one way and with fromTransactionCheck=true."""
+
+import json
+
+from cluster import wait_for
+from remoting import ONEWAY, RESPONSE, encode, message_position, send_fields
+
+WINDOW = 500
+
+
+def signed(connection, fields, body=b""):
+    return connection.sign(fields, body) if hasattr(connection, "sign") else fields
+
+
+def store_halves(connection, topic, keys):
+    """Each key is also its body. Returns the fields of each commit."""
+    commits = []
+    for at in range(0, len(keys), WINDOW):
+        window, frames = keys[at:at + WINDOW], {}
+        for number, key in enumerate(window):
+            fields = send_fields(topic, 0, {"UNIQ_KEY": key, "TRAN_MSG": "true", "PGROUP": "P"})
+            frames[number] = encode(310, signed(connection, fields | {"f": "4"}, key.encode()),
+                                    key.encode(), number)
+        connection.send_raw(b"".join(frames.values()))
+        responses = {}
+        while len(responses) < len(window):
+            frame = connection.receive()
+            if frame.flag & RESPONSE:
+                assert frame.code == 0, frame.remark
+                responses[frame.opaque] = frame.fields
+        commits += [{"producerGroup": "P", "tranStateTableOffset": fields["queueOffset"],
+                     "commitLogOffset": str(message_position(fields["msgId"])),
+                     "commitOrRollback": "8", "fromTransactionCheck": "true"}
+                    for _, fields in sorted(responses.items())]
+    return commits
+
+
+def commit_frames(connection, commits):
+    return b"".join(encode(37, signed(connection, fields), flag=ONEWAY) for fields in commits)
+
+
+def wait_decided(connections, seconds):
+    def decided():
+        return not any(json.loads(connection.invoke(7100).body)["counters"]["pending"]
+                       for connection in connections)
+
+    wait_for("all transactions to be decided", decided, seconds)
