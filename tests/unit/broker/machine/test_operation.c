@@ -85,7 +85,7 @@ static void expire_and_settle_are_as_the_golden_files(void **state)
     (void)state;
     struct buf entry = {0};
     entry_begin(&entry);
-    entry_put_expire(&entry, &(struct operation_expire){position, true});
+    entry_put_expire(&entry, &(struct operation_expire){position, true, HALT_NONE});
     check(&entry, "machine/entry_expire.hex", operations);
     assert_true(operations[0].expire.half_position == position);
     assert_true(operations[0].expire.age);
