@@ -77,6 +77,7 @@ enum status nameserver_query_data_version(struct request *request);
 enum status nameserver_route(struct request *request);
 enum status nameserver_cluster_info(struct request *request);
 enum status nameserver_member_group(struct request *request);
+enum status nameserver_broker_kind(struct request *request);
 enum status nameserver_topic_list(struct request *request);
 enum status nameserver_topics_by_cluster(struct request *request);
 enum status nameserver_system_topics(struct request *request);

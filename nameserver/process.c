@@ -1,5 +1,6 @@
 /* Which request goes to which handler, and how a handler's status becomes an answer. */
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 #include "nameserver/nameserver_internal.h"
 
@@ -17,6 +18,7 @@ static const struct route routes[] = {
     {REQUEST_QUERY_DATA_VERSION, ACCESS_NODE, nameserver_query_data_version},
     {REQUEST_GET_BROKER_CLUSTER_INFO, ACCESS_OPEN, nameserver_cluster_info},
     {REQUEST_GET_BROKER_MEMBER_GROUP, ACCESS_OPEN, nameserver_member_group},
+    {REQUEST_RAFTMQ_BROKER_KIND, ACCESS_NODE, nameserver_broker_kind},
     {REQUEST_GET_ALL_TOPIC_LIST_FROM_NAMESERVER, ACCESS_OPEN, nameserver_topic_list},
     {REQUEST_GET_TOPICS_BY_CLUSTER, ACCESS_OPEN, nameserver_topics_by_cluster},
     {REQUEST_GET_SYSTEM_TOPIC_LIST_FROM_NS, ACCESS_OPEN, nameserver_system_topics},

@@ -61,6 +61,23 @@ enum status nameserver_member_group(struct request *request)
     return status;
 }
 
+/* Every release of raftmq registers its client address as its HA address; Apache's brokers have a
+ * port for that. */
+enum status nameserver_broker_kind(struct request *request)
+{
+    struct slice broker;
+    struct slice address = {0};
+    struct slice ha_address = {0};
+    enum status status = command_text(request->command, "brokerName", NAME_MAX_SIZE, &broker);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    (void)route_table_master(request->nameserver->routes, broker, &address, &ha_address);
+    command_add(request->response, "foreign",
+                slice_text(slice_equals(address, ha_address) ? "false" : "true"));
+    return address.size > 0 ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
 static enum status topics(struct request *request, enum topic_filter filter, struct slice cluster)
 {
     route_table_topics(request->nameserver->routes, filter, cluster, &request->nameserver->body);

@@ -86,8 +86,8 @@ void route_table_expire(struct route_table *table, uint64_t now_ms);
 bool route_table_version(const struct route_table *table, struct slice address,
                          struct data_version *version);
 
-/* The address with id 0 of a broker and its HA address; false if it has none. Borrows until the
- * table changes. */
+/* The address with id 0 of a broker and its HA address; false if it has none, and then those of its
+ * lowest id, if any. Borrows until the table changes. */
 bool route_table_master(const struct route_table *table, struct slice broker, struct slice *address,
                         struct slice *ha_address);
 

@@ -64,6 +64,8 @@ enum {
     REQUEST_RAFTMQ_TXN_CLAIM = 7160,
     /* ext target. Response: ext clock, commits and lostUntil of that group's log. */
     REQUEST_RAFTMQ_TXN_CLOCK = 7161,
+    /* To a nameserver; ext brokerName. Response: ext foreign, true unless raftmq registered it. */
+    REQUEST_RAFTMQ_BROKER_KIND = 7162,
 };
 
 /* Of forwarded commands: the forwarder's number of the client's connection, and its ip:port. */

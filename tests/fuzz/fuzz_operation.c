@@ -42,6 +42,23 @@ static void encode_for_consumers(const struct operation *operation, struct buf *
     }
 }
 
+static void encode_for_claims(const struct operation *operation, struct buf *entry)
+{
+    switch (operation->type) {
+    case OPERATION_CLAIM:
+        entry_put_claim(entry, &operation->claim);
+        return;
+    case OPERATION_PEER:
+        entry_put_peer(entry, &operation->peer);
+        return;
+    case OPERATION_RESOLVE:
+        entry_put_resolve(entry, &operation->resolve);
+        return;
+    default:
+        encode_for_consumers(operation, entry);
+    }
+}
+
 static void encode(const struct operation *operation, struct buf *entry)
 {
     size_t begin;
@@ -103,17 +120,8 @@ static void encode(const struct operation *operation, struct buf *entry)
     case OPERATION_RECALL:
         entry_put_recall(entry, &operation->recall);
         return;
-    case OPERATION_CLAIM:
-        entry_put_claim(entry, &operation->claim);
-        return;
-    case OPERATION_PEER:
-        entry_put_peer(entry, &operation->peer);
-        return;
-    case OPERATION_RESOLVE:
-        entry_put_resolve(entry, &operation->resolve);
-        return;
     default:
-        encode_for_consumers(operation, entry);
+        encode_for_claims(operation, entry);
     }
 }
 

@@ -197,6 +197,9 @@ class ForeignBrokers(unittest.TestCase):
     def test_one_that_ignores_unknown_requests_abstains(self):
         self.delivers_beside(lambda code: 0 if code < 7000 else None)
 
+    def test_one_that_hangs_abstains(self):
+        self.delivers_beside(lambda code: None)
+
 
 class Floods(unittest.TestCase):
     def test_halves_that_a_producer_may_not_decide_do_not_hide_its_own(self):

@@ -228,29 +228,53 @@ static void ask_clock(struct errand *errand)
     ports->ask_peer(ports->context, errand->host, &request, on_clock, errand);
 }
 
+/* Ends a probe of a group that may not be raftmq. */
+static void identify(struct errand *errand, enum peer_kind evidence)
+{
+    struct peer_groups *groups = errand->groups;
+    struct peer_group *group = peer_groups_find(groups, name_slice(&errand->name));
+    if (group == NULL) {
+        free(errand);
+        return;
+    }
+    if (evidence == PEER_FOREIGN && group->kind == PEER_UNKNOWN && group->may_hold) {
+        log_info(groups->broker->log, "a broker is not raftmq and takes no part in claims",
+                 "broker=%s", group->name.text);
+    }
+    if (evidence != PEER_UNKNOWN && group->kind != PEER_RAFTMQ) {
+        group->kind = evidence;
+    }
+    if (group->kind != PEER_FOREIGN) {
+        ask_clock(errand); // Also after silence: a group may take only the connections of nodes.
+        return;
+    }
+    group->foreign = errand->host;
+    probe_end(groups, group, FOREIGN_PERIOD_MS);
+    free(errand);
+}
+
+static void on_registered_kind(void *context, const struct command *response)
+{
+    bool foreign = false;
+    bool told = response != NULL && response->code == RESPONSE_SUCCESS &&
+                command_bool(response, "foreign", &foreign) == STATUS_OK;
+    identify(context, told && foreign ? PEER_FOREIGN : PEER_UNKNOWN);
+}
+
 static void on_identity(void *context, const struct command *response)
 {
     struct errand *errand = context;
-    struct peer_groups *groups = errand->groups;
-    struct peer_group *group = peer_groups_find(groups, name_slice(&errand->name));
-    bool silent = response == NULL || response->code == RESPONSE_SYSTEM_BUSY;
-    if (group == NULL) {
-        free(errand);
-    } else if (!silent && response->code == RESPONSE_SERVICE_NOT_AVAILABLE) {
-        group->kind = PEER_RAFTMQ;
-        ask_clock(errand);
-    } else if (group->kind == PEER_RAFTMQ || (silent && group->kind == PEER_UNKNOWN)) {
-        ask_clock(errand); // A raftmq group may take only the connections of nodes.
-    } else {
-        if (group->kind != PEER_FOREIGN && group->may_hold) {
-            log_info(groups->broker->log, "a broker is not raftmq and takes no part in claims",
-                     "broker=%s", group->name.text);
-        }
-        group->kind = PEER_FOREIGN;
-        group->foreign = errand->host;
-        probe_end(groups, group, FOREIGN_PERIOD_MS);
-        free(errand);
+    if (response != NULL && response->code != RESPONSE_SYSTEM_BUSY) {
+        identify(errand,
+                 response->code == RESPONSE_SERVICE_NOT_AVAILABLE ? PEER_RAFTMQ : PEER_FOREIGN);
+        return;
     }
+    // Silence proves nothing, but raftmq's nameserver knows who has registered.
+    const struct broker_ports *ports = errand->groups->broker->ports;
+    struct command request;
+    command_init_request(&request, REQUEST_RAFTMQ_BROKER_KIND, 0);
+    command_add(&request, "brokerName", name_slice(&errand->name));
+    ports->ask_nameserver(ports->context, &request, on_registered_kind, errand);
 }
 
 /* Every release of raftmq rejects a request that poses as relayed with SERVICE_NOT_AVAILABLE, ahead

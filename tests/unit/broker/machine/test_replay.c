@@ -92,7 +92,7 @@ static void put_decision(struct generator *generator, struct driver *driver)
     enum decision decision = below(generator, 3) == 0 ? DECISION_ROLLBACK : DECISION_COMMIT;
     switch (below(generator, 8)) {
     case 0:
-        entry_put_expire(&driver->entry, &(struct operation_expire){position, false});
+        entry_put_expire(&driver->entry, &(struct operation_expire){.half_position = position});
         break;
     case 1:
         decision = below(generator, 2) == 0 ? DECISION_RECHECK : decision;

@@ -19,17 +19,16 @@ static void store_twins_with_clock_ahead(uint64_t ms)
     twins.other.half = make_half(twins.other.pipe, "AHEAD");
 }
 
-/* Opens a claim that ends the other twin and then waits, since no nameserver responds. */
-static void end_the_other_twin(void)
+/* Opens a claim that ends the other twin, loses the response, and deletes the topic here. */
+static void lose_the_topic_in_mid_claim(void)
 {
-    struct harness_replica *own = twins.own.pipe->replica;
-    const char *route = own->route;
-    own->route = NULL;
+    twins.muted = true;
     assert_int_equal(commit_by_check(), 0);
-    assert_shown("waiting for a nameserver");
     assert_int_equal(end_half(twins.other.pipe, &twins.other.half, "8", "P"), 0);
     assert_int_equal(visible(&twins.other), 0);
-    own->route = route;
+    delete_topic(&twins.own);
+    twins.muted = false;
+    twins_advance(6000);
 }
 
 static void a_twin_committed_long_ago_is_found(void **state)
@@ -85,6 +84,9 @@ static void a_silent_nameserver_names_no_peers(void **state)
     twins.own.pipe->replica->route = NULL;
     assert_int_equal(commit_by_check(), 0);
     assert_shown(DUPLICATE);
+    twins.own.half = make_half(twins.own.pipe, "WITHOUT A TWIN");
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown("waiting for a nameserver");
 }
 
 static void a_commit_outlives_its_topic(void **state)
@@ -160,22 +162,25 @@ static void doubt_is_judged_by_the_other_groups_log_time(void **state)
 static void a_claim_without_its_topic_expires_and_resumes(void **state)
 {
     (void)state;
-    end_the_other_twin();
-    delete_topic(&twins.own);
-    twins_advance(3000);
+    lose_the_topic_in_mid_claim();
     assert_shown(EXPIRED);
     assert_shown("its topic was deleted");
+    struct command response;
+    struct message message;
+    harness_send(twins.own.pipe, 33, 6, 0, slice_of(NULL, 0), "offset", twins.own.half.position,
+                 NULL);
+    assert_true(harness_receive(twins.own.pipe, &response));
+    harness_message(response.body, &message);
+    assert_true(slice_equals_text(message.body, "pay 100"));
     make_half(twins.own.pipe, "CREATES THE TOPIC");
     twins_advance(3000);
     assert_int_equal(visible(&twins.own), 1);
 }
 
-static void a_claim_without_its_topic_says_so_at_level_2(void **state)
+static void a_claim_without_its_topic_says_so(void **state)
 {
     (void)state;
-    end_the_other_twin();
-    delete_topic(&twins.own);
-    twins_advance(3000);
+    lose_the_topic_in_mid_claim();
     assert_shown("its topic was deleted");
     make_half(twins.own.pipe, "CREATES THE TOPIC");
     twins_advance(5000);
@@ -238,7 +243,7 @@ int main(void)
         AT_LEVEL_2(a_lost_commit_leaves_the_claim_to_an_operator),
         AT_LEVEL_2(doubt_is_judged_by_the_other_groups_log_time),
         AT_LEVEL_3(a_claim_without_its_topic_expires_and_resumes),
-        AT_LEVEL_2(a_claim_without_its_topic_says_so_at_level_2),
+        AT_LEVEL_2(a_claim_without_its_topic_says_so),
         AT_LEVEL_2(slow_searches_keep_their_progress),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

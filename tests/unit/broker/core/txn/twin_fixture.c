@@ -66,7 +66,7 @@ void twins_advance(uint64_t ms)
         harness_advance(twins.other.harness, STEP_MS);
         harness_run_store_jobs(other);
         while (harness_receive(link_pipe, &response)) {
-            end_calls(&response, 0);
+            end_calls(twins.muted ? NULL : &response, 0);
         }
         end_calls(NULL, twins.own.harness->now_ms);
     }

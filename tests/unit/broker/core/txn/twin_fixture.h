@@ -15,6 +15,7 @@ struct twins {
     struct side own;
     struct side other;
     int32_t other_code; /* Not 0: `other` responds with this. */
+    bool muted;         /* The responses of `other` are lost. */
     bool slow_store;    /* `other` reads its store once in each step of time. */
 };
 extern struct twins twins;
