@@ -1,4 +1,4 @@
-"""Claims where groups are configured separately, share a route with Apache's brokers, or are flooded."""
+"""Claims between separately configured groups, beside Apache's brokers, and under floods."""
 
 import contextlib
 import json
@@ -104,7 +104,8 @@ class ByRoute(unittest.TestCase):
         self.cluster.kill(2)
         self.cluster.kill(1)
         self.cluster.start(1)
-        wait_for("the route", lambda: self.cluster.routed_leader(A) and not self.cluster.routed_leader(B))
+        wait_for("the route", lambda: self.cluster.routed_leader(A)
+                 and not self.cluster.routed_leader(B))
         commit(self.cluster, A, twin, check=True)
         self.wait_reason(twin, f"waiting for broker group {B}")
         self.assertIn(f"waiting for broker group {B}", self.cluster.cli("cluster", "status"))
@@ -149,7 +150,7 @@ class ByRoute(unittest.TestCase):
 
 @contextlib.contextmanager
 def apache_broker(cluster, name, respond):
-    """Stands in for one with the topic T. `respond` maps a request code to a response code or None."""
+    """A stand-in with the topic T. `respond` maps a request code to a response code or None."""
     def serve(peer):
         connection = Connection.__new__(Connection)
         connection.socket = peer
@@ -166,7 +167,8 @@ def apache_broker(cluster, name, respond):
 
     topics = {topic: {"topicName": topic, "readQueueNums": 1, "writeQueueNums": 1, "perm": 6}
               for topic in ("T", name)}
-    with socket.create_server(("127.0.0.1", 0)) as listener, cluster.open(cluster.namesrv) as nameserver:
+    with (socket.create_server(("127.0.0.1", 0)) as listener,
+          cluster.open(cluster.namesrv) as nameserver):
         threading.Thread(target=accept, daemon=True).start()
         call(nameserver, 103, {"filterServerList": [], "topicConfigSerializeWrapper": {
                  "dataVersion": {"counter": 1, "timestamp": 1}, "topicConfigTable": topics}},
@@ -186,7 +188,7 @@ class ForeignBrokers(unittest.TestCase):
             with apache_broker(cluster, "apache", respond):
                 half = store(cluster, A)
                 commit(cluster, A, half, check=True)
-                wait_for("the delivery", lambda: shown(cluster, A, half)["state"] == "committed", 20)
+                wait_for("the delivery", lambda: shown(cluster, A, half)["state"] == "committed")
             half = store(cluster, A, "AFTER IT HAS GONE")
             commit(cluster, A, half, check=True)
             wait_for("the delivery", lambda: shown(cluster, A, half)["state"] == "committed")
@@ -224,14 +226,15 @@ class Floods(unittest.TestCase):
         with SecuredCluster(settings=settings) as cluster, contextlib.ExitStack() as stack:
             cluster.wait_ready()
             cluster.create_topic("T", 1)
-            connections = [stack.enter_context(cluster.open(
-                cluster.address(cluster.wait_leader(group), group), 60)) for group in cluster.group_names]
+            leaders = [cluster.address(cluster.wait_leader(group), group)
+                       for group in cluster.group_names]
+            connections = [stack.enter_context(cluster.open(leader, 60)) for leader in leaders]
             keys = [f"{number:032X}" for number in range(count)]
             # Every tenth record of a group has a twin in the next one.
             commits = [commit_frames(connection, store_halves(
                 connection, "T", keys[place::3] + keys[(place + 1) % 3::30]))
                 for place, connection in enumerate(connections)]
-            for connection, frames in zip(connections, commits):
+            for connection, frames in zip(connections, commits, strict=True):
                 connection.send_raw(frames)
             wait_decided(connections, 120)
             bodies = [message.body.decode() for connection in connections
