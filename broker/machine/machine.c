@@ -265,6 +265,9 @@ static void consumer_operation_apply(struct machine *machine, const struct opera
     case OPERATION_RENEW:
         apply_invisible(machine, &operation->invisible, result);
         return;
+    case OPERATION_RELEASE:
+        apply_release(machine, &operation->release, result);
+        return;
     case OPERATION_DEAD_LETTER:
         apply_dead_letter(machine, operation, result);
         return;

@@ -369,6 +369,9 @@ bool machine_offset_find(const struct machine *machine, struct slice group, stru
 /* The same if it was reset and its consumers have not taken note yet; else false. */
 bool machine_offset_held(const struct machine *machine, struct slice group, struct slice topic,
                          int32_t queue_id, int64_t *offset);
+/* In how many of the topic's read queues the group has an offset. */
+uint32_t machine_offset_count(const struct machine *machine, struct slice group,
+                              const struct topic *topic);
 /* All topics for which a group has offsets: calls visit for each (group, topic, queue). */
 void machine_offsets_visit(const struct machine *machine,
                            void (*visit)(void *context, struct slice group, struct slice topic,
@@ -389,14 +392,18 @@ bool machine_lock_find(const struct machine *machine, struct slice group, struct
 bool machine_group_holds_lock(const struct machine *machine, struct slice group, uint64_t now_ms);
 bool machine_has_locks(const struct machine *machine);
 
+/* The pop_ms of a message whose last delivery was released. No handle can name it. */
+#define POP_RELEASED UINT64_MAX
+
 /* A message that a group has popped and not acknowledged. */
 struct machine_popped {
     int64_t offset;
-    uint64_t pop_ms; /* Of its last delivery. */
+    uint64_t pop_ms; /* Of its last delivery, or POP_RELEASED. */
     uint64_t due_ms; /* From then on it may be delivered again. */
     uint64_t first_pop_ms;
     uint32_t repeats; /* Deliveries but the first. */
     uint64_t attempt; /* Of its last delivery, as in struct operation_pop. */
+    uint32_t excused; /* Deliveries behind an ordered message that failed, which are no attempts. */
 };
 /* One of them; false if it is not. Tests alone ask. */
 bool machine_popped_find(const struct machine *machine, struct slice group, struct slice topic,
@@ -406,6 +413,11 @@ bool machine_popped_find(const struct machine *machine, struct slice group, stru
 uint32_t machine_popped_due(const struct machine *machine, struct slice group, struct slice topic,
                             int32_t queue_id, uint64_t now_ms, uint32_t max,
                             struct machine_popped *out);
+/* The same by rising offset, without those that RELEASE marked with another origin. Takes time in
+ * proportion to the queue's unacknowledged messages. */
+uint32_t machine_popped_due_for(const struct machine *machine, struct slice group,
+                                struct slice topic, int32_t queue_id, uint64_t origin,
+                                uint64_t now_ms, uint32_t max, struct machine_popped *out);
 /* What an ordered pop must deliver before new messages: the lowest unacknowledged offsets, rising,
  * at most max. False if the queue is blocked by a delivery of another attempt. */
 bool machine_popped_in_order(const struct machine *machine, const struct operation_pop *pop,
@@ -416,6 +428,12 @@ bool machine_popped_in_order(const struct machine *machine, const struct operati
 static inline bool pop_same_attempt(uint64_t attempt, uint64_t earlier)
 {
     return attempt > POP_ORDERED_NO_ID && attempt == earlier;
+}
+
+/* Whether a pop of this attempt is one more delivery of the message, and not its last one again. */
+static inline bool pop_is_retry(uint64_t attempt, const struct machine_popped *popped)
+{
+    return popped->pop_ms != POP_RELEASED && !pop_same_attempt(attempt, popped->attempt);
 }
 
 /* Is any of a topic due? */

@@ -512,6 +512,8 @@ void apply_ack(struct machine *machine, const struct operation_ack *ack,
                struct operation_result *result);
 void apply_dead_letter(struct machine *machine, const struct operation *operation,
                        struct operation_result *result);
+void apply_release(struct machine *machine, const struct operation_release *release,
+                   struct operation_result *result);
 void apply_invisible(struct machine *machine, const struct operation_invisible *invisible,
                      struct operation_result *result);
 /* Messages of a queue before this offset are gone. */

@@ -54,7 +54,8 @@ enum operation_type {
     OPERATION_RENEW = 31,            /* INVISIBLE that keeps the delivery's handle valid. */
     OPERATION_USER_PUT = 32,         /* Replaces or deletes a user with its policies. */
     OPERATION_PEER = 33,             /* Level 3: what is known of another broker group. */
-    OPERATION_LAST = OPERATION_PEER,
+    OPERATION_RELEASE = 47,          /* Level 3: a popped message did not reach a consumer. */
+    OPERATION_LAST = OPERATION_RELEASE,
 };
 
 /* A log that is applied again must come to what it came to at first: so a new meaning is a new
@@ -325,6 +326,12 @@ struct operation_invisible {
     bool keep_handle;      /* RENEW. */
 };
 
+/* Ends a delivery so that it does not count as an attempt. */
+struct operation_release {
+    struct operation_invisible invisible; /* When the message is due; keep_handle is unused. */
+    uint64_t origin; /* In a retry topic, a hash of the message's original topic; else 0. */
+};
+
 /* Stores the message and ends the delivery, both or neither. Body: u32 size of a map like ACK's
  * with one delivery, that map, one stored message. */
 struct operation_dead_letter {
@@ -390,6 +397,7 @@ struct operation {
         struct operation_pop pop;
         struct operation_ack ack;
         struct operation_invisible invisible;
+        struct operation_release release;
         struct operation_mode_put mode_put;
     };
 };
@@ -430,6 +438,7 @@ void entry_put_recall(struct buf *entry, const struct operation_recall *recall);
 void entry_put_pop(struct buf *entry, const struct operation_pop *pop);
 void entry_put_ack(struct buf *entry, const struct operation_ack *ack);
 void entry_put_invisible(struct buf *entry, const struct operation_invisible *invisible);
+void entry_put_release(struct buf *entry, const struct operation_release *release);
 void entry_put_mode_put(struct buf *entry, const struct operation_mode_put *put);
 
 /* How many operations are in it (the ordinal of the next). */

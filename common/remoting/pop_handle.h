@@ -24,6 +24,14 @@ enum { POP_KIND_REPLAYED = '3' };
 /* In a response to a pop or notification: the group's retry topic has messages to pop. */
 #define POP_FIELD_REPLAYED "hasReplayed"
 
+/* In a pop of a retry topic: the topic whose messages the consumer wants. With
+ * POP_FIELD_UNDELIVERED: the topic that the message belongs to. */
+#define POP_FIELD_ORIGIN "originTopic"
+
+/* In CHANGE_MESSAGE_INVISIBLETIME: no consumer has seen the message. From feature level 3 it is
+ * then visible at once, and the delivery is no attempt. Below that, invisibleTime applies. */
+#define POP_FIELD_UNDELIVERED "undelivered"
+
 struct pop_handle {
     int64_t offset_first;
     uint64_t pop_ms;

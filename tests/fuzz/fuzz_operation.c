@@ -21,6 +21,9 @@ static void encode_for_consumers(const struct operation *operation, struct buf *
     case OPERATION_ACK:
         entry_put_ack(entry, &operation->ack);
         return;
+    case OPERATION_RELEASE:
+        entry_put_release(entry, &operation->release);
+        return;
     case OPERATION_RENEW:
     case OPERATION_INVISIBLE:
         entry_put_invisible(entry, &operation->invisible);

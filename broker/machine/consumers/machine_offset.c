@@ -343,6 +343,17 @@ bool machine_offset_find(const struct machine *machine, struct slice group, stru
     return true;
 }
 
+uint32_t machine_offset_count(const struct machine *machine, struct slice group,
+                              const struct topic *topic)
+{
+    const struct offset_row *row = row_find(machine, group, name_slice(&topic->name));
+    uint32_t count = 0;
+    for (int32_t id = 0; row != NULL && id < topic->read_queue_count; id++) {
+        count += row_at(row, id) != OFFSET_NONE;
+    }
+    return count;
+}
+
 bool machine_offset_held(const struct machine *machine, struct slice group, struct slice topic,
                          int32_t queue_id, int64_t *offset)
 {

@@ -5,6 +5,7 @@
  * delivery is named by (group, topic, queue, offset, time): one that is no longer the last of its
  * message can do nothing. Places hang off their topic, so that they move with its queues. */
 #include "broker/machine/consumers/machine_popped.h"
+#include "common/base/feature_level.h"
 
 /* Which of the offsets were popped before: those below, [0, *again). False if one is out of order,
  * not in the queue, not popped, or not due. */
@@ -90,6 +91,27 @@ static bool is_to_pull(const struct machine *machine, const struct operation *op
            machine_told_to_pull(machine, operation->pop.group, operation->pop.topic);
 }
 
+static uint32_t deliveries_of(const struct popped *popped)
+{
+    return popped->repeats + (popped->pop_ms != POP_RELEASED);
+}
+
+/* An ordered consumer has not acknowledged `first`, so it never got to the messages behind it. */
+static void excuse_followers(struct machine *machine, const struct popped *first)
+{
+    if (machine->feature_level < FEATURE_LEVEL_3) {
+        return;
+    }
+    MAP_FOREACH(node, &pop_queue_of(first->place, first->queue_id)->popped)
+    {
+        struct popped *popped = CONTAINER_OF(node, struct popped, node);
+        if (popped->offset > first->offset) {
+            popped->excused = deliveries_of(popped);
+            popped_touch(machine, popped);
+        }
+    }
+}
+
 void apply_pop(struct machine *machine, const struct operation *operation,
                struct operation_result *result)
 {
@@ -113,7 +135,12 @@ void apply_pop(struct machine *machine, const struct operation *operation,
     for (uint32_t i = 0; i < pop->count; i++) {
         if (i < again) {
             struct popped *popped = popped_find(place, pop->queue_id, pop->offsets[i]);
-            popped->repeats += !pop_same_attempt(pop->attempt, popped->attempt);
+            const struct machine_popped before = popped_view(popped);
+            bool retry = pop_is_retry(pop->attempt, &before);
+            if (retry && i == 0 && pop->attempt != POP_UNORDERED) {
+                excuse_followers(machine, popped);
+            }
+            popped->repeats += retry;
             popped->attempt = pop->attempt;
             popped_deliver(machine, popped, due_ms);
         } else {
@@ -132,7 +159,8 @@ static struct popped *delivered_find(const struct machine *machine, struct slice
 {
     struct popped *popped =
         popped_find(pop_place_find(machine, group, topic), delivery->queue_id, delivery->offset);
-    return popped != NULL && popped->pop_ms == delivery->pop_ms ? popped : NULL;
+    bool held = popped != NULL && popped->pop_ms != POP_RELEASED;
+    return held && popped->pop_ms == delivery->pop_ms ? popped : NULL;
 }
 
 /* Deliveries of many messages share an operation: one that is stale does not harm the others. */
@@ -167,6 +195,24 @@ void apply_invisible(struct machine *machine, const struct operation_invisible *
     result->pop_ms = popped->pop_ms;
 }
 
+void apply_release(struct machine *machine, const struct operation_release *release,
+                   struct operation_result *result)
+{
+    const struct operation_invisible *invisible = &release->invisible;
+    struct popped *popped =
+        delivered_find(machine, invisible->group, invisible->topic, &invisible->delivery);
+    if (popped == NULL) {
+        result->status = STATUS_NOT_FOUND;
+        return;
+    }
+    ASSERT(popped->excused <= deliveries_of(popped));
+    result->status = STATUS_OK;
+    popped_deliver(machine, popped, machine->meta.clock_ms + invisible->invisible_ms);
+    popped->pop_ms = POP_RELEASED;
+    popped->excused = popped->excused < popped->repeats ? popped->excused : popped->repeats;
+    popped->origin = release->origin != 0 ? release->origin : popped->origin;
+}
+
 void apply_dead_letter(struct machine *machine, const struct operation *operation,
                        struct operation_result *result)
 {
@@ -183,9 +229,13 @@ void apply_dead_letter(struct machine *machine, const struct operation *operatio
         .offset = operation->offset + (size_t)(letter->message.data - operation->body.data),
     };
     apply_message(machine, &message, result);
-    if (result->status == STATUS_OK) {
-        popped_remove(machine, popped);
+    if (result->status != STATUS_OK) {
+        return;
     }
+    if (popped->attempt != POP_UNORDERED) {
+        excuse_followers(machine, popped);
+    }
+    popped_remove(machine, popped);
 }
 
 /* --- What takes them along ---------------------------------------------------------------- */
@@ -202,6 +252,9 @@ static void queue_drop(struct machine *machine, struct pop_place *place, int32_t
         struct popped *popped = CONTAINER_OF(node, struct popped, node);
         node = left == 1 ? NULL : CONTAINER_OF(node->order.next, struct map_node, order);
         if (popped->offset < below) {
+            if (popped->attempt != POP_UNORDERED) {
+                excuse_followers(machine, popped);
+            }
             popped_remove(machine, popped);
         }
     }

@@ -113,6 +113,11 @@ void popped_deliver(struct machine *machine, struct popped *popped, uint64_t due
     popped->pop_ms = machine->meta.clock_ms;
     heap_remove(due, &popped->due);
     heap_put(due, &popped->due, due_ms, (uint64_t)popped->offset);
+    popped_touch(machine, popped);
+}
+
+void popped_touch(struct machine *machine, struct popped *popped)
+{
     if (!list_linked(&popped->dirty)) {
         list_append(&machine->popped_dirty, &popped->dirty);
         machine->dirty_size += POPPED_DIRTY_SIZE;
@@ -187,6 +192,8 @@ enum status popped_load(struct machine *machine, struct slice key, struct slice 
     popped->first_pop_ms = row.first_pop_ms;
     popped->repeats = row.repeats;
     popped->attempt = row.attempt;
+    popped->origin = row.origin;
+    popped->excused = row.excused;
     popped->stored = true;
     return STATUS_OK;
 }
@@ -199,6 +206,8 @@ static void encode(const struct popped *popped, struct buf *out)
         .first_pop_ms = popped->first_pop_ms,
         .repeats = popped->repeats,
         .attempt = popped->attempt,
+        .origin = popped->origin,
+        .excused = popped->excused,
     };
     popped_row_encode(&row, out);
 }
@@ -242,7 +251,7 @@ uint64_t popped_hash(const struct machine *machine)
 
 /* --- Reading ------------------------------------------------------------------------------ */
 
-static struct machine_popped view_of(const struct popped *popped)
+struct machine_popped popped_view(const struct popped *popped)
 {
     return (struct machine_popped){
         .offset = popped->offset,
@@ -251,6 +260,7 @@ static struct machine_popped view_of(const struct popped *popped)
         .first_pop_ms = popped->first_pop_ms,
         .repeats = popped->repeats,
         .attempt = popped->attempt,
+        .excused = popped->excused,
     };
 }
 
@@ -262,7 +272,7 @@ bool machine_popped_find(const struct machine *machine, struct slice group, stru
     if (popped == NULL) {
         return false;
     }
-    *out = view_of(popped);
+    *out = popped_view(popped);
     return true;
 }
 
@@ -278,7 +288,29 @@ uint32_t machine_popped_due(const struct machine *machine, struct slice group, s
     }
     uint32_t count = (uint32_t)heap_find_due(&queue->due, now_ms, max, nodes);
     for (uint32_t i = 0; i < count; i++) {
-        out[i] = view_of(CONTAINER_OF(nodes[i], struct popped, due));
+        out[i] = popped_view(CONTAINER_OF(nodes[i], struct popped, due));
+    }
+    return count;
+}
+
+uint32_t machine_popped_due_for(const struct machine *machine, struct slice group,
+                                struct slice topic, int32_t queue_id, uint64_t origin,
+                                uint64_t now_ms, uint32_t max, struct machine_popped *out)
+{
+    const struct pop_queue *queue = pop_queue_of(pop_place_find(machine, group, topic), queue_id);
+    uint32_t count = 0;
+    if (queue == NULL) {
+        return 0;
+    }
+    MAP_FOREACH(node, &queue->popped)
+    {
+        const struct popped *popped = CONTAINER_OF(node, struct popped, node);
+        if (count == max) {
+            break;
+        }
+        if (popped->due.due <= now_ms && (popped->origin == 0 || popped->origin == origin)) {
+            out[count++] = popped_view(popped);
+        }
     }
     return count;
 }
@@ -301,7 +333,7 @@ bool machine_popped_in_order(const struct machine *machine, const struct operati
             return false;
         }
         if (*count < max) {
-            out[(*count)++] = view_of(popped);
+            out[(*count)++] = popped_view(popped);
         }
     }
     return true;

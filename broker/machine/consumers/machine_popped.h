@@ -16,6 +16,8 @@ struct popped {
     uint64_t pop_ms;
     uint64_t first_pop_ms;
     uint64_t attempt; /* As in struct operation_pop. */
+    uint64_t origin;  /* As in struct operation_release. */
+    uint32_t excused; /* As in struct machine_popped. */
     bool stored;      /* The store has a row for it. */
 };
 
@@ -53,6 +55,9 @@ struct popped *popped_add(struct machine *machine, struct pop_place *place, int3
                           int64_t offset, uint64_t due_ms);
 /* Now, so that it is due at due_ms. */
 void popped_deliver(struct machine *machine, struct popped *popped, uint64_t due_ms);
+/* The next checkpoint writes its row. */
+void popped_touch(struct machine *machine, struct popped *popped);
+struct machine_popped popped_view(const struct popped *popped);
 /* The last one takes its place along. */
 void popped_remove(struct machine *machine, struct popped *popped);
 

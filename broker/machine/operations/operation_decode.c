@@ -582,6 +582,8 @@ enum status operation_body_decode(struct operation *operation)
                                     &operation->pop);
     case OPERATION_ACK:
         return operation_ack_decode(body, &operation->ack);
+    case OPERATION_RELEASE:
+        return operation_release_decode(body, &operation->release);
     case OPERATION_INVISIBLE:
     case OPERATION_RENEW:
         operation->invisible.keep_handle = operation->type == OPERATION_RENEW;

@@ -14,6 +14,8 @@ WARN_UNUSED enum status operation_pop_decode(struct slice body, bool ordered,
 WARN_UNUSED enum status operation_ack_decode(struct slice body, struct operation_ack *ack);
 WARN_UNUSED enum status operation_invisible_decode(struct slice body,
                                                    struct operation_invisible *invisible);
+WARN_UNUSED enum status operation_release_decode(struct slice body,
+                                                 struct operation_release *release);
 WARN_UNUSED enum status operation_mode_put_decode(struct slice body,
                                                   struct operation_mode_put *put);
 

@@ -101,7 +101,9 @@ enum status operation_ack_decode(struct slice body, struct operation_ack *ack)
     return map_reader_end(&reader, ACK_FIELDS);
 }
 
-enum status operation_invisible_decode(struct slice body, struct operation_invisible *invisible)
+/* `origin` is NULL unless the map is RELEASE's. */
+static enum status invisible_decode(struct slice body, struct operation_invisible *invisible,
+                                    uint64_t *origin)
 {
     struct map_reader reader;
     map_reader_init(&reader, body);
@@ -123,11 +125,29 @@ enum status operation_invisible_decode(struct slice body, struct operation_invis
         case INVISIBLE_FOR:
             invisible->invisible_ms = invisible_read(&reader);
             break;
+        case INVISIBLE_ORIGIN:
+            if (origin == NULL) {
+                map_reader_fail(&reader);
+            } else {
+                *origin = map_reader_u64(&reader);
+            }
+            break;
         default:
             map_reader_fail(&reader);
         }
     }
-    return map_reader_end(&reader, INVISIBLE_FIELDS);
+    return map_reader_end(&reader, origin == NULL ? INVISIBLE_FIELDS : INVISIBLE_ORIGIN);
+}
+
+enum status operation_invisible_decode(struct slice body, struct operation_invisible *invisible)
+{
+    return invisible_decode(body, invisible, NULL);
+}
+
+enum status operation_release_decode(struct slice body, struct operation_release *release)
+{
+    *release = (struct operation_release){0};
+    return invisible_decode(body, &release->invisible, &release->origin);
 }
 
 static enum request_mode mode_read(struct map_reader *reader)

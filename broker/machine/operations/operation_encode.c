@@ -332,19 +332,35 @@ void entry_put_ack(struct buf *entry, const struct operation_ack *ack)
     entry_operation_end(entry, begin);
 }
 
-void entry_put_invisible(struct buf *entry, const struct operation_invisible *invisible)
+static void pack_invisible(struct msgpack_packer *packer,
+                           const struct operation_invisible *invisible)
 {
     ASSERT(invisible->invisible_ms <= INVISIBLE_MAX_MS);
+    put_text(packer, INVISIBLE_GROUP, invisible->group, GROUP_NAME_MAX);
+    put_text(packer, INVISIBLE_TOPIC, invisible->topic, TOPIC_NAME_DERIVED_MAX);
+    msgpack_pack_uint8(packer, INVISIBLE_DELIVERY);
+    msgpack_pack_array(packer, DELIVERY_PLACES);
+    pack_delivery(packer, &invisible->delivery);
+    put_u64(packer, INVISIBLE_FOR, invisible->invisible_ms);
+}
+
+void entry_put_invisible(struct buf *entry, const struct operation_invisible *invisible)
+{
     size_t begin = entry_operation_begin(entry, invisible->keep_handle ? OPERATION_RENEW
                                                                        : OPERATION_INVISIBLE);
     struct msgpack_packer packer = packer_of(entry);
     msgpack_pack_map(&packer, INVISIBLE_FIELDS);
-    put_text(&packer, INVISIBLE_GROUP, invisible->group, GROUP_NAME_MAX);
-    put_text(&packer, INVISIBLE_TOPIC, invisible->topic, TOPIC_NAME_DERIVED_MAX);
-    msgpack_pack_uint8(&packer, INVISIBLE_DELIVERY);
-    msgpack_pack_array(&packer, DELIVERY_PLACES);
-    pack_delivery(&packer, &invisible->delivery);
-    put_u64(&packer, INVISIBLE_FOR, invisible->invisible_ms);
+    pack_invisible(&packer, invisible);
+    entry_operation_end(entry, begin);
+}
+
+void entry_put_release(struct buf *entry, const struct operation_release *release)
+{
+    size_t begin = entry_operation_begin(entry, OPERATION_RELEASE);
+    struct msgpack_packer packer = packer_of(entry);
+    msgpack_pack_map(&packer, INVISIBLE_ORIGIN);
+    pack_invisible(&packer, &release->invisible);
+    put_u64(&packer, INVISIBLE_ORIGIN, release->origin);
     entry_operation_end(entry, begin);
 }
 

@@ -122,6 +122,7 @@ enum invisible_field {
     INVISIBLE_DELIVERY,
     INVISIBLE_FOR,
     INVISIBLE_FIELDS = INVISIBLE_FOR,
+    INVISIBLE_ORIGIN, /* RELEASE only. */
 };
 
 enum mode_put_field {

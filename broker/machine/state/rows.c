@@ -325,8 +325,13 @@ void popped_row_encode(const struct popped_row *row, struct buf *out)
     buf_put_le64(out, row->due_ms);
     buf_put_le64(out, row->first_pop_ms);
     buf_put_le32(out, row->repeats);
-    if (row->attempt != POP_UNORDERED) {
+    bool extended = row->origin != 0 || row->excused != 0;
+    if (row->attempt != POP_UNORDERED || extended) {
         buf_put_le64(out, row->attempt);
+    }
+    if (extended) {
+        buf_put_le64(out, row->origin);
+        buf_put_le32(out, row->excused);
     }
 }
 
@@ -338,9 +343,16 @@ enum status popped_row_decode(struct slice value, struct popped_row *row)
     row->first_pop_ms = take_u64(&cursor);
     row->repeats = take_u32(&cursor);
     row->attempt = POP_UNORDERED;
+    row->origin = 0;
+    row->excused = 0;
     if (cursor.bytes.size > 0) {
         row->attempt = take_u64(&cursor);
-        cursor.failed |= row->attempt == POP_UNORDERED;
+        cursor.failed |= row->attempt == POP_UNORDERED && cursor.bytes.size == 0;
+    }
+    if (cursor.bytes.size > 0) {
+        row->origin = take_u64(&cursor);
+        row->excused = take_u32(&cursor);
+        cursor.failed |= row->origin == 0 && row->excused == 0;
     }
     return finish(&cursor);
 }

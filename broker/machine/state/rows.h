@@ -82,7 +82,9 @@ struct popped_row {
     uint64_t due_ms; /* When it may be delivered again. */
     uint64_t first_pop_ms;
     uint32_t repeats; /* Deliveries but the first. */
-    uint64_t attempt; /* Stored only for an ordered pop. */
+    uint64_t attempt; /* Stored only for an ordered pop, or with the next two. */
+    uint64_t origin;  /* These two are stored only if either is not 0 (feature level 3). */
+    uint32_t excused;
 };
 void popped_row_encode(const struct popped_row *row, struct buf *out);
 WARN_UNUSED enum status popped_row_decode(struct slice value, struct popped_row *row);

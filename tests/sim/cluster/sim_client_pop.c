@@ -45,7 +45,7 @@ static struct raftmq_response *ask(const struct place *place, int32_t code,
                : NULL;
 }
 
-/* Say that it is done with, or that it is to come again soon. */
+/* Say that it is done with, or that it is to come again soon, counted or not. */
 static void end_delivery(const struct place *place, const struct delivery *delivery, bool done)
 {
     char handle[HANDLE_SIZE];
@@ -56,11 +56,17 @@ static void end_delivery(const struct place *place, const struct delivery *deliv
     snprintf(handle, sizeof handle, "%s %" PRIu64 " %s 0 0 %s %s %s", offset, delivery->pop_ms,
              place->invisible_ms, place->broker, queue_id, offset);
     const struct raftmq_property fields[] = {
-        {"consumerGroup", SIM_POPPERS}, {"topic", "plain"}, {"queueId", queue_id},
-        {"extraInfo", handle},          {"offset", offset}, {"invisibleTime", "200"},
+        {"consumerGroup", SIM_POPPERS},
+        {"topic", "plain"},
+        {"queueId", queue_id},
+        {"extraInfo", handle},
+        {"offset", offset},
+        {"invisibleTime", "200"},
+        {"undelivered", !done && sim_one_in(SIM_LOAD, 2) ? "true" : "false"},
     };
     struct raftmq_response *response =
-        ask(place, done ? REQUEST_ACK_MESSAGE : REQUEST_CHANGE_MESSAGE_INVISIBLETIME, fields, 6);
+        ask(place, done ? REQUEST_ACK_MESSAGE : REQUEST_CHANGE_MESSAGE_INVISIBLETIME, fields,
+            sizeof fields / sizeof fields[0]);
     if (response != NULL && done && response->code == RESPONSE_SUCCESS) {
         ledger_pop_acknowledged(ledger_group(slice_text(place->broker)), place->client->host->name,
                                 slice_text(SIM_POPPERS), slice_text("plain"), delivery);

@@ -65,6 +65,7 @@ void ledger_apply_pop(struct ledger_group *group, const struct operation_pop *po
 /* Ends the delivery; false if it is not the last one of a message that is due. */
 bool ledger_pop_give_up(struct ledger_group *group, const struct operation_dead_letter *letter);
 void ledger_apply_ack(struct ledger_group *group, const struct operation_ack *ack);
+void ledger_apply_release(struct ledger_group *group, const struct operation_release *release);
 void ledger_apply_invisible(struct ledger_group *group,
                             const struct operation_invisible *invisible);
 /* Messages have gone from the front of queues. */

@@ -461,6 +461,9 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
     case OPERATION_INVISIBLE:
         ledger_apply_invisible(group, &operation->invisible);
         return;
+    case OPERATION_RELEASE:
+        ledger_apply_release(group, &operation->release);
+        return;
     case OPERATION_DEAD_LETTER:
         if (ledger_pop_give_up(group, &operation->dead_letter)) {
             const struct operation message = {.body = operation->dead_letter.message};

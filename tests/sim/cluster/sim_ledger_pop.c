@@ -1,4 +1,5 @@
 /* Popped messages as the log alone decides them, and what poppers may be told of them. */
+#include "common/base/feature_level.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
 #include "tests/sim/os/sim_world.h"
 
@@ -20,7 +21,7 @@ struct popped {
 struct told {
     struct map_node by_key;
     struct buf key;
-    bool told;
+    uint32_t untold; /* Deliveries of this name that no consumer has reported yet. */
     bool acknowledged;
 };
 
@@ -120,7 +121,15 @@ static void deliver(struct ledger_group *group, const struct operation_pop *pop,
     }
     popped->pop_ms = group->clock_ms;
     popped->due_ms = group->clock_ms + pop->invisible_ms;
-    struct told *told = mem_zalloc(sizeof *told);
+    const struct delivery delivery = {pop->queue_id, offset, popped->pop_ms};
+    struct told *told = told_find(group, pop->group, pop->topic, &delivery);
+    if (told != NULL) {
+        // Released and popped again at the same log time: the new delivery has the same name.
+        told->untold++;
+        return;
+    }
+    told = mem_zalloc(sizeof *told);
+    told->untold = 1;
     place_put(&told->key, pop->group, pop->topic, pop->queue_id, offset);
     buf_put_be64(&told->key, popped->pop_ms);
     map_put(&group->deliveries, &told->by_key, buf_slice(&told->key));
@@ -174,8 +183,21 @@ void ledger_apply_invisible(struct ledger_group *group, const struct operation_i
     struct told *told = mem_zalloc(sizeof *told);
     place_put(&told->key, invisible->group, invisible->topic, delivery->queue_id, delivery->offset);
     buf_put_be64(&told->key, popped->pop_ms);
-    told->told = true; // It is with that consumer already.
-    map_put(&group->deliveries, &told->by_key, buf_slice(&told->key));
+    map_put(&group->deliveries, &told->by_key, buf_slice(&told->key)); // Its consumer has it.
+}
+
+void ledger_apply_release(struct ledger_group *group, const struct operation_release *release)
+{
+    const struct operation_invisible *invisible = &release->invisible;
+    struct popped *popped = popped_find(group, invisible->group, invisible->topic,
+                                        invisible->delivery.queue_id, invisible->delivery.offset);
+    if (group->feature_level < FEATURE_LEVEL_3) {
+        sim_violation("popped", "%s has a RELEASE below feature level 3", group->name.text);
+    }
+    if (popped != NULL && popped->pop_ms == invisible->delivery.pop_ms) {
+        popped->pop_ms = UINT64_MAX; // No handle names it.
+        popped->due_ms = group->clock_ms + invisible->invisible_ms;
+    }
 }
 
 bool ledger_pop_give_up(struct ledger_group *group, const struct operation_dead_letter *letter)
@@ -207,14 +229,14 @@ void ledger_popped(struct ledger_group *group, const char *who, struct slice con
                    struct slice topic, const struct delivery *delivery)
 {
     struct told *told = told_find(group, consumers, topic, delivery);
-    if (told == NULL || told->told) {
+    if (told == NULL || told->untold == 0) {
         sim_violation(
             "popped",
             "%s was given %" PRId64 " of %.*s/%d of %s as popped at %" PRIu64 ", which %s", who,
             delivery->offset, SLICE_ARGS(topic), delivery->queue_id, group->name.text,
             delivery->pop_ms, told == NULL ? "the log does not say" : "somebody was given before");
     }
-    told->told = true;
+    told->untold--;
 }
 
 void ledger_pop_acknowledged(struct ledger_group *group, const char *who, struct slice consumers,
