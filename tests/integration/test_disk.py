@@ -249,7 +249,7 @@ class BrimfulDisk(unittest.TestCase):
     def last_put(self, cluster, node):
         with cluster.connect("broker-a", node) as connection:
             config = json.loads(connection.invoke(351, {"topic": "more"}).body)
-        return int(config["attributes"]["message.type"])
+        return config["topicSysFlag"]
 
     def use_up_the_segment(self, cluster, connection):
         """Changes of a topic, 1 KB each, until node 1 leads no more; the last one acknowledged."""
@@ -272,10 +272,10 @@ def wait_for_reserve(disk):
 
 
 def put_topic(connection, name, number, queues=1):
-    """With an attribute of 1 KB, which is the number."""
+    """With an attribute of 1 KB. The topic's system flag is the number."""
     fields = {"topic": name, "defaultTopic": "TBW102", "readQueueNums": str(queues),
               "writeQueueNums": str(queues), "perm": "6", "topicFilterType": "SINGLE_TAG", "order": "false",
-              "attributes": f"+message.type={number:01024}"}
+              "topicSysFlag": str(number), "attributes": f"+unique.key.window={1:01024}"}
     return connection.invoke(17, fields, expect=None)
 
 

@@ -89,7 +89,8 @@ static enum status refuse_attributes(struct request *request, enum status why)
     }
     return request_fail(request, STATUS_INVALID_ARGUMENT,
                         "attributes are +key=value,-key with keys queue.type, cleanup.policy, "
-                        "message.type, reserve.time, unique.key.window (1 to %d seconds)",
+                        "message.type (NORMAL, FIFO, DELAY, TRANSACTION, MIXED or UNSPECIFIED), "
+                        "reserve.time, unique.key.window (1 to %d seconds)",
                         UNIQUE_WINDOW_MAX_S);
 }
 

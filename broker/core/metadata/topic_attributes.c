@@ -74,6 +74,19 @@ static bool is_supported(struct slice key, struct slice value)
     return true;
 }
 
+/* Source: TopicMessageType. */
+static bool is_message_type(struct slice value)
+{
+    static const char *const types[] = {"UNSPECIFIED", "NORMAL",      "FIFO",
+                                        "DELAY",       "TRANSACTION", "MIXED"};
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+        if (slice_equals_text(value, types[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum status apply_one(struct slice change, struct slice *values)
 {
     if (change.size < 2 || (change.data[0] != '+' && change.data[0] != '-')) {
@@ -97,7 +110,11 @@ static enum status apply_one(struct slice change, struct slice *values)
         return STATUS_INVALID_ARGUMENT;
     }
     // A topic keeps a value that an earlier release accepted.
-    if (adds && !is_supported(key, value) && !slice_equals(values[index], value)) {
+    bool is_new = adds && !slice_equals(values[index], value);
+    if (is_new && slice_equals_text(key, "message.type") && !is_message_type(value)) {
+        return STATUS_INVALID_ARGUMENT;
+    }
+    if (is_new && !is_supported(key, value)) {
         return STATUS_NOT_SUPPORTED;
     }
     values[index] = adds ? value : (struct slice){0};

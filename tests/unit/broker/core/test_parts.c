@@ -117,8 +117,18 @@ static void attributes_are_changed_one_by_one(void **state)
     assert_int_equal(
         topic_attributes_change(slice_text("{\"queue.type\":\"BatchCQ\"}"), batch, &next),
         STATUS_OK);
-    const char *const bad[] = {"message.type=FIFO", "+unknown=1",   "+message.type=", "+",
-                               "-unknown",          "+message.type"};
+    assert_int_equal(topic_attributes_change(slice_text("{\"message.type\":\"BOGUS\"}"),
+                                             slice_text("+message.type=BOGUS,+reserve.time=-1"),
+                                             &next),
+                     STATUS_OK);
+    const char *const bad[] = {"+message.type=BOGUS",
+                               "+message.type=fifo",
+                               "message.type=FIFO",
+                               "+unknown=1",
+                               "+message.type=",
+                               "+",
+                               "-unknown",
+                               "+message.type"};
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         buf_clear(&next);
         assert_int_equal(topic_attributes_change(none, slice_text(bad[i]), &next),
