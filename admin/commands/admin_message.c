@@ -502,8 +502,8 @@ const struct cli_command message_commands[] = {
         .arguments = "TOPIC HANDLE",
         .summary = "Cancel a timer message that is not yet due",
         .notes = "HANDLE is the recall handle that the send returned. The broker needs\n"
-                 "recallMessageEnable=true. Exit status 1 means that the message was already\n"
-                 "delivered or recalled, or that the handle is invalid.\n",
+                 "recallMessageEnable=true. A recall may be repeated. Exit status 1 means that\n"
+                 "the message's time has come, or that the handle is invalid.\n",
         .arguments_min = 2,
         .arguments_max = 2,
         .run = run_recall,

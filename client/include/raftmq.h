@@ -264,8 +264,9 @@ RAFTMQ_API enum raftmq_status raftmq_send_oneway(struct raftmq_producer *produce
 
 /* Take back a message with delay_ms or deliver_at_ms before it is delivered, by the handle of its
  * send result. With raftmq, RAFTMQ_OK means that it will never be delivered; Apache RocketMQ has
- * recorded the wish by then. RAFTMQ_REFUSED with code 604: it was delivered or recalled before, or
- * the handle is of another topic; with 16: the broker's recallMessageEnable is not set. Waits. */
+ * recorded the wish by then. It may be repeated. RAFTMQ_REFUSED with code 604: its time has come,
+ * or the handle is of another topic; with 16: the broker's recallMessageEnable is not set. Waits.
+ */
 RAFTMQ_API enum raftmq_status raftmq_recall(struct raftmq_client *client, const char *topic,
                                             const char *handle, uint64_t timeout_ms,
                                             struct raftmq_error *error);

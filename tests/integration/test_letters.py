@@ -194,7 +194,7 @@ class Letters(OneCluster):
             self.json(*send, "after", "--delay-ms", "300", "-b", "broker-a")
             gone = self.json(*send, "gone", "--delay-ms", "60000", "-b", "broker-a")
             self.cluster.cli("message", "recall", "Late", gone["recallHandle"])
-            self.cluster.cli("message", "recall", "Late", gone["recallHandle"], expect=REFUSED)
+            self.cluster.cli("message", "recall", "Late", gone["recallHandle"])
             self.cluster.cli("message", "recall", "Late", "no handle", expect=USAGE)
             self.cluster.cli("message", "recall", "Lat", gone["recallHandle"], expect=NOT_FOUND)
             level = self.json(*send, "level", "--delay-level", "1", "-b", "broker-a")

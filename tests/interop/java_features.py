@@ -235,8 +235,7 @@ class JavaRecalls:
                 client("later", "Later", "kept", "TIMER_DELAY_SEC", 5)
                 self.delayed(cluster, 2)
                 self.assertEqual(client("recall", "Later", "gone"), message_id)
-                with self.assertRaisesRegex(AgentError, "CODE: 604"):
-                    client("recall", "Later", "gone")
+                self.assertEqual(client("recall", "Later", "gone"), message_id)
                 wait_for("the other one", lambda: client.seen("kept") == 1)
                 with self.assertRaisesRegex(AgentError, "CODE: 604"):
                     client("recall", "Later", "kept")

@@ -1,13 +1,22 @@
 /* RECALL_MESSAGE (370): the sender of a timer message takes it back before it fires.
  *
- * Whether it still can is decided by apply: it is gone, or it fires, never both.
+ * Whether it still can is decided by apply: it is gone, or it fires, never both. A repeated recall
+ * succeeds too. The leader serves it, because it has applied the first one.
  * Source: RecallMessageProcessor, RecallMessageRequestHeader. */
 #include "broker/core/broker.h"
 #include "broker/core/produce/processors.h"
 #include "broker/core/produce/recall_handle.h"
+#include "broker/core/read/position_reader.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
+
+struct recalling {
+    struct reply_to to;
+    uint64_t position;
+    uint64_t deliver_ms;
+    struct buf unique_key;
+};
 
 static void on_recalled(struct broker *broker, const struct waiter *waiter,
                         const struct operation *operation, const struct operation_result *result);
@@ -39,9 +48,11 @@ static enum status propose(struct broker *broker, struct request *request, struc
     entry_put_recall(entry, &(struct operation_recall){.position = handle->position,
                                                        .topic = topic,
                                                        .unique_key = handle->unique_key});
-    struct buf *key = mem_zalloc(sizeof *key);
-    buf_put_slice(key, handle->unique_key);
-    const struct waiter waiter = {.done = on_recalled, .to = request->to, .context = key};
+    struct recalling *recalling = mem_alloc(sizeof *recalling);
+    *recalling = (struct recalling){
+        .to = request->to, .position = handle->position, .deliver_ms = handle->deliver_ms};
+    buf_put_slice(&recalling->unique_key, handle->unique_key);
+    const struct waiter waiter = {.done = on_recalled, .to = request->to, .context = recalling};
     proposer_add(&broker->proposer, &waiter);
     return STATUS_PENDING;
 }
@@ -76,22 +87,45 @@ enum status process_recall(struct broker *broker, struct request *request)
     return status;
 }
 
+static void respond(struct broker *broker, struct recalling *recalling, enum status status)
+{
+    if (status == STATUS_OK) {
+        struct command response;
+        reply_init(&response, &recalling->to, 0);
+        command_add(&response, "msgId", buf_slice(&recalling->unique_key));
+        broker_reply(broker, &recalling->to, &response);
+    } else {
+        broker_reply_status(broker, &recalling->to, status, NULL);
+    }
+    buf_close(&recalling->unique_key);
+    free(recalling);
+}
+
+/* A message that has fired or still waits can be read by its position. A recalled one cannot. */
+static void on_looked_up(struct broker *broker, void *context, enum status status, uint8_t *data,
+                         size_t size)
+{
+    (void)data;
+    (void)size;
+    if (status == STATUS_OK) {
+        respond(broker, context, STATUS_RECALL_REFUSED);
+    } else {
+        respond(broker, context, status == STATUS_NOT_FOUND ? STATUS_OK : status);
+    }
+}
+
 static void on_recalled(struct broker *broker, const struct waiter *waiter,
                         const struct operation *operation, const struct operation_result *result)
 {
-    struct buf *key = waiter->context;
+    struct recalling *recalling = waiter->context;
     (void)operation;
-    if (result->status == STATUS_OK) {
-        struct command response;
-        reply_init(&response, &waiter->to, 0);
-        command_add(&response, "msgId", buf_slice(key));
-        broker_reply(broker, &waiter->to, &response);
+    if (result->status != STATUS_NOT_FOUND) {
+        respond(broker, recalling, result->status);
+    } else if (machine_clock_ms(broker->machine) >= recalling->deliver_ms ||
+               machine_delayed_find(broker->machine, recalling->position) != NULL) {
+        respond(broker, recalling, STATUS_RECALL_REFUSED); // Fired, or another message.
     } else {
-        // Fired meanwhile, or recalled before.
-        broker_reply_status(
-            broker, &waiter->to,
-            result->status == STATUS_NOT_FOUND ? STATUS_RECALL_REFUSED : result->status, NULL);
+        // The handle's time is not enough: that of a deduplicated send is later than the true one.
+        read_position(broker, recalling->position, on_looked_up, recalling);
     }
-    buf_close(key);
-    free(key);
 }

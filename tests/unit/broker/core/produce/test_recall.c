@@ -145,7 +145,8 @@ static void what_is_recalled_in_time_is_never_seen(void **state)
     assert_true(world->handle[0] != '\0');
     harness_advance(world->harness, 1000);
     assert_int_equal(recall(world->pipe, "T", world->handle), 0);
-    assert_int_equal(recall(world->pipe, "T", world->handle), 604);
+    assert_int_equal(recall(world->pipe, "T", world->handle),
+                     0); // Its response may have been lost.
     harness_advance(world->harness, 3000);
     assert_int_equal(visible(world), 0);
     // Through a follower, too.
@@ -155,6 +156,22 @@ static void what_is_recalled_in_time_is_never_seen(void **state)
     harness_disconnect(pipe);
     harness_advance(world->harness, 3000);
     assert_int_equal(visible(world), 0);
+}
+
+/* The handle with this key and a time far ahead. */
+static const char *forge(const char *text, const char *key, struct buf *out)
+{
+    struct buf scratch = {0};
+    struct buf begun = {0};
+    struct recall_handle handle;
+    assert_true(recall_handle_parse(slice_text(text), &scratch, &handle));
+    assert_true(
+        recall_handle_begin(handle.topic, handle.broker, 9999999999999, slice_text(key), &begun));
+    buf_clear(out);
+    recall_handle_end(buf_slice(&begun), handle.position, out);
+    buf_close(&scratch);
+    buf_close(&begun);
+    return buf_text(out);
 }
 
 static void what_has_fired_or_is_anothers_stays(void **state)
@@ -169,14 +186,14 @@ static void what_has_fired_or_is_anothers_stays(void **state)
     base64url_append(&forged, slice_text("v1 T broker-b 1999999999999 U1.597"));
     assert_int_equal(recall(world->pipe, "T", buf_text(&forged)), 604);
     buf_clear(&forged);
-    base64url_append(&forged, slice_text("v1 T broker-a 9999999999999 U2.597"));
-    assert_int_equal(recall(world->pipe, "T", buf_text(&forged)), 604);
+    assert_int_equal(recall(world->pipe, "T", forge(world->handle, "U2", &forged)), 604);
     buf_clear(&forged);
     base64url_append(&forged, slice_text("v1 T broker-a 9999999999999 .597"));
     assert_int_equal(recall(world->pipe, "T", buf_text(&forged)), 604);
-    buf_close(&forged);
     harness_advance(world->harness, 2100);
     assert_int_equal(visible(world), 1);
+    assert_int_equal(recall(world->pipe, "T", forge(world->handle, "U1", &forged)), 604);
+    buf_close(&forged);
     assert_int_equal(recall(world->pipe, "T", world->handle), 604);
     assert_int_equal(visible(world), 1);
 }
