@@ -3,6 +3,7 @@
  * MessageRequestModeSerializeWrapper. */
 #include "broker/core/broker.h"
 #include "broker/core/consume/processors.h"
+#include "broker/core/metadata/auto_create.h"
 #include "common/remoting/body_pop.h"
 #include "common/remoting/names.h"
 
@@ -18,7 +19,8 @@ static enum status mode_check(struct broker *broker, struct request *request,
         return request_fail(request, STATUS_TOPIC_UNKNOWN, "topic %.*s does not exist",
                             SLICE_ARGS(wanted->topic));
     }
-    if (machine_group_find(broker->machine, wanted->group) == NULL) {
+    struct group_spec fallback;
+    if (auto_create_group(broker, wanted->group, &fallback) == NULL) {
         return request_fail(request, STATUS_GROUP_UNKNOWN, "consumer group %.*s does not exist",
                             SLICE_ARGS(wanted->group));
     }

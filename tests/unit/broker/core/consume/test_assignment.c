@@ -190,7 +190,14 @@ static void a_group_that_is_told_to_pop_gets_brokers_not_queues(void **state)
     send_message(pipe, 9, "T", "", slice_text("body"));
     harness_commit(harness);
     answer_of(pipe, 9, 0);
+    harness_leader(harness)->settings.auto_create_group = false;
     set_mode(harness, pipe, pop, 26);
+    harness_leader(harness)->settings.auto_create_group = true;
+    set_mode(harness, pipe, "{\"topic\":\"T\",\"consumerGroup\":\"New\",\"mode\":\"POP\"}", 0);
+    assert_int_equal(machine_mode_count(harness_leader(harness)->machine), 1);
+    harness_send(pipe, 207, 3, 0, slice_of(NULL, 0), "groupName", "New", NULL);
+    harness_commit(harness);
+    answer_of(pipe, 3, 0);
     join(harness, pipe, "c1");
     set_mode(harness, pipe, "{\"topic\":\"%RETRY%G\",\"consumerGroup\":\"G\",\"mode\":\"POP\"}",
              16);
