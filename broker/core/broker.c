@@ -84,6 +84,7 @@ void broker_close(struct broker *broker)
     twin_holders_free(broker->twin_holders);
     broker->twin_holders = NULL;
     channels_close(&broker->channels);
+    stale_offsets_close(&broker->stale_offsets);
     rates_close(&broker->rates);
     traffic_close(&broker->traffic);
     route_waits_close(&broker->route_waits);
@@ -300,8 +301,10 @@ static void on_queue_grown(void *context, const struct queue *queue, int64_t fir
 static void on_topic_changed(void *context, const struct topic *topic, bool deleted)
 {
     struct broker *broker = context;
-    (void)topic;
-    (void)deleted;
+    stale_offsets_on_topic_changed(broker, topic, deleted);
+    if (deleted) {
+        pulls_on_topic_deleted(&broker->pulls, topic);
+    }
     count_grown(broker); // It may be about to go.
     broker->ports->register_soon(broker->ports->context);
 }

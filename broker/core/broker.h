@@ -12,6 +12,7 @@
 #include "broker/core/config/settings.h"
 #include "broker/core/consume/pops.h"
 #include "broker/core/consume/pulls.h"
+#include "broker/core/consume/stale_offsets.h"
 #include "broker/core/manage/process_client.h"
 #include "broker/core/manage/route_waits.h"
 #include "broker/core/metadata/retention.h"
@@ -151,6 +152,7 @@ struct broker {
     struct key_searches key_searches;
     struct pulls pulls;
     struct pops pops;
+    struct stale_offsets stale_offsets;
     struct client_calls client_calls;
     struct checker checker;
     struct claimer claimer;

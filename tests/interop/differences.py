@@ -21,6 +21,13 @@ INTENDED = [
         ("repeated ack", [0, 0], [0, 208]),
     ),
     Difference(
+        "An ordered pop expires after later messages of its batch were acknowledged",
+        "delivers them again",
+        "delivers only the unacknowledged",
+        "An acknowledgement is final",
+        ("ordered pop after acks", [0, 1, 2], [0]),
+    ),
+    Difference(
         "An offset beyond the queue's end is committed",
         "stored",
         "ignored",

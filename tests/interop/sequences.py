@@ -311,6 +311,43 @@ class Session:
         receipt = pop(self.connection, step.group, step.topic, self.broker)[0].receipt
         return [call(self.connection, 200051, expect=None, **receipt).code for _ in range(2)]
 
+    def pop_in_order(self, step, acknowledged, later):
+        """Message 0 expires after others of its batch were acknowledged, or new ones have come."""
+
+        def take(**fields):
+            return pop(self.connection, step.group, step.topic, self.broker, order=True,
+                       maxMsgNums=32, **fields)
+
+        def batch(size):
+            wait_for("the index", lambda: self.size(step) == size)
+            return wait_for("a batch", lambda: take(attemptId=f"size {size} at {time.time()}"))
+
+        for _ in range(acknowledged):
+            self.send(step)
+        first, *rest = batch(1 + acknowledged)
+        for message in rest:
+            call(self.connection, 200051, **message.receipt)
+        for _ in range(later):
+            self.send(step)
+        call(self.connection, 200053, invisibleTime=1, **first.receipt)
+        return [message.queue_offset for message in batch(1 + acknowledged + later)]
+
+    def pop_all_queues(self, step):
+        self.send(step._replace(queue=1))
+        wait_for("the index", lambda: self.size(step) + self.size(step._replace(queue=1)) == 2)
+        frame = pop(self.connection, step.group, step.topic, queueId=-1, maxMsgNums=32)[0].frame
+        return [sorted(frame.fields[name].split(";")) for name in ("startOffsetInfo", "msgOffsetInfo")]
+
+    def pop_nothing(self, step):
+        step = step._replace(queue=1)
+        pop(self.connection, step.group, step.topic, queueId=1, initMode=1)
+        return self.number(14, step, setZeroIfNotFound=False)
+
+    def recall_twice(self, step):
+        fields = send_fields(step.topic, 0, {"UNIQ_KEY": "A" * 32, "TIMER_DELAY_SEC": "600"})
+        handle = self.connection.invoke(310, fields, b"later").fields["recallHandle"]
+        return [self.ask(370, step, producerGroup="P", recallHandle=handle).code for _ in range(2)]
+
 
 CORNERS = {
     "largest body": lambda s, step: s.send(step, bytes(BODY_MAX)),
@@ -362,5 +399,17 @@ CORNERS = {
     ),
     "repeated commit": Session.end_twice,
     "repeated ack": Session.ack_twice,
+    "ordered pop after acks": lambda s, step: s.pop_in_order(step, 2, 0),
+    "ordered pop with new messages": lambda s, step: s.pop_in_order(step, 0, 2),
+    "pop of two queues": Session.pop_all_queues,
+    "offset after an empty pop": Session.pop_nothing,
+    "repeated recall": Session.recall_twice,
+    "mode of a new group": lambda s, step: s.ask(
+        401, step, {"topic": step.topic, "consumerGroup": "New" + step.key, "mode": "POP"}
+    ).code,
+    "unknown message type": lambda s, step: (
+        s.create_topic(step._replace(topic="M" + step.key), attributes="+message.type=BOGUS") != 0,
+        s.exists(step._replace(topic="M" + step.key)),
+    ),
     "unknown request": lambda s, step: s.ask(9999, step).code,
 }

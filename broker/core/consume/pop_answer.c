@@ -1,5 +1,6 @@
 #include "broker/core/consume/pop_answer.h"
 
+#include "broker/core/consume/pop_release.h"
 #include "broker/core/stats/delivered.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/message.h"
@@ -17,7 +18,7 @@ struct pop_reading {
     uint64_t pop_ms;
     uint64_t invisible_ms;
     bool ordered;
-    struct pop_choice choice;
+    struct pop_batch batch;
 };
 
 static const char *remark_of(int32_t code)
@@ -34,37 +35,60 @@ static const char *remark_of(int32_t code)
     }
 }
 
-/* orderCountInfo: the earlier deliveries of each message, then their minimum for older clients. */
-static void put_order_counts(const struct pop_choice *choice, struct buf *out)
+/* Each list has items "0 QUEUE VALUE", separated by semicolons. */
+struct queue_lists {
+    struct buf start;
+    struct buf offsets;
+    struct buf
+        counts; /* Earlier deliveries of each message, then their minimum for older clients. */
+};
+
+static void put_queue(const struct pop_message *messages, uint32_t count, struct queue_lists *lists)
 {
+    const char *separator = lists->start.size == 0 ? "" : ";";
+    int32_t queue_id = messages[0].queue_id;
     uint32_t least = UINT32_MAX;
-    for (uint32_t i = 0; i < choice->count; i++) {
-        const struct pop_message *message = &choice->messages[i];
-        buf_printf(out, "0 qo%d%%%" PRId64 " %u;", choice->queue_id, message->ref.queue_offset,
-                   message->repeats);
-        least = message->repeats < least ? message->repeats : least;
+    buf_printf(&lists->start, "%s0 %d %" PRId64, separator, queue_id, messages[0].ref.queue_offset);
+    buf_printf(&lists->offsets, "%s0 %d ", separator, queue_id);
+    buf_put_text(&lists->counts, separator);
+    for (uint32_t i = 0; i < count; i++) {
+        int64_t offset = messages[i].ref.queue_offset;
+        buf_printf(&lists->offsets, "%s%" PRId64, i == 0 ? "" : ",", offset);
+        buf_printf(&lists->counts, "0 qo%d%%%" PRId64 " %u;", queue_id, offset,
+                   messages[i].repeats);
+        least = messages[i].repeats < least ? messages[i].repeats : least;
     }
-    buf_printf(out, "0 %d %u", choice->queue_id, least);
+    buf_printf(&lists->counts, "0 %d %u", queue_id, least);
+}
+
+static void put_queues(const struct pop_batch *batch, struct queue_lists *lists)
+{
+    for (uint32_t first = 0, end = 1; end <= batch->count; end++) {
+        if (end == batch->count ||
+            batch->messages[end].queue_id != batch->messages[first].queue_id) {
+            put_queue(&batch->messages[first], end - first, lists);
+            first = end;
+        }
+    }
 }
 
 static void add_replayed(const struct broker *broker, const struct name *group,
-                         struct command *response)
+                         const struct name *topic, struct command *response)
 {
-    if (pop_replayed_waiting(broker, name_slice(group))) {
+    if (pop_replayed_waiting(broker, name_slice(group), name_slice(topic))) {
         command_add(response, POP_FIELD_REPLAYED, slice_text("true"));
     }
 }
 
 /* RocketMQ's clients want the numbers in every answer, and both lists or none. */
 static void send(struct broker *broker, const struct reply_to *to, const struct name *group,
-                 int32_t code, const struct pop_reading *reading, uint64_t rest, struct slice body)
+                 const struct name *topic, int32_t code, const struct pop_reading *reading,
+                 struct slice body)
 {
     enum { NUMBERS_SIZE = 4 * 24 };
     struct command response;
     struct buf numbers = {0};
-    struct buf start = {0};
-    struct buf offsets = {0};
-    struct buf counts = {0};
+    struct queue_lists lists = {0};
     bool ordered = reading != NULL && reading->ordered;
     buf_reserve(&numbers, NUMBERS_SIZE);
     reply_init(&response, to, code);
@@ -73,29 +97,23 @@ static void send(struct broker *broker, const struct reply_to *to, const struct 
     command_add_i64(&response, "invisibleTime",
                     reading == NULL ? 0 : (int64_t)reading->invisible_ms, &numbers);
     command_add_i64(&response, "reviveQid", ordered ? POP_REVIVE_QUEUE_ORDERED : 0, &numbers);
-    command_add_i64(&response, "restNum", (int64_t)rest, &numbers);
+    command_add_i64(&response, "restNum", reading == NULL ? 0 : (int64_t)reading->batch.rest,
+                    &numbers);
     if (reading != NULL && reading->pop_ms > 0) {
-        const struct pop_choice *choice = &reading->choice;
-        buf_printf(&start, "0 %d %" PRId64, choice->queue_id, choice->messages[0].ref.queue_offset);
-        buf_printf(&offsets, "0 %d ", choice->queue_id);
-        for (uint32_t i = 0; i < choice->count; i++) {
-            buf_printf(&offsets, "%s%" PRId64, i == 0 ? "" : ",",
-                       choice->messages[i].ref.queue_offset);
+        put_queues(&reading->batch, &lists);
+        command_add(&response, "startOffsetInfo", buf_slice(&lists.start));
+        command_add(&response, "msgOffsetInfo", buf_slice(&lists.offsets));
+        if (ordered) {
+            command_add(&response, "orderCountInfo", buf_slice(&lists.counts));
         }
-        command_add(&response, "startOffsetInfo", buf_slice(&start));
-        command_add(&response, "msgOffsetInfo", buf_slice(&offsets));
     }
-    if (ordered) {
-        put_order_counts(&reading->choice, &counts);
-        command_add(&response, "orderCountInfo", buf_slice(&counts));
-    }
-    add_replayed(broker, group, &response);
+    add_replayed(broker, group, topic, &response);
     response.body = body;
     broker_reply(broker, to, &response);
     buf_close(&numbers);
-    buf_close(&start);
-    buf_close(&offsets);
-    buf_close(&counts);
+    buf_close(&lists.start);
+    buf_close(&lists.offsets);
+    buf_close(&lists.counts);
 }
 
 static void tell(struct broker *broker, const struct pop *pop, bool some, bool full)
@@ -104,7 +122,7 @@ static void tell(struct broker *broker, const struct pop *pop, bool some, bool f
     reply_init(&response, &pop->to, RESPONSE_SUCCESS);
     command_add(&response, "hasMsg", slice_text(some ? "true" : "false"));
     command_add(&response, "pollingFull", slice_text(full ? "true" : "false"));
-    add_replayed(broker, &pop->group, &response);
+    add_replayed(broker, &pop->group, &pop->topic, &response);
     broker_reply(broker, &pop->to, &response);
 }
 
@@ -113,7 +131,7 @@ void pop_answer_none(struct broker *broker, const struct pop *pop, int32_t code)
     if (pop->purpose == POP_TO_TELL) {
         tell(broker, pop, false, code == RESPONSE_POLLING_FULL);
     } else {
-        send(broker, &pop->to, &pop->group, code, NULL, 0, slice_of(NULL, 0));
+        send(broker, &pop->to, &pop->group, &pop->topic, code, NULL, slice_of(NULL, 0));
     }
 }
 
@@ -144,13 +162,35 @@ static void put_repeated(struct slice bytes, const struct pop_message *repeated,
     buf_close(&number);
 }
 
-static uint64_t rest_of(const struct broker *broker, const struct pop_reading *reading)
+void pop_batch_add(struct pop_batch *batch, const struct broker *broker, const struct pop *pop,
+                   const struct pop_choice *choice)
 {
     const struct queue *queue =
-        machine_queue_find(broker->machine, name_slice(&reading->topic), reading->choice.queue_id);
-    return queue == NULL || queue->offset_next < reading->choice.next
-               ? 0
-               : (uint64_t)(queue->offset_next - reading->choice.next);
+        machine_queue_find(broker->machine, name_slice(&pop->topic), choice->queue_id);
+    ASSERT(batch->count + choice->count <= POP_OFFSETS_MAX);
+    for (uint32_t i = 0; i < choice->count; i++) {
+        batch->messages[batch->count] = choice->messages[i];
+        batch->messages[batch->count++].queue_id = choice->queue_id;
+    }
+    if (queue != NULL && queue->offset_next > choice->next) {
+        batch->rest += (uint64_t)(queue->offset_next - choice->next);
+    }
+}
+
+/* If this fails, the deliveries count as attempts. */
+static void release_all(struct broker *broker, const struct pop_reading *reading, uint64_t after_ms)
+{
+    for (uint32_t i = 0; reading->pop_ms > 0 && !broker->stopping && i < reading->batch.count;
+         i++) {
+        const struct pop_message *message = &reading->batch.messages[i];
+        const struct operation_release release = {
+            .invisible.group = name_slice(&reading->group),
+            .invisible.topic = name_slice(&reading->topic),
+            .invisible.delivery = {message->queue_id, message->ref.queue_offset, reading->pop_ms},
+            .invisible.invisible_ms = after_ms,
+        };
+        pop_release(broker, &release, &(struct waiter){0});
+    }
 }
 
 static void on_read(struct broker *broker, void *context, enum status status, uint8_t *data,
@@ -159,10 +199,16 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     struct pop_reading *reading = context;
     struct buf body = {0};
     size_t at = 0;
-    if (status == STATUS_OK) {
+    if (status != STATUS_OK) {
+        // They stay invisible, so that an unreadable message does not block the others.
+        release_all(broker, reading, reading->invisible_ms);
+    }
+    if (status == STATUS_OK && channels_find(&broker->channels, reading->to.channel_id) == NULL) {
+        release_all(broker, reading, 0);
+    } else if (status == STATUS_OK) {
         buf_reserve(&body, size);
-        for (uint32_t i = 0; i < reading->choice.count; i++) {
-            const struct pop_message *message = &reading->choice.messages[i];
+        for (uint32_t i = 0; i < reading->batch.count; i++) {
+            const struct pop_message *message = &reading->batch.messages[i];
             struct slice bytes = slice_of(data + at, message->ref.entry.size);
             if (message->repeats > 0) {
                 put_repeated(bytes, message, &body);
@@ -173,14 +219,14 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
         }
         if (reading->pop_ms > 0) {
             delivered_count(broker, name_slice(&reading->group), name_slice(&reading->topic),
-                            reading->choice.count, body.size);
+                            reading->batch.count, body.size);
         }
-        broker->counters.messages_out += reading->choice.count;
+        broker->counters.messages_out += reading->batch.count;
         broker->counters.bytes_out += body.size;
-        send(broker, &reading->to, &reading->group, RESPONSE_SUCCESS, reading,
-             rest_of(broker, reading), buf_slice(&body));
+        send(broker, &reading->to, &reading->group, &reading->topic, RESPONSE_SUCCESS, reading,
+             buf_slice(&body));
     } else if (status == STATUS_NOT_FOUND) {
-        send(broker, &reading->to, &reading->group, RESPONSE_PULL_NOT_FOUND, NULL, 0,
+        send(broker, &reading->to, &reading->group, &reading->topic, RESPONSE_PULL_NOT_FOUND, NULL,
              slice_of(NULL, 0)); // Cut.
     } else {
         broker_reply_status(broker, &reading->to, status, NULL);
@@ -189,21 +235,21 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     free(reading);
 }
 
-void pop_answer(struct broker *broker, const struct pop *pop, const struct pop_choice *choice,
+void pop_answer(struct broker *broker, const struct pop *pop, const struct pop_batch *batch,
                 uint64_t pop_ms)
 {
     struct message_ref refs[POP_OFFSETS_MAX];
     struct pop_reading *reading = mem_alloc(sizeof *reading);
-    ASSERT(choice->count > 0);
+    ASSERT(batch->count > 0);
     reading->to = pop->to;
     reading->group = pop->group;
     reading->topic = pop->topic;
     reading->pop_ms = pop_ms;
     reading->ordered = pop->attempt != POP_UNORDERED;
     reading->invisible_ms = pop_ms > 0 ? pop->invisible_ms : 0;
-    reading->choice = *choice;
-    for (uint32_t i = 0; i < choice->count; i++) {
-        refs[i] = choice->messages[i].ref;
+    reading->batch = *batch;
+    for (uint32_t i = 0; i < batch->count; i++) {
+        refs[i] = batch->messages[i].ref;
     }
-    read_messages(broker, refs, choice->count, on_read, reading);
+    read_messages(broker, refs, batch->count, on_read, reading);
 }

@@ -10,6 +10,11 @@ enum {
     SCAN_STEP = 64,
 };
 
+static bool at_level_3(const struct broker *broker)
+{
+    return machine_feature_level(broker->machine) >= FEATURE_LEVEL_3;
+}
+
 /* False if it cannot be read. */
 static bool entry_of(struct broker *broker, const struct queue *queue, int64_t offset,
                      struct index_entry *entry)
@@ -66,22 +71,42 @@ static uint32_t find_due(struct broker *broker, const struct pop *pop, const str
                    ? count
                    : 0;
     }
-    count = machine_popped_due(broker->machine, place.group, place.topic, queue->id, now_ms,
-                               pop->messages_max, due);
+    count = pop->origin != 0 && at_level_3(broker)
+                ? machine_popped_due_for(broker->machine, place.group, place.topic, queue->id,
+                                         pop->origin, now_ms, pop->messages_max, due)
+                : machine_popped_due(broker->machine, place.group, place.topic, queue->id, now_ms,
+                                     pop->messages_max, due);
     sort_by_offset(due, count);
     return yields_to_new(broker, pop, queue, choice, due, count) ? 0 : count;
+}
+
+/* Whether the group's retry limit is at most `retries`. */
+static bool reaches_limit(const struct broker *broker, const struct pop *pop, int64_t retries)
+{
+    const struct group *group = machine_group_find(broker->machine, name_slice(&pop->group));
+    return group != NULL && group->config.retry_max_times >= 0 &&
+           retries >= group->config.retry_max_times;
 }
 
 static bool is_exhausted(const struct broker *broker, const struct pop *pop,
                          const struct machine_popped *popped)
 {
-    const struct group *group = machine_group_find(broker->machine, name_slice(&pop->group));
-    return group != NULL && group->config.retry_max_times >= 0 &&
-           popped->repeats >= (uint32_t)group->config.retry_max_times &&
+    // Below level 3, a retry topic's counts include the pops by consumers of other topics.
+    uint32_t level = pop->origin != 0 ? FEATURE_LEVEL_3 : FEATURE_LEVEL_2;
+    return pop_is_retry(pop->attempt, popped) &&
+           reaches_limit(broker, pop, (int64_t)popped->repeats - popped->excused) &&
            pop->purpose == POP_TO_TAKE && !pop->dead_letter_failed &&
-           !pop_same_attempt(pop->attempt, popped->attempt) &&
            !topic_is_dead_letter(name_slice(&pop->topic)) &&
-           machine_feature_level(broker->machine) >= FEATURE_LEVEL_2;
+           machine_feature_level(broker->machine) >= level;
+}
+
+/* Below level 3 every delivery counts, so an ordered message saves its last one until it is first.
+ */
+static bool stays_behind(const struct broker *broker, const struct pop *pop,
+                         const struct machine_popped *popped)
+{
+    return !at_level_3(broker) && pop_is_retry(pop->attempt, popped) &&
+           reaches_limit(broker, pop, (int64_t)popped->repeats + 1);
 }
 
 /* What may come again goes first; *bytes is their size. */
@@ -92,18 +117,21 @@ static void take_due(struct broker *broker, const struct pop *pop, const struct 
     uint32_t count = find_due(broker, pop, queue, choice, due);
     for (uint32_t i = 0; i < count; i++) {
         struct index_entry entry;
-        if (!entry_of(broker, queue, due[i].offset, &entry) ||
-            (choice->count > 0 && *bytes + entry.size > broker->settings->pull_bytes_max)) {
+        bool follows = pop->attempt != POP_UNORDERED && i > 0;
+        if ((follows && stays_behind(broker, pop, &due[i])) ||
+            !entry_of(broker, queue, due[i].offset, &entry) ||
+            (choice->count > 0 && *bytes + entry.size > pop->bytes_max)) {
             return;
         }
         *bytes += entry.size;
         struct pop_message *message = &choice->messages[choice->count];
         message->ref = message_ref_of(queue, &entry, due[i].offset);
-        message->repeats = due[i].repeats + !pop_same_attempt(pop->attempt, due[i].attempt);
+        message->repeats = due[i].repeats + pop_is_retry(pop->attempt, &due[i]);
         message->last_pop_ms = due[i].pop_ms;
         message->first_pop_ms = due[i].first_pop_ms;
+        choice->retry = pop_is_retry(pop->attempt, &due[0]);
         choice->count++;
-        if (is_exhausted(broker, pop, &due[i])) {
+        if (!follows && is_exhausted(broker, pop, &due[i])) {
             choice->messages[0] = *message;
             choice->count = 1;
             choice->found = POP_DEAD_LETTER;
@@ -129,8 +157,7 @@ static void scan(struct broker *broker, const struct pop *pop, const struct queu
         for (uint32_t i = 0; i < count; i++) {
             if (tag_filter_matches(&pop->filter->tags, entries[i].tags_hash)) {
                 if (taken == choice->room ||
-                    (choice->count > 0 &&
-                     bytes + entries[i].size > broker->settings->pull_bytes_max)) {
+                    (choice->count > 0 && bytes + entries[i].size > pop->bytes_max)) {
                     return;
                 }
                 bytes += entries[i].size;
@@ -144,18 +171,25 @@ static void scan(struct broker *broker, const struct pop *pop, const struct queu
     }
 }
 
+int64_t pop_first_offset(struct broker *broker, const struct pop *pop, const struct queue *queue)
+{
+    // A group that has offsets in other queues subscribed before this one was added.
+    bool is_new = machine_offset_count(broker->machine, name_slice(&pop->group), queue->topic) == 0;
+    return pop->from_max && is_new && !queue_is_young(broker, queue) ? queue->offset_next
+                                                                     : queue->offset_first;
+}
+
 /* Where a group goes on that stands at choice->from. */
 static int64_t start_of(struct broker *broker, const struct pop *pop, const struct queue *queue,
                         int64_t from)
 {
     if (from == POP_FROM_NOWHERE) {
-        return pop->from_max && !queue_is_young(broker, queue) ? queue->offset_next
-                                                               : queue->offset_first;
+        return pop_first_offset(broker, pop, queue);
     }
     return from > queue->offset_first ? from : queue->offset_first;
 }
 
-/* A group that begins with what is there first needs no note of it. */
+/* No reason to end a wait: storing this offset is the job of pop_subscribe(). */
 static bool begins_there_anyway(const struct pop_choice *choice, const struct queue *queue)
 {
     return choice->from == POP_FROM_NOWHERE && choice->next == queue->offset_first;
@@ -169,6 +203,7 @@ void pop_look(struct broker *broker, const struct pop *pop, const struct queue *
     size_t bytes = 0;
     choice->found = POP_NOTHING;
     choice->full = false;
+    choice->retry = false;
     choice->queue_id = queue->id;
     choice->count = 0;
     choice->from = POP_FROM_NOWHERE;
@@ -180,8 +215,8 @@ void pop_look(struct broker *broker, const struct pop *pop, const struct queue *
     if (choice->found == POP_DEAD_LETTER) {
         return;
     }
-    if (pop->attempt != POP_UNORDERED && waiting > 0) {
-        // Nothing new until the last batch is acknowledged.
+    if (pop->attempt != POP_UNORDERED && waiting > choice->count) {
+        // New messages follow only a batch that holds all the unacknowledged ones.
         choice->found = choice->count > 0 ? POP_TAKE : choice->found;
         return;
     }
@@ -207,7 +242,7 @@ void pop_look(struct broker *broker, const struct pop *pop, const struct queue *
     }
 }
 
-bool pop_replayed_waiting(const struct broker *broker, struct slice group)
+bool pop_replayed_waiting(const struct broker *broker, struct slice group, struct slice origin)
 {
     struct name retry;
     if (channels_group(&broker->channels, MEMBER_CONSUMER, group) != NULL ||
@@ -218,12 +253,15 @@ bool pop_replayed_waiting(const struct broker *broker, struct slice group)
     const struct queue *queue;
     for (int32_t id = 0; (queue = machine_queue_find(broker->machine, topic, id)) != NULL; id++) {
         int64_t offset = POP_FROM_NOWHERE;
+        struct machine_popped due;
         machine_offset_find(broker->machine, group, topic, id, &offset);
-        if (offset < queue->offset_next && queue->offset_first < queue->offset_next) {
+        if ((offset < queue->offset_next && queue->offset_first < queue->offset_next) ||
+            machine_popped_due_for(broker->machine, group, topic, id, pop_origin(origin),
+                                   broker_now_ms(broker), 1, &due) > 0) {
             return true;
         }
     }
-    return machine_popped_any_due(broker->machine, group, topic, broker_now_ms(broker));
+    return false;
 }
 
 void pop_choose_sieved(const struct queue *queue, const struct sieved *sieved,

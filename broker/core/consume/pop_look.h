@@ -17,6 +17,7 @@ enum pop_found {
 
 struct pop_message {
     struct message_ref ref;
+    int32_t queue_id; /* Set in a pop_batch. */
     uint32_t repeats; /* Deliveries before this one. */
     uint64_t first_pop_ms;
     uint64_t last_pop_ms;
@@ -24,7 +25,8 @@ struct pop_message {
 
 struct pop_choice {
     enum pop_found found;
-    bool full; /* There is more, but too much is not acknowledged. */
+    bool full;  /* There is more, but too much is not acknowledged. */
+    bool retry; /* Its first message was delivered and not acknowledged. */
     int32_t queue_id;
     int64_t from;  /* Where the group stands; POP_FROM_NOWHERE. */
     int64_t start; /* Where it goes on. */
@@ -48,6 +50,8 @@ struct pop {
     struct name topic;
     int32_t queue_id; /* Negative: any. */
     uint32_t messages_max;
+    uint32_t bytes_max; /* One message may be larger. */
+    uint64_t origin;    /* pop_origin() of the topic whose retried messages it wants; 0: any. */
     uint64_t invisible_ms;
     uint64_t attempt;        /* As in struct operation_pop. */
     bool dead_letter_failed; /* Exhausted messages are delivered once more instead. */
@@ -55,14 +59,25 @@ struct pop {
     uint32_t refusals;       /* By apply, because somebody was quicker. */
     uint32_t moves;          /* Of its group, past messages that it does not want. */
     bool from_max;           /* A group that is new to the queue begins at its end. */
+    bool subscribes;         /* It has yet to store where the group begins; see pop_subscribe.h. */
     struct message_filter *filter;
 };
 
 void pop_look(struct broker *broker, const struct pop *pop, const struct queue *queue,
               struct pop_choice *choice);
 
-/* Whether the group's retry topic has messages that no registered consumer will take. */
-bool pop_replayed_waiting(const struct broker *broker, struct slice group);
+/* Where a group without an offset in this queue begins. Reads the index. */
+int64_t pop_first_offset(struct broker *broker, const struct pop *pop, const struct queue *queue);
+
+/* How the state names the original topic of a message in a retry topic; 0 for an empty name. */
+static inline uint64_t pop_origin(struct slice topic)
+{
+    return topic.size == 0 ? 0 : map_hash(topic) | 1;
+}
+
+/* Whether the group's retry topic has messages that no registered consumer will take, and that may
+ * belong to this topic. */
+bool pop_replayed_waiting(const struct broker *broker, struct slice group, struct slice origin);
 
 /* The sieve has found these messages, back to back, and looked up to offset_next. */
 void pop_choose_sieved(const struct queue *queue, const struct sieved *sieved,

@@ -3,22 +3,17 @@
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/consume/pop_answer.h"
-#include "broker/core/consume/pop_dead_letter.h"
-#include "broker/core/consume/pop_look.h"
-#include "broker/core/read/sieve.h"
+#include "broker/core/consume/pop_subscribe.h"
+#include "broker/core/consume/pop_take.h"
 #include "common/remoting/codes.h"
 
 #include <stdlib.h>
 
 enum {
-    LANE_KEY_MAX = 4 + 1 + 2 * NAME_MAX_SIZE,
-    POP_SIZE_ABOUT = 64 + 9 * POP_OFFSETS_MAX, /* In an entry, without names. */
     REFUSALS_MAX = 8,
     /* So often a pop that does not wait moves its group past what it does not want; the next one
      * goes on there. */
     MOVES_MAX = 16,
-    /* A client hears of what comes this much after its time; source: isTimeoutTooMuch(). */
-    LATE_MAX_MS = 500,
 };
 
 /* A topic at which pops are parked. */
@@ -52,21 +47,14 @@ struct parked_pop {
     struct heap_node timer;
 };
 
-/* A pop that has chosen a queue. */
-struct popping {
+/* A pop that is to look once more. */
+struct repeating {
     struct pop pop;
-    struct pop_choice choice;
     struct list again;
-    struct map_node lane;
-    uint8_t lane_key[LANE_KEY_MAX];
 };
 
-static void start(struct pops *pops, const struct pop *pop, const struct pop_choice *choice);
-static void propose(struct broker *broker, struct popping *popping);
-static void on_popped(struct broker *broker, const struct waiter *waiter,
-                      const struct operation *operation, const struct operation_result *result);
-static waiter_cb on_dead_letter;
-static void on_sieved(struct broker *broker, void *context, const struct sieved *sieved);
+static take_cb on_taken;
+static bool subscribe(struct broker *broker, const struct pop *pop);
 static void park(struct pops *pops, struct pop *pop, bool again);
 static struct pop unpark(struct pops *pops, struct parked_pop *parked);
 static void wake(struct pops *pops, struct slice topic);
@@ -85,9 +73,9 @@ void pops_close(struct pops *pops)
         message_filter_release(pop.filter);
     }
     for (struct list *node; (node = list_pop(&pops->again)) != NULL;) {
-        struct popping *popping = CONTAINER_OF(node, struct popping, again);
-        message_filter_release(popping->pop.filter);
-        free(popping);
+        struct repeating *repeating = CONTAINER_OF(node, struct repeating, again);
+        message_filter_release(repeating->pop.filter);
+        free(repeating);
     }
     ASSERT(pops->lanes.count == 0);
     heap_close(&pops->due);
@@ -97,21 +85,10 @@ void pops_close(struct pops *pops)
 
 /* --- Which queue -------------------------------------------------------------------------- */
 
-static struct slice lane_key(const struct pop *pop, int32_t queue_id, uint8_t key[LANE_KEY_MAX])
-{
-    be32_put(key, (uint32_t)queue_id);
-    key[4] = pop->group.size;
-    memcpy(key + 5, pop->group.text, pop->group.size);
-    memcpy(key + 5 + pop->group.size, pop->topic.text, pop->topic.size);
-    return slice_of(key, 5 + (size_t)pop->group.size + pop->topic.size);
-}
-
 /* Is anybody popping there? Who only looks does not mind. */
 static bool lane_busy(const struct pops *pops, const struct pop *pop, int32_t queue_id)
 {
-    uint8_t key[LANE_KEY_MAX];
-    return pop->purpose != POP_TO_SHOW &&
-           map_find(&pops->lanes, lane_key(pop, queue_id, key)) != NULL;
+    return pop->purpose != POP_TO_SHOW && pop_lane_busy(&pops->lanes, pop, queue_id);
 }
 
 static uint32_t next_turn(struct pops *pops, const struct pop *pop)
@@ -185,11 +162,13 @@ static void serve_choice(struct pops *pops, struct pop *pop, const struct pop_ch
         return;
     }
     if (pop->purpose == POP_TO_TAKE) {
-        start(pops, pop, choice);
+        pop_take(broker, &pops->lanes, pop, choice, on_taken);
         return;
     }
     if (pop->purpose == POP_TO_SHOW) {
-        pop_answer(broker, pop, choice, 0);
+        struct pop_batch batch = {0};
+        pop_batch_add(&batch, broker, pop, choice);
+        pop_answer(broker, pop, &batch, 0);
     } else {
         pop_answer_some(broker, pop);
     }
@@ -210,6 +189,8 @@ static bool attempt_pop(struct broker *broker, void *context)
     bool full;
     if (channels_find(&pops->broker->channels, pop->to.channel_id) == NULL) {
         message_filter_release(pop->filter); // It went while this was under way: take nothing.
+    } else if (pop->subscribes && subscribe(broker, pop)) {
+        return true;
     } else if (choose(pops, pop, attempt->turn, &choice, &full)) {
         serve_choice(pops, pop, &choice);
     } else if (store_missed(broker)) {
@@ -238,119 +219,35 @@ void pops_serve(struct pops *pops, struct pop *pop)
 
 /* --- Under way ---------------------------------------------------------------------------- */
 
-/* Takes the pop. */
-static void start(struct pops *pops, const struct pop *pop, const struct pop_choice *choice)
+/* Within apply: the pop is served again at the end of the turn. */
+static void on_subscribed(struct broker *broker, const struct waiter *waiter,
+                          const struct operation *operation, const struct operation_result *result)
 {
-    struct popping *popping = mem_zalloc(sizeof *popping);
-    popping->pop = *pop;
-    popping->choice = *choice;
-    map_put(&pops->lanes, &popping->lane,
-            lane_key(&popping->pop, choice->queue_id, popping->lane_key));
-    if (choice->found == POP_DEAD_LETTER) {
-        pop_dead_letter(pops->broker, &popping->pop, &popping->choice,
-                        &(struct waiter){.done = on_dead_letter, .context = popping});
+    struct repeating *repeating = waiter->context;
+    (void)operation;
+    if (result->status == STATUS_OK || broker_leads(broker)) {
+        list_append(&broker->pops.again, &repeating->again);
         return;
     }
-    if (choice->found != POP_SIEVE) {
-        propose(pops->broker, popping);
-        return;
-    }
-    const struct sieve_request request = {
-        .topic = pop->topic,
-        .queue_id = choice->queue_id,
-        .offset = choice->start,
-        .messages_max = choice->room,
-        .bytes_max = pops->broker->settings->pull_bytes_max,
-        .filter = pop->filter,
-    };
-    sieve_start(pops->broker, &request, on_sieved, popping);
+    broker_reply_status(broker, &repeating->pop.to, result->status, NULL);
+    message_filter_release(repeating->pop.filter);
+    free(repeating);
 }
 
-/* Others may pop there. */
-static void leave_lane(struct pops *pops, struct popping *popping)
+/* True if it has taken the pop, which then waits for the group's offsets. */
+static bool subscribe(struct broker *broker, const struct pop *pop)
 {
-    map_remove(&pops->lanes, &popping->lane);
-    wake(pops, name_slice(&popping->pop.topic));
-}
-
-static void end(struct pops *pops, struct popping *popping, enum status status)
-{
-    if (status != STATUS_OK) {
-        broker_reply_status(pops->broker, &popping->pop.to, status, NULL);
+    if (!pop_lacks_offsets(broker, pop)) {
+        return false;
     }
-    message_filter_release(popping->pop.filter);
-    free(popping);
-}
-
-/* Nothing was taken. */
-static void end_without(struct pops *pops, struct popping *popping)
-{
-    leave_lane(pops, popping);
-    answer_none(pops, &popping->pop);
-    free(popping);
-}
-
-static void on_sieved(struct broker *broker, void *context, const struct sieved *sieved)
-{
-    struct popping *popping = context;
-    struct pop_choice *choice = &popping->choice;
-    const struct queue *queue =
-        machine_queue_find(broker->machine, name_slice(&popping->pop.topic), choice->queue_id);
-    choice->found = POP_NOTHING;
-    if (sieved->status == STATUS_OK && queue != NULL) {
-        pop_choose_sieved(queue, sieved, choice);
+    struct repeating *repeating = mem_zalloc(sizeof *repeating);
+    repeating->pop = *pop;
+    repeating->pop.subscribes = false;
+    if (pop_subscribe(broker, pop, &(struct waiter){.done = on_subscribed, .context = repeating})) {
+        return true;
     }
-    if (choice->found != POP_NOTHING) {
-        propose(broker, popping);
-        return;
-    }
-    if (sieved->status == STATUS_OK) {
-        end_without(&broker->pops, popping);
-    } else {
-        leave_lane(&broker->pops, popping);
-        end(&broker->pops, popping, sieved->status);
-    }
-}
-
-/* Would what is taken now be nobody's, because the client has given up? Moving on does no harm, and
- * spares the next pop the work. */
-static bool too_late(const struct broker *broker, const struct popping *popping)
-{
-    uint64_t deadline_ms = popping->pop.deadline_ms;
-    return popping->choice.count > 0 && deadline_ms > 0 &&
-           clock_monotonic_ms(broker->ports->clock) > deadline_ms + LATE_MAX_MS;
-}
-
-static void propose(struct broker *broker, struct popping *popping)
-{
-    const struct pop_choice *choice = &popping->choice;
-    if (too_late(broker, popping)) {
-        end_without(&broker->pops, popping);
-        return;
-    }
-    struct operation_pop operation = {
-        .group = name_slice(&popping->pop.group),
-        .topic = name_slice(&popping->pop.topic),
-        .queue_id = choice->queue_id,
-        .from = choice->from,
-        .next = choice->next,
-        .invisible_ms = popping->pop.invisible_ms,
-        .attempt = popping->pop.attempt,
-        .count = choice->count,
-    };
-    for (uint32_t i = 0; i < choice->count; i++) {
-        operation.offsets[i] = choice->messages[i].ref.queue_offset;
-    }
-    struct buf *entry;
-    size_t size = POP_SIZE_ABOUT + operation.group.size + operation.topic.size;
-    enum status status = proposer_begin(&broker->proposer, size, &entry);
-    if (status != STATUS_OK) {
-        leave_lane(&broker->pops, popping);
-        end(&broker->pops, popping, status);
-        return;
-    }
-    entry_put_pop(entry, &operation);
-    proposer_add(&broker->proposer, &(struct waiter){.done = on_popped, .context = popping});
+    free(repeating);
+    return false;
 }
 
 /* Is it not to look once more? */
@@ -361,43 +258,24 @@ static bool is_over(const struct pops *pops, const struct pop *pop)
 }
 
 /* Within apply: whoever is to look once more does so at the end of the turn. */
-static void on_popped(struct broker *broker, const struct waiter *waiter,
-                      const struct operation *operation, const struct operation_result *result)
+static void on_taken(struct broker *broker, struct pop *pop, enum take_outcome outcome)
 {
     struct pops *pops = &broker->pops;
-    struct popping *popping = waiter->context;
-    (void)operation;
-    bool moved = result->status == STATUS_OK && popping->choice.count == 0;
-    bool late = result->status == STATUS_STALE || result->status == STATUS_OVERLOADED;
-    popping->pop.moves += moved;
-    popping->pop.refusals += late;
-    bool open = (moved || late) && broker_leads(broker);
-    if (open && is_over(pops, &popping->pop)) {
-        end_without(pops, popping);
-        return;
+    wake(pops, name_slice(&pop->topic)); // Others may pop there now.
+    pop->moves += outcome == TAKE_MOVED;
+    pop->refusals += outcome == TAKE_OVERTAKEN;
+    if (outcome == TAKE_ANSWERED) {
+        message_filter_release(pop->filter);
+    } else if (outcome == TAKE_NOTHING || (broker_leads(broker) && is_over(pops, pop))) {
+        answer_none(pops, pop);
+    } else if (broker_leads(broker) && pop->refusals < REFUSALS_MAX) {
+        struct repeating *repeating = mem_zalloc(sizeof *repeating);
+        repeating->pop = *pop;
+        list_append(&pops->again, &repeating->again);
+    } else {
+        pop_answer_none(broker, pop, RESPONSE_POLLING_TIMEOUT);
+        message_filter_release(pop->filter);
     }
-    leave_lane(pops, popping);
-    if (open && popping->pop.refusals < REFUSALS_MAX) {
-        list_append(&pops->again, &popping->again);
-        return;
-    }
-    if (result->status == STATUS_OK && popping->choice.count > 0) {
-        pop_answer(broker, &popping->pop, &popping->choice, result->pop_ms);
-    } else if (moved || late) {
-        pop_answer_none(broker, &popping->pop, RESPONSE_POLLING_TIMEOUT);
-    }
-    end(pops, popping, moved || late ? STATUS_OK : result->status);
-}
-
-/* Whatever the result, the pop goes on as after messages that it passed over. */
-static void on_dead_letter(struct broker *broker, const struct waiter *waiter,
-                           const struct operation *operation, const struct operation_result *result)
-{
-    struct popping *popping = waiter->context;
-    popping->pop.dead_letter_failed = result->status != STATUS_OK && result->status != STATUS_STALE;
-    popping->choice.count = 0;
-    on_popped(broker, waiter, operation, &(struct operation_result){.status = STATUS_OK});
-    broker->ports->turn_again(broker->ports->context);
 }
 
 /* --- Parking ------------------------------------------------------------------------------ */
@@ -536,7 +414,7 @@ static void look_again(struct pops *pops, struct parked_topic *topic)
             continue;
         }
         topic->again |= full;
-        if (parked->pop.queue_id < 0 && !topic->ordered) {
+        if (parked->pop.queue_id < 0 && parked->pop.origin == 0 && !topic->ordered) {
             group->nothing = look;
         }
     }
@@ -567,9 +445,9 @@ void pops_turn(struct pops *pops)
         list_append(&again, list_pop(&pops->again));
     }
     for (struct list *node; (node = list_pop(&again)) != NULL;) {
-        struct popping *popping = CONTAINER_OF(node, struct popping, again);
-        pops_serve(pops, &popping->pop);
-        free(popping);
+        struct repeating *repeating = CONTAINER_OF(node, struct repeating, again);
+        pops_serve(pops, &repeating->pop);
+        free(repeating);
     }
     struct list woken;
     list_init(&woken);

@@ -1,8 +1,8 @@
 /* Pops: consumers that ask for messages, and those that are parked until there are some.
  *
  * What a pop takes is chosen here and decided by apply; it is answered once that is committed. Of
- * one queue and group one pop is under way at a time, so that apply has little to refuse. One
- * answer holds messages of one queue. A parked pop waits at its topic, and is looked at again at
+ * one queue and group one pop is under way at a time, so that apply has little to refuse (see
+ * pop_take.h). A parked pop waits at its topic, and is looked at again at
  * the end of the loop turn in which something arrived there, or something that was popped is due,
  * or a pop under way has ended. One that only passes over messages which it does not want ends with
  * its time, and nothing is taken for one whose client has given up. Those who only want to be told
@@ -24,10 +24,10 @@ struct queue;
 struct pops {
     struct broker *broker;
     struct map topics; /* struct parked_topic */
-    struct map lanes;  /* struct popping, by queue and group: one at a time */
+    struct map lanes;  /* Of pop_take.h */
     struct heap due;   /* struct parked_pop.timer */
     struct list woken; /* struct parked_topic.woken */
-    struct list again; /* struct popping that somebody was quicker than. */
+    struct list again; /* struct repeating */
     size_t count;
     uint64_t next_tie;
     uint32_t turn; /* Which queue is looked at first. */

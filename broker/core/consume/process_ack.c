@@ -3,6 +3,8 @@
  * Taken by any replica: they are operations on a delivery, and apply knows whether that is still
  * the last one of its message. Source: AckMessageProcessor, ChangeInvisibleTimeProcessor. */
 #include "broker/core/broker.h"
+#include "broker/core/consume/pop_look.h"
+#include "broker/core/consume/pop_release.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/replication/several.h"
 #include "broker/machine/feature.h"
@@ -238,6 +240,20 @@ static void on_ordered_changed(struct broker *broker, const struct waiter *waite
     reply_changed(broker, waiter, result, POP_REVIVE_QUEUE_ORDERED);
 }
 
+static enum status release_undelivered(struct broker *broker, const struct request *request,
+                                       const struct named *named)
+{
+    struct slice origin = {0};
+    (void)command_find(request->command, POP_FIELD_ORIGIN, &origin);
+    const struct operation_release release = {
+        .invisible = {.group = named->group, .topic = named->topic, .delivery = named->delivery},
+        .origin = topic_is_retry(named->topic) ? pop_origin(origin) : 0,
+    };
+    const struct waiter waiter = {.done = named->ordered ? on_ordered_changed : on_changed,
+                                  .to = request->to};
+    return pop_release(broker, &release, &waiter);
+}
+
 enum status process_change_invisible(struct broker *broker, struct request *request)
 {
     struct named named;
@@ -249,6 +265,13 @@ enum status process_change_invisible(struct broker *broker, struct request *requ
     if (command_i64(request->command, "invisibleTime", true, &invisible_ms) != STATUS_OK ||
         invisible_ms < 0) {
         return request_fail(request, STATUS_FIELD_MISSING, "invisibleTime is required");
+    }
+    bool undelivered = false;
+    if (command_bool(request->command, POP_FIELD_UNDELIVERED, &undelivered) != STATUS_OK) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT, "undelivered must be true or false");
+    }
+    if (undelivered && machine_feature_level(broker->machine) >= FEATURE_LEVEL_3) {
+        return release_undelivered(broker, request, &named);
     }
     bool keep_handle = false;
     if (command_bool(request->command, "keepHandle", &keep_handle) != STATUS_OK ||

@@ -83,6 +83,19 @@ enum status process_query_offset(struct broker *broker, struct request *request)
     return request_fail(request, STATUS_NOT_FOUND, "the group has no offset for this queue yet");
 }
 
+/* NULL unless the request comes from a member of the consumer group. */
+static const struct client_group *joined_by(const struct request *request, struct slice group)
+{
+    LIST_FOREACH(at, &request->channel->memberships)
+    {
+        const struct client_group *joined = CONTAINER_OF(at, struct membership, in_channel)->group;
+        if (joined->kind == MEMBER_CONSUMER && slice_equals(name_slice(&joined->name), group)) {
+            return joined;
+        }
+    }
+    return NULL;
+}
+
 /* A push consumer cannot seek, so a lower offset from it is an outdated progress report. */
 static bool reports_progress(const struct request *request, struct slice group)
 {
@@ -90,14 +103,8 @@ static bool reports_progress(const struct request *request, struct slice group)
     if (command_find(request->command, FIELD_PROGRESS, &value)) {
         return true;
     }
-    LIST_FOREACH(at, &request->channel->memberships)
-    {
-        const struct client_group *joined = CONTAINER_OF(at, struct membership, in_channel)->group;
-        if (joined->kind == MEMBER_CONSUMER && slice_equals(name_slice(&joined->name), group)) {
-            return joined->consume_type != CONSUME_ACTIVELY;
-        }
-    }
-    return false;
+    const struct client_group *joined = joined_by(request, group);
+    return joined != NULL && joined->consume_type != CONSUME_ACTIVELY;
 }
 
 enum status process_update_offset(struct broker *broker, struct request *request)
@@ -122,6 +129,11 @@ enum status process_update_offset(struct broker *broker, struct request *request
     if (machine_queue_find(broker->machine, place.topic, place.queue_id) == NULL) {
         return request_fail(request, STATUS_TOPIC_UNKNOWN, "topic %.*s has no queue %d here",
                             SLICE_ARGS(place.topic), place.queue_id);
+    }
+    if (commit.offset > 0 &&
+        stale_offsets_suspected(broker, place.group, place.topic, place.queue_id) &&
+        (reports_progress(request, place.group) || joined_by(request, place.group) != NULL)) {
+        return STATUS_OK; // An offset of the deleted topic. A tool's commit is meant for this one.
     }
     commit.group = place.group;
     commit.topic = place.topic;

@@ -9,6 +9,7 @@
 #include "broker/core/metadata/auto_create.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/names.h"
+#include "common/remoting/pop_handle.h"
 
 enum {
     INIT_MAX = 1, /* ConsumeInitMode */
@@ -28,7 +29,9 @@ struct pop_header {
     int32_t init_mode;
     struct slice expression_type;
     struct slice expression;
+    struct slice origin;
     bool order;
+    bool names_start; /* It has initMode, which a notification may lack. */
 };
 
 static enum status header_decode(const struct command *command, uint32_t has,
@@ -66,6 +69,11 @@ static enum status header_decode(const struct command *command, uint32_t has,
             status = command_i64(command, longs[i].name, true, longs[i].value);
         }
     }
+    header->names_start = command_find(command, "initMode", &(struct slice){0});
+    if (status == STATUS_OK && has == HAS_POLL) {
+        status = command_i32(command, "initMode", false, &header->init_mode);
+    }
+    command_find(command, POP_FIELD_ORIGIN, &header->origin);
     command_find(command, "expType", &header->expression_type);
     command_find(command, "exp", &header->expression);
     return status == STATUS_OK ? command_bool(command, "order", &header->order) : status;
@@ -190,6 +198,9 @@ static enum status serve(struct broker *broker, struct request *request, enum po
     pop.messages_max = (uint32_t)header->messages_max;
     pop.invisible_ms = invisible_ms < INVISIBLE_MAX_MS ? invisible_ms : INVISIBLE_MAX_MS;
     pop.from_max = header->init_mode == INIT_MAX;
+    pop.subscribes = purpose != POP_TO_SHOW && header->names_start;
+    pop.bytes_max = broker->settings->pull_bytes_max;
+    pop.origin = topic_is_retry(header->topic) ? pop_origin(header->origin) : 0;
     pop.deadline_ms = deadline_of(broker, request, header);
     pops_serve(&broker->pops, &pop);
     return STATUS_PENDING;

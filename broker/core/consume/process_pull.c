@@ -6,8 +6,10 @@
 #include "broker/core/config/settings_addresses.h"
 #include "broker/core/consume/offset_commit.h"
 #include "broker/core/consume/processors.h"
+#include "broker/core/consume/pull_look.h"
 #include "broker/core/consume/suggestion.h"
 #include "broker/core/metadata/auto_create.h"
+#include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -75,6 +77,9 @@ static enum status check_topic(struct broker *broker, struct request *request,
                                const struct pull_header *header, struct pull *pull)
 {
     const struct topic *topic = machine_topic_find(broker->machine, header->topic);
+    if (topic == NULL && pull->suspend && header->offset > 0) {
+        stale_offsets_note(broker, header->group, header->topic);
+    }
     if (topic == NULL) {
         return request_fail(request, STATUS_TOPIC_UNKNOWN, "topic %.*s does not exist on %s",
                             SLICE_ARGS(header->topic), broker->group->name.text);
@@ -192,9 +197,7 @@ static void on_released(struct broker *broker, const struct waiter *waiter,
 static enum status take_note(struct broker *broker, const struct pull *pull)
 {
     int64_t target;
-    if (!machine_offset_held(broker->machine, name_slice(&pull->group), name_slice(&pull->topic),
-                             pull->queue_id, &target) ||
-        target != pull->offset) {
+    if (!pull_is_directed(broker, pull, &target) || target != pull->offset) {
         return STATUS_OK;
     }
     const struct offset_commit commit = {
@@ -213,16 +216,31 @@ static enum status take_note(struct broker *broker, const struct pull *pull)
     return status;
 }
 
+/* A push consumer's first pull commits nothing. If it stopped before its first periodic commit, its
+ * group would count as new once the queue is no longer young. */
+static bool begins_queue(const struct broker *broker, const struct pull_header *header)
+{
+    if (header->offset != 0 || (header->sys_flag & PULL_SUSPEND) == 0) {
+        return false;
+    }
+    const struct client_group *members =
+        channels_group(&broker->channels, MEMBER_CONSUMER, header->group);
+    return members != NULL && members->consume_type == CONSUME_PASSIVELY &&
+           members->message_model == MODEL_CLUSTERING;
+}
+
 /* What the pull says of how far its group is; the next one, or the periodic commit, repeats it. */
 static void commit_offset(struct broker *broker, const struct pull_header *header)
 {
+    bool commits = (header->sys_flag & PULL_COMMIT_OFFSET) != 0 && header->commit_offset >= 0;
     const struct offset_commit commit = {
         .group = header->group,
         .topic = header->topic,
         .queue_id = header->queue_id,
-        .offset = header->commit_offset,
+        .offset = commits ? header->commit_offset : 0,
     };
-    if ((header->sys_flag & PULL_COMMIT_OFFSET) == 0 || commit.offset < 0) {
+    if ((!commits && !begins_queue(broker, header)) ||
+        stale_offsets_suspected(broker, commit.group, commit.topic, commit.queue_id)) {
         return;
     }
     enum status status = offset_commit_propose(broker, &commit, NULL);

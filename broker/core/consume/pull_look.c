@@ -110,15 +110,22 @@ static bool broadcasts(struct broker *broker, struct slice group)
     return members != NULL && members->message_model == MODEL_BROADCASTING;
 }
 
+bool pull_is_directed(const struct broker *broker, const struct pull *pull, int64_t *target)
+{
+    struct slice group = name_slice(&pull->group);
+    struct slice topic = name_slice(&pull->topic);
+    *target = 0;
+    return machine_offset_held(broker->machine, group, topic, pull->queue_id, target) ||
+           stale_offsets_suspected(broker, group, topic, pull->queue_id);
+}
+
 /* An operator has put the group elsewhere, and this consumer does not know yet. */
 static void move_where_reset(struct broker *broker, const struct pull *pull,
                              struct pull_found *found)
 {
     int64_t target;
-    if (!pull->homeward &&
-        machine_offset_held(broker->machine, name_slice(&pull->group), name_slice(&pull->topic),
-                            pull->queue_id, &target) &&
-        target != pull->offset && !broadcasts(broker, name_slice(&pull->group))) {
+    if (!pull->homeward && pull_is_directed(broker, pull, &target) && target != pull->offset &&
+        !broadcasts(broker, name_slice(&pull->group))) {
         found->code = PULL_OFFSET_MOVED;
         found->reset = true;
         found->offset_next = target;

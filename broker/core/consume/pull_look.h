@@ -31,4 +31,8 @@ struct pull_found {
 void pull_look(struct broker *broker, const struct pull *pull, struct pull_found *found,
                struct message_ref *refs);
 
+/* Whether the pull's group must go on at *target, whatever its members say: it was reset, or its
+ * topic was created again. */
+bool pull_is_directed(const struct broker *broker, const struct pull *pull, int64_t *target);
+
 #endif

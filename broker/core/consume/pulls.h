@@ -72,6 +72,8 @@ bool pulls_send_home(struct pulls *pulls, const struct pull *pull);
 
 /* A queue has new messages. */
 void pulls_on_queue_grown(struct pulls *pulls, const struct queue *queue);
+/* A topic is about to go: the offsets of the pulls that wait there become stale. */
+void pulls_on_topic_deleted(struct pulls *pulls, const struct topic *topic);
 /* Look at what was woken; end of the loop turn. */
 void pulls_turn(struct pulls *pulls);
 /* Answer those whose time is over. */

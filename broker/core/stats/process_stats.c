@@ -103,6 +103,7 @@ static void add_topic(struct consumed *consumed, const struct topic *topic)
         }
         int64_t offset = 0;
         machine_offset_find(broker->machine, consumed->group, name, id, &offset);
+        offset = offset > queue->offset_first ? offset : queue->offset_first; // Deleted is no lag.
         int64_t pulled = traffic_pull_offset(&broker->traffic, consumed->group, queue);
         // What was popped and is not acknowledged is not consumed: tools see it as in flight.
         uint32_t popped = machine_popped_count(broker->machine, consumed->group, name, id);

@@ -129,17 +129,57 @@ static void a_message_in_any_queue_is_found(void **state)
         harness_commit(harness);
         expect_answer(producer, 1, 0);
     }
-    int seen = 0;
-    for (int i = 0; i < 4; i++) {
-        struct message message;
-        pop(consumer, 1, "32");
-        harness_commit(harness);
-        struct command answer = expect_answer(consumer, 1, 0);
-        assert_string_equal(offsets_of(answer.body, &message), "0");
-        seen |= 1 << message.queue_id;
-    }
-    assert_int_equal(seen, 15);
+    struct message message;
+    struct slice starts;
+    pop(consumer, 1, "32");
+    harness_commit(harness);
+    struct command answer = expect_answer(consumer, 1, 0);
+    assert_string_equal(offsets_of(answer.body, &message), "0,0,0,0");
+    assert_true(command_find(&answer, "startOffsetInfo", &starts));
+    assert_true(slice_contains(starts, "0 0 0") && slice_contains(starts, "0 3 0"));
+    assert_int_equal(starts.size, strlen("0 0 0;0 1 0;0 2 0;0 3 0"));
     expect_none(consumer);
+}
+
+static void a_batch_of_several_queues_keeps_to_the_byte_limit(void **state)
+{
+    (void)state;
+    struct message message;
+    send_some("", 1);
+    for (int i = 1; i < 4; i++) {
+        harness_send(producer, 310, 1, 0, slice_text("body"), "a", "P", "b", "T", "e",
+                     (char[]){(char)('0' + i), 0}, "f", "0", "g", "1", "h", "0", "i", "", NULL);
+        harness_commit(harness);
+        expect_answer(producer, 1, 0);
+    }
+    harness_leader(harness)->settings.pull_bytes_max = 1;
+    pop(consumer, 1, "32");
+    harness_commit(harness);
+    size_t size = expect_answer(consumer, 1, 0).body.size;
+    harness_leader(harness)->settings.pull_bytes_max = (uint32_t)(5 * size / 2);
+    pop(consumer, 1, "32");
+    harness_commit(harness);
+    assert_string_equal(offsets_of(expect_answer(consumer, 1, 0).body, &message), "0,0");
+    popped(consumer, "32", "0");
+}
+
+static void a_pop_whose_client_has_gone_uses_no_attempt(void **state)
+{
+    (void)state;
+    struct harness_pipe *other = harness_connect(harness_leader(harness), 5002);
+    struct message message;
+    harness_raise_level(harness);
+    send_some("", 1);
+    popped(consumer, "32", "0");
+    send_some("", 1);
+    pop(other, 1, "32");
+    harness_turn(harness);
+    harness_disconnect(other);
+    harness_commit(harness);
+    pop(consumer, 1, "32");
+    harness_commit(harness);
+    assert_string_equal(offsets_of(expect_answer(consumer, 1, 0).body, &message), "1");
+    assert_int_equal(message.reconsume_times, 0);
 }
 
 /* As retention does it: everything before the newest segment goes. */
@@ -277,6 +317,8 @@ int main(void)
         POP_TEST(tags_and_expressions_filter_what_is_popped),
         POP_TEST(one_queue_can_be_asked_for),
         POP_TEST(a_message_in_any_queue_is_found),
+        POP_TEST(a_batch_of_several_queues_keeps_to_the_byte_limit),
+        POP_TEST(a_pop_whose_client_has_gone_uses_no_attempt),
         POP_TEST(who_begins_at_the_end_of_an_old_topic_gets_what_comes),
         POP_TEST(what_retention_took_is_not_waited_for),
         POP_TEST(who_was_overtaken_looks_again),

@@ -183,7 +183,7 @@ static void who_pops_leaves_the_next_one_to_be_told_of_the_rest(void **state)
     harness_commit(harness);
     expect_told(consumer, 3, true, false);
     expect_silence(other);
-    pop_one(); // Of one queue; the pop ends, and the other queue is looked at.
+    popped(consumer, "1", "0"); // The pop ends, and the other queue is looked at.
     expect_told(other, 4, true, false);
     harness_disconnect(other);
 }

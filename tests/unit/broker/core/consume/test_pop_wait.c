@@ -182,6 +182,8 @@ static void nothing_is_taken_for_a_client_that_has_gone(void **state)
 {
     (void)state;
     struct harness_pipe *other = harness_connect(harness_leader(harness), 5002);
+    send_some("", 1);
+    popped(consumer, "32", "0"); // The group has its offsets.
     send_some("TAGS\001red\002", 1);
     struct ask ask = any();
     ask.expression = "blue";
@@ -190,7 +192,7 @@ static void nothing_is_taken_for_a_client_that_has_gone(void **state)
     harness_turn(harness);
     harness_disconnect(other);
     send_some("TAGS\001blue\002", 1);
-    popped(consumer, "32", "1");
+    popped(consumer, "32", "2");
     assert_int_equal(harness_leader(harness)->broker.pops.count, 0);
 }
 

@@ -1,0 +1,48 @@
+#include "broker/core/consume/pop_subscribe.h"
+
+enum { OPERATION_SIZE_ABOUT = 64 /* Without names. */ };
+
+bool pop_lacks_offsets(const struct broker *broker, const struct pop *pop)
+{
+    const struct topic *topic = machine_topic_find(broker->machine, name_slice(&pop->topic));
+    return topic != NULL && machine_offset_count(broker->machine, name_slice(&pop->group), topic) <
+                                (uint32_t)topic->read_queue_count;
+}
+
+bool pop_subscribe(struct broker *broker, const struct pop *pop, const struct waiter *waiter)
+{
+    // A POP from nowhere that takes nothing: apply rejects it if the queue has an offset by then.
+    struct operation_pop operation = {
+        .group = name_slice(&pop->group),
+        .topic = name_slice(&pop->topic),
+        .from = POP_FROM_NOWHERE,
+        .invisible_ms = 1,
+    };
+    struct {
+        int32_t queue_id;
+        int64_t offset;
+    } missing[QUEUES_PER_TOPIC_MAX];
+    size_t count = 0;
+    const struct topic *topic = machine_topic_find(broker->machine, operation.topic);
+    for (int32_t id = 0; topic != NULL && id < topic->read_queue_count; id++) {
+        int64_t offset;
+        if (!machine_offset_find(broker->machine, operation.group, operation.topic, id, &offset)) {
+            missing[count].queue_id = id;
+            missing[count++].offset = pop_first_offset(broker, pop, &topic->queues[id]);
+        }
+    }
+    // All go into one entry: a queue that was left out would count as added later.
+    struct buf *entry;
+    size_t size = count * (OPERATION_SIZE_ABOUT + operation.group.size + operation.topic.size);
+    if (count == 0 || machine_index_status(broker->machine) != STATUS_OK ||
+        proposer_begin(&broker->proposer, size, &entry) != STATUS_OK) {
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        operation.queue_id = missing[i].queue_id;
+        operation.next = missing[i].offset;
+        entry_put_pop(entry, &operation);
+        proposer_add(&broker->proposer, i + 1 == count ? waiter : &(struct waiter){0});
+    }
+    return true;
+}

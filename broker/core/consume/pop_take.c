@@ -1,0 +1,314 @@
+#include "broker/core/consume/pop_take.h"
+
+#include "broker/core/consume/pop_answer.h"
+#include "broker/core/consume/pop_dead_letter.h"
+
+#include <stdlib.h>
+
+enum {
+    LANE_KEY_MAX = 4 + 1 + 2 * NAME_MAX_SIZE,
+    POP_SIZE_ABOUT = 64 + 9 * POP_OFFSETS_MAX, /* In an entry, without names. */
+    PARTS_MAX = POP_OFFSETS_MAX,
+    /* No further queue is tried after this many messages were passed over. */
+    PASSED_MAX = SIEVE_MESSAGES_MAX,
+    /* A client hears of what comes this much after its time; source: isTimeoutTooMuch(). */
+    LATE_MAX_MS = 500,
+};
+
+/* What the pop takes of one queue. */
+struct part {
+    struct pop_choice choice;
+    struct map_node lane;
+    uint8_t lane_key[LANE_KEY_MAX];
+};
+
+struct taking {
+    struct pop pop;
+    struct map *lanes;
+    take_cb *done;
+    uint64_t topic_id;
+    uint32_t queues_tried;
+    uint32_t part_count;
+    struct part *parts[PARTS_MAX];
+    /* Of the parts so far. */
+    uint32_t messages;
+    uint64_t bytes;
+    int64_t passed;
+    /* Of apply. */
+    uint32_t undecided;
+    enum status failure; /* The first one. */
+    uint64_t pop_ms;
+    struct pop_batch granted;
+};
+
+static void fill(struct broker *broker, struct taking *taking);
+
+static struct slice lane_key(const struct pop *pop, int32_t queue_id, uint8_t key[LANE_KEY_MAX])
+{
+    be32_put(key, (uint32_t)queue_id);
+    key[4] = pop->group.size;
+    memcpy(key + 5, pop->group.text, pop->group.size);
+    memcpy(key + 5 + pop->group.size, pop->topic.text, pop->topic.size);
+    return slice_of(key, 5 + (size_t)pop->group.size + pop->topic.size);
+}
+
+bool pop_lane_busy(const struct map *lanes, const struct pop *pop, int32_t queue_id)
+{
+    uint8_t key[LANE_KEY_MAX];
+    return map_find(lanes, lane_key(pop, queue_id, key)) != NULL;
+}
+
+static struct part *add_part(struct taking *taking, const struct pop_choice *choice)
+{
+    struct part *part = mem_zalloc(sizeof *part);
+    ASSERT(taking->part_count < PARTS_MAX);
+    part->choice = *choice;
+    map_put(taking->lanes, &part->lane, lane_key(&taking->pop, choice->queue_id, part->lane_key));
+    return taking->parts[taking->part_count++] = part;
+}
+
+static void drop_last_part(struct taking *taking)
+{
+    struct part *part = taking->parts[--taking->part_count];
+    map_remove(taking->lanes, &part->lane);
+    free(part);
+}
+
+static void end(struct broker *broker, struct taking *taking, enum take_outcome outcome)
+{
+    while (taking->part_count > 0) {
+        drop_last_part(taking);
+    }
+    taking->done(broker, &taking->pop, outcome);
+    free(taking);
+}
+
+static void fail(struct broker *broker, struct taking *taking, enum status status)
+{
+    broker_reply_status(broker, &taking->pop.to, status, NULL);
+    end(broker, taking, TAKE_ANSWERED);
+}
+
+/* NULL if the topic has been deleted since the first choice. */
+static const struct topic *topic_of(const struct broker *broker, const struct taking *taking)
+{
+    const struct topic *topic = machine_topic_find(broker->machine, name_slice(&taking->pop.topic));
+    return topic != NULL && topic->id == taking->topic_id ? topic : NULL;
+}
+
+/* --- Proposing ---------------------------------------------------------------------------- */
+
+static void on_popped(struct broker *broker, const struct waiter *waiter,
+                      const struct operation *operation, const struct operation_result *result)
+{
+    struct taking *taking = waiter->context;
+    (void)operation;
+    if (result->status == STATUS_OK) {
+        ASSERT(taking->pop_ms == 0 || taking->pop_ms == result->pop_ms);
+        taking->pop_ms = result->pop_ms;
+        pop_batch_add(&taking->granted, broker, &taking->pop,
+                      &taking->parts[waiter->number]->choice);
+    } else if (taking->failure == STATUS_OK) {
+        taking->failure = result->status;
+    }
+    if (--taking->undecided > 0) {
+        return;
+    }
+    if (taking->granted.count > 0) {
+        pop_answer(broker, &taking->pop, &taking->granted, taking->pop_ms);
+        end(broker, taking, TAKE_ANSWERED);
+    } else if (taking->failure == STATUS_OK) {
+        end(broker, taking, TAKE_MOVED);
+    } else if (taking->failure == STATUS_STALE || taking->failure == STATUS_OVERLOADED) {
+        end(broker, taking, TAKE_OVERTAKEN);
+    } else {
+        fail(broker, taking, taking->failure);
+    }
+}
+
+/* Would what is taken now be nobody's, because the client has given up? Moving on does no harm, and
+ * spares the next pop the work. */
+static bool too_late(const struct broker *broker, const struct taking *taking)
+{
+    uint64_t deadline_ms = taking->pop.deadline_ms;
+    return taking->messages > 0 && deadline_ms > 0 &&
+           clock_monotonic_ms(broker->ports->clock) > deadline_ms + LATE_MAX_MS;
+}
+
+/* All parts go into one entry, because a response has one pop time for all its handles. */
+static void propose(struct broker *broker, struct taking *taking)
+{
+    const struct pop *pop = &taking->pop;
+    struct buf *entry;
+    if (taking->part_count == 0 || too_late(broker, taking) || topic_of(broker, taking) == NULL) {
+        end(broker, taking, TAKE_NOTHING);
+        return;
+    }
+    size_t size = POP_SIZE_ABOUT + (size_t)pop->group.size + pop->topic.size;
+    enum status status = proposer_begin(&broker->proposer, taking->part_count * size, &entry);
+    if (status != STATUS_OK) {
+        fail(broker, taking, status);
+        return;
+    }
+    taking->undecided = taking->part_count;
+    for (uint32_t at = 0; at < taking->part_count; at++) {
+        const struct pop_choice *choice = &taking->parts[at]->choice;
+        struct operation_pop operation = {
+            .group = name_slice(&pop->group),
+            .topic = name_slice(&pop->topic),
+            .queue_id = choice->queue_id,
+            .from = choice->from,
+            .next = choice->next,
+            .invisible_ms = pop->invisible_ms,
+            .attempt = pop->attempt,
+            .count = choice->count,
+        };
+        for (uint32_t i = 0; i < choice->count; i++) {
+            operation.offsets[i] = choice->messages[i].ref.queue_offset;
+        }
+        entry_put_pop(entry, &operation);
+        proposer_add(&broker->proposer,
+                     &(struct waiter){.done = on_popped, .context = taking, .number = at});
+    }
+}
+
+/* --- Filling ------------------------------------------------------------------------------ */
+
+/* An ordered retry travels alone. A consumer that fails on it again may leave the rest of its
+ * batch, which would use up the attempts of other queues' first messages. */
+static bool travels_alone(const struct taking *taking, const struct pop_choice *choice)
+{
+    return taking->pop.attempt != POP_UNORDERED && choice->retry;
+}
+
+/* Counts the last part, or drops it if it does not fit. True if a further queue may be tried. */
+static bool settle_last_part(struct taking *taking)
+{
+    const struct pop_choice *choice = &taking->parts[taking->part_count - 1]->choice;
+    uint64_t bytes = taking->bytes;
+    for (uint32_t i = 0; i < choice->count; i++) {
+        bytes += choice->messages[i].ref.entry.size;
+    }
+    if (choice->found == POP_NOTHING || (taking->messages > 0 && bytes > taking->pop.bytes_max)) {
+        drop_last_part(taking);
+        return false;
+    }
+    taking->bytes = bytes;
+    taking->messages += choice->count;
+    taking->passed += choice->next - choice->start;
+    return taking->pop.queue_id < 0 && taking->messages > 0 &&
+           taking->messages < taking->pop.messages_max && bytes < taking->pop.bytes_max &&
+           taking->passed < PASSED_MAX && taking->part_count < PARTS_MAX &&
+           !travels_alone(taking, choice);
+}
+
+static void on_sieved(struct broker *broker, void *context, const struct sieved *sieved)
+{
+    struct taking *taking = context;
+    struct pop_choice *choice = &taking->parts[taking->part_count - 1]->choice;
+    const struct queue *queue =
+        machine_queue_find(broker->machine, name_slice(&taking->pop.topic), choice->queue_id);
+    if (sieved->status != STATUS_OK && taking->messages == 0) {
+        fail(broker, taking, sieved->status);
+        return;
+    }
+    choice->found = POP_NOTHING;
+    if (sieved->status == STATUS_OK && queue != NULL) {
+        pop_choose_sieved(queue, sieved, choice);
+    }
+    // A scan that stopped before the queue's end has done as much work as one pop may cause.
+    if (settle_last_part(taking) && queue != NULL && sieved->offset_next == queue->offset_next) {
+        fill(broker, taking);
+    } else {
+        propose(broker, taking);
+    }
+}
+
+static void sieve(struct broker *broker, struct taking *taking, const struct pop_choice *choice)
+{
+    const struct sieve_request request = {
+        .topic = taking->pop.topic,
+        .queue_id = choice->queue_id,
+        .offset = choice->start,
+        .messages_max = choice->room,
+        .bytes_max = taking->pop.bytes_max - (uint32_t)taking->bytes,
+        .filter = taking->pop.filter,
+    };
+    sieve_start(broker, &request, on_sieved, taking);
+}
+
+/* The next queue that adds to the batch. Messages in hand never wait for the store. */
+static bool choose_further(struct broker *broker, struct taking *taking, struct pop_choice *choice)
+{
+    const struct topic *topic = topic_of(broker, taking);
+    uint32_t queues = topic == NULL ? 0 : (uint32_t)topic->read_queue_count;
+    struct pop rest = taking->pop;
+    rest.messages_max -= taking->messages;
+    rest.bytes_max -= (uint32_t)taking->bytes;
+    while (taking->queues_tried < queues) {
+        uint32_t id =
+            ((uint32_t)taking->parts[0]->choice.queue_id + taking->queues_tried++) % queues;
+        if (pop_lane_busy(taking->lanes, &rest, (int32_t)id)) {
+            continue;
+        }
+        struct store_probe probe;
+        store_probe_begin(broker, &probe);
+        pop_look(broker, &rest, &topic->queues[id], choice);
+        if (!store_probe_end(broker, &probe)) {
+            return false;
+        }
+        if (choice->found != POP_NOTHING && choice->found != POP_DEAD_LETTER &&
+            !travels_alone(taking, choice)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void fill(struct broker *broker, struct taking *taking)
+{
+    struct pop_choice choice;
+    while (choose_further(broker, taking, &choice)) {
+        add_part(taking, &choice);
+        if (choice.found == POP_SIEVE) {
+            sieve(broker, taking, &choice);
+            return;
+        }
+        if (!settle_last_part(taking)) {
+            break;
+        }
+    }
+    propose(broker, taking);
+}
+
+/* Whatever the result, the pop goes on as after messages that it passed over. */
+static void on_dead_letter(struct broker *broker, const struct waiter *waiter,
+                           const struct operation *operation, const struct operation_result *result)
+{
+    struct taking *taking = waiter->context;
+    (void)operation;
+    taking->pop.dead_letter_failed = result->status != STATUS_OK && result->status != STATUS_STALE;
+    end(broker, taking, TAKE_MOVED);
+    broker->ports->turn_again(broker->ports->context);
+}
+
+void pop_take(struct broker *broker, struct map *lanes, const struct pop *pop,
+              const struct pop_choice *choice, take_cb *done)
+{
+    const struct topic *topic = machine_topic_find(broker->machine, name_slice(&pop->topic));
+    struct taking *taking = mem_alloc(sizeof *taking);
+    ASSERT(topic != NULL && choice->found != POP_NOTHING);
+    *taking = (struct taking){
+        .pop = *pop, .lanes = lanes, .done = done, .topic_id = topic->id, .queues_tried = 1};
+    const struct part *first = add_part(taking, choice);
+    if (choice->found == POP_DEAD_LETTER) {
+        pop_dead_letter(broker, &taking->pop, &first->choice,
+                        &(struct waiter){.done = on_dead_letter, .context = taking});
+    } else if (choice->found == POP_SIEVE) {
+        sieve(broker, taking, choice);
+    } else if (settle_last_part(taking)) {
+        fill(broker, taking);
+    } else {
+        propose(broker, taking);
+    }
+}

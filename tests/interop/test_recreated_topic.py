@@ -1,0 +1,46 @@
+"""A topic is deleted and created again under a running, unmodified Java push consumer."""
+
+import os
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
+
+from agent import java, java_built
+from cluster import Cluster, wait_for
+from remoting import send_fields
+from tier import long_only
+
+
+class RecreatedTopic(unittest.TestCase):
+    def test_java_533(self):
+        self.check("5.3.3")
+
+    @long_only
+    def test_java_494(self):
+        self.check("4.9.4")
+
+    def check(self, version):
+        if not java_built(version):
+            self.skipTest(f"Java or rocketmq-client {version} could not be had")
+        cluster = self.enterContext(Cluster(groups=1))
+        cluster.wait_ready()
+        cluster.create_topic("T", 2)
+        client = self.enterContext(java(version, cluster))
+        connection = self.enterContext(cluster.connect("broker-a"))
+
+        def send(name, *counts):
+            for queue, count in enumerate(counts):
+                for number in range(count):
+                    key = f"{name}-{queue}-{number}"
+                    connection.send(send_fields("T", queue, {"KEYS": key}), key.encode())
+
+        send("old", 10, 10)
+        client("consumer", "G", "T", "*")
+        wait_for("the old messages", lambda: client("total") == "20 20", 60)
+        client("suspend")
+        connection.invoke(215, {"topic": "T"})
+        cluster.create_topic("T", 2)
+        send("new", 5, 15)  # One queue ends before the consumer's offset, and one after it.
+        client("resume")
+        wait_for("the new messages", lambda: client("total") == "40 40", 90)

@@ -1,0 +1,138 @@
+/* Consumers that keep running while their topic is deleted and created again. */
+#include "tests/unit/broker/core/consume/pop_fixture.h"
+
+enum { OFFSET_MOVED = 21, TOPIC_NOT_EXIST = 17 };
+
+/* Skips the notices to the group's members. */
+static struct command response(int32_t code)
+{
+    struct command command;
+    harness_commit(harness);
+    do {
+        assert_true(harness_receive(consumer, &command));
+    } while (!command_is_response(&command));
+    assert_int_equal(command.code, code);
+    return command;
+}
+
+static void join(const char *model)
+{
+    struct buf body = {0};
+    buf_printf(&body,
+               "{\"clientID\":\"c\",\"consumerDataSet\":[{\"groupName\":\"G\",\"consumeType\":"
+               "\"CONSUME_PASSIVELY\",\"messageModel\":\"%s\",\"subscriptionDataSet\":"
+               "[{\"topic\":\"T\",\"subString\":\"*\",\"subVersion\":1}]}]}",
+               model);
+    harness_send(consumer, 34, 1, COMMAND_FLAG_ONEWAY, buf_slice(&body), NULL);
+    harness_commit(harness);
+    buf_close(&body);
+}
+
+static void commit(const char *offset)
+{
+    harness_send(consumer, 15, 1, 0, NO_BODY, "consumerGroup", "G", "topic", "T", "queueId", "0",
+                 "commitOffset", offset, NULL);
+    response(0);
+}
+
+static void delete_topic(void)
+{
+    harness_send(producer, 215, 1, 0, NO_BODY, "topic", "T", NULL);
+    harness_commit(harness);
+    expect_answer(producer, 1, 0);
+}
+
+static int64_t next_offset(int32_t code)
+{
+    struct command command = response(code);
+    return expect_field(&command, "nextBeginOffset");
+}
+
+static int64_t pull(const char *offset, int32_t code)
+{
+    send_pull(consumer, 1, offset, "6", "*");
+    return next_offset(code);
+}
+
+static void a_push_consumer_begins_again_with_the_first_message(void **state)
+{
+    (void)state;
+    join("CLUSTERING");
+    send_some("", 10);
+    commit("10");
+    for (int count = 15; count >= 5; count -= 10) {
+        delete_topic();
+        send_some("", count);
+        commit("10"); // Its timer repeats the old offset.
+        assert_int_equal(pull("10", OFFSET_MOVED), 0);
+        assert_int_equal(pull("0", 0), count);
+        assert_int_equal(pull("3", 0), count);
+        commit("5");
+    }
+}
+
+static void so_does_a_consumer_whose_pull_was_held(void **state)
+{
+    (void)state;
+    send_some("", 10);
+    send_pull(consumer, 1, "10", "6", "*");
+    delete_topic();
+    send_some("", 5);
+    assert_int_equal(next_offset(OFFSET_MOVED), 0);
+}
+
+static void and_one_that_pulled_while_the_topic_was_gone(void **state)
+{
+    (void)state;
+    send_pull(consumer, 1, "10", "6", "*");
+    response(TOPIC_NOT_EXIST);
+    harness->now_ms += (uint64_t)3600 * 1000;
+    send_some("", 15);
+    assert_int_equal(pull("10", OFFSET_MOVED), 0);
+}
+
+static void a_group_that_comes_much_later_begins_where_it_likes(void **state)
+{
+    (void)state;
+    join("CLUSTERING");
+    send_some("", 10);
+    delete_topic();
+    send_some("", 15);
+    harness->now_ms += (uint64_t)3600 * 1000;
+    assert_int_equal(pull("10", 0), 15);
+}
+
+static void a_broadcasting_consumer_is_not_moved(void **state)
+{
+    (void)state;
+    join("BROADCASTING");
+    send_some("", 10);
+    delete_topic();
+    send_some("", 15);
+    assert_int_equal(pull("10", 0), 15);
+}
+
+static void a_push_consumer_has_an_offset_from_its_first_pull(void **state)
+{
+    (void)state;
+    int64_t offset = -1;
+    join("CLUSTERING");
+    send_some("", 1);
+    assert_int_equal(pull("0", 0), 1);
+    assert_true(machine_offset_find(harness_leader(harness)->machine, slice_text("G"),
+                                    slice_text("T"), 0, &offset));
+    assert_int_equal(offset, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        POP_TEST(a_push_consumer_begins_again_with_the_first_message),
+        POP_TEST(so_does_a_consumer_whose_pull_was_held),
+        POP_TEST(and_one_that_pulled_while_the_topic_was_gone),
+        POP_TEST(a_group_that_comes_much_later_begins_where_it_likes),
+        POP_TEST(a_broadcasting_consumer_is_not_moved),
+        POP_TEST(a_push_consumer_has_an_offset_from_its_first_pull),
+    };
+    return cmocka_run_group_tests_name("recreated_topic", tests, NULL, NULL);
+}
