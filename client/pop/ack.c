@@ -1,5 +1,7 @@
 /* What is done with popped messages by their handles: acknowledged, or hidden for another time.
  * Source: AckMessageRequestHeader, BatchAckMessageRequestBody, ChangeInvisibleTimeRequestHeader. */
+#include "client/pop/ack.h"
+
 #include "client/net/invoke.h"
 #include "common/remoting/body_pop.h"
 #include "common/remoting/codes.h"
@@ -85,6 +87,26 @@ enum raftmq_status raftmq_ack(struct raftmq_client *client, const char *group, c
     }
     reply_close(&reply);
     return status;
+}
+
+void popped_set_aside(struct raftmq_client *client, const char *group, const char *topic,
+                      const struct raftmq_received *message, uint64_t invisible_ms)
+{
+    struct named named;
+    struct command request;
+    struct reply reply = {0};
+    struct buf scratch = {0};
+    if (check(group, topic, message->handle, &named, NULL) != RAFTMQ_OK) {
+        return;
+    }
+    buf_reserve(&scratch, 32);
+    command_init_request(&request, REQUEST_CHANGE_MESSAGE_INVISIBLETIME, 0);
+    command_add_i64(&request, "invisibleTime", (int64_t)invisible_ms, &scratch);
+    command_add(&request, POP_FIELD_UNDELIVERED, slice_text("true"));
+    command_add(&request, POP_FIELD_ORIGIN, slice_text(message->topic));
+    (void)tell(client, group, topic, &named, &request, 0, &reply, NULL);
+    reply_close(&reply);
+    buf_close(&scratch);
 }
 
 enum raftmq_status raftmq_change_invisible(struct raftmq_client *client, const char *group,

@@ -93,13 +93,27 @@ void places_close(struct raftmq_simple_consumer *consumer)
     consumer->place_count = 0;
 }
 
+/* A receive ends at the first place with messages. The others must store the group's offsets all
+ * the same, or it would be new to them when it returns. */
+static void watch_unasked(struct raftmq_simple_consumer *consumer)
+{
+    for (size_t i = 0; i < consumer->place_count; i++) {
+        struct place *place = consumer->places[i];
+        if (place->served && !place->asked && place->state == PLACE_OPEN) {
+            watch(place);
+        }
+    }
+}
+
 void place_found(struct place *place, enum place_found found, bool wait)
 {
+    place->asked = place->asked || found != FOUND_FAILURE;
     if (found == FOUND_FAILURE) {
         routes_refresh(&place->consumer->client->routes, name_slice(&place->topic->topic));
         rest(place);
     } else if (found == FOUND_SOME) {
         place->vain = 0;
+        watch_unasked(place->consumer);
         simple_consumer_wake(place->consumer); // There may be more.
     } else if (wait && place->state == PLACE_OPEN) {
         if (place->vain < VAIN_MAX) {
@@ -145,6 +159,7 @@ static void watch(struct place *place)
     command_add(&request, "queueId", slice_text("-1"));
     command_add_i64(&request, "pollTime", WATCH_MS, &scratch);
     command_add_i64(&request, "bornTime", (int64_t)clock_wall_ms(client->clock), &scratch);
+    command_add(&request, "initMode", slice_text(consumer->from == RAFTMQ_FROM_FIRST ? "0" : "1"));
     command_add(&request, "order", slice_text("false"));
     command_add(&request, "expType", expression_type_name(place->topic->type));
     command_add(&request, "exp", buf_slice(&place->topic->expression));
@@ -171,6 +186,7 @@ static void on_watched(void *context, enum status status, const struct command *
         return;
     }
     place->state = PLACE_OPEN;
+    place->asked = place->asked || (status == STATUS_OK && response->code == RESPONSE_SUCCESS);
     if (status != STATUS_OK || response->code != RESPONSE_SUCCESS ||
         command_bool(response, "hasMsg", &some) != STATUS_OK) {
         place_found(place, FOUND_FAILURE, false);

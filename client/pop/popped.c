@@ -5,6 +5,7 @@
 #include "client/message/expression.h"
 #include "client/message/received.h"
 #include "client/net/invoke.h"
+#include "client/pop/ack.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/message.h"
@@ -138,7 +139,9 @@ static enum raftmq_status ask(const struct place *place, struct host host,
     command_add_i64(&request, "bornTime", (int64_t)clock_wall_ms(consumer->client->clock),
                     &scratch);
     command_add_i64(&request, "initMode", from_first ? INIT_MIN : INIT_MAX, &scratch);
-    if (!wanted->replayed) {
+    if (wanted->replayed) {
+        command_add(&request, POP_FIELD_ORIGIN, name_slice(&place->topic->topic));
+    } else {
         command_add(&request, "expType", expression_type_name(place->topic->type));
         command_add(&request, "exp", buf_slice(&place->topic->expression));
     }
@@ -280,7 +283,10 @@ static bool decode(const struct place *place, const struct command *response, st
         }
         give_handle(&received, &delivered, &message);
         if (replayed && !subscribes_to(place->consumer, received.message.topic)) {
-            received_close(&received); // Unacknowledged, so another member can get it.
+            popped_set_aside(place->consumer->client, place->consumer->group.text,
+                             place->topic->topic.text, &received.message,
+                             (uint64_t)delivered.invisible_ms);
+            received_close(&received);
         } else if (!replayed &&
                    !expression_passes(place->topic->type, buf_slice(&place->topic->expression),
                                       &received.message)) {

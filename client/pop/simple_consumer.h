@@ -39,6 +39,7 @@ struct place {
     struct name broker;
     enum place_state state;
     bool served;       /* The route has it. */
+    bool asked;        /* The broker has heard of the group, and so has stored where it begins. */
     uint32_t vain;     /* How often in a row we were told of messages and found none. */
     uint64_t asked_ms; /* Loop time at which watching began. */
     struct alarm rest;

@@ -6,6 +6,7 @@ import unittest
 
 from cluster import NotInTime, wait_for
 from one_cluster import OneCluster
+from operations import call, wait_for_level
 from remoting import send_fields
 from test_client import Member
 
@@ -117,12 +118,32 @@ class Pop(OneCluster):
 
     def test_a_replayed_dead_letter_is_kept_for_a_subscriber_of_its_topic(self):
         self.make_dead_letters("Mine", "Mixed", ["mine"])
-        self.cluster.cli("group", "create", "Mixed", "-r1000")
         self.cluster.create_topic("Other", queues=QUEUES)
         self.cluster.cli("dlq", "replay", "Mixed", "--all")
-        self.assertEqual(self.pop("Other", "Mixed", "--invisible-ms", "2000"), [])
-        self.assertEqual([row["body"] for row in self.pop("Mine", "Mixed", "--wait-ms", "60000")],
-                         ["mine"])
+        wait_for_level(self.cluster)
+        for _ in range(3):
+            self.assertEqual(self.pop("Other", "Mixed", "--invisible-ms", str(LONG_MS)), [])
+        self.assertEqual([(row["body"], row["attempt"]) for row in self.pop("Mine", "Mixed")],
+                         [("mine", 1)])
+
+    def test_a_simple_consumer_has_offsets_in_empty_queues_too(self):
+        self.cluster.create_topic("Few", queues=QUEUES)
+        self.send("Few", ["a", "b", "c"])
+        member = Member(self.cluster, "popping", "Once", "Few")
+        self.addCleanup(member.stop)
+        wait_for("the messages", lambda: len(member.bodies("done")) == 3)
+        for group in self.cluster.group_names:
+            with self.cluster.connect(group) as connection:
+                for queue in range(QUEUES):
+                    call(connection, 14, consumerGroup="Once", topic="Few", queueId=queue,
+                         setZeroIfNotFound=False)
+
+    def test_a_group_that_found_nothing_has_lag_afterwards(self):
+        self.cluster.create_topic("Empty", queues=QUEUES)
+        self.assertEqual(self.pop("Empty", "Early"), [])
+        self.send("Empty", [f"late {n}" for n in range(24)])
+        self.assertEqual(self.lag("Early"), 24)
+        self.assertEqual(len(self.pop("Empty", "Early")), 8, "all queues of one broker group")
 
     def test_handles_are_good_at_the_next_leader(self):
         self.cluster.create_topic("Orders", queues=QUEUES)
