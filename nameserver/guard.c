@@ -117,12 +117,15 @@ void nameserver_serve(struct connection *connection, const struct command *comma
         }
         return;
     }
+    enum nameserver_access access = nameserver_access_of(command->code);
     if (node) {
         conn_admit(connection->conn);
+    }
+    // A gRPC gateway has the cluster key too, but only reads routes and cannot check credentials.
+    if (node && access == ACCESS_NODE) {
         list_remove(&connection->in_brokers);
         list_append(&nameserver->brokers, &connection->in_brokers);
     }
-    enum nameserver_access access = nameserver_access_of(command->code);
     if (node || !nameserver->key_required || access == ACCESS_OPEN) {
         respond(connection, command);
     } else if (access == ACCESS_NODE) {

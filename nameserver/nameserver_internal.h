@@ -29,7 +29,7 @@ struct nameserver {
     bool tls_only;
     bool key_required;
     struct conn_gate gate;
-    struct list brokers; /* struct connection with the cluster key; the last was heard last. */
+    struct list brokers; /* struct connection of a registrar; the last was heard last. */
     struct rpc *rpc;     /* NULL until first used. */
     struct audit_limit denials;
     struct listener listener;
