@@ -63,11 +63,32 @@ void receipt_draft_renewal(const struct receipt *receipt, int64_t invisible_ms, 
     draft_flag(draft, "keepHandle", true);
 }
 
-void receipt_return(const struct receipt *receipt)
+static void give_back(const struct receipt *receipt, int64_t after_ms, bool undelivered,
+                      struct slice origin)
 {
     struct arena arena = {0};
     struct draft draft;
-    receipt_draft_renewal(receipt, RETURN_AFTER_MS, &arena, &draft);
+    receipt_draft_renewal(receipt, after_ms, &arena, &draft);
+    draft_flag(&draft, POP_FIELD_UNDELIVERED, undelivered);
+    if (origin.size > 0) {
+        draft_text(&draft, POP_FIELD_ORIGIN, origin);
+    }
     link_notify(&receipt->target->link, &draft);
     arena_close(&arena);
+}
+
+void receipt_return(const struct receipt *receipt)
+{
+    give_back(receipt, RETURN_AFTER_MS, false, slice_text(""));
+}
+
+void receipt_release(const struct receipt *receipt)
+{
+    give_back(receipt, RETURN_AFTER_MS, true, slice_text(""));
+}
+
+void receipt_set_aside(const struct receipt *receipt, struct slice origin)
+{
+    // Without a pause, or a client of both topics might always find it invisible.
+    give_back(receipt, 0, true, origin);
 }

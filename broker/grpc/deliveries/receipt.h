@@ -29,7 +29,13 @@ void receipt_draft(const struct receipt *receipt, int32_t code, struct arena *ar
 void receipt_draft_renewal(const struct receipt *receipt, int64_t invisible_ms, struct arena *arena,
                            struct draft *draft);
 
-/* No consumer has the message: make it visible again soon. Best effort, with the node's rights. */
+/* These make the message visible again soon. Best effort, with the node's rights. */
+
+/* Its consumer has left. The delivery counts as an attempt. */
 void receipt_return(const struct receipt *receipt);
+/* No consumer has seen it. From feature level 3 the delivery is no attempt. */
+void receipt_release(const struct receipt *receipt);
+/* The same for a message of the retry topic that belongs to another topic, `origin`. */
+void receipt_set_aside(const struct receipt *receipt, struct slice origin);
 
 #endif

@@ -1,6 +1,7 @@
 #include "broker/grpc/format/translate.h"
 #include "common/base/decimal.h"
 #include "common/base/limits.h"
+#include "common/remoting/gzip.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/unpack.h"
@@ -11,7 +12,7 @@
 #define PROPERTY_BORN_HOST "__BORNHOST"
 #define PROPERTY_TRACE_CONTEXT "TRACE_CONTEXT"
 
-enum { MESSAGE_ID_MAX = 255, UNPACKED_SIZE_MAX = 32 * 1024 * 1024 };
+enum { MESSAGE_ID_MAX = 255 };
 
 /* Properties with a meaning to brokers or remoting clients. Users neither set nor see them. */
 static bool is_reserved(struct slice name)
@@ -108,8 +109,8 @@ static Pb__Status *check_system(struct arena *arena, const Pb__SystemProperties 
          PB__CODE__ILLEGAL_DELIVERY_TIME, "the delivery time is missing or out of range"},
         {(unsigned)system->message_type <= PB__MESSAGE_TYPE__TRANSACTION, PB__CODE__NOT_IMPLEMENTED,
          "lite and priority messages are not implemented"},
-        {(unsigned)system->body_encoding <= PB__ENCODING__IDENTITY, PB__CODE__NOT_IMPLEMENTED,
-         "the body encoding must be IDENTITY"},
+        {(unsigned)system->body_encoding <= PB__ENCODING__GZIP, PB__CODE__NOT_IMPLEMENTED,
+         "the body encoding must be IDENTITY or GZIP"},
     };
     for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
         if (!rules[i].holds) {
@@ -202,6 +203,34 @@ Pb__Status *translate_to_stored(struct arena *arena, const Pb__Message *message,
     }
     buf_close(&text);
     return error;
+}
+
+Pb__Status *translate_body(struct arena *arena, const Pb__Message *message, size_t *unpacked_left,
+                           struct slice *body, int32_t *sys_flag)
+{
+    *body = proto_slice(message->body);
+    *sys_flag = 0;
+    if (message->system_properties->body_encoding != PB__ENCODING__GZIP) {
+        return NULL;
+    }
+    // The C++ SDK calls its zlib streams GZIP.
+    struct buf zlib = {0};
+    size_t size;
+    enum status status = gzip_to_zlib(*body, *unpacked_left, &zlib, &size);
+    *body = arena_copy(arena, buf_slice(&zlib));
+    *sys_flag = SYS_FLAG_COMPRESSED;
+    buf_close(&zlib);
+    if (status == STATUS_LIMIT) {
+        return proto_status(arena, PB__CODE__MESSAGE_BODY_TOO_LARGE,
+                            "the compressed bodies of a request may expand to %d bytes",
+                            UNPACKED_SIZE_MAX);
+    }
+    if (status != STATUS_OK) {
+        return proto_status(arena, PB__CODE__MESSAGE_CORRUPTED,
+                            "the body is neither gzip nor zlib");
+    }
+    *unpacked_left -= size;
+    return size > 0 ? NULL : proto_status(arena, PB__CODE__MESSAGE_BODY_EMPTY, "the body is empty");
 }
 
 /* MD5 in upper-case hex is the only checksum that all SDKs format alike. */

@@ -95,6 +95,11 @@ static void configure_consumer(struct call *call)
     const Pb__TelemetryCommand *command = call->request;
     Pb__Subscription *subscription = command->settings->subscription;
     session_subscribe(call->session, proto_name(subscription->group), subscription);
+    // A simple consumer keeps its own await duration, and a push consumer takes ours.
+    int64_t await_ms = command->settings->client_type == PB__CLIENT_TYPE__PUSH_CONSUMER
+                           ? LONG_POLL_MS
+                           : proto_ms(subscription->long_polling_timeout);
+    call->session->await_ms = await_ms > 0 ? (uint64_t)await_ms : 0;
     subscription->has_fifo_case = PB__SUBSCRIPTION__HAS_FIFO_FIFO;
     subscription->fifo = call->session->group.fifo;
     subscription->receive_batch_size = RECEIVE_BATCH_SIZE;

@@ -4,22 +4,29 @@
  * consumer makes one call at a time, which tries every group and then watches them all. Now and
  * then a round also tries the group's retry topic, where `raftmq dlq replay` puts messages. */
 #include "broker/grpc/deliveries/leases.h"
-#include "broker/grpc/format/translate.h"
+#include "broker/grpc/methods/handover.h"
 #include "broker/grpc/methods/methods.h"
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/sessions/watch.h"
 #include "broker/grpc/transport/budget.h"
 #include "common/remoting/names.h"
+#include "common/remoting/signature.h"
 
 enum {
-    BATCH_SIZE_MAX = 32,
     FILTER_SIZE_MAX = 64 * 1024,
     ROUND_MAX_MS = 5000,
     ROUND_MIN_MS = 100,
-    LAST_POP_MS = 500, /* Kept between the end of polling and the deadline. */
+    /* Kept between the end of polling and the deadline: if the request names a polling time that
+     * fits, and at most otherwise. */
+    LAST_POP_MS = 500,
+    MARGIN_MAX_MS = 3000,
+    SUBSCRIBE_PERIOD_MS = 30000,
     RETRY_TOPIC_PERIOD_MS = 3000,
-    RESPONSE_SIZE_MAX = 16 * 1024 * 1024, /* Only decompression gets a batch this large. */
+    /* In a row, while they bring only messages of other topics. */
+    RETRY_TOPIC_POPS_MAX = 8,
+    INIT_FROM_FIRST = 0,
+    INIT_FROM_LAST = 1,
 };
 
 struct receiving {
@@ -38,6 +45,7 @@ struct receiving {
     size_t first;
     size_t visited;
     bool from_retry_topic;
+    uint32_t retry_topic_pops;
 };
 
 static void begin_round(struct call *call);
@@ -58,58 +66,31 @@ static uint64_t wait_ms(const struct call *call)
     return left < ROUND_MAX_MS ? left : ROUND_MAX_MS;
 }
 
-static void write_message(struct call *call, const struct message *stored,
-                          const struct receipt *receipt)
-{
-    const Pb__ReceiveMessageRequest *request = call->request;
-    struct arena arena = {0};
-    Pb__ReceiveMessageResponse *frame = PROTO_NEW(&arena, receive_message_response);
-    frame->message = translate_from_stored(&arena, stored);
-    frame->message->topic->resource_namespace = request->message_queue->topic->resource_namespace;
-    Pb__SystemProperties *system = frame->message->system_properties;
-    system->receipt_handle = proto_bytes(receipt_format(receipt, &arena));
-    system->invisible_duration = proto_time(&arena, (int64_t)receipt->handle.invisible_ms);
-    call_write(call, &frame->base);
-    arena_close(&arena);
-    if (request->auto_renew) {
-        lease_begin(&call->session->leases, receipt);
-    }
-}
-
-static void deliver(struct call *call, const struct command *response)
+static struct source *source_of(const struct call *call, const struct target *target)
 {
     const struct receiving *receiving = call->work;
-    struct receipt receipt = {
-        .target = call->target,
-        .group = receiving->group,
-        .topic = receiving->topic,
-        .handle.pop_ms = (uint64_t)field_number(response, "popTime"),
-        .handle.invisible_ms = (uint64_t)field_number(response, "invisibleTime"),
-        .handle.revive_queue = (int32_t)field_number(response, "reviveQid"),
-        .handle.kind = receiving->from_retry_topic ? POP_KIND_RETRY : POP_KIND_TOPIC,
-        .handle.broker = name_slice(&call->target->name),
-    };
-    Pb__ReceiveMessageResponse *frame = PROTO_NEW(&call->arena, receive_message_response);
-    frame->status = proto_ok(&call->arena);
-    call_write(call, &frame->base);
-    struct message stored;
-    size_t size;
-    for (struct slice rest = response->body; message_decode(rest, &stored, &size) == STATUS_OK;
-         rest = slice_from(rest, size)) {
-        receipt.handle.queue_id = stored.queue_id;
-        receipt.handle.offset = receipt.handle.offset_first = stored.queue_offset;
-        receipt.position = stored.physical_offset;
-        if (abandoned(call) || call->out.size > RESPONSE_SIZE_MAX ||
-            !budget_allows(call->connection, 0)) {
-            receipt_return(&receipt);
-        } else {
-            write_message(call, &stored, &receipt);
-        }
+    return session_source(call->session, receiving->group, receiving->topic, target);
+}
+
+static void on_messages(struct call *call, const struct command *response)
+{
+    struct receiving *receiving = call->work;
+    if (receiving->from_retry_topic) {
+        source_of(call, call->target)->retry_topic_due_ms = 0;
     }
-    frame->status = NULL;
-    frame->delivery_timestamp =
-        proto_time(&call->arena, (int64_t)clock_wall_ms(call->gateway->ports->clock));
-    call_reply(call, &frame->base);
+    if (handover(call, response, receiving->from_retry_topic, abandoned(call))) {
+        return;
+    }
+    receiving->reached = true;
+    if (!receiving->from_retry_topic) {
+        receiving->visited++;
+    } else if (++receiving->retry_topic_pops < RETRY_TOPIC_POPS_MAX) {
+        receiving->from_retry_topic = false; // So the next pop tries it again.
+    } else {
+        source_of(call, call->target)->retry_topic_due_ms =
+            gateway_now(call->gateway) + RETRY_TOPIC_PERIOD_MS;
+    }
+    call_wait(call, NULL, 0, pop_next);
 }
 
 static void on_popped(struct call *call, const struct command *response)
@@ -117,10 +98,13 @@ static void on_popped(struct call *call, const struct command *response)
     struct receiving *receiving = call->work;
     int32_t code = response->code;
     if (code == RESPONSE_SUCCESS) {
-        if (receiving->from_retry_topic) {
-            session_link(call->session, call->target)->retry_topic_due_ms = 0;
-        }
-        deliver(call, response);
+        on_messages(call, response);
+        return;
+    }
+    if (code == RESPONSE_TOPIC_NOT_EXIST && !receiving->from_retry_topic) {
+        topics_note_absent(call->gateway, receiving->topic, call->target);
+        receiving->visited++;
+        call_wait(call, NULL, 0, pop_next);
         return;
     }
     bool empty = code == RESPONSE_PULL_NOT_FOUND || code == RESPONSE_POLLING_TIMEOUT ||
@@ -144,8 +128,11 @@ static void draft_source(const struct call *call, int32_t code, struct draft *dr
     if (receiving->from_retry_topic) {
         draft_text(draft, "topic", name_slice(&receiving->retry_topic));
         draft_number(draft, "queueId", -1);
+        draft_number(draft, "initMode", INIT_FROM_FIRST);
+        draft_text(draft, POP_FIELD_ORIGIN, receiving->topic);
         return;
     }
+    draft_number(draft, "initMode", INIT_FROM_LAST);
     draft_text(draft, "topic", receiving->topic);
     draft_number(draft, "queueId",
                  receiving->assigned != NULL && receiving->fifo ? request->message_queue->id : -1);
@@ -158,19 +145,18 @@ static void pop(struct call *call, struct target *target)
 {
     const Pb__ReceiveMessageRequest *request = call->request;
     struct receiving *receiving = call->work;
-    struct session_link *link = session_link(call->session, target);
+    struct source *source = source_of(call, target);
     uint64_t now = gateway_now(call->gateway);
-    bool retry = !receiving->from_retry_topic && now >= link->retry_topic_due_ms;
+    bool retry = !receiving->from_retry_topic && now >= source->retry_topic_due_ms;
     if (retry) {
-        link->retry_topic_due_ms = now + RETRY_TOPIC_PERIOD_MS;
+        source->retry_topic_due_ms = now + RETRY_TOPIC_PERIOD_MS;
     }
     receiving->from_retry_topic = retry;
     struct draft draft;
     draft_source(call, REQUEST_POP_MESSAGE, &draft);
-    draft_number(&draft, "maxMsgNums",
-                 request->batch_size < BATCH_SIZE_MAX ? request->batch_size : BATCH_SIZE_MAX);
+    int64_t limit = source->batch_limit > 0 ? source->batch_limit : RECEIVE_BATCH_MAX;
+    draft_number(&draft, "maxMsgNums", request->batch_size < limit ? request->batch_size : limit);
     draft_number(&draft, "invisibleTime", receiving->invisible_ms);
-    draft_number(&draft, "initMode", retry ? 0 : 1);
     draft_number(&draft, "pollTime",
                  receiving->assigned == NULL || retry ? 0 : (int64_t)wait_ms(call));
     draft_number(&draft, "attemptId", receiving->attempt_id);
@@ -204,6 +190,17 @@ static void end_round(struct call *call, const struct topic_view *view)
     }
 }
 
+/* An assignment can outlive its queue by some seconds. */
+static bool is_assigned(const struct call *call, const struct topic_view *view,
+                        const struct target *target)
+{
+    const Pb__ReceiveMessageRequest *request = call->request;
+    const struct receiving *receiving = call->work;
+    return target == receiving->assigned && (view->shards[target->index].state == SHARD_UNKNOWN ||
+                                             (receiving->fifo ? request->message_queue->id : 0) <
+                                                 view->shards[target->index].readable);
+}
+
 static void pop_next(struct call *call)
 {
     struct receiving *receiving = call->work;
@@ -232,10 +229,14 @@ static void pop_next(struct call *call)
             catalog->groups[(receiving->first + receiving->visited) % catalog->count];
         bool usable =
             view->shards[target->index].readable > 0 && !(any_healthy && target_avoided(target));
-        if (receiving->assigned != NULL ? target == receiving->assigned : usable) {
+        if (receiving->assigned != NULL ? is_assigned(call, view, target) : usable) {
             pop(call, target);
             return;
         }
+    }
+    const struct target *assigned = receiving->assigned;
+    if (assigned != NULL && !is_assigned(call, view, assigned)) {
+        receiving->reached = true; // Its queue is gone, which is no outage.
     }
     end_round(call, view);
 }
@@ -249,6 +250,7 @@ static void begin_round(struct call *call)
         receiving->round_ms = gateway_now(call->gateway);
         receiving->first = random_below(&call->gateway->random, call->gateway->catalog.count);
         receiving->visited = 0;
+        receiving->retry_topic_pops = 0;
         pop_next(call);
     } else if (wait_ms(call) > 0) {
         call_wait(call, NULL, ROUND_MIN_MS, begin_round);
@@ -257,23 +259,57 @@ static void begin_round(struct call *call)
     }
 }
 
+/* A round ends at the first broker group with messages. The others must store the consumer group's
+ * offsets all the same, or it would be new to them when it returns. */
+static void subscribe_everywhere(struct call *call)
+{
+    const struct catalog *catalog = &call->gateway->catalog;
+    uint64_t now = gateway_now(call->gateway);
+    for (size_t i = 0; i < catalog->count; i++) {
+        struct source *source = source_of(call, catalog->groups[i]);
+        if (now < source->subscribe_due_ms) {
+            continue;
+        }
+        source->subscribe_due_ms = now + SUBSCRIBE_PERIOD_MS;
+        struct draft draft;
+        draft_source(call, REQUEST_NOTIFICATION, &draft);
+        draft_number(&draft, "pollTime", 0);
+        command_add_grpc_credential(&draft.command, call->authorization, call->date_time);
+        link_notify(&session_link(call->session, catalog->groups[i])->link, &draft);
+    }
+}
+
 static void on_group_loaded(struct call *call)
 {
     struct receiving *receiving = call->work;
     receiving->fifo = call->session->group.fifo;
+    if (receiving->assigned == NULL) {
+        subscribe_everywhere(call);
+    }
     begin_round(call);
+}
+
+/* Some SDKs name their await duration only in their Settings, and add their request timeout to it
+ * for the deadline. A busy client needs much of that time to take the response. */
+static uint64_t polling_ms(const struct call *call)
+{
+    const Pb__ReceiveMessageRequest *request = call->request;
+    uint64_t remaining_ms = call_remaining_ms(call);
+    int64_t asked_ms = proto_ms(request->long_polling_timeout);
+    if (asked_ms >= 0 && (uint64_t)asked_ms + LAST_POP_MS <= remaining_ms) {
+        return (uint64_t)asked_ms;
+    }
+    uint64_t margin_ms = remaining_ms / 3 < MARGIN_MAX_MS ? remaining_ms / 3 : MARGIN_MAX_MS;
+    margin_ms = margin_ms > LAST_POP_MS ? margin_ms : LAST_POP_MS;
+    uint64_t limit_ms = remaining_ms > margin_ms ? remaining_ms - margin_ms : 0;
+    uint64_t await_ms = asked_ms < 0 ? call->session->await_ms : 0;
+    return await_ms > 0 && await_ms < limit_ms ? await_ms : limit_ms;
 }
 
 static struct receiving *receiving_new(struct call *call)
 {
     const Pb__ReceiveMessageRequest *request = call->request;
     const Pb__Broker *broker = request->message_queue->broker;
-    uint64_t remaining_ms = call_remaining_ms(call);
-    uint64_t poll_ms = remaining_ms > LAST_POP_MS ? remaining_ms - LAST_POP_MS : 0;
-    int64_t asked_ms = proto_ms(request->long_polling_timeout);
-    if (asked_ms >= 0 && (uint64_t)asked_ms < poll_ms) {
-        poll_ms = (uint64_t)asked_ms;
-    }
     // With an id, repeating an ordered pop recovers messages whose response was lost.
     uint64_t attempt = request->attempt_id.len > 0 ? map_hash(proto_slice(request->attempt_id))
                                                    : random_next(&call->gateway->random);
@@ -284,7 +320,7 @@ static struct receiving *receiving_new(struct call *call)
         .attempt_id = (int64_t)(attempt & INT64_MAX),
         .invisible_ms =
             request->auto_renew ? LEASE_INVISIBLE_MS : proto_ms(request->invisible_duration),
-        .poll_end_ms = gateway_now(call->gateway) + poll_ms,
+        .poll_end_ms = gateway_now(call->gateway) + polling_ms(call),
         .terminations = call->session->terminations,
     };
     ASSERT(topic_retry_of(receiving->group, &receiving->retry_topic));

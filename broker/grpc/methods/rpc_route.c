@@ -17,9 +17,10 @@ static bool require_endpoints(struct call *call, const Pb__Endpoints *endpoints)
     return false;
 }
 
-static int32_t queue_count(const struct shard *shard)
+static int32_t queue_count(const struct topic_view *view, const struct target *target)
 {
-    return shard->readable > shard->writable ? shard->readable : shard->writable;
+    int32_t readable = view->shards[target->index].readable;
+    return readable > topic_writable(view, target) ? readable : topic_writable(view, target);
 }
 
 /* The number of queues; 0 if the call has failed. */
@@ -28,7 +29,7 @@ static size_t require_queues(struct call *call, const struct topic_view *view)
     const struct catalog *catalog = &call->gateway->catalog;
     size_t count = 0;
     for (size_t i = 0; i < catalog->count; i++) {
-        count += (size_t)queue_count(&view->shards[catalog->groups[i]->index]);
+        count += (size_t)queue_count(view, catalog->groups[i]);
     }
     if (count == 0) {
         CALL_FAIL(call, FORBIDDEN, "topic %s is neither readable nor writable", view->name.text);
@@ -50,9 +51,9 @@ static Pb__MessageQueue *describe(struct call *call, struct topic_view *view,
     Pb__MessageQueue *queue = PROTO_NEW(&call->arena, message_queue);
     queue->topic = topic;
     queue->id = id;
-    queue->permission = id >= shard->readable   ? PB__PERMISSION__WRITE
-                        : id >= shard->writable ? PB__PERMISSION__READ
-                                                : PB__PERMISSION__READ_WRITE;
+    queue->permission = id >= shard->readable                ? PB__PERMISSION__WRITE
+                        : id >= topic_writable(view, target) ? PB__PERMISSION__READ
+                                                             : PB__PERMISSION__READ_WRITE;
     queue->broker = PROTO_NEW(&call->arena, broker);
     queue->broker->name = proto_bytes(name_slice(&target->name));
     queue->broker->endpoints = endpoints;
@@ -77,7 +78,7 @@ static void reply_route(struct call *call)
     for (int32_t id = 0; response->n_message_queues < count; id++) {
         for (size_t i = 0; i < catalog->count; i++) {
             const struct target *target = catalog->groups[i];
-            if (id < queue_count(&view->shards[target->index])) {
+            if (id < queue_count(view, target)) {
                 response->message_queues[response->n_message_queues++] =
                     describe(call, view, target, id, request->topic, request->endpoints);
             }

@@ -9,9 +9,13 @@
 #include "broker/grpc/sessions/upstream.h"
 #include "common/remoting/send_header.h"
 
+enum { CHOICES_MAX = 4 /* Of a queue, for one request. */ };
+
 struct outgoing {
     const Pb__Message *message;
     struct slice properties;
+    struct slice body;
+    int32_t sys_flag;
     struct target *target;
     int32_t queue_id;
 };
@@ -21,9 +25,15 @@ struct sending {
     size_t count;
     struct outgoing *messages;
     Pb__SendMessageResponse *response;
+    size_t unpacked_left; /* See translate_body(). */
+    /* The last rejection that may be due to the gateway's choice of a queue. */
+    Pb__Status *rejection;
+    uint64_t rejected_ms;
+    uint32_t rejections;
 };
 
 static void send_next(struct call *call);
+static void choose_again(struct call *call);
 
 static struct outgoing *current(const struct sending *sending)
 {
@@ -57,6 +67,22 @@ static void add_stored(struct call *call, const struct command *response, bool h
     }
 }
 
+static void fail_rest(struct call *call, Pb__Status *status)
+{
+    struct sending *sending = call->work;
+    while (sending->response->n_entries < sending->count) {
+        add_entry(call, status);
+    }
+    call_reply(call, &sending->response->base);
+}
+
+/* Nothing was stored, and the topic may have changed since the gateway last asked. */
+static bool blames_queue(const struct command *response, const Pb__Status *status)
+{
+    return response->code == status_response_code(STATUS_QUEUE_INVALID) ||
+           status->code == PB__CODE__TOPIC_NOT_FOUND || status->code == PB__CODE__FORBIDDEN;
+}
+
 static void on_sent(struct call *call, const struct command *response)
 {
     struct sending *sending = call->work;
@@ -67,17 +93,21 @@ static void on_sent(struct call *call, const struct command *response)
         upstream_retry(call, response, send_next)) {
         return;
     }
-    if (response->code == RESPONSE_SUCCESS) {
-        add_stored(call, response, half);
-    } else {
+    if (response->code != RESPONSE_SUCCESS) {
         Pb__Status *status = upstream_status(call, response);
         if (type == PB__MESSAGE_TYPE__DELAY && response->code == RESPONSE_MESSAGE_ILLEGAL) {
             status->code = PB__CODE__ILLEGAL_DELIVERY_TIME;
         }
-        while (sending->response->n_entries < sending->count) {
-            add_entry(call, status);
+        if (blames_queue(response, status) && ++sending->rejections < CHOICES_MAX) {
+            sending->rejection = status;
+            sending->rejected_ms = gateway_now(call->gateway);
+            call_wait(call, NULL, 1, choose_again); // The clock must pass the rejection.
+        } else {
+            fail_rest(call, status);
         }
+        return;
     }
+    add_stored(call, response, half);
     if (sending->response->n_entries < sending->count) {
         send_next(call);
     } else {
@@ -98,20 +128,44 @@ static void send_next(struct call *call)
         .producer_group = proto_name(message->topic),
         .topic = proto_name(message->topic),
         .queue_id = outgoing->queue_id,
-        .sys_flag = half ? SYS_FLAG_PREPARED : 0,
+        .sys_flag = outgoing->sys_flag | (half ? SYS_FLAG_PREPARED : 0),
         .born_time_ms =
             born_ms >= 0 ? born_ms : (int64_t)clock_wall_ms(call->gateway->ports->clock),
         .properties = outgoing->properties,
         .max_reconsume_times = -1,
     };
     send_header_encode(&header, &numbers, &draft.command);
-    draft.command.body = proto_slice(message->body);
+    draft.command.body = outgoing->body;
     upstream_ask(call, outgoing->target, &draft, on_sent);
+}
+
+/* NULL if a queue takes the message. */
+static Pb__Status *choose(struct call *call, struct topic_view *view, struct outgoing *outgoing)
+{
+    const Pb__Message *message = outgoing->message;
+    struct arena *arena = &call->arena;
+    outgoing->target = topic_choose_queue(
+        view, proto_slice(message->system_properties->message_group), &outgoing->queue_id);
+    if (outgoing->target == NULL) {
+        return proto_status(arena, PB__CODE__FORBIDDEN, "topic %s is not writable",
+                            view->name.text);
+    }
+    Pb__MessageType type = translate_type(message->system_properties);
+    Pb__MessageType accepted = view->shards[outgoing->target->index].type;
+    if (accepted != PB__MESSAGE_TYPE__MESSAGE_TYPE_UNSPECIFIED && accepted != type) {
+        return proto_status(
+            arena, PB__CODE__MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "topic %s has message.type=%s",
+            view->name.text,
+            protobuf_c_enum_descriptor_get_value(&pb__message_type__descriptor, (int)accepted)
+                ->name);
+    }
+    return NULL;
 }
 
 /* NULL if the message can be sent. */
 static Pb__Status *prepare(struct call *call, struct topic_view *view, struct outgoing *outgoing)
 {
+    struct sending *sending = call->work;
     const Pb__Message *message = outgoing->message;
     struct arena *arena = &call->arena;
     uint32_t body_max = call->gateway->settings->message_body_max;
@@ -130,20 +184,11 @@ static Pb__Status *prepare(struct call *call, struct topic_view *view, struct ou
     if (error != NULL) {
         return error;
     }
-    outgoing->target = topic_choose_queue(
-        view, proto_slice(message->system_properties->message_group), &outgoing->queue_id);
-    if (outgoing->target == NULL) {
-        return proto_status(arena, PB__CODE__FORBIDDEN, "topic %s is not writable",
-                            view->name.text);
-    }
-    Pb__MessageType type = translate_type(message->system_properties);
-    Pb__MessageType accepted = view->shards[outgoing->target->index].type;
-    if (accepted != PB__MESSAGE_TYPE__MESSAGE_TYPE_UNSPECIFIED && accepted != type) {
-        return proto_status(
-            arena, PB__CODE__MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "topic %s has message.type=%s",
-            view->name.text,
-            protobuf_c_enum_descriptor_get_value(&pb__message_type__descriptor, (int)accepted)
-                ->name);
+    error = translate_body(arena, message, &sending->unpacked_left, &outgoing->body,
+                           &outgoing->sys_flag);
+    error = error != NULL ? error : choose(call, view, outgoing);
+    if (error != NULL) {
+        return error;
     }
     // An SDK may take minutes to list a new topic in its Settings.
     if (session_publish(call->session, name_slice(&view->name))) {
@@ -160,7 +205,29 @@ static enum topic_need need_of(const Pb__SendMessageRequest *request)
             return TOPIC_COMPLETE;
         }
     }
-    return TOPIC_CACHED;
+    return TOPIC_ROUTED;
+}
+
+static void choose_again(struct call *call)
+{
+    struct sending *sending = call->work;
+    struct outgoing *rejected = current(sending);
+    struct topic_view *view =
+        topics_require_since(call, proto_name(rejected->message->topic), need_of(call->request),
+                             sending->rejected_ms + 1, choose_again);
+    if (view == NULL) {
+        return;
+    }
+    Pb__Status *error =
+        rejected->queue_id < topic_writable(view, rejected->target) ? sending->rejection : NULL;
+    for (size_t i = sending->response->n_entries; error == NULL && i < sending->count; i++) {
+        error = choose(call, view, &sending->messages[i]);
+    }
+    if (error != NULL) {
+        fail_rest(call, error);
+    } else {
+        send_next(call);
+    }
 }
 
 void rpc_send_message(struct call *call)
@@ -180,7 +247,9 @@ void rpc_send_message(struct call *call)
         return;
     }
     struct sending *sending = arena_alloc(&call->arena, sizeof *sending);
+    call->work = sending;
     sending->count = count;
+    sending->unpacked_left = UNPACKED_SIZE_MAX;
     sending->messages = arena_array(&call->arena, count, sizeof *sending->messages);
     sending->response = PROTO_NEW(&call->arena, send_message_response);
     sending->response->entries = arena_array(&call->arena, count, sizeof(Pb__SendResultEntry *));
@@ -192,13 +261,12 @@ void rpc_send_message(struct call *call)
             return;
         }
     }
-    call->work = sending;
     send_next(call);
 }
 
 static void on_recalled(struct call *call, const struct command *response)
 {
-    if (response->code == UPSTREAM_NOT_SENT && upstream_retry(call, response, rpc_recall)) {
+    if (upstream_retry(call, response, rpc_recall)) {
         return;
     }
     Pb__RecallMessageResponse *recalled = PROTO_NEW(&call->arena, recall_message_response);

@@ -7,6 +7,14 @@
 
 enum { SESSIONS_PER_CONNECTION_MAX = 1024, ANONYMOUS_SESSIONS_MAX = 16, IDLE_MAX_MS = 120000 };
 
+enum { SOURCES_MAX = 4096 };
+
+struct known_source {
+    struct map_node node;
+    uint64_t key[3];
+    struct source source;
+};
+
 struct published {
     struct map_node node;
     struct name topic;
@@ -16,7 +24,8 @@ static void recharge(struct session *session)
 {
     budget_charge(session->gateway, session->connection, &session->charged,
                   sizeof *session + session->consumer_heartbeat.capacity +
-                      session->published.count * sizeof(struct published));
+                      session->published.count * sizeof(struct published) +
+                      session->sources.count * sizeof(struct known_source));
 }
 
 static int32_t language_of(struct slice name)
@@ -74,6 +83,11 @@ void session_release(struct session *session)
     {
         free(CONTAINER_OF(node, struct published, node));
     }
+    MAP_FOREACH(node, &session->sources)
+    {
+        free(CONTAINER_OF(node, struct known_source, node));
+    }
+    map_close(&session->sources);
     map_close(&session->published);
     map_close(&session->leases.held);
     map_close(&session->watches);
@@ -148,6 +162,28 @@ struct session_link *session_link(struct session *session, struct target *target
         };
     }
     return *own;
+}
+
+struct source *session_source(struct session *session, struct slice group, struct slice topic,
+                              const struct target *target)
+{
+    const uint64_t key[] = {map_hash(group), map_hash(topic), target->index};
+    struct map_node *node = map_find(&session->sources, slice_of(key, sizeof key));
+    if (node != NULL) {
+        return &CONTAINER_OF(node, struct known_source, node)->source;
+    }
+    if (session->sources.count == SOURCES_MAX) {
+        node = map_first(&session->sources);
+        map_remove(&session->sources, node);
+        free(CONTAINER_OF(node, struct known_source, node));
+    }
+    struct known_source *known = mem_zalloc(sizeof *known);
+    memcpy(known->key, key, sizeof key);
+    map_put(&session->sources, &known->node, slice_of(known->key, sizeof key));
+    if (session->connection != NULL) {
+        recharge(session);
+    }
+    return &known->source;
 }
 
 bool session_publish(struct session *session, struct slice topic)

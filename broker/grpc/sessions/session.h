@@ -21,7 +21,13 @@ struct session_link {
     struct link link;
     struct session *session;
     struct target *target;
-    uint64_t retry_topic_due_ms; /* See rpc_receive.c. */
+};
+
+/* What a client's receives remember of one consumer group and topic in one broker group. */
+struct source {
+    uint64_t subscribe_due_ms;
+    uint64_t retry_topic_due_ms;
+    uint32_t batch_limit; /* As many messages as fit into a response; 0: all. */
 };
 
 struct session {
@@ -42,6 +48,8 @@ struct session {
     struct cached_group group;
     struct leases leases;
     struct map watches;
+    struct map sources;
+    uint64_t await_ms; /* How long its receives wait, by its Settings; 0: unknown. */
 };
 
 /* Set call->session; false if there are too many. The client id must be valid. */
@@ -56,6 +64,10 @@ void sessions_disconnect(struct connection *connection);
 
 /* Lives as long as the session. */
 struct session_link *session_link(struct session *session, struct target *target);
+
+/* Zeroed when new. Valid until the next call, which may evict the oldest. */
+struct source *session_source(struct session *session, struct slice group, struct slice topic,
+                              const struct target *target);
 
 /* Note a topic that the client sends to; true if it is new. */
 bool session_publish(struct session *session, struct slice topic);

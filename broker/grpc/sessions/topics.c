@@ -1,4 +1,5 @@
 #include "broker/grpc/sessions/topics.h"
+#include "common/remoting/body_route.h"
 #include "common/remoting/body_topic.h"
 #include "common/remoting/names.h"
 
@@ -11,6 +12,8 @@ enum {
     EXPIRE_AFTER_MS = 120000, /* SDKs query their routes every 30 seconds. */
     QUERY_TIMEOUT_MS = 1000,
     RETRY_PAUSE_MS = 100,
+    ROUTE_STALE_AFTER_MS = 3000,
+    ROUTE_WAIT_MS = 200, /* Sends go on without a nameserver. */
 };
 
 struct query {
@@ -82,6 +85,46 @@ static void refresh(struct topic_view *view)
     }
 }
 
+/* A group that the route omits stays as it was. */
+static void on_route(void *context, enum status status, const struct command *response)
+{
+    struct topic_view *view = context;
+    struct body body = {0};
+    struct topic_route route;
+    if (status == STATUS_OK && response->code == RESPONSE_SUCCESS &&
+        topic_route_decode(response->body, &body, &route) == STATUS_OK) {
+        for (size_t i = 0; i < route.queue_count; i++) {
+            const struct target *target =
+                catalog_find(&view->gateway->catalog, route.queues[i].broker);
+            if (target != NULL) {
+                view->barred[target->index] = (route.queues[i].perm & PERM_WRITE) == 0;
+            }
+        }
+        body_close(&body);
+    }
+    view->routing = false;
+    view->routed_ms = view->route_asked_ms;
+    calls_wake(&view->waiting);
+}
+
+/* Asks a nameserver if that is due. True if the call need not wait for its response. */
+static bool follow_route(struct topic_view *view, uint64_t since_ms)
+{
+    uint64_t now = gateway_now(view->gateway);
+    bool recent = view->routed_ms > 0 && view->routed_ms >= since_ms &&
+                  now - view->routed_ms < ROUTE_STALE_AFTER_MS;
+    if (!view->routing && (!recent || now - view->route_asked_ms >= REFRESH_AFTER_MS)) {
+        struct draft draft;
+        draft_init(&draft, REQUEST_GET_ROUTEINFO_BY_TOPIC);
+        draft_text(&draft, "topic", name_slice(&view->name));
+        view->routing = true;
+        view->route_asked_ms = now;
+        link_request(&view->gateway->catalog.nameservers.link, &draft, QUERY_TIMEOUT_MS, on_route,
+                     view);
+    }
+    return recent || !view->routing || now - view->route_asked_ms >= ROUTE_WAIT_MS;
+}
+
 static struct topic_view *find_or_add(struct gateway *gateway, struct slice name)
 {
     struct map_node *node = map_find(&gateway->topics, name);
@@ -114,6 +157,13 @@ static const struct target *find_shard(const struct topic_view *view, enum shard
 struct topic_view *topics_require(struct call *call, struct slice name, enum topic_need need,
                                   call_step *again)
 {
+    return topics_require_since(call, name, need, need == TOPIC_FRESH ? call->started_ms : 0,
+                                again);
+}
+
+struct topic_view *topics_require_since(struct call *call, struct slice name, enum topic_need need,
+                                        uint64_t since_ms, call_step *again)
+{
     struct topic_view *view = find_or_add(call->gateway, name);
     if (view == NULL) {
         CALL_FAIL(call, TOO_MANY_REQUESTS, "gRPC clients use %d topics on this node", VIEWS_MAX);
@@ -121,10 +171,11 @@ struct topic_view *topics_require(struct call *call, struct slice name, enum top
     }
     uint64_t now = gateway_now(call->gateway);
     const struct target *unknown = find_shard(view, SHARD_UNKNOWN);
-    bool fresh = view->refreshed_ms >= call->started_ms;
+    bool fresh = view->refreshed_ms >= call->started_ms && view->refreshed_ms >= since_ms;
     bool complete = unknown == NULL && now - view->refreshed_ms < STALE_AFTER_MS;
     bool exists = find_shard(view, SHARD_PRESENT) != NULL;
-    bool satisfied = exists && (need == TOPIC_CACHED || (need == TOPIC_FRESH ? fresh : complete));
+    bool satisfied =
+        exists && view->refreshed_ms >= since_ms && (need != TOPIC_COMPLETE || complete);
     if (!exists && fresh && unknown == NULL) {
         CALL_FAIL(call, TOPIC_NOT_FOUND, "topic %s does not exist", view->name.text);
         return NULL;
@@ -133,7 +184,8 @@ struct topic_view *topics_require(struct call *call, struct slice name, enum top
     if (view->pending == 0 && now - view->asked_ms >= (satisfied ? REFRESH_AFTER_MS : pause_ms)) {
         refresh(view);
     }
-    if (satisfied) {
+    bool routed = need == TOPIC_CACHED || follow_route(view, since_ms);
+    if (satisfied && (routed || call_remaining_ms(call) <= ROUTE_WAIT_MS)) {
         return view;
     }
     if (call_remaining_ms(call) > 0) {
@@ -145,6 +197,15 @@ struct topic_view *topics_require(struct call *call, struct slice name, enum top
     return NULL;
 }
 
+void topics_note_absent(struct gateway *gateway, struct slice name, const struct target *target)
+{
+    struct map_node *node = map_find(&gateway->topics, name);
+    if (node != NULL) {
+        CONTAINER_OF(node, struct topic_view, node)->shards[target->index] =
+            (struct shard){.state = SHARD_ABSENT};
+    }
+}
+
 void topics_expire(struct gateway *gateway)
 {
     uint64_t now = gateway_now(gateway);
@@ -153,7 +214,7 @@ void topics_expire(struct gateway *gateway)
         struct topic_view *view = CONTAINER_OF(node, struct topic_view, node);
         uint64_t age_max_ms =
             find_shard(view, SHARD_PRESENT) != NULL ? EXPIRE_AFTER_MS : REFRESH_AFTER_MS;
-        if (view->pending == 0 && list_empty(&view->waiting) &&
+        if (view->pending == 0 && !view->routing && list_empty(&view->waiting) &&
             (gateway->state == GATEWAY_CLOSING || now - view->asked_ms > age_max_ms)) {
             map_remove(&gateway->topics, node);
             free(view);
@@ -173,35 +234,41 @@ static int32_t jump_hash(uint64_t key, int32_t buckets)
     return (int32_t)bucket;
 }
 
-/* Fills `counts`, in the catalog's order, and returns their sum. */
-static int32_t count_writable(const struct topic_view *view, bool healthy_only, int32_t *counts)
+/* Which write queues are candidates, from the most to the fewest. */
+enum candidates { QUEUES_CONFIGURED, QUEUES_PERMITTED, QUEUES_HEALTHY };
+
+static struct target *choose_among(struct topic_view *view, enum candidates candidates,
+                                   struct slice key, int32_t *queue_id)
 {
     const struct catalog *catalog = &view->gateway->catalog;
+    int32_t counts[TARGETS_MAX] = {0};
     int32_t total = 0;
     for (size_t i = 0; i < catalog->count; i++) {
         const struct target *target = catalog->groups[i];
-        counts[i] =
-            healthy_only && target_avoided(target) ? 0 : view->shards[target->index].writable;
+        bool excluded = (candidates >= QUEUES_PERMITTED && view->barred[target->index]) ||
+                        (candidates == QUEUES_HEALTHY && target_avoided(target));
+        counts[i] = excluded ? 0 : view->shards[target->index].writable;
         total += counts[i];
-    }
-    return total;
-}
-
-struct target *topic_choose_queue(struct topic_view *view, struct slice key, int32_t *queue_id)
-{
-    int32_t counts[TARGETS_MAX] = {0};
-    int32_t total = count_writable(view, key.size == 0, counts);
-    if (total == 0) {
-        total = count_writable(view, false, counts);
     }
     if (total == 0) {
         return NULL;
     }
-    *queue_id = key.size > 0 ? jump_hash((uint64_t)java_hash_code(key), total)
+    // The keys of a barred group share a range of buckets, so their second choice hashes anew.
+    uint64_t hash = (uint64_t)java_hash_code(key);
+    *queue_id = key.size > 0 ? jump_hash(candidates == QUEUES_CONFIGURED ? hash : ~hash, total)
                              : (int32_t)(view->rotation++ % (uint64_t)total);
     size_t at = 0;
     while (*queue_id >= counts[at]) {
         *queue_id -= counts[at++];
     }
-    return view->gateway->catalog.groups[at];
+    return catalog->groups[at];
+}
+
+struct target *topic_choose_queue(struct topic_view *view, struct slice key, int32_t *queue_id)
+{
+    struct target *target =
+        choose_among(view, key.size > 0 ? QUEUES_CONFIGURED : QUEUES_HEALTHY, key, queue_id);
+    return target != NULL && !view->barred[target->index]
+               ? target
+               : choose_among(view, QUEUES_PERMITTED, key, queue_id);
 }

@@ -35,6 +35,15 @@ static void start_timer(struct call *call, uint64_t ms, call_step *step)
     heap_put(&gateway->timers, &call->timer, gateway_now(gateway) + ms, gateway->timer_sequence++);
 }
 
+static void settle_cargo(struct call *call, bool sent)
+{
+    struct call_cargo *cargo = call->cargo;
+    call->cargo = NULL;
+    if (cargo != NULL) {
+        cargo->settle(cargo, sent);
+    }
+}
+
 static void finish(struct call *call, enum grpc_status status, const char *message)
 {
     if (call->request != NULL && call->method != NULL && call->method->kind != METHOD_STREAM) {
@@ -53,6 +62,7 @@ static void finish(struct call *call, enum grpc_status status, const char *messa
     call->request = NULL;
     call->request_size = 0;
     if (call_cancelled(call)) {
+        settle_cargo(call, false);
         budget_charge(call->gateway, call->connection, &call->charged, 0);
         list_remove(&call->in_connection);
         buf_close(&call->out);
@@ -315,6 +325,9 @@ size_t call_take_output(struct call *call, uint8_t *to, size_t capacity)
         buf_close(&call->out);
         call->out_start = 0;
         recharge(call);
+    }
+    if (size == left && call->state == CALL_FINISHED) {
+        settle_cargo(call, true);
     }
     return size;
 }

@@ -45,6 +45,12 @@ struct method {
     bool carries_body; /* Its request may be larger by maxMessageSize. */
 };
 
+/* Something whose fate depends on whether the response reaches the client. */
+struct call_cargo {
+    /* Called once. `sent`: the whole response has gone to the socket. */
+    void (*settle)(struct call_cargo *cargo, bool sent);
+};
+
 struct call {
     struct gateway *gateway;
     struct connection *connection; /* NULL once it has closed. */
@@ -72,7 +78,8 @@ struct call {
     struct buf out;
     size_t out_start;
     bool responding;
-    enum call_result result; /* By the last status written. */
+    struct call_cargo *cargo; /* May be NULL. */
+    enum call_result result;  /* By the last status written. */
     enum grpc_status grpc_status;
     const char *grpc_message;
 

@@ -1,6 +1,7 @@
 """Single RPCs through the Python SDK's stubs. test_grpc.py runs this in the SDK's venv."""
 
 import contextlib
+import gzip
 import hashlib
 import hmac
 import json
@@ -291,6 +292,58 @@ class Rpcs(unittest.TestCase):
                          (self.topic, sent.message_id))
         self.assertEqual(self.three.ack(handle_of(again)), pb.OK)
 
+    def test_a_replayed_message_waits_for_a_consumer_of_its_topic(self):
+        self.cluster.create_topic("Mails")
+        self.cluster.cli("group", "create", self.topic, "-r0")
+        self.one.send()
+        self.one.call("ForwardMessageToDeadLetterQueue",
+                      receipt_handle=handle_of(self.one.receive()[0]))
+        self.one.call("Heartbeat")
+        self.cluster.cli("dlq", "replay", self.topic, "--all")
+        self.assertEqual(self.two.receive(0, message_queue={"topic": {"name": "Mails"}}), [])
+        self.assertEqual(self.three.receive()[0].system_properties.delivery_attempt, 1)
+
+    def test_what_exceeds_a_response_is_no_attempt(self):
+        self.cluster.cli("group", "create", self.topic, "-r0")
+        with self.cluster.connect("broker-b") as connection:
+            for _ in range(7):
+                connection.invoke(310, remoting.send_fields(self.topic, 1, {}) | {"f": "1"},
+                                  zlib.compress(bytes(4000000)))
+        batches = self.one.receive(), self.three.receive()
+        self.assertEqual([[message.system_properties.delivery_attempt for message in batch]
+                          for batch in batches], [[1] * 5, [1] * 2])
+
+    def test_a_gzip_body_is_stored_as_zlib(self):
+        self.one.send(gzip.compress(b"text" * 2000), body_encoding=pb.GZIP)
+        self.assertEqual(self.two.receive()[0].body, b"text" * 2000)
+        (stored,) = (each for queue in self.cluster.stored(self.topic).values() for each in queue)
+        self.assertEqual(zlib.decompress(stored.body), b"text" * 2000)
+
+    def test_sends_follow_wiped_permissions_and_fewer_queues(self):
+        def tell_nameservers(code):
+            for address in self.cluster.namesrv.split(";"):
+                with self.cluster.open(address) as connection:
+                    connection.invoke(code, {"brokerName": "broker-a"})
+
+        def writable():
+            return {queue.broker.name for queue in self.one.call("QueryRoute").message_queues
+                    if queue.permission == pb.READ_WRITE}
+
+        def wiped():
+            tell_nameservers(205)
+            return writable() == {"broker-b", "broker-c"}
+
+        self.addCleanup(tell_nameservers, 327)
+        self.cluster.cli("topic", "create", self.topic, "-q2")
+        wait_for("the route", wiped)
+        for number in range(12):
+            self.one.send(message_group=f"key {number}" if number % 2 else "")
+        self.assertEqual({group for (group, _), queue in self.cluster.stored(self.topic).items()
+                          if queue}, {"broker-b", "broker-c"})
+        self.cluster.cli("topic", "create", self.topic, "-q1")
+        for _ in range(6):
+            self.one.send()
+
     def test_termination_returns_leased_messages(self):
         self.one.send()
         self.assertEqual(len(self.one.receive(auto_renew=True)), 1)
@@ -309,6 +362,7 @@ class Rpcs(unittest.TestCase):
         for code, fields in [
             (pb.MESSAGE_BODY_EMPTY, {"body": b""}),
             (pb.MESSAGE_BODY_TOO_LARGE, {"body": bytes((4 << 20) + 1)}),
+            (pb.MESSAGE_CORRUPTED, {"body_encoding": pb.GZIP}),
             (pb.ILLEGAL_MESSAGE_ID, {"message_id": ""}),
             (pb.ILLEGAL_MESSAGE_TAG, {"tag": "a|b"}),
             (pb.ILLEGAL_MESSAGE_KEY, {"keys": [""]}),

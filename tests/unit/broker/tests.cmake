@@ -27,6 +27,12 @@ raftmq_unit_test(broker/core/consume/pop SOURCES ${POP_FIXTURE} LINK raftmq_core
 raftmq_unit_test(broker/core/consume/pop_ack SOURCES ${POP_FIXTURE} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/pop_wait SOURCES ${POP_FIXTURE} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/pop_look SOURCES ${POP_FIXTURE} LINK raftmq_core)
+raftmq_unit_test(broker/core/consume/recreated_topic SOURCES ${POP_FIXTURE} LINK raftmq_core)
+set(GATEWAY_WORLD ${HARNESS} ${CMAKE_CURRENT_LIST_DIR}/grpc/world.c
+                  ${CMAKE_CURRENT_LIST_DIR}/grpc/actions.c)
+raftmq_unit_test(broker/grpc/receive SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
+raftmq_unit_test(broker/grpc/send SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
+raftmq_unit_test(broker/grpc/delivery_model SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/core/consume/reset_offset SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/relay SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/consumer_notices SOURCES ${HARNESS} LINK raftmq_core)

@@ -1,0 +1,135 @@
+#include "broker/grpc/methods/handover.h"
+#include "broker/grpc/format/translate.h"
+#include "broker/grpc/sessions/session.h"
+#include "broker/grpc/transport/budget.h"
+#include "common/remoting/names.h"
+#include "common/remoting/properties.h"
+
+#include <stdlib.h>
+
+/* Bytes, besides the last message. Only decompression gets a batch this large. */
+enum { RESPONSE_SIZE_MAX = 16 * 1024 * 1024 };
+
+/* The messages in a response that the client has yet to be sent. An SDK discards all of them if
+ * the response breaks off. */
+struct parcel {
+    struct call_cargo cargo;
+    struct session *session;
+    struct name group;
+    struct name topic;
+    uint32_t count;
+    struct receipt receipts[RECEIVE_BATCH_MAX];
+};
+
+static void settle(struct call_cargo *cargo, bool sent)
+{
+    struct parcel *parcel = CONTAINER_OF(cargo, struct parcel, cargo);
+    for (uint32_t i = 0; !sent && i < parcel->count; i++) {
+        lease_end(&parcel->session->leases, &parcel->receipts[i]);
+        receipt_release(&parcel->receipts[i]);
+    }
+    session_release(parcel->session);
+    free(parcel);
+}
+
+static struct parcel *parcel_new(struct call *call)
+{
+    const Pb__ReceiveMessageRequest *request = call->request;
+    struct parcel *parcel = mem_zalloc(sizeof *parcel);
+    parcel->cargo.settle = settle;
+    parcel->session = call->session;
+    parcel->session->references++;
+    ASSERT(name_set(&parcel->group, proto_name(request->group)));
+    ASSERT(name_set(&parcel->topic, proto_name(request->message_queue->topic)));
+    return parcel;
+}
+
+static void write_message(struct call *call, struct parcel *parcel, const struct message *stored,
+                          const struct receipt *receipt)
+{
+    const Pb__ReceiveMessageRequest *request = call->request;
+    struct arena arena = {0};
+    Pb__ReceiveMessageResponse *frame = PROTO_NEW(&arena, receive_message_response);
+    if (parcel->count == 0) {
+        frame->status = proto_ok(&arena);
+        call_write(call, &frame->base);
+        frame->status = NULL;
+    }
+    frame->message = translate_from_stored(&arena, stored);
+    frame->message->topic->resource_namespace = request->message_queue->topic->resource_namespace;
+    Pb__SystemProperties *system = frame->message->system_properties;
+    system->receipt_handle = proto_bytes(receipt_format(receipt, &arena));
+    system->invisible_duration = proto_time(&arena, (int64_t)receipt->handle.invisible_ms);
+    call_write(call, &frame->base);
+    arena_close(&arena);
+    parcel->receipts[parcel->count++] = *receipt;
+    if (request->auto_renew) {
+        lease_begin(&call->session->leases, receipt);
+    }
+}
+
+/* A group has one retry topic for all the topics that it consumes. */
+static bool is_foreign(const struct message *stored, struct slice topic, struct slice *origin)
+{
+    return properties_find(stored->properties, PROPERTY_RETRY_TOPIC, origin) &&
+           topic_name_valid(*origin) && !slice_equals(*origin, topic);
+}
+
+/* A release costs a commit, and below feature level 3 an attempt, so ask only for what fits. */
+static void adapt_batch_limit(struct call *call, const struct parcel *parcel, bool overflowed)
+{
+    struct source *source = session_source(call->session, name_slice(&parcel->group),
+                                           name_slice(&parcel->topic), call->target);
+    if (overflowed) {
+        source->batch_limit = parcel->count;
+    } else if (parcel->count == source->batch_limit && call->out.size < RESPONSE_SIZE_MAX / 2) {
+        source->batch_limit = 2 * parcel->count < RECEIVE_BATCH_MAX ? 2 * parcel->count : 0;
+    }
+}
+
+bool handover(struct call *call, const struct command *response, bool from_retry_topic,
+              bool abandoned)
+{
+    struct parcel *parcel = parcel_new(call);
+    struct receipt receipt = {
+        .target = call->target,
+        .group = name_slice(&parcel->group),
+        .topic = name_slice(&parcel->topic),
+        .handle.pop_ms = (uint64_t)field_number(response, "popTime"),
+        .handle.invisible_ms = (uint64_t)field_number(response, "invisibleTime"),
+        .handle.revive_queue = (int32_t)field_number(response, "reviveQid"),
+        .handle.kind = from_retry_topic ? POP_KIND_RETRY : POP_KIND_TOPIC,
+        .handle.broker = name_slice(&call->target->name),
+    };
+    bool overflowed = false;
+    struct message stored;
+    size_t size;
+    for (struct slice rest = response->body; message_decode(rest, &stored, &size) == STATUS_OK;
+         rest = slice_from(rest, size)) {
+        struct slice origin;
+        receipt.handle.queue_id = stored.queue_id;
+        receipt.handle.offset = receipt.handle.offset_first = stored.queue_offset;
+        receipt.position = stored.physical_offset;
+        if (from_retry_topic && is_foreign(&stored, receipt.topic, &origin)) {
+            receipt_set_aside(&receipt, origin);
+        } else if (abandoned || overflowed || call->out.size > RESPONSE_SIZE_MAX ||
+                   parcel->count == RECEIVE_BATCH_MAX || !budget_allows(call->connection, 0)) {
+            overflowed = true;
+            receipt_release(&receipt);
+        } else {
+            write_message(call, parcel, &stored, &receipt);
+        }
+    }
+    if (parcel->count == 0) {
+        settle(&parcel->cargo, false);
+        return false;
+    }
+    adapt_batch_limit(call, parcel, overflowed);
+    ASSERT(call->cargo == NULL);
+    call->cargo = &parcel->cargo;
+    Pb__ReceiveMessageResponse *frame = PROTO_NEW(&call->arena, receive_message_response);
+    frame->delivery_timestamp =
+        proto_time(&call->arena, (int64_t)clock_wall_ms(call->gateway->ports->clock));
+    call_reply(call, &frame->base);
+    return true;
+}

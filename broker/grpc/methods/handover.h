@@ -1,0 +1,16 @@
+/* Hands the messages of a pop to the client of a ReceiveMessage call. Whatever does not get there
+ * is released, so that only a delivery counts as an attempt. Gateway thread. */
+#ifndef BROKER_GRPC_METHODS_HANDOVER_H
+#define BROKER_GRPC_METHODS_HANDOVER_H
+
+#include "broker/grpc/transport/call.h"
+
+enum { RECEIVE_BATCH_MAX = 32 };
+
+/* `response` is call->target's successful response to a pop, of the group's retry topic or else of
+ * the topic that the request names. True if the call has been finished with messages. False if all
+ * were released, and the step goes on. */
+bool handover(struct call *call, const struct command *response, bool from_retry_topic,
+              bool abandoned);
+
+#endif

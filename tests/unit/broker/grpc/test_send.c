@@ -1,0 +1,200 @@
+/* SendMessage: the gateway's choice of a queue, and compressed bodies. */
+#include "broker/machine/feature.h"
+#include "common/remoting/unpack.h"
+#include "tests/unit/broker/grpc/actions.h"
+
+#include <stdio.h>
+#include <zlib.h>
+
+enum { KEYS = 24, ZLIB_WINDOW = 15, GZIP_WINDOW = 15 + 16 };
+
+static struct client *client;
+
+static int open_world(void **state)
+{
+    (void)state;
+    world_open(3, FEATURE_LEVEL_3, 1);
+    client = client_connect();
+    put_topic("T", 8);
+    return 0;
+}
+
+static int close_world(void **state)
+{
+    (void)state;
+    world_close();
+    return 0;
+}
+
+static Pb__Code send_keyed(int key)
+{
+    char text[16] = "";
+    if (key >= 0) {
+        snprintf(text, sizeof text, "key-%d", key);
+    }
+    return send_one(client, outgoing("T", text, slice_text("body")));
+}
+
+static void send_plain_and_fifo(void)
+{
+    for (int key = 0; key < KEYS; key++) {
+        assert_int_equal(send_keyed(-1), PB__CODE__OK);
+        assert_int_equal(send_keyed(key), PB__CODE__OK);
+    }
+}
+
+static void nothing_goes_to_a_group_that_the_nameserver_lists_as_read_only(void **state)
+{
+    (void)state;
+    world.wiped[0] = true;
+    send_plain_and_fifo();
+    assert_int_equal(stored_in(0, "T"), 0);
+    world.wiped[0] = false;
+    world.wiped[1] = true;
+    world_advance(4000); // Also the first send after a pause must know.
+    int64_t before = stored_in(1, "T");
+    send_plain_and_fifo();
+    assert_int_equal(stored_in(1, "T"), before);
+    assert_true(stored_in(0, "T") > 0);
+    world.wiped[0] = world.wiped[2] = true;
+    world_advance(4000);
+    assert_int_equal(send_keyed(-1), PB__CODE__FORBIDDEN);
+}
+
+/* The broker group that stores the key's next message. */
+static size_t group_of(int key)
+{
+    int64_t before[] = {stored_in(0, "T"), stored_in(1, "T")};
+    assert_int_equal(send_keyed(key), PB__CODE__OK);
+    return stored_in(0, "T") > before[0] ? 0 : stored_in(1, "T") > before[1] ? 1 : 2;
+}
+
+static void only_the_keys_of_that_group_move(void **state)
+{
+    (void)state;
+    size_t groups[KEYS];
+    for (int key = 0; key < KEYS; key++) {
+        groups[key] = group_of(key);
+    }
+    world.wiped[0] = true;
+    world_advance(4000);
+    for (int key = 0; key < KEYS; key++) {
+        size_t group = group_of(key);
+        assert_true(groups[key] == 0 ? group != 0 : group == groups[key]);
+    }
+}
+
+static void a_hung_nameserver_stops_no_send(void **state)
+{
+    (void)state;
+    uint64_t began_ms = world_now();
+    world.nameserver_hung = true;
+    send_plain_and_fifo();
+    assert_true(world_now() - began_ms < 500);
+}
+
+static void a_queue_that_is_gone_is_replaced(void **state)
+{
+    (void)state;
+    send_plain_and_fifo();
+    put_topic("T", 2);
+    send_plain_and_fifo();
+    put_topic_in(0, "T", 2, 4);
+    send_plain_and_fifo();
+    delete_topic_in(1, "T");
+    send_plain_and_fifo();
+    delete_topic_in(0, "T");
+    delete_topic_in(2, "T");
+    assert_int_equal(send_keyed(-1), PB__CODE__TOPIC_NOT_FOUND);
+}
+
+static struct slice deflated(struct slice content, int window)
+{
+    z_stream stream = {.next_in = (Bytef *)content.data, .avail_in = (uInt)content.size};
+    gz_header header = {.name = (Bytef *)"name"};
+    assert_int_equal(deflateInit2(&stream, 1, Z_DEFLATED, window, 8, Z_DEFAULT_STRATEGY), Z_OK);
+    assert_true(window == ZLIB_WINDOW || deflateSetHeader(&stream, &header) == Z_OK);
+    stream.avail_out = (uInt)deflateBound(&stream, content.size);
+    uint8_t *start = stream.next_out = arena_alloc(&world.arena, stream.avail_out);
+    assert_int_equal(deflate(&stream, Z_FINISH), Z_STREAM_END);
+    deflateEnd(&stream);
+    return slice_of(start, stream.total_out);
+}
+
+static Pb__Code send_compressed(struct slice body)
+{
+    Pb__Message *message = outgoing("Z", "", body);
+    message->system_properties->body_encoding = PB__ENCODING__GZIP;
+    return send_one(client, message);
+}
+
+/* As a remoting consumer reads it. */
+static void expect_pulled(const char *offset, const char *content)
+{
+    struct harness_pipe *pipe = harness_connect(harness_leader(world.groups[0]), 1);
+    struct message message;
+    struct buf body = {0};
+    harness_send(pipe, 11, 1, 0, NO_BODY, "consumerGroup", "puller", "topic", "Z", "queueId", "0",
+                 "queueOffset", offset, "maxMsgNums", "1", "sysFlag", "4", "subscription", "*",
+                 NULL);
+    harness_message(expect_answer(pipe, 1, 0).body, &message);
+    assert_int_equal(message.sys_flag, SYS_FLAG_COMPRESSED);
+    assert_int_equal(unpack_append(message.sys_flag, message.body, 99, &body), STATUS_OK);
+    assert_string_equal(buf_text(&body), content);
+    buf_close(&body);
+    harness_disconnect(pipe);
+}
+
+static void a_compressed_body_reaches_both_kinds_of_consumer(void **state)
+{
+    (void)state;
+    static const char *const contents[] = {"gzip", "zlib", "gzipgzip"};
+    struct slice gzip = deflated(slice_text("gzip"), GZIP_WINDOW);
+    struct buf members = {0};
+    buf_put_slice(&members, gzip);
+    buf_put_slice(&members, gzip);
+    const struct slice bodies[] = {gzip, deflated(slice_text("zlib"), ZLIB_WINDOW),
+                                   arena_copy(&world.arena, buf_slice(&members))};
+    buf_close(&members);
+    put_topic_in(0, "Z", 1, 6);
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(send_compressed(bodies[i]), PB__CODE__OK);
+        expect_pulled((char[]){(char)('0' + i), 0}, contents[i]);
+        const Pb__Message *message = receive(client, "G", "Z", 1).messages[0];
+        assert_int_equal(message->system_properties->body_encoding, PB__ENCODING__IDENTITY);
+        assert_true(slice_equals_text(proto_slice(message->body), contents[i]));
+    }
+}
+
+static void a_body_that_no_consumer_could_read_is_rejected(void **state)
+{
+    (void)state;
+    enum { TOO_LARGE = 32 * 1024 * 1024 + 1 };
+    struct slice gzip = deflated(slice_text("content"), GZIP_WINDOW);
+    struct slice zeros = slice_of(arena_alloc(&world.arena, TOO_LARGE), TOO_LARGE);
+    put_topic_in(0, "Z", 1, 6);
+    assert_int_equal(send_compressed(slice_text("plain")), PB__CODE__MESSAGE_CORRUPTED);
+    assert_int_equal(send_compressed(slice_of(gzip.data, gzip.size - 1)),
+                     PB__CODE__MESSAGE_CORRUPTED);
+    assert_int_equal(send_compressed(slice_of(gzip.data, gzip.size + 1)),
+                     PB__CODE__MESSAGE_CORRUPTED);
+    assert_int_equal(send_compressed(deflated(slice_text(""), GZIP_WINDOW)),
+                     PB__CODE__MESSAGE_BODY_EMPTY);
+    assert_int_equal(send_compressed(deflated(zeros, GZIP_WINDOW)),
+                     PB__CODE__MESSAGE_BODY_TOO_LARGE);
+    assert_int_equal(stored_in(0, "Z"), 0);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
+    const struct CMUnitTest tests[] = {
+        TEST(nothing_goes_to_a_group_that_the_nameserver_lists_as_read_only),
+        TEST(only_the_keys_of_that_group_move),
+        TEST(a_hung_nameserver_stops_no_send),
+        TEST(a_queue_that_is_gone_is_replaced),
+        TEST(a_compressed_body_reaches_both_kinds_of_consumer),
+        TEST(a_body_that_no_consumer_could_read_is_rejected),
+    };
+    return cmocka_run_group_tests_name("send", tests, NULL, NULL);
+}
