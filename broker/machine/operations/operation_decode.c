@@ -530,6 +530,31 @@ static enum status tick_decode(struct slice body)
     return map_reader_end(&reader, 0);
 }
 
+static enum status pop_family_decode(struct operation *operation)
+{
+    struct slice body = operation->body;
+    switch (operation->type) {
+    case OPERATION_POP:
+    case OPERATION_POP_ORDERED:
+        return operation_pop_decode(body, operation->type == OPERATION_POP_ORDERED,
+                                    &operation->pop);
+    case OPERATION_ACK:
+        return operation_ack_decode(body, &operation->ack);
+    case OPERATION_RELEASE:
+        return operation_release_decode(body, &operation->release);
+    case OPERATION_INVISIBLE:
+    case OPERATION_RENEW:
+        operation->invisible.keep_handle = operation->type == OPERATION_RENEW;
+        return operation_invisible_decode(body, &operation->invisible);
+    case OPERATION_DEAD_LETTER:
+        return operation_dead_letter_decode(body, &operation->dead_letter);
+    case OPERATION_MODE_PUT:
+        return operation_mode_put_decode(body, &operation->mode_put);
+    default:
+        UNREACHABLE();
+    }
+}
+
 enum status operation_body_decode(struct operation *operation)
 {
     struct slice body = operation->body;
@@ -578,16 +603,13 @@ enum status operation_body_decode(struct operation *operation)
         return recall_decode(body, &operation->recall);
     case OPERATION_POP:
     case OPERATION_POP_ORDERED:
-        return operation_pop_decode(body, operation->type == OPERATION_POP_ORDERED,
-                                    &operation->pop);
     case OPERATION_ACK:
-        return operation_ack_decode(body, &operation->ack);
     case OPERATION_RELEASE:
-        return operation_release_decode(body, &operation->release);
     case OPERATION_INVISIBLE:
     case OPERATION_RENEW:
-        operation->invisible.keep_handle = operation->type == OPERATION_RENEW;
-        return operation_invisible_decode(body, &operation->invisible);
+    case OPERATION_DEAD_LETTER:
+    case OPERATION_MODE_PUT:
+        return pop_family_decode(operation);
     case OPERATION_CLAIM:
         return operation_claim_decode(body, &operation->claim);
     case OPERATION_RESOLVE:
@@ -596,12 +618,8 @@ enum status operation_body_decode(struct operation *operation)
         return operation_peer_decode(body, &operation->peer);
     case OPERATION_OFFSET_SET:
         return offset_set_decode(body, &operation->offset_set);
-    case OPERATION_DEAD_LETTER:
-        return operation_dead_letter_decode(body, &operation->dead_letter);
     case OPERATION_USER_PUT:
         return operation_user_put_decode(body, &operation->user_put);
-    case OPERATION_MODE_PUT:
-        return operation_mode_put_decode(body, &operation->mode_put);
     }
     return STATUS_MALFORMED;
 }
