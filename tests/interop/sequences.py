@@ -336,7 +336,8 @@ class Session:
         self.send(step._replace(queue=1))
         wait_for("the index", lambda: self.size(step) + self.size(step._replace(queue=1)) == 2)
         frame = pop(self.connection, step.group, step.topic, queueId=-1, maxMsgNums=32)[0].frame
-        return [sorted(frame.fields[name].split(";")) for name in ("startOffsetInfo", "msgOffsetInfo")]
+        lists = frame.fields["startOffsetInfo"], frame.fields["msgOffsetInfo"]
+        return [sorted(each.split(";")) for each in lists]
 
     def pop_nothing(self, step):
         step = step._replace(queue=1)

@@ -28,7 +28,8 @@ def compare(sequence, *sessions):
 class Differential(unittest.TestCase):
     def test_every_difference_is_listed(self):
         apache = self.enterContext(Apache("5.3.3"))
-        cluster = self.enterContext(Cluster(settings={"electionTimeoutMs": 2000}))
+        settings = {"electionTimeoutMs": 2000, "recallMessageEnable": "true"}
+        cluster = self.enterContext(Cluster(settings=settings))
         cluster.wait_ready()
         wait_for_level(cluster)
         unlisted = {}
