@@ -17,8 +17,8 @@ struct kv_batch;
 struct kv_iterator;
 
 /* Open (or create) a RocksDB below the directory `path`. cache_size in bytes bounds its block
- * cache. Errors (message in *error, to be freed): STATUS_IO, STATUS_LOCKED, STATUS_CORRUPT
- * (also: it was condemned). */
+ * cache. Errors (message in *error, to be freed): STATUS_IO, STATUS_LOCKED, STATUS_DISK_FULL,
+ * STATUS_CORRUPT (also: it was condemned). */
 WARN_UNUSED enum status kv_open_rocksdb(const char *path, size_t cache_size, struct kv **out,
                                         char **error);
 

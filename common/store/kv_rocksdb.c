@@ -8,8 +8,10 @@
 
 #include <rocksdb/c.h>
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -24,7 +26,10 @@ enum {
     BLOCK_SIZE = 16 * 1024, /* Values are packed rows of some KiB. */
     BACKGROUND_JOBS = 2,
     SYNC_EVERY = 1024 * 1024,
-    INFO_LOG_LEVEL_ERROR = 3,
+    /* RocksDB aborts at the second write to its info log that finds the disk full. At this level,
+     * above all of its own, it writes only a few lines while it opens. */
+    INFO_LOG_LEVEL_NONE = 6,
+    OPEN_SPACE = 1024 * 1024, /* Must be free for that, a manifest and the options file. */
     INFO_LOG_SIZE = 256 * 1024,
 };
 
@@ -118,7 +123,7 @@ static void options_set(struct rocks *rocks, size_t cache_size)
     int compression[] = {rocksdb_no_compression, rocksdb_no_compression, rocksdb_lz4_compression};
     rocksdb_options_set_compression_per_level(options, compression, 3);
     rocksdb_options_set_bytes_per_sync(options, SYNC_EVERY);
-    rocksdb_options_set_info_log_level(options, INFO_LOG_LEVEL_ERROR);
+    rocksdb_options_set_info_log_level(options, INFO_LOG_LEVEL_NONE);
     rocksdb_options_set_max_log_file_size(options, INFO_LOG_SIZE);
     rocksdb_options_set_keep_log_file_num(options, 1);
     rocksdb_options_set_stats_dump_period_sec(options, 0);
@@ -159,6 +164,33 @@ static bool names_what_is_missing(const char *path, const char *failure)
     return there && strstr(failure, "No such file or directory") != NULL;
 }
 
+/* Would so many bytes fit? No call tells what every kind of quota has left, so this tries. Returns
+ * an errno, or 0. */
+static int try_space(const struct rocks *rocks, off_t size)
+{
+    struct buf path = {0};
+    buf_printf(&path, "%s/PROBE", rocks->path);
+    int file = open(buf_text(&path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    int error = file < 0 || write(file, "", 1) != 1 ? errno : posix_fallocate(file, 0, size);
+    if (error == 0 && fsync(file) != 0) {
+        error = errno;
+    }
+    if (file >= 0) {
+        close(file);
+        unlink(buf_text(&path));
+    }
+    buf_close(&path);
+    return error;
+}
+
+/* Any other error is left for RocksDB to find and describe. */
+static bool lacks_space_to_open(const struct rocks *rocks)
+{
+    bool exists = mkdir(rocks->path, 0755) == 0 || errno == EEXIST;
+    int error = exists ? try_space(rocks, OPEN_SPACE) : errno;
+    return error == ENOSPC || error == EDQUOT;
+}
+
 enum status kv_open_rocksdb(const char *path, size_t cache_size, struct kv **out, char **error)
 {
     struct rocks *rocks = mem_zalloc(sizeof *rocks);
@@ -170,9 +202,14 @@ enum status kv_open_rocksdb(const char *path, size_t cache_size, struct kv **out
     rocks->path = mem_copy_text(slice_text(path));
     options_set(rocks, cache_size);
     if (access(rocks->condemned, F_OK) == 0) {
-        *error = mem_copy_text(slice_text("damage was found in it"));
+        *error = mem_copy_text(slice_text("it was found corrupt"));
         rocks_close(&rocks->kv);
         return STATUS_CORRUPT;
+    }
+    if (lacks_space_to_open(rocks)) {
+        *error = mem_copy_text(slice_text("less than 1 MiB is free"));
+        rocks_close(&rocks->kv);
+        return STATUS_DISK_FULL;
     }
     char *failure = NULL;
     rocks->db = rocksdb_open(rocks->options, path, &failure);
@@ -207,30 +244,14 @@ static enum status rocks_get(struct kv *kv, struct slice key, struct buf *out)
     return STATUS_OK;
 }
 
-/* Would the memtables fit? No call tells what every kind of quota has left, so this tries. */
-static bool has_room(const struct rocks *rocks)
-{
-    struct buf path = {0};
-    buf_printf(&path, "%s/PROBE", rocks->path);
-    int file = open(buf_text(&path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-    bool room = file >= 0 && write(file, "", 1) == 1 &&
-                posix_fallocate(file, 0, (off_t)WRITE_BUFFER_SIZE * WRITE_BUFFERS) == 0 &&
-                fsync(file) == 0;
-    if (file >= 0) {
-        close(file);
-        unlink(buf_text(&path));
-    }
-    buf_close(&path);
-    return room;
-}
-
 /* RocksDB recovers from ENOSPC by itself, but stays read-only after EDQUOT, and its C API has no
  * Resume(). Takes the text. */
 static enum status write_status_of(const struct rocks *rocks, char *error)
 {
     bool quota = error != NULL && strstr(error, "Disk quota exceeded") != NULL;
     enum status status = status_of(error);
-    return quota && has_room(rocks) ? STATUS_STALE : status;
+    return quota && try_space(rocks, (off_t)WRITE_BUFFER_SIZE * WRITE_BUFFERS) == 0 ? STATUS_STALE
+                                                                                    : status;
 }
 
 static enum status rocks_write(struct kv *kv, const struct kv_batch *batch)

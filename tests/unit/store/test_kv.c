@@ -387,7 +387,7 @@ static void a_condemned_store_does_not_open_again(void **state)
             assert_false(kv_damaged(kv));
             kv_close(kv);
         } else {
-            assert_string_equal(error, "damage was found in it");
+            assert_string_equal(error, "it was found corrupt");
             free(error);
             snprintf(path, sizeof path, "%s/condemned/CONDEMNED", directory);
             assert_int_equal(unlink(path), 0);
