@@ -60,6 +60,7 @@ static void after_job(uv_work_t *work, int status)
     (void)status;
     struct replica_disk *disk = work->data;
     disk->sync_count++;
+    sync_history_end(&disk->syncs, clock_monotonic_ms(disk->clock));
     latency_add(&disk->sync_latency, disk->job_ns);
     if (disk->closing) {
         replica_disk_check(&disk->job);
@@ -76,6 +77,8 @@ static void start_job(struct replica_disk *disk)
         disk->job_thread = disk_thread_start(disk->loop);
     }
     disk->under_way++;
+    sync_history_begin(&disk->syncs, segment_log_unwritten(disk->segments),
+                       clock_monotonic_ms(disk->clock));
     disk_thread_run(disk->job_thread, &disk->job_work, run_job, after_job);
 }
 

@@ -9,6 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/list.h"
 #include "raft-glue/disk/disk_thread.h"
+#include "raft-glue/disk/sync_history.h"
 #include "raft-glue/log/log_scrub.h"
 #include "raft-glue/replica/replica.h"
 #include "raft-glue/replica_host.h"
@@ -34,6 +35,7 @@ struct replica_disk {
     struct list reads_waiting;
     uint64_t sync_count;
     struct latency sync_latency;
+    struct sync_history syncs;
     uint64_t job_ns;                /* How long the job took; written by its thread. */
     struct disk_thread *job_thread; /* From the first job until closing. */
     uv_work_t job_work;

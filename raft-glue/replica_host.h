@@ -158,6 +158,10 @@ void replica_host_drain(struct replica_host *host, bool draining);
 /* Tell the other members whether this one is short of disk space. */
 void replica_host_report_space(struct replica_host *host, bool short_of_space);
 
+/* Keep idle links supplied with this member's clock and sync time. Call it several times in an
+ * election timeout. */
+void replica_host_send_reports(struct replica_host *host);
+
 /* See replica_machine.ready. Does nothing once it is closing. */
 void replica_host_resume_apply(struct replica_host *host);
 
@@ -180,6 +184,9 @@ struct replica_member_view {
     uint64_t last_contact_ms_ago;
     bool awaited;           /* See replica_awaits(). */
     uint32_t feature_level; /* The highest that it supports; 0: it is not connected to us. */
+    bool reported;          /* Another member, which has recently told us: */
+    uint64_t wall_ms;       /* what its wall clock says now, at least, */
+    uint64_t sync_ms;       /* and the longest of its last log syncs. */
 };
 
 /* What the disk has left for the log. */
@@ -205,6 +212,7 @@ struct replica_view {
     uint64_t written_bytes; /* Payload bytes appended to the log since start. */
     uint64_t sync_count;
     struct latency sync_latency;
+    uint64_t sync_ms;       /* The shortest of the last few log syncs. */
     uint64_t handover_term; /* See replica_handover_term(). */
     bool catching_up;       /* See replica_catching_up(). */
     uint64_t first_index;   /* Lowest entry still in the log. */

@@ -219,6 +219,22 @@ static void describe(void *context, const struct hello *hello, struct probe *pro
     probe->change = replica_membership(host->replica);
 }
 
+static struct member_report report(void *context)
+{
+    const struct replica_host *host = context;
+    const struct clock *clock = host->options.clock;
+    uint64_t sync_ms = sync_history_range(&host->disk.syncs, clock_monotonic_ms(clock)).longest_ms;
+    return (struct member_report){clock_wall_ms(clock),
+                                  sync_ms < UINT32_MAX ? sync_ms : UINT32_MAX};
+}
+
+void replica_host_send_reports(struct replica_host *host)
+{
+    if (host->peers != NULL) {
+        replica_peers_send_reports(host->peers);
+    }
+}
+
 /* ---- Start ---- */
 
 struct replica_peers_options replica_host_peers_options(const struct replica_host_options *options)
@@ -256,6 +272,8 @@ enum status replica_host_start_peers(struct replica_host *host, char **error)
     options.on_removed = on_removed;
     options.change_index = change_index;
     options.describe = describe;
+    options.report = report;
+    options.report_period_ms = host->options.election_timeout_ms;
     options.fetch = host->fetch;
     return replica_peers_start(&options, &host->peers, error);
 }

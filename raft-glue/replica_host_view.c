@@ -4,6 +4,21 @@
 
 #include <stdlib.h>
 
+/* A report outlasts a reconnection and a few delayed successors. */
+static void view_report(const struct replica_host *host, struct replica_member_view *member)
+{
+    enum { LIFETIME_MS = 2000, LIFETIME_PERIODS = 3 };
+    struct member_report report;
+    uint64_t age_ms = 0;
+    member->reported =
+        replica_peers_report(host->peers, member->id, &report, &age_ms) &&
+        age_ms <= LIFETIME_MS + LIFETIME_PERIODS * (uint64_t)host->options.election_timeout_ms;
+    if (member->reported) {
+        member->wall_ms = report.wall_ms + age_ms;
+        member->sync_ms = report.sync_ms;
+    }
+}
+
 static void view_member(const struct replica_host *host, const struct replica_known *known,
                         struct replica_member_view *member)
 {
@@ -29,6 +44,7 @@ static void view_member(const struct replica_host *host, const struct replica_kn
         member->feature_level = replica_peers_feature_level(host->peers, id);
         member->draining = replica_peers_draining(host->peers, id);
         member->connected = replica_peers_connected(host->peers, id);
+        view_report(host, member);
     }
     if (replica_address_parse(known->server.address, &member->raft_host) != STATUS_OK) {
         member->raft_host = (struct host){0};
@@ -72,6 +88,8 @@ void replica_host_glance(const struct replica_host *host, struct replica_view *v
         .written_bytes = segment_log_appended_bytes(segments),
         .sync_count = host->disk.sync_count,
         .sync_latency = host->disk.sync_latency,
+        .sync_ms = sync_history_range(&host->disk.syncs, clock_monotonic_ms(host->options.clock))
+                       .shortest_ms,
         .handover_term = replica_handover_term(host->replica),
         .catching_up = replica_catching_up(host->replica),
         .behind = replica_behind(host->replica),

@@ -1,5 +1,6 @@
 #include "raft-glue/replica_repair.h"
 
+#include "raft-glue/log/log_mark.h"
 #include "raft-glue/log/segment_file.h"
 #include "raft-glue/replica_host_internal.h"
 #include "raft-glue/state/replica_configuration.h"
@@ -8,7 +9,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum { POLL_MS = 25, REPORT_MS = 5000 };
+enum { POLL_MS = 25, REPORT_MS = 5000, FRONT_SEARCH_MS = 1500 };
 
 /* The work on one gap. */
 struct session {
@@ -16,7 +17,10 @@ struct session {
     struct replica_storage *storage; /* Its log and base alone. */
     struct repair_server server;
     struct repair_search search; /* Its gap shrinks from the front. */
-    uint64_t end;                /* Position and */
+    uint64_t gap_first;          /* Where it began; 0: the session only supplies. */
+    bool front;                  /* The gap is where the log begins. */
+    uint64_t until_ms;           /* Monotonic: the end of supplying, or of waiting for the front. */
+    uint64_t end;                /* Position (0: not known) and */
     uint64_t term;               /* term of the entry before the gap. */
     enum status status;          /* STATUS_PENDING while it goes on. */
     bool lone_voter;             /* Then an entry is committed although no other member has it. */
@@ -42,8 +46,12 @@ static struct log_patch take_frames(struct session *session, struct slice bytes)
                                   &payload) == STATUS_OK) {
         size_t size = log_frame_size(payload.size);
         patch.position = patch.frames.size == 0 ? frame.position : patch.position;
+        // A trimmed log begins with a segment, but its base does not say with which.
+        uint64_t end = session->end == 0 && frame.index > 1
+                           ? frame.position / SEGMENT_SIZE * SEGMENT_SIZE
+                           : session->end;
         if (frame.index != gap->first || frame.term < session->term ||
-            frame.position != segment_place(session->end, size, SEGMENT_SIZE) ||
+            frame.position != segment_place(end, size, SEGMENT_SIZE) ||
             frame.position != patch.position + patch.frames.size ||
             (frame.type == LOG_FRAME_CHANGE && !configuration_valid(payload))) {
             break;
@@ -87,7 +95,8 @@ static void on_message(void *context, const struct replica_inbound *inbound)
     session->options->counts->bytes += inbound->header.body_size;
     if (type == REPAIR_REQUEST) {
         repair_server_handle(&session->server, inbound, REPAIR_MEMBER);
-    } else if (repair_search_take(&session->search, inbound, now_ms(session))) {
+    } else if (session->gap_first != 0 &&
+               repair_search_take(&session->search, inbound, now_ms(session))) {
         session->status = apply_response(session, inbound->body);
     }
 }
@@ -156,6 +165,9 @@ static enum status discard(struct session *session, const char *reason)
 {
     const struct replica_host_options *host = session->options->host;
     uint64_t first = session->search.gap.first;
+    if (session->front) {
+        return STATUS_CORRUPT; // Nothing would be left.
+    }
     log_warn(host->log, "discarding the log from a corrupt entry on", "entry=%" PRIu64 ": %s",
              first, reason);
     enum status status = segment_log_discard_gap(session->storage->log);
@@ -176,7 +188,10 @@ static enum status conclude(struct session *session)
     if (*session->options->canceled) {
         return STATUS_CANCELED;
     }
-    if (search->gap.first != segment_log_gap(session->storage->log).first) {
+    if (session->gap_first == 0) {
+        return now_ms(session) >= session->until_ms ? STATUS_OK : STATUS_PENDING;
+    }
+    if (search->gap.first != session->gap_first) {
         // Partly repaired. If the rest does not come, open again: others may need that part.
         return search->turn > search->count ? STATUS_OK : STATUS_PENDING;
     }
@@ -191,7 +206,8 @@ static enum status conclude(struct session *session)
     case REPAIR_WAIT:
         break;
     }
-    return discard_if_accepted(session, STATUS_PENDING);
+    bool trimmed = session->front && search->trimmed && now_ms(session) >= session->until_ms;
+    return discard_if_accepted(session, trimmed ? STATUS_BUSY : STATUS_PENDING);
 }
 
 static void on_poll(uv_timer_t *timer)
@@ -200,7 +216,7 @@ static void on_poll(uv_timer_t *timer)
     if (session->status == STATUS_PENDING) {
         session->status = conclude(session);
     }
-    if (session->status == STATUS_PENDING) {
+    if (session->status == STATUS_PENDING && session->gap_first != 0) {
         repair_search_ask(&session->search, session->server.peers, now_ms(session));
     }
 }
@@ -227,7 +243,7 @@ static enum status connect_members(struct session *session)
     peers.change_index = no_change_index;
     enum status status = replica_peers_start(&peers, &session->server.peers, &error);
     if (status != STATUS_OK) {
-        log_error(peers.log, "cannot ask the other members", "%s", error);
+        log_error(peers.log, "cannot contact the other members", "%s", error);
         free(error);
         return status;
     }
@@ -244,7 +260,8 @@ static enum status search_members(struct session *session)
     uv_timer_start(&session->timer, on_poll, POLL_MS, POLL_MS);
     for (uint64_t reported = now_ms(session); session->status == STATUS_PENDING;) {
         uv_run(loop, UV_RUN_ONCE);
-        if (now_ms(session) >= reported + REPORT_MS) {
+        if (session->status == STATUS_BUSY ||
+            (session->gap_first != 0 && now_ms(session) >= reported + REPORT_MS)) {
             reported = now_ms(session);
             repair_search_report(&session->search, session->options->host->log);
         }
@@ -259,15 +276,34 @@ static enum status search_members(struct session *session)
     return session->status;
 }
 
-static enum status repair_gap(const struct replica_repair *options, struct replica_storage *storage)
+/* The entries that an opened log lacks first; first 0: none. */
+static struct log_gap find_gap(const struct replica_host_options *host,
+                               const struct replica_storage *storage)
 {
+    struct log_gap gap = segment_log_gap(storage->log);
+    uint64_t before = segment_log_first_index(storage->log) - 1;
+    if (gap.first == 0 && storage->base.index < before) {
+        gap = (struct log_gap){storage->base.index + 1, before,
+                               segment_log_term(storage->log, before), host->applied_index};
+    }
+    return gap;
+}
+
+static enum status repair_gap(const struct replica_repair *options, struct replica_storage *storage,
+                              struct log_gap gap)
+{
+    const struct segment_log *log = storage->log;
+    bool front = gap.first < segment_log_first_index(log) || segment_log_end_position(log) == 0;
     struct session session = {
         .options = options,
         .storage = storage,
         .server = {.loop = options->host->loop, .log = storage->log},
-        .search.gap = segment_log_gap(storage->log),
-        .end = segment_log_end_position(storage->log),
-        .term = segment_log_term(storage->log, segment_log_last_index(storage->log)),
+        .search.gap = gap,
+        .gap_first = gap.first,
+        .front = front,
+        .until_ms = clock_monotonic_ms(options->host->clock) + FRONT_SEARCH_MS,
+        .end = front ? 0 : segment_log_end_position(log),
+        .term = front ? storage->base.term : segment_log_term(log, segment_log_last_index(log)),
         .status = STATUS_PENDING,
     };
     add_members(&session);
@@ -316,15 +352,61 @@ enum status replica_repair_run(const struct replica_repair *options)
         struct replica_storage storage;
         uint64_t previous = gap;
         status = open_to_gap(options->host, &directory, &storage);
-        gap = status == STATUS_OK ? segment_log_gap(storage.log).first : 0;
+        struct log_gap found =
+            status == STATUS_OK ? find_gap(options->host, &storage) : (struct log_gap){0};
+        gap = found.first;
         if (gap != 0) {
             // The same gap again: the medium does not keep the patch.
-            status = gap == previous ? STATUS_CORRUPT : repair_gap(options, &storage);
+            status = gap == previous ? STATUS_CORRUPT : repair_gap(options, &storage, found);
         } else if (status == STATUS_OK && previous == 0) {
             status = diagnose(options->host, &storage);
         }
         replica_storage_close(&storage);
     } while (status == STATUS_OK && gap != 0);
     directory_posix_close(&directory);
+    return status;
+}
+
+enum status replica_repair_supply(const struct replica_repair *options, uint64_t ms)
+{
+    struct directory directory;
+    struct replica_storage storage;
+    enum status status = directory_posix_open(options->host->directory, &directory);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = open_to_gap(options->host, &directory, &storage);
+    struct session session = {
+        .options = options,
+        .storage = &storage,
+        .server = {.loop = options->host->loop, .log = storage.log},
+        .until_ms = clock_monotonic_ms(options->host->clock) + ms,
+        .status = STATUS_PENDING,
+    };
+    status = status == STATUS_OK ? connect_members(&session) : status;
+    status = status == STATUS_OK ? search_members(&session) : status;
+    replica_storage_close(&storage);
+    directory_posix_close(&directory);
+    return status;
+}
+
+enum status replica_repair_expect_lost_log(const struct directory *directory, uint64_t group,
+                                           uint64_t id)
+{
+    struct log_mark_file file = {0};
+    struct log_mark mark;
+    enum status status = log_mark_open(&file, directory, &mark);
+    log_mark_close(&file);
+    if (status != STATUS_OK || mark.index == 0) {
+        return STATUS_NOT_FOUND;
+    }
+    struct term_vote vote = {0};
+    struct term_vote_state state;
+    status = term_vote_open(&vote, directory, group, id, &state);
+    if (status == STATUS_OK) {
+        state.caution_term = state.term;
+        status = term_vote_store(&vote, &state);
+    }
+    term_vote_close(&vote);
     return status;
 }

@@ -22,8 +22,20 @@ struct replica_repair {
  *
  * Errors: STATUS_NOT_FOUND  the log is intact, but trimmed beyond the store, which must be fetched
  *         STATUS_STALE      entries that the store contains were discarded; it must be rebuilt
- *         STATUS_CORRUPT    only a full resync helps
+ *         STATUS_BUSY       the log lacks its front, which another member may have trimmed: get
+ * that member's base (fetch.h), or call again STATUS_CORRUPT    only a full resync helps
  *         STATUS_CANCELED, STATUS_IO, STATUS_DISK_FULL */
 WARN_UNUSED enum status replica_repair_run(const struct replica_repair *options);
+
+/* Supply the entries of an intact log to the other members for so many milliseconds, while the
+ * replica waits for something that they cannot give before they are repaired.
+ * Errors: STATUS_CANCELED, STATUS_IO, STATUS_CORRUPT. */
+WARN_UNUSED enum status replica_repair_supply(const struct replica_repair *options, uint64_t ms);
+
+/* The directory has a vote, and no segment. If it still shows how far the log was durable, repair
+ * can restore that much: then this stores that the rest may be missing (replica_caution.c).
+ * Errors: STATUS_NOT_FOUND (it does not show that), and those of term_vote_open(). */
+WARN_UNUSED enum status replica_repair_expect_lost_log(const struct directory *directory,
+                                                       uint64_t group, uint64_t id);
 
 #endif

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 struct file {
@@ -73,6 +74,16 @@ static bool leave_direct(struct file *file)
     return flags >= 0 && fcntl(file->fd, F_SETFL, flags & ~O_DIRECT) == 0;
 }
 
+/* An allocation that cannot fit would take all that is free before it fails, and other writes on
+ * the disk would fail with it. Returns an errno, or 0. */
+static int allocate(int fd, uint64_t size)
+{
+    struct statvfs disk;
+    bool hopeless = fstatvfs(fd, &disk) == 0 && disk.f_blocks != 0 &&
+                    (uint64_t)disk.f_bfree * disk.f_frsize < size;
+    return hopeless ? ENOSPC : posix_fallocate(fd, 0, (off_t)size);
+}
+
 static enum status posix_create(void *context, const char *name, uint64_t size, struct file **out)
 {
     struct posix_directory *directory = context;
@@ -80,7 +91,7 @@ static enum status posix_create(void *context, const char *name, uint64_t size, 
     if (fd < 0) {
         return from_errno(errno);
     }
-    int error = size == 0 ? 0 : posix_fallocate(fd, 0, (off_t)size);
+    int error = size == 0 ? 0 : allocate(fd, size);
     if (error != 0) {
         close(fd);
         unlinkat(directory->fd, name, 0);

@@ -56,7 +56,7 @@ enum status log_find_gap(struct segment_log *log, const uint64_t *numbers, size_
         return STATUS_CORRUPT;
     }
     log->gap = gap;
-    log->gap_until = (numbers[count - 1] + 1) * log->options.segment_size;
+    log->gap_until = count == 0 ? 0 : (numbers[count - 1] + 1) * log->options.segment_size;
     return STATUS_OK;
 }
 

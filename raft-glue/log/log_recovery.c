@@ -142,7 +142,7 @@ static enum status judge_headless(struct scan *scan, bool *empty)
         *empty = behind.stray_mark <= SEGMENT_HEADER_SIZE;
     }
     return *empty ? STATUS_OK
-                  : scan_refuse(scan, "the first segment's header is damaged",
+                  : scan_refuse(scan, "the first segment's header is corrupt",
                                 scan->number * scan->log->options.segment_size);
 }
 
@@ -313,13 +313,14 @@ static enum status cut_tail(struct scan *scan, size_t stopped)
         return STATUS_OK;
     }
     if (torn) {
-        log_warn(log->options.log, "cut torn tail of the log", "from=%" PRIu64 " until=%" PRIu64,
-                 end, until);
+        log_warn(log->options.log, "truncated the torn tail of the log",
+                 "from=%" PRIu64 " until=%" PRIu64, end, until);
         log->torn_at = end;
     }
     // It may be torn since an earlier start, and this one found only what a recycled file held.
     enum status status = log_writer_cut(&log->writer, end, until, log->torn_at == end);
-    return status == STATUS_OK ? status : scan_fail(scan, status, "cut the torn tail of the log");
+    return status == STATUS_OK ? status
+                               : scan_fail(scan, status, "truncate the torn tail of the log");
 }
 
 /* Make durable what lies behind the highest mark: it was read, but perhaps never synced. */
@@ -357,7 +358,7 @@ static enum status finish_cut(struct scan *scan)
                                   record, sizeof record);
     }
     if (status == STATUS_CORRUPT) {
-        return scan_refuse(scan, "the files cut.0 and cut.1 are both damaged", 0);
+        return scan_refuse(scan, "the files cut.0 and cut.1 are both corrupt", 0);
     }
     if (status != STATUS_OK) {
         return scan_fail(scan, status, "open the files cut.0 and cut.1");
@@ -368,7 +369,8 @@ static enum status finish_cut(struct scan *scan)
     if (until != 0) {
         status = log_writer_cut(writer, from, until, true); // Perhaps that was why.
     }
-    return status == STATUS_OK ? status : scan_fail(scan, status, "finish an interrupted cut");
+    return status == STATUS_OK ? status
+                               : scan_fail(scan, status, "finish an interrupted truncation");
 }
 
 static enum status open_mark(struct scan *scan)
@@ -396,6 +398,18 @@ static enum status check_mark(struct scan *scan)
         return scan_refuse(scan, what, log->end_position);
     }
     return STATUS_OK;
+}
+
+/* There is no segment. If there was one, the gap is the whole log. */
+static enum status check_empty(struct scan *scan)
+{
+    const struct log_origin *origin = scan->log->options.repair;
+    enum status status = check_mark(scan);
+    if (status != STATUS_CORRUPT || origin == NULL) {
+        return status;
+    }
+    segment_log_begin(scan->log, origin->index + 1, origin->term, 0);
+    return log_find_gap(scan->log, NULL, 0);
 }
 
 /* Segments [first, newest) are complete. Summaries of others are left over. */
@@ -446,7 +460,7 @@ enum status log_recover(struct segment_log *log, char **error)
     size_t stopped = 0;
     if (scan.segments.count == 0) {
         settle_summaries(&scan, 0, 0);
-        status = check_mark(&scan);
+        status = check_empty(&scan);
         goto out;
     }
     status = scan_segments(&scan, &stopped);

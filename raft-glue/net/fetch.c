@@ -180,7 +180,7 @@ static void tell_progress(struct fetch *fetch, uint64_t last)
         return;
     }
     uint64_t rate = (fetch->bytes - fetch->told_bytes) * 1000 / (now - fetch->told_ms);
-    log_info(fetch->options->log, "copying entries",
+    log_info(fetch->options->log, "resync in progress",
              "entry=%" PRIu64 " of=%" PRIu64 " bytes=%" PRIu64 " bytes_per_second=%" PRIu64,
              segment_log_last_index(fetch->log), last, fetch->bytes, rate);
     fetch->told_ms = now;
@@ -303,8 +303,8 @@ static enum status open_copy(struct fetch *fetch, uint64_t from)
         return status;
     }
     heard(fetch);
-    log_info(fetch->options->log, "copying the group's data", "from member=%" PRIu64 " leader=%s",
-             from, answer.term != 0 ? "true" : "false");
+    log_info(fetch->options->log, "resync begins", "from member=%" PRIu64 " leader=%s", from,
+             answer.term != 0 ? "true" : "false");
     uint64_t position = le64_get(fetch->client.body.data);
     fetch->first_index = answer.first_index;
     fetch->applied = answer.applied;
@@ -316,7 +316,7 @@ static enum status open_copy(struct fetch *fetch, uint64_t from)
     if (!goes_on(fetch)) {
         return begin_log(fetch, position);
     }
-    log_info(fetch->options->log, "going on with an interrupted copy", "entry=%" PRIu64,
+    log_info(fetch->options->log, "resuming an interrupted resync", "entry=%" PRIu64,
              segment_log_last_index(fetch->log));
     return STATUS_OK;
 }
@@ -415,7 +415,7 @@ static enum status copy_from(struct fetch *fetch, const struct replica_voter *se
     }
     enum hello_answer answer = HELLO_WELCOME;
     struct hello hello = our_hello(fetch, HELLO_FETCH, server->id);
-    fetch->begun = leader;
+    fetch->begun = leader && fetch->options->before_rebase == NULL;
     status = fetch_client_connect(&fetch->client, host, &hello, &answer);
     if (status == STATUS_OK) {
         status =
@@ -469,6 +469,8 @@ static void tell_waiting(struct fetch *fetch)
 static enum status try_again_and_again(struct fetch *fetch)
 {
     const struct fetch_options *options = fetch->options;
+    uint64_t timeout_ms =
+        options->timeout_ms == 0 && options->reach != 0 ? PATIENCE_MS : options->timeout_ms;
     for (;;) {
         enum status status = try_all(fetch);
         // Who has nothing else to go on with can as well wait for room.
@@ -484,7 +486,8 @@ static enum status try_again_and_again(struct fetch *fetch)
             !fetch_client_pause(&fetch->client, waits ? ROOM_RETRY_MS : RETRY_MS)) {
             return STATUS_CANCELED;
         }
-        if (options->reach != 0 && now_ms(fetch) >= fetch->heard_ms + PATIENCE_MS) {
+        fetch->heard_ms = waits ? now_ms(fetch) : fetch->heard_ms;
+        if (timeout_ms != 0 && now_ms(fetch) >= fetch->heard_ms + timeout_ms) {
             return STATUS_TIMED_OUT;
         }
     }

@@ -40,9 +40,15 @@ struct fetch_options {
      * result is STATUS_STALE, and *behind is the reach for a full resync. */
     bool keep_log;
     uint64_t *behind;
+    /* With keep_log: fetch only the base of a source that has trimmed more than we have, for a log
+     * that lost its front. First called with the position at which that source's log begins. */
+    enum status (*before_rebase)(void *context, uint64_t position);
+    /* Give up with STATUS_TIMED_OUT when no source has responded for so long; 0: after some seconds
+     * with `reach`, and never without. */
+    uint64_t timeout_ms;
     /* May the copy take more of its disk? Asked before each piece of it; NULL: as much as fits. */
     bool (*has_room)(void *context);
-    void *context; /* Of has_room. */
+    void *context; /* Of both callbacks. */
     /* Stored with the copy. If rejoin_term is set and rejoin_index is not, the index is learned
      * from the leader, if it leads in this term or a later one. */
     struct term_vote_state state;

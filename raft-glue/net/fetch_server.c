@@ -102,9 +102,9 @@ static void try_free(struct fetch_session *session)
         }
     }
     update_pin(server);
-    log_info(server->options.log, "copy ended", "member=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64,
-             session->member, session->sent_bytes,
-             uv_now(server->options.loop) - session->begun_ms);
+    log_info(server->options.log, "finished serving a resync",
+             "member=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64, session->member,
+             session->sent_bytes, uv_now(server->options.loop) - session->begun_ms);
     buf_close(&session->body);
     free(session);
     try_free_server(server);
@@ -335,7 +335,7 @@ static void open_copy(struct fetch_session *session, uint64_t reach)
     session->answer.term = state.role == REPLICA_LEADER ? state.term : 0;
     le64_put(buf_extend(&session->body, 8), session->begin);
     put_base(storage, session->answer.first_index, &session->body);
-    log_info(server->options.log, "copy begins",
+    log_info(server->options.log, "serving a resync",
              "member=%" PRIu64 " entries=%" PRIu64 "-%" PRIu64 " state=%" PRIu64, session->member,
              session->answer.first_index, session->answer.last_index, session->answer.applied);
     send_answer(session);

@@ -99,18 +99,54 @@ static enum status catch_up(struct fetch *fetch, struct replica_storage *storage
     }
 }
 
+static bool source_base(const struct fetch *fetch, const struct fetch_answer *opened,
+                        struct replica_base *base)
+{
+    struct slice body = buf_slice(&fetch->client.body);
+    return body.size == 8 + REPLICA_BASE_RECORD_SIZE &&
+           replica_base_decode(body.data + 8, base) == STATUS_OK &&
+           base->index + 1 == opened->first_index;
+}
+
+/* What the source trimmed was committed, so its base is true of our log too. */
+static enum status fetch_base(struct fetch *fetch, uint64_t from)
+{
+    const struct fetch_options *options = fetch->options;
+    struct fetch_answer opened;
+    struct replica_base base;
+    enum status status = fetch_ask(fetch, FETCH_OPEN, options->reach, &opened);
+    if (status != STATUS_OK || !source_base(fetch, &opened, &base)) {
+        return status == STATUS_OK ? STATUS_NOT_FOUND : status;
+    }
+    struct replica_base_file file;
+    struct replica_base own;
+    status = replica_base_open(&file, &options->directory, &own);
+    if (status == STATUS_IO) {
+        return fetch_own(fetch, status);
+    }
+    if (status == STATUS_OK && own.index >= base.index) {
+        replica_base_close(&file);
+        return STATUS_NOT_FOUND;
+    }
+    status = options->before_rebase(options->context, le64_get(fetch->client.body.data));
+    status = status == STATUS_OK ? replica_base_store(&file, &base) : status;
+    replica_base_close(&file);
+    if (status == STATUS_OK) {
+        log_warn(options->log, "the log now begins where another member's does",
+                 "member=%" PRIu64 " entry=%" PRIu64, from, opened.first_index);
+    }
+    return fetch_own(fetch, status);
+}
+
 /* Can our log serve the source's store? */
 static enum status check_source(struct fetch *fetch, const struct replica_storage *storage,
                                 const struct fetch_answer *opened)
 {
-    struct slice body = buf_slice(&fetch->client.body);
     struct replica_base base;
     if (opened->first_index <= storage->base.index) {
         return STATUS_BUSY; // Its store still refers to entries that we trimmed.
     }
-    if (body.size != 8 + REPLICA_BASE_RECORD_SIZE ||
-        replica_base_decode(body.data + 8, &base) != STATUS_OK ||
-        base.index + 1 != opened->first_index) {
+    if (!source_base(fetch, opened, &base)) {
         return STATUS_MALFORMED;
     }
     if (segment_log_term(fetch->log, base.index) != base.term) {
@@ -123,6 +159,9 @@ static enum status check_source(struct fetch *fetch, const struct replica_storag
 enum status fetch_store(struct fetch *fetch, uint64_t from)
 {
     const struct fetch_options *options = fetch->options;
+    if (options->before_rebase != NULL) {
+        return fetch_base(fetch, from);
+    }
     const struct replica_storage_options storage_options = {
         .log = {.directory = options->directory,
                 .log = options->log,

@@ -43,6 +43,7 @@ bool repair_search_take(struct repair_search *search, const struct replica_inbou
         return false;
     }
     enum repair_outcome says = message->verdict == REPAIR_ABSENT ? REPAIR_UNCOMMITTED : REPAIR_WAIT;
+    search->trimmed = search->trimmed || message->verdict == REPAIR_TRIMMED;
     if (message->from_leader) {
         search->leader_says = message->verdict == REPAIR_TRIMMED ? REPAIR_NEEDS_RESYNC : says;
     }

@@ -20,7 +20,8 @@ struct repair_search {
         enum repair_outcome says;
     } members[REPLICA_KNOWN_MAX];
     enum repair_outcome leader_says;
-    size_t turn; /* Requests so far. */
+    bool trimmed; /* Some member's log begins behind the gap's first entry. */
+    size_t turn;  /* Requests so far. */
     uint64_t due_ms;
 };
 

@@ -273,12 +273,13 @@ static void complain(struct admit *admit)
     }
     if (admit->options->set_aside) {
         log_warn(admit->options->log, "waiting for the other members before a resync",
-                 "member=%" PRIu64 " has not answered; if no member has intact data, keep damaged/ "
+                 "member=%" PRIu64
+                 " has not responded; if no member has intact data, keep damaged/ "
                  "and see docs/recovery.md",
                  admit->decision.missing);
     } else {
         log_warn(admit->options->log, "waiting for the other members before the first start",
-                 "member=%" PRIu64 " has not answered; start it: without its answer this node "
+                 "member=%" PRIu64 " has not responded; start it: without its response this node "
                  "cannot tell a new group from one whose data it lost",
                  admit->decision.missing);
     }

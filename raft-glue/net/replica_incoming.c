@@ -163,7 +163,7 @@ static void answer_probe(struct incoming *incoming, const struct hello *hello,
 static void log_refusal(const struct incoming *incoming, const struct hello *hello,
                         enum hello_answer verdict)
 {
-    log_warn(incoming->peers->options.log, "refused a replica",
+    log_warn(incoming->peers->options.log, "rejected a replica",
              "sender=%" PRIu64 " cluster=%.*s group=%.*s reason=%d", hello->sender,
              SLICE_ARGS(hello->cluster), SLICE_ARGS(hello->group), (int)verdict);
 }
@@ -304,6 +304,8 @@ static void take_messages(struct incoming *incoming)
         if (incoming->header.body_size > 0) {
             incoming->body = block_new(incoming->header.body_size);
             incoming->body_filled = 0;
+        } else if (incoming->header.is_report) {
+            peers_note_report(incoming->peers, incoming->from, incoming->header.report);
         } else {
             deliver(incoming);
         }

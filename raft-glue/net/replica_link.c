@@ -53,6 +53,7 @@ static void disconnect(struct link *link)
     // The writes under way belong to the old connection and no longer count.
     link->writing_bytes = 0;
     link->writing_count = 0;
+    link->report_due_ms = 0;
     link_drop_pending(link);
 }
 
@@ -102,7 +103,7 @@ static void on_refusal(struct link *link, enum hello_answer answer)
             link->backoff_ms = BACKOFF_REMOVED_MS;
         }
     } else if (link->refusal != (int)answer && answer != HELLO_NOT_READY) {
-        log_error(options->log, "refused by another replica", "member=%" PRIu64 ": %s",
+        log_error(options->log, "rejected by another replica", "member=%" PRIu64 ": %s",
                   link->member.id, hello_answer_text(answer));
     }
     link->refusal = (int)answer;

@@ -339,6 +339,7 @@ void link_send(struct link *link, const struct replica_outbound *outbound)
     const struct raft_message *message = &outbound->message;
     bool queued = link->writing_count > 0 || link->pending_count > 0;
     bool empty = message->type == RAFT_APPEND_ENTRIES && message->append_entries.n_entries == 0;
+    link_send_report(link, 0); // First, so that whoever has our vote knows our clock.
     if (link->state != LINK_OPEN || (empty && queued) ||
         link->writing_bytes > LINK_QUEUE_BYTES_MAX ||
         link->writing_count + link->pending_count >= LINK_QUEUE_MESSAGES_MAX) {
@@ -365,4 +366,19 @@ void link_send_repair(struct link *link, const struct wire_header *header, struc
         bufs[1] = uv_buf_init((char *)frames->data, (unsigned)header->body_size);
     }
     start_write(link, write, bufs, header->body_size > 0 ? 2 : 1);
+}
+
+void link_send_report(struct link *link, uint64_t late_ms)
+{
+    const struct replica_peers_options *options = &link->peers->options;
+    uint64_t now = uv_now(options->loop);
+    if (now < link->report_due_ms + late_ms || link->state != LINK_OPEN ||
+        options->report == NULL ||
+        replica_peers_feature_level(link->peers, link->member.id) < FEATURE_LEVEL_3) {
+        return;
+    }
+    link->report_due_ms = now + options->report_period_ms;
+    const struct wire_header header = {.is_report = true,
+                                       .report = options->report(options->context)};
+    link_send_repair(link, &header, NULL);
 }

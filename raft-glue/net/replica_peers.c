@@ -161,7 +161,21 @@ void peers_note(struct replica_peers *peers, const struct hello *hello)
         .client_host = hello->client_host,
         .draining = hello->draining,
         .short_of_space = hello->short_of_space,
+        .report = at->report,
+        .reported_ms = at->id == hello->sender ? at->reported_ms : 0,
     };
+}
+
+void peers_note_report(struct replica_peers *peers, uint64_t id, struct member_report report)
+{
+    // A stale loop time would make the sender's clock look ahead.
+    uv_update_time(peers->options.loop);
+    for (size_t i = 0; i < LINKS_MAX; i++) {
+        if (peers->words[i].id == id) {
+            peers->words[i].report = report;
+            peers->words[i].reported_ms = uv_now(peers->options.loop);
+        }
+    }
 }
 
 static const struct peer_word *find_word(const struct replica_peers *peers, uint64_t id)
@@ -173,6 +187,22 @@ static const struct peer_word *find_word(const struct replica_peers *peers, uint
         }
     }
     return &silence;
+}
+
+bool replica_peers_report(const struct replica_peers *peers, uint64_t id,
+                          struct member_report *report, uint64_t *age_ms)
+{
+    const struct peer_word *word = find_word(peers, id);
+    *report = word->report;
+    *age_ms = uv_now(peers->options.loop) - word->reported_ms;
+    return word->reported_ms != 0;
+}
+
+void replica_peers_send_reports(struct replica_peers *peers)
+{
+    for (size_t i = 0; i < peers->link_count; i++) {
+        link_send_report(peers->links[i], peers->options.report_period_ms / 2);
+    }
 }
 
 struct host replica_peers_client_host(const struct replica_peers *peers, uint64_t id)

@@ -43,6 +43,9 @@ struct replica_peers_options {
     uint64_t (*change_index)(void *context);
     /* The answer to a PROBE. */
     void (*describe)(void *context, const struct hello *hello, struct probe *probe);
+    /* Our report, which goes to each member every report_period_ms; NULL: none is sent. */
+    struct member_report (*report)(void *context);
+    uint32_t report_period_ms;
     /* What serves FETCH connections. */
     struct fetch_server *fetch;
 };
@@ -85,6 +88,12 @@ bool replica_peers_connected(const struct replica_peers *peers, uint64_t id);
 /* The feature level that a server advertised on its open link to us; 0 without such a link, since
  * the server may come back as another release. */
 uint32_t replica_peers_feature_level(const struct replica_peers *peers, uint64_t id);
+
+/* Send the reports that are overdue because their link is idle. Call it several times a period. */
+void replica_peers_send_reports(struct replica_peers *peers);
+/* A server's last report, and how many milliseconds ago it arrived. False: it has sent none. */
+bool replica_peers_report(const struct replica_peers *peers, uint64_t id,
+                          struct member_report *report, uint64_t *age_ms);
 
 /* Send a repair message to a member of feature level 2, or lose it. Its body is the first `size`
  * bytes of `frames`, which is held until they are written. */

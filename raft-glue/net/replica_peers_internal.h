@@ -61,6 +61,7 @@ struct link {
     size_t writing_bytes;
     size_t writing_count;
     struct link_run run;
+    uint64_t report_due_ms; /* Loop time; 0: this connection has carried no report yet. */
     struct link_load *load; /* Under way, for the first pending message. */
     uint64_t suspect;       /* An entry that looked damaged; is read once more. 0: none. */
 };
@@ -98,6 +99,8 @@ struct peer_word {
     struct host client_host;
     bool draining;
     bool short_of_space;
+    struct member_report report;
+    uint64_t reported_ms; /* Loop time of its arrival; 0: there is none. */
 };
 
 struct replica_peers {
@@ -124,6 +127,7 @@ struct replica_peers {
 void peers_released(struct replica_peers *peers); /* One handle or load less. */
 /* Remember what the sender of a hello said of itself. */
 void peers_note(struct replica_peers *peers, const struct hello *hello);
+void peers_note_report(struct replica_peers *peers, uint64_t id, struct member_report report);
 
 /* replica_link.c */
 struct link *link_start(struct replica_peers *peers, const struct replica_member *member);
@@ -137,6 +141,8 @@ void link_lost(struct link *link);
 /* replica_link_send.c */
 void link_pump(struct link *link);
 void link_send_repair(struct link *link, const struct wire_header *header, struct block *frames);
+/* Send our report if it has been due for late_ms. */
+void link_send_report(struct link *link, uint64_t late_ms);
 void link_drop_pending(struct link *link);
 
 /* replica_incoming.c */

@@ -140,9 +140,10 @@ static enum status open_base(struct replica_storage *storage,
         return STATUS_OK; // Torn while it was first made: nothing was cut yet.
     }
     if (status != STATUS_OK) {
-        *error = sentence("the files base.0 and base.1 cannot be used, and the log was cut at its "
-                          "front; this replica must not start on it",
-                          status);
+        *error =
+            sentence("the files base.0 and base.1 cannot be used, and the log was trimmed at its "
+                     "front; this replica must not start on it",
+                     status);
     }
     return status;
 }

@@ -19,7 +19,7 @@ const char *hello_answer_text(enum hello_answer answer)
         [HELLO_REMOVED] = "this replica was removed from the group",
         [HELLO_NOT_READY] = "it is not ready",
         [HELLO_NOT_LEADER] = "it does not lead",
-        [HELLO_BUSY] = "it is giving copies to others",
+        [HELLO_BUSY] = "it is serving other resyncs",
     };
     return (size_t)answer < sizeof texts / sizeof *texts ? texts[answer] : "unknown reason";
 }

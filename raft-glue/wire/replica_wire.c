@@ -5,6 +5,7 @@
 #include "raft-glue/state/replica_configuration.h"
 
 enum { WIRE_MAGIC = 0x6D514D52 }; // "RMQm"
+enum { TYPE_REPORT = 18 };
 
 enum wire_flag {
     FLAG_PRE_VOTE = 1,
@@ -128,14 +129,27 @@ static enum status repair_from(const struct fields *in, uint8_t type, struct wir
     return STATUS_OK;
 }
 
+static uint8_t type_and_fields(const struct wire_header *header, struct fields *fields)
+{
+    if (header->is_report) {
+        *fields = (struct fields){.term = header->report.wall_ms, .index = header->report.sync_ms};
+        return TYPE_REPORT;
+    }
+    if (header->repair.type != REPAIR_NONE) {
+        *fields = fields_of_repair(&header->repair);
+        return (uint8_t)header->repair.type;
+    }
+    *fields = fields_of(&header->message);
+    return (uint8_t)header->message.type;
+}
+
 void wire_header_encode(const struct wire_header *header, uint8_t to[WIRE_HEADER_SIZE])
 {
-    bool repair = header->repair.type != REPAIR_NONE;
-    struct fields fields = repair ? fields_of_repair(&header->repair) : fields_of(&header->message);
+    struct fields fields;
+    to[AT_TYPE] = type_and_fields(header, &fields);
     fields.flags |= header->log_end ? FLAG_LOG_END : 0;
     le32_put(to + AT_MAGIC, WIRE_MAGIC);
     le32_put(to + AT_BODY_SIZE, (uint32_t)header->body_size);
-    to[AT_TYPE] = repair ? (uint8_t)header->repair.type : (uint8_t)header->message.type;
     to[AT_VERSION] = fields.version;
     le16_put(to + AT_FLAGS, fields.flags);
     le64_put(to + AT_TERM, fields.term);
@@ -229,6 +243,13 @@ enum status wire_header_decode(struct slice bytes, struct wire_header *header)
     header->body_size = le32_get(from + AT_BODY_SIZE);
     header->log_end = (fields.flags & FLAG_LOG_END) != 0;
     header->repair = (struct repair_message){0};
+    header->is_report = from[AT_TYPE] == TYPE_REPORT;
+    if (header->is_report) {
+        header->message = (struct raft_message){0};
+        header->report = (struct member_report){fields.term, fields.index};
+        bool bounded = fields.term <= INT64_MAX / 2 && fields.index <= UINT32_MAX;
+        return bounded && header->body_size == 0 ? STATUS_OK : STATUS_MALFORMED;
+    }
     if (from[AT_TYPE] == REPAIR_REQUEST || from[AT_TYPE] == REPAIR_RESPONSE) {
         return repair_from(&fields, from[AT_TYPE], header);
     }

@@ -23,7 +23,9 @@
  *
  * Types 16 and 17, for members of feature level 2, request corrupt entries and answer that: term is
  * the gap's anchor term, index its first entry, index_term its last, other its committed index;
- * version is the verdict, flag 1 says that a leader gave it. Frames may follow a response. */
+ * version is the verdict, flag 1 says that a leader gave it. Frames may follow a response.
+ *
+ * Type 18, for members of feature level 3, is a member_report: term is wall_ms, index sync_ms. */
 #ifndef RAFT_GLUE_WIRE_REPLICA_WIRE_H
 #define RAFT_GLUE_WIRE_REPLICA_WIRE_H
 
@@ -31,6 +33,7 @@
 #include "raft-glue/disk/block.h"
 #include "raft-glue/log/log_frame.h"
 #include "raft-glue/log/log_repair.h"
+#include "raft-glue/wire/member_report.h"
 
 #include <raft.h>
 
@@ -65,6 +68,8 @@ struct wire_header {
     size_t body_size;
     bool log_end;                 /* See struct replica_outbound. */
     struct repair_message repair; /* If it has a type, in place of message. */
+    bool is_report;               /* `report` stands in place of both. */
+    struct member_report report;
 };
 
 void wire_header_encode(const struct wire_header *header, uint8_t to[WIRE_HEADER_SIZE]);
