@@ -214,7 +214,7 @@ void broker_apply(struct broker *broker, const struct replica_entry *entry, void
     broker->applying = batch;
     machine_apply(broker->machine, entry->index, entry->position, entry->payload);
     count_grown(broker);
-    log_clock_saw(&broker->log_clock, machine_clock_ms(broker->machine));
+    timekeeper_on_applied(broker);
     broker->applying = NULL;
     if (batch != NULL) {
         traffic_note_puts(&broker->traffic, stored_count(broker) - stored, batch->opened_ms,
@@ -242,8 +242,7 @@ void broker_on_state(struct broker *broker, const struct replica_state *state)
              "term=%" PRIu64 " leader=%" PRIu64, state->term, state->leader_id);
     broker->ports->register_soon(broker->ports->context);
     if (!led) {
-        // It may have restarted, and applied nothing since that told the log's time.
-        log_clock_saw(&broker->log_clock, machine_clock_ms(broker->machine));
+        timekeeper_on_leading(broker);
         queue_locks_extend(broker);
         system_topics_propose(broker);
         relay_on_leading(broker->relay);
@@ -350,6 +349,9 @@ static void count_day(struct broker *broker)
 void broker_tick(struct broker *broker)
 {
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
+    if (timekeeper_tick(broker) && broker_leads(broker)) {
+        queue_locks_extend(broker); // Their holders have had no time to renew them.
+    }
     cold_reads_tick(&broker->cold_reads, now);
     store_reads_expire(broker);
     pulls_tick(&broker->pulls, now);

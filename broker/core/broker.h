@@ -27,6 +27,7 @@
 #include "broker/core/replication/members.h"
 #include "broker/core/replication/proposer.h"
 #include "broker/core/replication/spare.h"
+#include "broker/core/replication/timekeeper.h"
 #include "broker/core/stats/rates.h"
 #include "broker/core/stats/traffic.h"
 #include "broker/core/txn/checker.h"
@@ -163,6 +164,7 @@ struct broker {
     struct balancer balancer;
     struct retention retention;
     struct log_clock log_clock;
+    struct timekeeper timekeeper;
     struct rates rates;
     struct traffic traffic;
     struct route_waits route_waits;

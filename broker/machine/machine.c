@@ -66,6 +66,7 @@ void machine_close(struct machine *machine)
     offsets_close(machine);
     locks_close(machine);
     keys_close(machine);
+    pins_close(machine);
     relocations_close(machine);
     segments_close(machine);
     kv_batch_free(machine->deletes);
@@ -98,6 +99,8 @@ static const struct {
 } families[] = {
     {KEY_SEGMENT, "a segment of the log", segment_load},
     {KEY_RELOCATION, "a relocated message", relocation_load},
+    {KEY_PIN, "a pinning message", pin_load},
+    {KEY_CLOCK_STEPS, "steps of the clock", clock_steps_load},
     {KEY_EARLY_DELETION, "a count of early deletions", early_deletion_load},
     {KEY_USER, "a user", user_load},
     {KEY_TOPIC, "a topic", topic_load},
@@ -321,6 +324,9 @@ static void operation_apply(struct machine *machine, const struct operation *ope
     case OPERATION_CUT:
         apply_cut(machine, &operation->cut, result);
         return;
+    case OPERATION_CLOCK:
+        apply_clock(machine, &operation->clock);
+        return;
     case OPERATION_RELOCATE:
         apply_relocate(machine, operation, result);
         return;
@@ -431,6 +437,7 @@ uint64_t machine_memory_hash(struct machine *machine)
             uniques_hash(machine) + modes_hash(machine) + popped_hash(machine);
     hash += users_hash(machine);
     hash += history_hash(machine) + peers_hash(machine);
+    hash += pins_hash(machine) + clock_steps_hash(machine);
     hash += machine->feature_level - FEATURE_LEVEL_1;
     return hash + keys_hash(machine) + relocations_hash(machine) + early_deletion_hash(machine);
 }

@@ -27,11 +27,11 @@ struct machine;
 struct index_entry {
     uint64_t position; /* Its physical offset: of the message, or of the operation (END, SETTLE,
                           EXPIRE) that made a half message visible here. */
-    uint64_t
-        body_position; /* Of the stored message's bytes; equal to position unless by reference. */
-    uint32_t size;     /* Of the stored message, */
-    uint32_t crc;      /* and CRC-32C of its bytes as they are in the log. */
-    int32_t tags_hash; /* Java hash of TAGS, 0 without. */
+    uint64_t body_position; /* Of the stored message's bytes; equal to position unless by reference.
+                               They may have moved since: see machine_body_position(). */
+    uint32_t size;          /* Of the stored message, */
+    uint32_t crc;           /* and CRC-32C of its bytes as they are in the log. */
+    int32_t tags_hash;      /* Java hash of TAGS, 0 without. */
     uint64_t store_time_ms;
 };
 
@@ -210,10 +210,14 @@ struct machine_cut {
     uint64_t log_first; /* No byte of the log below is needed any more. */
 };
 
-/* Times of the entries of one segment of the log. */
+/* One segment of the log: the times of its entries, and what keeps it (relocation.h). */
 struct machine_segment {
     uint64_t first_ms;
     uint64_t last_ms;
+    uint64_t held_size;     /* Bytes of pending halves and delayed messages. */
+    uint64_t pinned_size;   /* Bytes of visible messages that can be relocated, */
+    uint64_t pinned_from;   /* none of which has a higher position than this. */
+    uint64_t referred_from; /* The highest position of the others whose body it has; or 0. */
 };
 
 enum {
@@ -311,6 +315,8 @@ struct machine_cut machine_cut_done(const struct machine *machine);
  * newest segment, all from the first one with a pending half or a delayed message on, and those
  * that hold the body of a message that stays. */
 struct machine_cut machine_cut_plan(const struct machine *machine, uint64_t position);
+/* The same for as many CUTs as it takes. */
+struct machine_cut machine_cut_reach(const struct machine *machine, uint64_t position);
 
 /* What was deleted before its time because disks were full, since feature level 2. */
 struct early_deletion {
@@ -501,11 +507,12 @@ enum { KEY_FOUND_MAX = 64 };
  * index entries (position, body_position, size, crc). Candidates by hash: the reader compares the
  * key. */
 struct key_search {
-    uint64_t begin_ms;      /* Stored from then */
-    uint64_t end_ms;        /* until then, both inclusive. */
-    uint64_t body_position; /* Only the message that is stored there; 0: any. */
-    uint32_t max;           /* At most KEY_FOUND_MAX. */
-    bool deleted_topic_too; /* Search also if the topic does not exist now. */
+    uint64_t begin_ms;       /* Stored from then */
+    uint64_t end_ms;         /* until then, both inclusive. */
+    uint64_t body_position;  /* Only the message that is stored there; 0: any. */
+    uint64_t first_position; /* With body_position: where it was stored before a relocation. */
+    uint32_t max;            /* At most KEY_FOUND_MAX. */
+    bool deleted_topic_too;  /* Search also if the topic does not exist now. */
     uint32_t count;
     struct index_entry entries[KEY_FOUND_MAX];
     enum { KEY_SEARCH_MEMORY, KEY_SEARCH_STORE, KEY_SEARCH_DONE } phase; /* private from here */

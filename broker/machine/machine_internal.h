@@ -7,6 +7,7 @@
 #define BROKER_MACHINE_MACHINE_INTERNAL_H
 
 #include "broker/machine/claims.h"
+#include "broker/machine/clock_steps.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/machine.h"
 #include "broker/machine/operations/operation_fields.h"
@@ -110,10 +111,13 @@ enum hold_kind { HOLD_HALF, HOLD_DELAYED, HOLD_KINDS };
 /* A segment of the log. */
 struct segment {
     struct segment_row row;
-    uint32_t held_count; /* Pending halves and delayed messages in it. */
-    uint64_t held_size;  /* Their bytes. */
-    struct list *holds;  /* One list of them per hold_kind; allocated, because segments move. */
-    bool ends_fetched;   /* `ends` came from the store, for a CUT. */
+    uint32_t held_count;  /* Pending halves and delayed messages in it. */
+    uint64_t held_size;   /* Their bytes. */
+    struct list *holds;   /* One list of them per hold_kind; allocated, because segments move. */
+    struct list *pins;    /* Of struct pin; in the allocation of `holds`. */
+    uint64_t pinned_size; /* Their bytes. */
+    uint64_t pinned_from; /* No pin's `from` is higher. Differs between replicas. */
+    bool ends_fetched;    /* `ends` came from the store, for a CUT. */
     bool dirty;
     bool ends_writing; /* In the batch being written. */
     uint8_t *ends; /* row.ends_count packed ones; NULL if there are none or the store has them. */
@@ -239,7 +243,9 @@ struct machine {
     struct map relocations;      /* By original position, */
     struct map relocated_bodies; /* and by that of the copy. */
     uint64_t relocated_size;
+    struct map pins; /* By the message's position, in the order in which they became visible. */
     struct early_deletion early_deletion;
+    struct clock_steps clock_steps;
 
     struct index_scope *index_scope; /* NULL: index reads block. */
 
@@ -654,10 +660,43 @@ enum status relocation_load(struct machine *machine, struct slice key, struct sl
 uint64_t relocations_hash(const struct machine *machine);
 void relocations_close(struct machine *machine);
 
+/* --- machine_pin.c ------------------------------------------------------------------------ */
+
+/* A visible message whose body lies far behind the operation that made it visible. */
+struct pin {
+    struct map_node node;
+    struct list in_segment; /* That of its body. */
+    uint64_t position;      /* Where it was first stored. */
+    uint64_t from;          /* Of that operation; the last one, if there were several. */
+    uint32_t size;
+    uint32_t crc;
+};
+
+/* The operation at `from` makes a message visible: its body must stay as long as that does. Returns
+ * the body position for its index entry. */
+uint64_t body_refer(struct machine *machine, const struct hidden_message *message, uint64_t from);
+struct pin *pin_find(const struct machine *machine, uint64_t position);
+/* Before and after its body moves. */
+void pin_unlink(struct machine *machine, struct pin *pin);
+void pin_link(struct machine *machine, struct pin *pin);
+/* Does a pin of this segment outlast a cut to `position`? */
+bool segment_pinned(const struct segment *segment, uint64_t position);
+/* Forget the pins of messages that are cut. */
+void pins_cut(struct machine *machine);
+enum status pin_load(struct machine *machine, struct slice key, struct slice value);
+uint64_t pins_hash(const struct machine *machine);
+void pins_close(struct machine *machine);
+
 /* --- machine_cut.c ------------------------------------------------------------------------ */
 
 enum status early_deletion_load(struct machine *machine, struct slice key, struct slice value);
 uint64_t early_deletion_hash(const struct machine *machine);
+
+/* --- machine_clock_steps.c ---------------------------------------------------------------- */
+
+void apply_clock(struct machine *machine, const struct operation_clock *clock);
+enum status clock_steps_load(struct machine *machine, struct slice key, struct slice value);
+uint64_t clock_steps_hash(const struct machine *machine);
 void apply_cut(struct machine *machine, const struct operation_cut *cut,
                struct operation_result *result);
 

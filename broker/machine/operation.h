@@ -2,7 +2,7 @@
  *
  * An entry's payload is a header and one or more operations:
  *
- *   u64 time_ms   the leader's wall clock when it closed the batch; apply clamps it, so that the
+ *   u64 time_ms   the log's time when the leader closed the batch; apply clamps it, so that the
  *                 machine's clock never goes back
  *   u32 count
  *   count times:  u32 size of the body, u8 type, u8 version, u16 zero, body
@@ -54,6 +54,7 @@ enum operation_type {
     OPERATION_RENEW = 31,            /* INVISIBLE that keeps the delivery's handle valid. */
     OPERATION_USER_PUT = 32,         /* Replaces or deletes a user with its policies. */
     OPERATION_PEER = 33,             /* Level 3: what is known of another broker group. */
+    OPERATION_CLOCK = 40,            /* Level 3: the log's time stepped (clock_steps.h). */
     OPERATION_RELEASE = 47,          /* Level 3: a popped message did not reach a consumer. */
     OPERATION_LAST = OPERATION_RELEASE,
 };
@@ -244,6 +245,12 @@ struct operation_cut {
     uint64_t early_segments;
 };
 
+/* CLOCK body: u64 step_ms, u8 unconfirmed. */
+struct operation_clock {
+    uint64_t step_ms; /* By which the log's time has stepped forward, and that is no age. */
+    bool unconfirmed; /* No majority of clocks agrees on the log's time from now on. */
+};
+
 /* RELOCATE body: u64 position, then the stored message, byte for byte. */
 enum { RELOCATE_PREFIX_SIZE = 8 };
 struct operation_relocate {
@@ -386,6 +393,7 @@ struct operation {
         struct operation_group_delete group_delete;
         struct operation_cut cut;
         struct operation_relocate relocate;
+        struct operation_clock clock;
         uint32_t feature_level;
         struct operation_user_put user_put;
         struct operation_claim claim;
@@ -431,6 +439,7 @@ void entry_put_peer(struct buf *entry, const struct operation_peer *peer);
 void entry_put_offset_set(struct buf *entry, const struct operation_offset_set *set);
 void entry_put_dead_letter(struct buf *entry, const struct operation_dead_letter *letter);
 void entry_put_cut(struct buf *entry, const struct operation_cut *cut);
+void entry_put_clock(struct buf *entry, const struct operation_clock *clock);
 void entry_put_relocate(struct buf *entry, const struct operation_relocate *relocate);
 void entry_put_lock(struct buf *entry, const struct operation_lock *lock);
 void entry_put_fire(struct buf *entry, const struct operation_fire *fire);

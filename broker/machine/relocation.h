@@ -1,10 +1,18 @@
-/* Pending halves and delayed messages hold their log segment. RELOCATE copies one to the end of the
- * log so that retention can delete the segment. The message keeps its original position as its
- * identity: END, FIRE, recall handles and message ids go on naming that. Loop thread only. */
+/* Pending halves and delayed messages hold their log segment, and pin it once they are visible.
+ * RELOCATE copies one to the end of the log so that retention can delete the segment. The message
+ * keeps its original position as its identity: END, FIRE, recall handles and message ids go on
+ * naming that. Loop thread only. */
 #ifndef BROKER_MACHINE_RELOCATION_H
 #define BROKER_MACHINE_RELOCATION_H
 
 #include "broker/machine/machine.h"
+
+enum {
+    /* Segments between a body and the operation that makes it visible, from which on it can still
+     * be relocated. Transactions straddle every boundary, and that costs only one segment. */
+    PIN_DISTANCE_MIN = 2,
+    PINS_MAX = LIMITS_PICK(1000000, 400),
+};
 
 /* Where the bytes are now of the message that was first stored at `position`. */
 uint64_t machine_body_position(const struct machine *machine, uint64_t position);
@@ -14,11 +22,15 @@ uint64_t machine_original_position(const struct machine *machine, uint64_t body_
 /* Bytes of the relocated copies that the log retains. */
 uint64_t machine_relocated_size(const struct machine *machine);
 
-/* Bytes of the messages that hold segments below `end`, a multiple of SEGMENT_SIZE. */
-uint64_t machine_held_size(const struct machine *machine, uint64_t end);
 /* Lists up to `max` messages that hold the oldest held segment below `end`, and returns how many.
  * Sets position, body_position, size and crc. The order differs between replicas. */
 uint32_t machine_held_messages(const struct machine *machine, uint64_t end, uint32_t max,
                                struct index_entry *out);
+/* The same for the visible messages that would pin a segment below `end` after a cut to
+ * `position`. */
+uint32_t machine_pinning_messages(const struct machine *machine, uint64_t end, uint64_t position,
+                                  uint32_t max, struct index_entry *out);
+/* Are PINS_MAX messages listed? Those that become visible meanwhile cannot be relocated. */
+bool machine_pins_full(const struct machine *machine);
 
 #endif

@@ -62,6 +62,26 @@ static void encode_for_claims(const struct operation *operation, struct buf *ent
     }
 }
 
+static void encode_for_retention(const struct operation *operation, struct buf *entry)
+{
+    switch (operation->type) {
+    case OPERATION_TICK:
+        entry_put_tick(entry);
+        return;
+    case OPERATION_CUT:
+        entry_put_cut(entry, &operation->cut);
+        return;
+    case OPERATION_CLOCK:
+        entry_put_clock(entry, &operation->clock);
+        return;
+    case OPERATION_RELOCATE:
+        entry_put_relocate(entry, &operation->relocate);
+        return;
+    default:
+        encode_for_claims(operation, entry);
+    }
+}
+
 static void encode(const struct operation *operation, struct buf *entry)
 {
     size_t begin;
@@ -105,15 +125,6 @@ static void encode(const struct operation *operation, struct buf *entry)
     case OPERATION_FEATURE_LEVEL:
         entry_put_feature_level(entry, operation->feature_level);
         return;
-    case OPERATION_TICK:
-        entry_put_tick(entry);
-        return;
-    case OPERATION_CUT:
-        entry_put_cut(entry, &operation->cut);
-        return;
-    case OPERATION_RELOCATE:
-        entry_put_relocate(entry, &operation->relocate);
-        return;
     case OPERATION_LOCK:
         entry_put_lock(entry, &operation->lock);
         return;
@@ -124,7 +135,7 @@ static void encode(const struct operation *operation, struct buf *entry)
         entry_put_recall(entry, &operation->recall);
         return;
     default:
-        encode_for_claims(operation, entry);
+        encode_for_retention(operation, entry);
     }
 }
 

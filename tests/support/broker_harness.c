@@ -11,6 +11,16 @@ static uint64_t clock_now(void *context)
     return ((struct harness *)context)->now_ms;
 }
 
+static uint64_t replica_monotonic(void *context)
+{
+    return ((struct harness_replica *)context)->harness->now_ms;
+}
+
+static uint64_t replica_wall(void *context)
+{
+    return replica_monotonic(context) + (uint64_t)((struct harness_replica *)context)->skew_ms;
+}
+
 /* --- Ports -------------------------------------------------------------------------------- */
 
 static uint64_t end_position(const struct harness *harness)
@@ -206,6 +216,19 @@ static bool member_accept_loss(void *context)
     return false;
 }
 
+static void member_clocks(void *context, struct peer_clocks *out)
+{
+    const struct harness_replica *replica = context;
+    const struct harness *harness = replica->harness;
+    for (size_t i = 0; i < harness->replica_count; i++) {
+        if (&harness->replicas[i] != replica) {
+            out->voters++;
+            out->wall_ms[out->count] = harness->now_ms + (uint64_t)harness->replicas[i].skew_ms;
+            out->count += !harness->replicas[i].silent;
+        }
+    }
+}
+
 static enum status member_recover(void *context, uint64_t last_index)
 {
     struct harness_replica *replica = context;
@@ -319,9 +342,10 @@ static void replica_open(struct harness *harness, size_t id)
     replica->fresh = true;
     replica->transfer_status = STATUS_TIMED_OUT;
     load_settings(replica, id, harness->replica_count);
+    replica->clock = (struct clock){replica_monotonic, replica_wall, replica};
     replica->ports = (struct broker_ports){
         .context = replica,
-        .clock = &harness->clock,
+        .clock = &replica->clock,
         .propose = port_propose,
         .has_room = port_has_room,
         .quorum_fresh = port_quorum_fresh,
@@ -333,7 +357,7 @@ static void replica_open(struct harness *harness, size_t id)
         .suspect = port_suspect,
         .members = {replica, member_change, member_ready, member_preferred, member_followers,
                     member_hears_leader, member_client_host, member_belongs, member_recover,
-                    member_drain, member_spare, member_accept_loss},
+                    member_drain, member_spare, member_accept_loss, member_clocks},
         .storage = port_storage,
         .describe = port_describe,
         .leader_out = port_leader_out,
@@ -352,6 +376,7 @@ static void replica_open(struct harness *harness, size_t id)
     enum status status = machine_open(replica->kv, &events, &replica->machine, &error);
     assert_int_equal(status, STATUS_OK);
     replica->broker.machine = replica->machine;
+    (void)timekeeper_tick(&replica->broker); // Tests send before the first tick.
 }
 
 void harness_reopen(struct harness_replica *replica)

@@ -38,6 +38,9 @@ struct harness_replica {
     bool block_store; /* Store jobs wait for harness_run_store_jobs(). */
     struct store_job *store_jobs[STORE_READS_RUNNING_MAX];
     size_t store_job_count;
+    struct clock clock;
+    int64_t skew_ms; /* Of its wall clock. */
+    bool silent;     /* The others do not know its clock. */
     bool room;
     bool fresh;
     bool behind;                        /* Others may have applied more. */

@@ -76,6 +76,9 @@ static const struct config_key keys[] = {
      "Time without a heartbeat after which a client is unregistered."},
     {"registerNameServerPeriod", CONFIG_MS, "10000", 1000, MINUTE_MS,
      "Interval between registrations with the nameservers."},
+    {"takeOverRouteFrom", CONFIG_TEXT, "", 0, 0,
+     "HOST:PORT of other brokers, separated by semicolons, whose broker name this node may take "
+     "over at the nameservers."},
     {"longPollingEnable", CONFIG_BOOLEAN, "true", 0, 0,
      "Hold an empty pull for as long as the client asks, instead of 1 second."},
     {"maxTransferCountOnMessageInMemory", CONFIG_INTEGER, "32", 1, 256,
@@ -132,7 +135,8 @@ static const struct config_key keys[] = {
     {"diskMaxUsedSpaceRatio", CONFIG_INTEGER, "75", 1, 100,
      "No effect: expired messages are deleted at any disk usage."},
     {"diskStallTimeoutMs", CONFIG_INTEGER, "2000", 200, 600000,
-     "a replica gives up leadership when a log sync takes this long (ms)"},
+     "A replica gives up leadership when a log sync takes this long (ms), or when its syncs take "
+     "an eighth of this and the others are much faster."},
     {"featureLevelMax", CONFIG_INTEGER, "255", 1, 255,
      "Highest feature level to which this node raises a broker group that it leads."},
     {"logScrubRate", CONFIG_INTEGER, "-1", -1, 4096,

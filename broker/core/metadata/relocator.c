@@ -1,7 +1,6 @@
 #include "broker/core/metadata/relocator.h"
 
 #include "broker/core/read/reader.h"
-#include "broker/machine/feature.h"
 #include "broker/machine/relocation.h"
 
 #include <stdlib.h>
@@ -14,16 +13,29 @@ struct move {
     struct message_ref refs[READ_MESSAGES_MAX];
 };
 
-void relocator_plan(struct broker *broker, struct relocator *relocator, uint64_t end)
+bool relocator_plan(struct broker *broker, struct relocator *relocator, struct cut_plan plan,
+                    uint64_t available)
 {
-    uint64_t first = machine_cut_done(broker->machine).log_first;
-    uint64_t held = machine_held_size(broker->machine, end);
-    // Copying at most half of what it frees ends even if the log holds nothing else.
-    bool pays = held > 0 && held <= (end - first) / 2;
-    // On a full disk the copies come out of the log's reserve of one segment.
-    bool fits = !broker->disk_full || held <= SEGMENT_SIZE / 4;
-    bool supported = machine_feature_level(broker->machine) >= FEATURE_LEVEL_2;
-    relocator->end = pays && fits && supported ? end : 0;
+    // The last quarter of a segment comes out of the log's reserve.
+    uint64_t budget = available / 2 + SEGMENT_SIZE / 4;
+    uint64_t first = machine_cut_done(broker->machine).log_first / SEGMENT_SIZE;
+    uint64_t at = first;
+    struct machine_segment segment;
+    for (; at < plan.holds_end && machine_segment_find(broker->machine, at, &segment); at++) {
+        uint64_t size = segment.held_size + (at < plan.pins_end ? segment.pinned_size : 0);
+        if (size > budget) {
+            break;
+        }
+        budget -= size;
+    }
+    relocator->plan = (struct cut_plan){plan.end, at, plan.pins_end < at ? plan.pins_end : at};
+    return at > first || plan.holds_end <= first;
+}
+
+static void stop(struct relocator *relocator)
+{
+    relocator->plan = (struct cut_plan){0};
+    relocator->moved = false;
 }
 
 static void on_applied(struct broker *broker, const struct waiter *waiter,
@@ -34,7 +46,7 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
     (void)operation;
     relocator->under_way--;
     if (result->status != STATUS_OK && result->status != STATUS_NOT_FOUND) {
-        relocator->end = 0;
+        stop(relocator);
     }
 }
 
@@ -67,24 +79,40 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
         data += entry->size;
     }
     if (status != STATUS_OK) {
-        move->relocator->end = 0;
+        stop(move->relocator);
     }
     move->relocator->under_way--;
     free(move);
 }
 
-void relocator_tick(struct broker *broker, struct relocator *relocator)
+/* The messages of the oldest segment that has any to move. */
+static uint32_t next_messages(const struct machine *machine, const struct cut_plan *plan,
+                              struct index_entry *out)
 {
-    if (relocator->end == 0 || relocator->under_way > 0) {
-        return;
+    uint32_t count =
+        machine_held_messages(machine, plan->holds_end * SEGMENT_SIZE, READ_MESSAGES_MAX, out);
+    uint64_t pins_end = plan->pins_end * SEGMENT_SIZE;
+    if (count > 0 && out[0].body_position < pins_end) {
+        pins_end = out[0].body_position / SEGMENT_SIZE * SEGMENT_SIZE;
+    }
+    uint32_t pinning = machine_pinning_messages(machine, pins_end, plan->end * SEGMENT_SIZE,
+                                                READ_MESSAGES_MAX, out);
+    return pinning > 0 ? pinning : count;
+}
+
+bool relocator_tick(struct broker *broker, struct relocator *relocator)
+{
+    if (relocator->plan.end == 0 || relocator->under_way > 0) {
+        return false;
     }
     struct index_entry held[READ_MESSAGES_MAX];
-    uint32_t count =
-        machine_held_messages(broker->machine, relocator->end, READ_MESSAGES_MAX, held);
+    uint32_t count = next_messages(broker->machine, &relocator->plan, held);
     if (count == 0 || !broker_leads(broker)) {
-        relocator->end = 0;
-        return;
+        bool moved = relocator->moved;
+        stop(relocator);
+        return moved;
     }
+    relocator->moved = true;
     struct move *move = mem_zalloc(sizeof *move);
     move->relocator = relocator;
     size_t size = 0;
@@ -95,4 +123,5 @@ void relocator_tick(struct broker *broker, struct relocator *relocator)
     }
     relocator->under_way++;
     read_messages(broker, move->refs, move->count, on_read, move);
+    return false;
 }

@@ -1,21 +1,25 @@
-/* The leader copies delayed and half messages forward when they keep retention from deleting their
+/* The leader copies messages forward when their bodies keep retention from deleting a
  * segment. One batch is under way at a time. Loop thread only. */
 #ifndef BROKER_CORE_METADATA_RELOCATOR_H
 #define BROKER_CORE_METADATA_RELOCATOR_H
 
-#include <stdint.h>
+#include "broker/core/metadata/cut_planner.h"
 
 struct broker;
 
 /* Valid when zeroed. */
 struct relocator {
-    uint64_t end;       /* Messages below this position are to move; 0: none. */
-    uint32_t under_way; /* Reads and operations. */
+    struct cut_plan plan; /* What is to move; zeroed: nothing. */
+    bool moved;           /* Something was, for this plan. */
+    uint32_t under_way;   /* Reads and operations. */
 };
 
-/* Retention would delete the log below `end`. Decides whether to move what holds it. */
-void relocator_plan(struct broker *broker, struct relocator *relocator, uint64_t end);
-/* Starts the next batch. An error stops it until the next plan. */
-void relocator_tick(struct broker *broker, struct relocator *relocator);
+/* Move what this plan needs, as far as the copies fit into `available` bytes of disk space. False:
+ * not even those of the oldest segment do. */
+bool relocator_plan(struct broker *broker, struct relocator *relocator, struct cut_plan plan,
+                    uint64_t available);
+/* Starts the next batch. An error stops it until the next plan. True: the plan was just completed.
+ */
+bool relocator_tick(struct broker *broker, struct relocator *relocator);
 
 #endif

@@ -30,19 +30,23 @@ void retention_tick(struct retention *retention)
 {
     struct broker *broker = retention->broker;
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
-    relocator_tick(broker, &retention->relocator);
+    bool relocated = relocator_tick(broker, &retention->relocator);
+    retention->blocked = retention->blocked && broker_leads(broker);
     if (retention->proposed || !broker_leads(broker) ||
-        now - retention->looked_ms < RETENTION_PERIOD_MS) {
+        (!relocated && now - retention->looked_ms < RETENTION_PERIOD_MS)) {
         return;
     }
     retention->looked_ms = now;
     struct operation_cut cut = wanted_cut(retention);
     struct machine_cut done = machine_cut_done(broker->machine);
-    relocator_plan(broker, &retention->relocator, cut.position);
     uint64_t limit = done.position + (uint64_t)SEGMENTS_MAX * SEGMENT_SIZE;
-    cut.position = cut.position < limit ? cut.position : limit;
+    if (cut.position > limit) {
+        uint64_t deferred = (cut.position - limit) / SEGMENT_SIZE;
+        cut.early_segments -= deferred < cut.early_segments ? deferred : cut.early_segments;
+        cut.position = limit;
+    }
     struct machine_cut plan = machine_cut_plan(broker->machine, cut.position);
-    if (plan.position != done.position || plan.log_first != done.log_first) {
+    if (cut.position != 0 && (plan.position != done.position || plan.log_first != done.log_first)) {
         propose(retention, &cut);
     }
 }
@@ -71,20 +75,21 @@ static uint64_t forced_segments(struct retention *retention, const struct storag
     return count < FORCED_MAX ? count : FORCED_MAX;
 }
 
-/* Up to which segment all are old, by a clock that has said so for a while: one that is wrong for a
- * moment must not cost messages. */
+/* Up to which segment all are old, by a majority of clocks that has said so for a while: one that
+ * is wrong for a moment must not cost messages. */
 static uint64_t old_until(struct retention *retention, uint64_t first, uint64_t end)
 {
     const struct broker *broker = retention->broker;
     uint64_t kept_ms = broker->settings->retention_ms;
-    uint64_t wall = clock_wall_ms(broker->ports->clock);
+    uint64_t passed_ms = log_clock_passed_ms(&broker->log_clock);
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
     uint64_t doubt =
         kept_ms / DOUBT_DIVISOR < DOUBT_MAX_MS ? kept_ms / DOUBT_DIVISOR : DOUBT_MAX_MS;
     uint64_t at = first;
     struct machine_segment segment;
     while (kept_ms != 0 && at < end && machine_segment_find(broker->machine, at, &segment) &&
-           segment.last_ms + kept_ms <= wall) {
+           segment.last_ms + kept_ms <= passed_ms &&
+           timekeeper_age_ms(broker, segment.last_ms) >= kept_ms) {
         at++;
     }
     if (at == first) {
@@ -105,22 +110,55 @@ static uint64_t beyond_size_until(const struct retention *retention, uint64_t fi
     return size_max == 0 || end - first <= kept ? first : end - kept;
 }
 
+static uint64_t higher(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static void note_blocked(struct retention *retention, bool blocked)
+{
+    if (blocked && !retention->blocked) {
+        log_error(retention->broker->log,
+                  "retention is blocked by delayed or transactional messages",
+                  "log_first=%" PRIu64 "; deleting early would free nothing; add disk space",
+                  machine_cut_done(retention->broker->machine).log_first);
+    }
+    retention->blocked = blocked;
+}
+
+/* Starts the relocations that the rules need, and returns what may be cut now; position 0: nothing.
+ */
 static struct operation_cut wanted_cut(struct retention *retention)
 {
-    const struct broker *broker = retention->broker;
-    uint64_t first = machine_cut_done(broker->machine).position / SEGMENT_SIZE;
-    uint64_t end = machine_segment_newest(broker->machine) + 1;
+    struct broker *broker = retention->broker;
+    const struct machine *machine = broker->machine;
+    struct machine_cut done = machine_cut_done(machine);
+    uint64_t first = done.position / SEGMENT_SIZE;
+    uint64_t kept = done.log_first / SEGMENT_SIZE;
+    uint64_t end = machine_segment_newest(machine) + 1;
+    uint64_t last = end > RETENTION_SEGMENTS_MIN ? end - RETENTION_SEGMENTS_MIN : 0;
     struct storage_view storage;
     broker->ports->storage(broker->ports->context, &storage);
-    uint64_t at = old_until(retention, first, end);
-    uint64_t beyond = beyond_size_until(retention, first, end);
-    at = at > beyond ? at : beyond;
-    uint64_t forced = first + forced_segments(retention, &storage);
-    uint64_t due = at;
-    at = at > forced ? at : forced;
-    uint64_t last = end > RETENTION_SEGMENTS_MIN ? end - RETENTION_SEGMENTS_MIN : 0;
-    at = at < last ? at : last;
-    bool counted = at > due && machine_feature_level(broker->machine) >= FEATURE_LEVEL_2;
+    uint64_t old = old_until(retention, first, end);
+    uint64_t beyond = beyond_size_until(retention, kept, end);
+    uint64_t forced = forced_segments(retention, &storage);
+
+    struct cut_plan age = cut_planner_plan(machine, CUT_BY_AGE, old, last);
+    struct cut_plan size = cut_planner_plan(machine, CUT_BY_SIZE, beyond, last);
+    struct cut_plan space = cut_planner_plan(machine, CUT_BY_SPACE, kept + forced, last);
+    struct cut_plan plan = {
+        .end = higher(age.end, higher(size.end, space.end)),
+        .holds_end = higher(age.holds_end, higher(size.holds_end, space.holds_end)),
+        .pins_end = higher(size.pins_end, space.pins_end),
+    };
+    uint64_t available = storage.disk_total == 0 ? UINT64_MAX : storage.disk_available;
+    bool fits = relocator_plan(broker, &retention->relocator, plan, available);
+    uint64_t at = higher(age.end, cut_planner_useful_end(machine, plan.end));
+    if (forced != 0 || !retention->forced) {
+        note_blocked(retention, forced != 0 && kept < last && (space.end == 0 || !fits));
+    }
+    uint64_t due = higher(first, higher(old, beyond));
+    bool counted = at > due && machine_feature_level(machine) >= FEATURE_LEVEL_2;
     return (struct operation_cut){at * SEGMENT_SIZE, counted ? at - due : 0};
 }
 
@@ -142,7 +180,7 @@ static void on_cut(struct broker *broker, const struct waiter *waiter,
     struct retention *retention = waiter->context;
     retention->proposed = false;
     if (operation != NULL && result->status == STATUS_OK) {
-        log_info(broker->log, "old messages cut",
+        log_info(broker->log, "deleted old messages",
                  "position=%" PRIu64 " log_first=%" PRIu64 " wanted=%" PRIu64, result->cut.position,
                  result->cut.log_first, operation->cut.position);
     }

@@ -3,7 +3,8 @@
  * The leader decides and proposes a CUT; what may really go, apply decides, the same on every
  * replica. Messages go segment by segment, at any hour: by age (fileReservedTime), by the size of
  * the log (logSizeMax), and early when the group's disks fill up (diskSpaceCleanForciblyRatio),
- * then a few segments at a time, after those before have left the disk. Loop thread only. */
+ * then a few segments at a time, after those before have left the disk. The last two
+ * delete messages only if that frees a segment. Loop thread only. */
 #ifndef BROKER_CORE_METADATA_RETENTION_H
 #define BROKER_CORE_METADATA_RETENTION_H
 
@@ -26,6 +27,7 @@ struct retention {
     uint64_t old_since_ms; /* Since when some segment has been too old; 0: none is. Monotonic. */
     bool proposed;         /* A CUT is on its way. */
     bool forced;           /* The disk has been filling up. */
+    bool blocked;          /* And bodies that cannot be relocated keep the oldest segment. */
     struct relocator relocator;
 };
 

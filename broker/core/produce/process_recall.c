@@ -30,7 +30,7 @@ static enum status check(struct broker *broker, struct request *request, struct 
         return request_fail(request, STATUS_RECALL_REFUSED,
                             "the handle is of another topic or another broker");
     }
-    if (handle->deliver_ms <= broker_now_ms(broker)) {
+    if (handle->deliver_ms <= log_clock_guess_ms(&broker->log_clock)) {
         return request_fail(request, STATUS_RECALL_REFUSED, "its time has come already");
     }
     return STATUS_OK;

@@ -191,12 +191,16 @@ static enum status check_kind(struct broker *broker, struct request *request, st
     }
     if (send->dead_letter.size == 0) {
         // The leader decides what is due: our clock may be ahead of its.
-        uint64_t now = broker_now_ms(broker);
-        uint64_t passed = broker_leads(broker) ? now : machine_clock_ms(broker->machine);
+        uint64_t now = log_clock_guess_ms(&broker->log_clock);
+        uint64_t logged = machine_clock_ms(broker->machine);
+        uint64_t passed = broker_leads(broker) || now < logged ? now : logged;
         enum status status =
             send_delay_read(broker->settings, header->properties, now, passed, &send->delay);
         if (status != STATUS_OK) {
             return request_fail(request, status, "%s", send->delay.trouble);
+        }
+        if (send->delay.delay.absolute) {
+            send->delay.delay.ms = log_clock_at_ms(&broker->log_clock, send->delay.delay.ms);
         }
     }
     return check_transaction(broker, request, send);

@@ -272,6 +272,7 @@ static bool search_fired(struct position_reader *reader, const struct message *m
         .end_ms = UINT64_MAX,
         .max = 1,
         .body_position = reader->body_position,
+        .first_position = reader->position,
     };
     search->job.done = on_fired_searched;
     search->done = reader->done;

@@ -171,13 +171,20 @@ static enum status take(struct message_reader *reader, enum status status)
     return STATUS_OK;
 }
 
+/* Where the next message's bytes are now. */
+static uint64_t next_position(const struct message_reader *reader)
+{
+    const struct index_entry *entry = &reader->refs[reader->next].entry;
+    return machine_body_position(reader->broker->machine, entry->body_position);
+}
+
 static void go_on(struct message_reader *reader)
 {
     const struct broker_ports *ports = reader->broker->ports;
     enum status status = STATUS_OK;
     while (status == STATUS_OK && reader->next < reader->count) {
         struct position_read *read = &reader->read;
-        read->position = reader->refs[reader->next].entry.body_position;
+        read->position = next_position(reader);
         read->size = reader->refs[reader->next].entry.size;
         read->to = reader->data + reader->at;
         status = ports->read_now(ports->context, read->position, read->size, read->to);
@@ -201,7 +208,8 @@ static void go_on(struct message_reader *reader)
 static void on_read(struct position_read *read, enum status status)
 {
     struct message_reader *reader = read->context;
-    status = take(reader, status);
+    bool moved = read->position != next_position(reader); // Then it is read again.
+    status = moved ? STATUS_OK : take(reader, status);
     if (status == STATUS_OK) {
         go_on(reader);
     } else {
@@ -212,10 +220,10 @@ static void on_read(struct position_read *read, enum status status)
 static void finish(struct message_reader *reader, enum status status)
 {
     uint64_t log_first = machine_cut_done(reader->broker->machine).log_first;
-    if (status != STATUS_OK && reader->refs[reader->next].entry.body_position < log_first) {
+    if (status != STATUS_OK && next_position(reader) < log_first) {
         status = STATUS_NOT_FOUND; // Cut meanwhile; its place may hold anything by now.
     } else if (status == STATUS_CORRUPT || status == STATUS_NOT_FOUND) {
-        message_suspect(reader->broker, reader->refs[reader->next].entry.body_position);
+        message_suspect(reader->broker, next_position(reader));
     }
     cold_reads_leave(&reader->broker->cold_reads, &reader->cold);
     reader->done(reader->broker, reader->context, status, reader->data, reader->size);

@@ -2,6 +2,7 @@
 #ifndef BROKER_CORE_REPLICATION_MEMBERS_H
 #define BROKER_CORE_REPLICATION_MEMBERS_H
 
+#include "broker/core/replication/clock_vote.h"
 #include "common/base/status.h"
 #include "common/remoting/message.h"
 
@@ -54,6 +55,8 @@ struct member_ports {
     /* Stop waiting for voters that may hold entries which this replica lost. False: it does not
      * wait. */
     bool (*accept_loss)(void *context);
+    /* Add the other voters to `out`, which is zeroed. */
+    void (*clocks)(void *context, struct peer_clocks *out);
 };
 
 #endif

@@ -257,7 +257,6 @@ static void give_up_exhausted(struct checker *checker)
     struct broker *broker = checker->broker;
     const struct settings *settings = broker->settings;
     const struct transaction *due[ROUND_MAX];
-    uint64_t now = broker_now_ms(broker);
     uint32_t given_up = 0;
     const struct map *groups = machine_producer_groups(broker->machine);
     MAP_FOREACH(node, groups)
@@ -273,7 +272,7 @@ static void give_up_exhausted(struct checker *checker)
     const struct transaction *oldest =
         machine_transaction_next(broker->machine, TRANSACTION_PENDING, NULL);
     while (oldest != NULL && given_up < ROUND_MAX) {
-        if (waits_since_ms(oldest) + settings->transaction_age_max_ms < now) {
+        if (timekeeper_age_ms(broker, waits_since_ms(oldest)) > settings->transaction_age_max_ms) {
             given_up +=
                 oldest->claim == CLAIM_NONE && propose_expire(broker, oldest->position, true);
         } else if (oldest->decided_ms == 0) {

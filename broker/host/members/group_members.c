@@ -3,6 +3,7 @@
 #include "broker/host/rules/group_preferred.h"
 #include "broker/host/rules/group_readers.h"
 #include "broker/host/rules/group_spare.h"
+#include "common/base/feature_level.h"
 
 #include <stdio.h>
 
@@ -281,8 +282,32 @@ static bool accept_loss(void *context)
     return waits;
 }
 
+static void clocks(void *context, struct peer_clocks *out)
+{
+    const struct group_host *host = context;
+    struct replica_view view;
+    if (host->replica == NULL) {
+        out->voters = 1; // It is opening or closing, and knows nothing.
+        return;
+    }
+    replica_host_view(host->replica, &view);
+    for (size_t i = 0; i < view.member_count; i++) {
+        const struct replica_member_view *member = &view.members[i];
+        if (member->role != REPLICA_MEMBER_VOTER || member->id == host->settings->node_id) {
+            continue;
+        }
+        out->voters++;
+        if (member->reported) {
+            out->wall_ms[out->count++] = member->wall_ms;
+        } else {
+            out->mute += member->feature_level != 0 && member->feature_level < FEATURE_LEVEL_3;
+        }
+    }
+}
+
 struct member_ports group_member_ports(struct group_host *host)
 {
-    return (struct member_ports){host,        change,  ready,   preferred, followers, hears_leader,
-                                 client_host, belongs, recover, drain,     spare,     accept_loss};
+    return (struct member_ports){host,         change,      ready,   preferred, followers,
+                                 hears_leader, client_host, belongs, recover,   drain,
+                                 spare,        accept_loss, clocks};
 }

@@ -589,6 +589,8 @@ enum status operation_body_decode(struct operation *operation)
         return feature_level_decode(body, &operation->feature_level);
     case OPERATION_CUT:
         return cut_decode(body, &operation->cut);
+    case OPERATION_CLOCK:
+        return operation_clock_decode(body, &operation->clock);
     case OPERATION_RELOCATE:
         return relocate_decode(body, &operation->relocate);
     case OPERATION_LOCK:

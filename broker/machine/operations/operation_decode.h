@@ -31,5 +31,6 @@ WARN_UNUSED enum status operation_peer_decode(struct slice body, struct operatio
 /* operation_user.c */
 WARN_UNUSED enum status operation_user_put_decode(struct slice body,
                                                   struct operation_user_put *put);
+WARN_UNUSED enum status operation_clock_decode(struct slice body, struct operation_clock *clock);
 
 #endif

@@ -236,7 +236,8 @@ static bool search_add(struct key_search *search, const struct key_entry *entry)
         return false;
     }
     if (entry->hash == search->hash && entry->store_time_ms <= search->end_ms &&
-        (search->body_position == 0 || search->body_position == entry->body_position)) {
+        (search->body_position == 0 || search->body_position == entry->body_position ||
+         search->first_position == entry->body_position)) {
         search->entries[search->count++] = (struct index_entry){
             .position = entry->position,
             .body_position = entry->body_position,

@@ -105,13 +105,12 @@ int64_t message_show(struct machine *machine, struct queue *queue,
 {
     const struct index_entry entry = {
         .position = position,
-        .body_position = machine_body_position(machine, message->position),
+        .body_position = body_refer(machine, message, position),
         .size = message->size,
         .crc = message->crc,
         .tags_hash = message->tags_hash,
         .store_time_ms = machine->meta.clock_ms,
     };
-    segment_refer(machine, entry.body_position, position);
     int64_t offset = queue_append(machine, queue, &entry);
     for (uint32_t i = 0; i < message->key_count; i++) {
         key_add(machine, message->keys[i], &entry);

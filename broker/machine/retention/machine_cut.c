@@ -14,7 +14,8 @@ struct machine_cut machine_cut_done(const struct machine *machine)
     return (struct machine_cut){machine->meta.cut_position, machine->meta.log_first};
 }
 
-struct machine_cut machine_cut_plan(const struct machine *machine, uint64_t position)
+static struct machine_cut plan_cut(const struct machine *machine, uint64_t position,
+                                   uint64_t queues_max)
 {
     const struct meta_row *meta = &machine->meta;
     struct machine_cut plan = {meta->cut_position, meta->log_first};
@@ -28,7 +29,7 @@ struct machine_cut machine_cut_plan(const struct machine *machine, uint64_t posi
         const struct segment *segment = segment_at(machine, plan.position);
         queues += segment->row.ends_count;
         if (segment->held_count > 0 ||
-            (queues > CUT_QUEUES_MAX && plan.position > meta->cut_position)) {
+            (queues > queues_max && plan.position > meta->cut_position)) {
             break;
         }
         plan.position += SEGMENT_SIZE;
@@ -38,9 +39,22 @@ struct machine_cut machine_cut_plan(const struct machine *machine, uint64_t posi
         if (segment->held_count > 0 || segment->row.referred_from >= plan.position) {
             break;
         }
+        if (segment_pinned(segment, plan.position)) {
+            break;
+        }
         plan.log_first += SEGMENT_SIZE;
     }
     return plan;
+}
+
+struct machine_cut machine_cut_plan(const struct machine *machine, uint64_t position)
+{
+    return plan_cut(machine, position, CUT_QUEUES_MAX);
+}
+
+struct machine_cut machine_cut_reach(const struct machine *machine, uint64_t position)
+{
+    return plan_cut(machine, position, UINT64_MAX);
 }
 
 enum { EARLY_ROW_SIZE = 24 };
@@ -102,6 +116,7 @@ void apply_cut(struct machine *machine, const struct operation_cut *cut,
         }
         segments_forget_ends(machine, plan.position);
         meta->cut_position = plan.position;
+        pins_cut(machine);
     }
     segments_drop(machine, expired_drop(machine, plan.log_first));
     result->status = STATUS_OK;

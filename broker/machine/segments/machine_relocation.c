@@ -113,17 +113,6 @@ static struct index_entry held_entry(const struct machine *machine, enum hold_ki
     return entry;
 }
 
-uint64_t machine_held_size(const struct machine *machine, uint64_t end)
-{
-    uint64_t size = 0;
-    const struct segment *segment;
-    for (uint64_t at = machine->meta.log_first;
-         at < end && (segment = segment_at(machine, at)) != NULL; at += SEGMENT_SIZE) {
-        size += segment->held_size;
-    }
-    return size;
-}
-
 uint32_t machine_held_messages(const struct machine *machine, uint64_t end, uint32_t max,
                                struct index_entry *out)
 {
@@ -154,22 +143,41 @@ static struct list *hold_find(struct machine *machine, uint64_t position, enum h
     return half != NULL && list_linked(&half->hold) ? &half->hold : NULL;
 }
 
+/* An expired half is rolled back when its body is cut, wherever that is. */
+static void follow_expired(struct machine *machine, uint64_t position, uint64_t body)
+{
+    struct transaction *half = transaction_index_find_position(&machine->transactions, position);
+    if (half != NULL && half->state == TRANSACTION_EXPIRED) {
+        heap_remove(&machine->expired, &half->due);
+        heap_put(&machine->expired, &half->due, body, position);
+    }
+}
+
 void apply_relocate(struct machine *machine, const struct operation *operation,
                     struct operation_result *result)
 {
     const struct operation_relocate *relocate = &operation->relocate;
     enum hold_kind kind;
     struct list *link = hold_find(machine, relocate->position, &kind);
-    if (link == NULL) {
+    struct pin *pin = pin_find(machine, relocate->position);
+    if (link == NULL && pin == NULL) {
         result->status = STATUS_NOT_FOUND;
         return;
     }
-    struct index_entry held = held_entry(machine, kind, link);
+    struct index_entry held =
+        link != NULL
+            ? held_entry(machine, kind, link)
+            : (struct index_entry){.position = pin->position, .size = pin->size, .crc = pin->crc};
     if (relocate->message.size != held.size || stored_message_crc(relocate->message) != held.crc) {
         result->status = STATUS_MESSAGE_ILLEGAL;
         return;
     }
-    segment_release(machine, link, held.position, held.size);
+    if (link != NULL) {
+        segment_release(machine, link, held.position, held.size);
+    }
+    if (pin != NULL) {
+        pin_unlink(machine, pin);
+    }
     struct relocation *record = find(machine, held.position);
     if (record != NULL) {
         record_delete(machine, record);
@@ -177,7 +185,13 @@ void apply_relocate(struct machine *machine, const struct operation *operation,
     uint64_t body =
         machine->entry_position + operation->offset + OPERATION_HEADER_SIZE + RELOCATE_PREFIX_SIZE;
     record = record_add(machine, held.position, body, held.size);
-    segment_hold(machine, kind, link, held.position, held.size);
+    if (link != NULL) {
+        segment_hold(machine, kind, link, held.position, held.size);
+    }
+    if (pin != NULL) {
+        pin_link(machine, pin);
+        follow_expired(machine, held.position, body);
+    }
     // A row never changes, so it goes straight into the next checkpoint's batch.
     uint8_t row[ROW_SIZE];
     struct key key = key_relocation(body);

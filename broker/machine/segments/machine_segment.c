@@ -60,8 +60,9 @@ static void segment_add(struct machine *machine)
                 .last_ms = machine->meta.clock_ms,
                 .last_index = machine->meta.applied_index},
     };
-    segment->holds = mem_alloc(HOLD_KINDS * sizeof *segment->holds);
-    for (size_t kind = 0; kind < HOLD_KINDS; kind++) {
+    segment->holds = mem_alloc((HOLD_KINDS + 1) * sizeof *segment->holds);
+    segment->pins = &segment->holds[HOLD_KINDS];
+    for (size_t kind = 0; kind <= HOLD_KINDS; kind++) {
         list_init(&segment->holds[kind]);
     }
     mark_dirty(machine, segment);
@@ -188,7 +189,7 @@ void segments_drop(struct machine *machine, uint64_t log_first)
     struct key to = key_segment(log_first / SEGMENT_SIZE);
     kv_batch_delete_range(machine->deletes, key_slice(&from), key_slice(&to));
     for (size_t i = 0; i < count; i++) {
-        ASSERT(machine->segments[i].held_count == 0);
+        ASSERT(machine->segments[i].held_count == 0 && list_empty(machine->segments[i].pins));
         free(machine->segments[i].holds);
     }
     machine->segment_count -= count;
@@ -279,7 +280,14 @@ bool machine_segment_find(const struct machine *machine, uint64_t number,
 {
     const struct segment *found = segment_at(machine, number * SEGMENT_SIZE);
     if (found != NULL) {
-        *segment = (struct machine_segment){found->row.first_ms, found->row.last_ms};
+        *segment = (struct machine_segment){
+            .first_ms = found->row.first_ms,
+            .last_ms = found->row.last_ms,
+            .held_size = found->held_size,
+            .pinned_size = found->pinned_size,
+            .pinned_from = found->pinned_from,
+            .referred_from = found->row.referred_from,
+        };
     }
     return found != NULL;
 }

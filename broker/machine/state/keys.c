@@ -150,6 +150,11 @@ struct key key_relocation(uint64_t body_position)
     return id_key(KEY_RELOCATION, body_position);
 }
 
+struct key key_pin(uint64_t from)
+{
+    return id_key(KEY_PIN, from);
+}
+
 struct key key_segment(uint64_t number)
 {
     return id_key(KEY_SEGMENT, number);

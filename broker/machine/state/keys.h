@@ -22,6 +22,8 @@
  *   k  ~stretch of the log (4), bucket (2), ~time, ~applied index   run of the key index
  *   r  position of the copy                             relocated message
  *   z                                                   early deletion, if there was any
+ *   G  position that made it visible                    message that pins an earlier segment
+ *   H                                                   steps of the log's time, if any
  *   s  number of the segment                            segment of the log
  *   e  number of the segment, part (4)                  where queues stood at its end
  *   A                                                   where the commit history begins
@@ -55,6 +57,8 @@ enum key_family {
     KEY_RUN = 'k',
     KEY_RELOCATION = 'r',
     KEY_EARLY_DELETION = 'z',
+    KEY_PIN = 'G',
+    KEY_CLOCK_STEPS = 'H',
     KEY_SEGMENT = 's',
     KEY_ENDS = 'e',
     KEY_HISTORY = 'A',
@@ -91,6 +95,7 @@ struct key key_peer(struct slice name);
 struct key key_uniques(uint64_t row);
 struct key key_run(uint32_t stretch, uint16_t bucket, uint64_t time_ms, uint64_t applied_index);
 struct key key_relocation(uint64_t body_position);
+struct key key_pin(uint64_t from);
 struct key key_segment(uint64_t number);
 struct key key_ends(uint64_t segment, uint32_t part);
 

@@ -147,6 +147,7 @@ struct ledger_group {
     unsigned marked;     /* As in struct ledger_half. */
     struct map moved;    /* Original position to that of the copy. */
     struct map referred; /* Segment to the last entry that made a message in it visible. */
+    struct map pins;     /* The same by original position, for those that can still move. */
 };
 
 struct ledger_counts {
@@ -169,6 +170,7 @@ struct ledger_counts {
     uint64_t cuts; /* Segments that went. */
     uint64_t cut_messages;
     uint64_t relocations;
+    uint64_t pins_moved;
     uint64_t early_cuts;
     uint64_t duplicates; /* Plain messages that a client's retry stored again. */
     uint64_t recognised; /* Messages sent again that were not stored again. */

@@ -1,6 +1,7 @@
 /* What a CUT takes away, as the log alone decides it: looked up anew in all halves and queues,
  * where the machine counts and remembers. */
-#include "broker/machine/machine.h"
+#include "broker/machine/relocation.h"
+#include "common/base/feature_level.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
 
 #include <stdlib.h>
@@ -29,6 +30,15 @@ static void pair_set(struct map *map, uint64_t key, uint64_t value)
     CONTAINER_OF(node, struct pair, node)->value = value;
 }
 
+static void pair_remove(struct map *map, uint64_t key)
+{
+    struct map_node *node = map_find(map, slice_of(&key, sizeof key));
+    if (node != NULL) {
+        map_remove(map, node);
+        free(CONTAINER_OF(node, struct pair, node));
+    }
+}
+
 static void pairs_close(struct map *map)
 {
     MAP_FOREACH(node, map)
@@ -42,6 +52,7 @@ void ledger_cuts_close(struct ledger_group *group)
 {
     pairs_close(&group->moved);
     pairs_close(&group->referred);
+    pairs_close(&group->pins);
 }
 
 static uint64_t body_of(const struct ledger_group *group, uint64_t position)
@@ -55,7 +66,14 @@ void ledger_refer(struct ledger_group *group, uint64_t position, uint64_t from)
     if (half != NULL) {
         half->referred_from = from;
     }
-    pair_set(&group->referred, body_of(group, position) / SEGMENT_SIZE, from);
+    uint64_t segment = body_of(group, position) / SEGMENT_SIZE;
+    pair_remove(&group->pins, position);
+    if (group->feature_level >= FEATURE_LEVEL_3 && group->pins.count < PINS_MAX &&
+        from / SEGMENT_SIZE >= segment + PIN_DISTANCE_MIN) {
+        pair_set(&group->pins, position, from);
+    } else {
+        pair_set(&group->referred, segment, from);
+    }
 }
 
 static bool waits(const struct ledger_delayed *delayed)
@@ -68,7 +86,10 @@ void ledger_relocate(struct ledger_group *group, const struct operation_relocate
 {
     const struct ledger_half *half = ledger_half_find(group, relocate->position);
     const struct ledger_delayed *delayed = ledger_delayed_find(group, relocate->position);
-    if ((half != NULL && half->state == LEDGER_PENDING) || (delayed != NULL && waits(delayed))) {
+    bool pins = pair_get(&group->pins, relocate->position, 0) != 0;
+    ledger_counts()->pins_moved += pins;
+    if (pins || (half != NULL && half->state == LEDGER_PENDING) ||
+        (delayed != NULL && waits(delayed))) {
         pair_set(&group->moved, relocate->position, position + RELOCATE_PREFIX_SIZE);
         ledger_counts()->relocations++;
     }
@@ -92,6 +113,14 @@ static bool holds(const struct ledger_group *group, uint64_t segment, uint64_t v
             CONTAINER_OF(node, struct ledger_delayed, by_position);
         if (waits(delayed) &&
             body_of(group, delayed->position) / SEGMENT_SIZE == segment / SEGMENT_SIZE) {
+            return true;
+        }
+    }
+    MAP_FOREACH(node, &group->pins)
+    {
+        const struct pair *pin = CONTAINER_OF(node, struct pair, node);
+        if (pin->value >= visible_from &&
+            body_of(group, pin->key) / SEGMENT_SIZE == segment / SEGMENT_SIZE) {
             return true;
         }
     }
@@ -148,6 +177,13 @@ void ledger_cut(struct ledger_group *group, uint64_t wanted, uint64_t entry_posi
     while (group->log_first < group->cut_position &&
            !holds(group, group->log_first, group->cut_position)) {
         group->log_first += SEGMENT_SIZE;
+    }
+    MAP_FOREACH(node, &group->pins)
+    {
+        const struct pair *pin = CONTAINER_OF(node, struct pair, node);
+        if (pin->value < group->cut_position) {
+            pair_remove(&group->pins, pin->key);
+        }
     }
     cut_queues(group);
     ledger_pops_cut(group);

@@ -515,6 +515,7 @@ static void apply_operation(struct ledger_group *group, const struct operation *
     case OPERATION_GROUP_PUT_POLICY:
     case OPERATION_GROUP_DELETE:
     case OPERATION_TICK:
+    case OPERATION_CLOCK:
     case OPERATION_LOCK:
     case OPERATION_MODE_PUT:
     case OPERATION_USER_PUT:

@@ -115,7 +115,7 @@ static void a_half_that_is_decided_while_it_is_read_stays(void **state)
     harness->block_reads = true;
     assert_int_equal(grow(2), 3);
     assert_int_equal(harness->blocked_count, 1);
-    assert_int_equal(end_half(client, &half, "8", "P"), 0);
+    assert_int_equal(end_half(client, &half, "12", "P"), 0);
     harness_run_reads(harness);
     harness_commit(harness);
     assert_int_equal(machine_relocated_size(leader->machine), 0);
@@ -136,6 +136,140 @@ static void a_copy_with_other_bytes_is_rejected(void **state)
     assert_int_equal(held().body_position, held().position);
 }
 
+/* --- Bodies of visible messages ------------------------------------------------------------ */
+
+static uint64_t cut_segment(void)
+{
+    return machine_cut_done(leader->machine).position / SEGMENT_SIZE;
+}
+
+static uint64_t first_segment(void)
+{
+    return machine_cut_done(leader->machine).log_first / SEGMENT_SIZE;
+}
+
+/* The disk is over the ratio by less than a segment until one has left it. */
+static void press(void)
+{
+    leader->settings.disk_ratio_forced = 85;
+    leader->storage = (struct storage_view){.disk_total = 100 * (uint64_t)SEGMENT_SIZE,
+                                            .disk_available = 15 * (uint64_t)SEGMENT_SIZE};
+    harness_advance(harness, 20 * RETENTION_PERIOD_MS);
+}
+
+/* A delayed message of segment 0 fires in segment 12 of 15. Returns its position. */
+static int64_t fire_late(void)
+{
+    leader->settings.log_size_max = 0;
+    send_one("T", "TIMER_DELAY_SEC\0013600\002UNIQ_KEY\001U\002");
+    int64_t position = (int64_t)held().position;
+    grow(12);
+    harness->now_ms += 3600 * 1000;
+    harness_advance(harness, 1000);
+    grow(2);
+    return position;
+}
+
+static void expect_fired(int64_t position)
+{
+    struct message message;
+    harness_reopen(leader);
+    assert_int_equal(machine_hash(leader->machine), machine_hash(harness->replicas[1].machine));
+    send_pull(client, 3, "0", "4", "*");
+    harness_message(expect_answer(client, 3, 0).body, &message);
+    assert_true(slice_equals_text(message.body, "body"));
+    assert_int_equal(view(position).physical_offset, message.physical_offset);
+}
+
+static void a_fired_message_moves_so_that_one_segment_is_enough(void **state)
+{
+    (void)state;
+    harness_raise_level(harness);
+    int64_t position = fire_late();
+    press();
+    assert_int_equal(cut_segment(), 1);
+    assert_int_equal(first_segment(), 1);
+    expect_fired(position);
+}
+
+static void a_fired_message_does_not_keep_the_log_above_its_size(void **state)
+{
+    (void)state;
+    harness_raise_level(harness);
+    int64_t position = fire_late();
+    leader->settings.log_size_max = 8 * (uint64_t)SEGMENT_SIZE;
+    assert_int_equal(grow(1), 8);
+    expect_fired(position);
+    assert_int_equal(grow(8), 8);
+    assert_int_equal(machine_relocated_size(leader->machine), 0);
+}
+
+static void a_body_that_cannot_move_blocks_retention_instead_of_costing_the_log(void **state)
+{
+    (void)state;
+    int64_t position = fire_late();
+    harness_raise_level(harness);
+    leader->settings.log_size_max = 8 * (uint64_t)SEGMENT_SIZE;
+    press();
+    assert_int_equal(cut_segment(), 0);
+    assert_true(leader->broker.retention.blocked);
+    expect_fired(position);
+}
+
+static void a_late_commit_moves_and_keeps_its_prepared_offset(void **state)
+{
+    (void)state;
+    harness_raise_level(harness);
+    leader->settings.log_size_max = 0;
+    struct half half = make_half(client, "U");
+    int64_t position = (int64_t)held().position;
+    grow(12);
+    assert_int_equal(end_half(client, &half, "8", "P"), 0);
+    press();
+    assert_int_equal(cut_segment(), 1);
+    assert_int_equal(first_segment(), 1);
+    struct message message;
+    assert_int_equal(count_visible(client, &message), 1);
+    assert_int_equal(message.prepared_offset, position);
+}
+
+static void an_expired_half_moves_and_can_still_be_committed(void **state)
+{
+    (void)state;
+    harness_raise_level(harness);
+    leader->settings.log_size_max = 0;
+    struct half half = make_half(client, "U");
+    uint64_t position = held().position;
+    grow(12);
+    leader->settings.transaction_age_max_ms = 1;
+    harness_advance(harness, 3000);
+    press();
+    harness_reopen(leader);
+    assert_int_equal(first_segment(), 1);
+    assert_int_equal(machine_transaction_find(leader->machine, position)->state,
+                     TRANSACTION_EXPIRED);
+    assert_int_equal(end_half(client, &half, "8", "P"), 0);
+    struct message message;
+    assert_int_equal(count_visible(client, &message), 1);
+}
+
+static void a_message_that_moves_while_it_is_read_is_read_again(void **state)
+{
+    (void)state;
+    harness_raise_level(harness);
+    fire_late();
+    harness->block_reads = true;
+    send_pull(client, 3, "0", "4", "*");
+    struct position_read *read = harness->blocked[--harness->blocked_count];
+    harness->block_reads = false;
+    press();
+    memset(read->to, 0xEE, read->size);
+    read->done(read, STATUS_OK);
+    struct message message;
+    harness_message(expect_answer(client, 3, 0).body, &message);
+    assert_true(slice_equals_text(message.body, "body"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -144,6 +278,12 @@ int main(void)
         TEST(a_parked_half_is_checked_and_committed_by_its_first_position),
         TEST(a_half_that_is_decided_while_it_is_read_stays),
         TEST(a_copy_with_other_bytes_is_rejected),
+        TEST(a_fired_message_moves_so_that_one_segment_is_enough),
+        TEST(a_fired_message_does_not_keep_the_log_above_its_size),
+        TEST(a_body_that_cannot_move_blocks_retention_instead_of_costing_the_log),
+        TEST(a_late_commit_moves_and_keeps_its_prepared_offset),
+        TEST(an_expired_half_moves_and_can_still_be_committed),
+        TEST(a_message_that_moves_while_it_is_read_is_read_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

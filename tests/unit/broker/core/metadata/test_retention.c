@@ -99,16 +99,55 @@ static void the_newest_segments_stay_however_old(void **state)
 static void a_clock_that_is_wrong_for_a_moment_costs_nothing(void **state)
 {
     (void)state;
-    struct scene scene = scene_new(1);
-    for (int i = 0; i < 5; i++) {
-        scene.harness->now_ms += 10000 * HOUR_MS;
-        harness_advance(scene.harness, 50000);
-        scene.harness->now_ms -= 10000 * HOUR_MS;
-        scene.leader->broker.retention.looked_ms = 0; // The harness has one clock for both.
-        harness_advance(scene.harness, 5000);
+    struct scene scene = scene_new(3);
+    for (int i = 0; i < 10; i++) {
+        for (size_t node = 0; node < 3; node++) {
+            scene.harness->replicas[node].skew_ms = i % 2 == 0 ? 10000 * HOUR_MS : 0;
+        }
+        harness_advance(scene.harness, i % 2 == 0 ? 50000 : 5000);
     }
     assert_int_equal(cut_segment(scene.leader), 0);
     scene_free(&scene);
+}
+
+static void only_a_majority_of_clocks_makes_messages_old(void **state)
+{
+    (void)state;
+    struct scene scene = scene_new(3);
+    harness_raise_level(scene.harness);
+    scene.leader->skew_ms = 96 * HOUR_MS;
+    harness_advance(scene.harness, 70000);
+    assert_int_equal(cut_segment(scene.leader), 0);
+    assert_true(scene.leader->broker.timekeeper.skewed);
+    scene.harness->replicas[1].skew_ms = 96 * HOUR_MS;
+    harness_advance(scene.harness, 70000);
+    assert_int_equal(cut_segment(scene.leader), 3);
+    scene_free(&scene);
+}
+
+/* Messages were stamped by one clock, or while two disagreed: their stamps may be far too old. */
+static void a_step_that_no_majority_saw_both_ends_of_is_no_age(void **state)
+{
+    (void)state;
+    for (size_t replicas = 1; replicas <= 3; replicas += 2) {
+        struct scene scene = scene_new(replicas);
+        harness_raise_level(scene.harness);
+        scene.leader->skew_ms = 96 * HOUR_MS;
+        scene.harness->replicas[2].silent = true;
+        harness_advance(scene.harness, 1000);
+        scene.harness->replicas[1].skew_ms = 96 * HOUR_MS;
+        scene.harness->now_ms += CLOCK_DOUBT_ALONE_MS;
+        harness_advance(scene.harness, 10000);
+        uint64_t hash = machine_hash(scene.leader->machine);
+        harness_reopen(scene.leader);
+        assert_int_equal(machine_hash(scene.leader->machine), hash);
+        age(&scene, 1);
+        assert_true(broker_now_ms(&scene.leader->broker) > scene.harness->now_ms + 95 * HOUR_MS);
+        assert_int_equal(cut_segment(scene.leader), 0);
+        age(&scene, 68);
+        assert_int_equal(cut_segment(scene.leader), 3);
+        scene_free(&scene);
+    }
 }
 
 static void no_limit_by_age_keeps_all(void **state)
@@ -395,7 +434,7 @@ static void a_pending_half_is_kept_whatever_presses(void **state)
     assert_int_equal(cut_segment(scene.leader), half.position / SEGMENT_SIZE);
     end_with(&scene, &half, "8", 0);
     // Its body stays where it is, with the message that was made visible just now.
-    harness_advance(scene.harness, 5000);
+    harness_advance(scene.harness, 65000);
     assert_int_equal(cut_segment(scene.leader), 7);
     harness_send(scene.pipe, 11, 3, 0, NO_BODY, "consumerGroup", "G", "topic", "T", "queueId", "2",
                  "queueOffset", "0", "maxMsgNums", "32", "sysFlag", "4", "commitOffset", "0",
@@ -446,6 +485,8 @@ int main(void)
         cmocka_unit_test(messages_go_by_age_segment_by_segment),
         cmocka_unit_test(the_newest_segments_stay_however_old),
         cmocka_unit_test(a_clock_that_is_wrong_for_a_moment_costs_nothing),
+        cmocka_unit_test(only_a_majority_of_clocks_makes_messages_old),
+        cmocka_unit_test(a_step_that_no_majority_saw_both_ends_of_is_no_age),
         cmocka_unit_test(no_limit_by_age_keeps_all),
         cmocka_unit_test(messages_go_when_the_log_is_too_large),
         cmocka_unit_test(a_disk_that_fills_up_takes_one_segment_after_the_other),

@@ -1,0 +1,158 @@
+#include "broker/core/metadata/cut_planner.h"
+
+#include "broker/machine/feature.h"
+#include "broker/machine/relocation.h"
+
+enum {
+    /* Relocation may write so many eighths of what it lets go, so it always ends. */
+    COPY_EIGHTHS = 4,
+    COPY_EIGHTHS_FOR_SPACE = 7, /* The alternative is to reject sends. */
+    /* Bodies that cannot be relocated may cost so many segments, or this part of the log. */
+    OVERSHOOT_MIN = 4,
+    OVERSHOOT_DIVISOR = 4,
+};
+
+static uint64_t higher(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static struct machine_segment segment_of(const struct machine *machine, uint64_t number)
+{
+    struct machine_segment segment;
+    bool found = machine_segment_find(machine, number, &segment);
+    ASSERT(found);
+    return segment;
+}
+
+static uint64_t first_segment(const struct machine *machine)
+{
+    return machine_cut_done(machine).log_first / SEGMENT_SIZE;
+}
+
+/* Is there a front of the log, of at least `wanted`, that is mostly something other than what would
+ * be copied? The oldest segments alone may be nothing else. */
+static bool relocation_pays(const struct machine *machine, enum cut_reason reason, uint64_t wanted,
+                            uint64_t last)
+{
+    uint64_t eighths = reason == CUT_BY_SPACE ? COPY_EIGHTHS_FOR_SPACE : COPY_EIGHTHS;
+    uint64_t first = first_segment(machine);
+    uint64_t copied = 0;
+    for (uint64_t at = first; at < last; at++) {
+        struct machine_segment segment = segment_of(machine, at);
+        copied += segment.held_size + (reason == CUT_BY_AGE ? 0 : segment.pinned_size);
+        if (at + 1 >= wanted && copied <= (at + 1 - first) * (SEGMENT_SIZE / 8) * eighths) {
+            return machine_feature_level(machine) >= FEATURE_LEVEL_2;
+        }
+    }
+    return false;
+}
+
+struct freeing {
+    uint64_t end;       /* Of the deletion; 0: none frees anything. */
+    uint64_t freed_end; /* Of the segments that leave the disk. */
+};
+
+/* The smallest deletion that frees at least half a segment more than its relocations write. */
+static struct freeing first_freeing(const struct machine *machine, uint64_t last, bool move_holds,
+                                    bool move_pins)
+{
+    uint64_t first = first_segment(machine);
+    uint64_t end = first;
+    uint64_t copied = 0;
+    for (uint64_t at = first; at < last; at++) {
+        struct machine_segment segment = segment_of(machine, at);
+        uint64_t from = higher(segment.referred_from, move_pins ? 0 : segment.pinned_from);
+        uint64_t needed = higher(at, from / SEGMENT_SIZE) + 1;
+        for (; end < needed && end < last; end++) {
+            uint64_t held = segment_of(machine, end).held_size;
+            if (held > 0 && !move_holds) {
+                return (struct freeing){0};
+            }
+            copied += held;
+        }
+        copied += move_pins ? segment.pinned_size : 0;
+        if (needed > last) {
+            break;
+        }
+        if (copied + SEGMENT_SIZE / 2 <= (at + 1 - first) * SEGMENT_SIZE) {
+            return (struct freeing){end, at + 1};
+        }
+    }
+    return (struct freeing){0};
+}
+
+/* A copy stays for a whole turn of the log. Where delays are the rule, the copies would take more
+ * space than the segments that their bodies keep. */
+static bool pins_are_worth_moving(const struct machine *machine, uint64_t wanted, uint64_t last)
+{
+    uint64_t pinned = 0;
+    uint64_t kept_until = 0;
+    for (uint64_t at = first_segment(machine); at < last; at++) {
+        struct machine_segment segment = segment_of(machine, at);
+        pinned += segment.pinned_size;
+        if (at < wanted && segment.pinned_size > 0) {
+            kept_until = higher(kept_until, segment.pinned_from / SEGMENT_SIZE + 1);
+        }
+    }
+    return kept_until > last ||
+           (kept_until > wanted && pinned < (kept_until - wanted) * SEGMENT_SIZE);
+}
+
+/* Segments that a deletion takes beyond those it was made for. */
+static bool overshoots(const struct machine *machine, struct freeing freeing, uint64_t last)
+{
+    uint64_t cut = machine_cut_done(machine).position / SEGMENT_SIZE;
+    uint64_t allowed = higher(OVERSHOOT_MIN, (last - first_segment(machine)) / OVERSHOOT_DIVISOR);
+    return freeing.end > higher(cut, freeing.freed_end) + allowed && !machine_pins_full(machine);
+}
+
+static struct cut_plan plan_for_space(const struct machine *machine, bool relocates,
+                                      uint64_t wanted, uint64_t last)
+{
+    struct freeing moving = first_freeing(machine, last, relocates, relocates);
+    if (moving.end == 0 || overshoots(machine, moving, last)) {
+        return (struct cut_plan){0};
+    }
+    struct freeing staying = first_freeing(machine, last, relocates, false);
+    uint64_t end = higher(wanted, moving.end);
+    bool move_pins = relocates && (staying.end == 0 || overshoots(machine, staying, last) ||
+                                   pins_are_worth_moving(machine, end, last));
+    end = move_pins ? end : higher(wanted, staying.end);
+    return (struct cut_plan){end, relocates ? end : 0, move_pins ? end : 0};
+}
+
+struct cut_plan cut_planner_plan(const struct machine *machine, enum cut_reason reason,
+                                 uint64_t wanted, uint64_t last)
+{
+    wanted = wanted < last ? wanted : last;
+    if (wanted <= first_segment(machine)) {
+        return (struct cut_plan){0};
+    }
+    bool relocates = relocation_pays(machine, reason, wanted, last);
+    if (reason == CUT_BY_SPACE) {
+        return plan_for_space(machine, relocates, wanted, last);
+    }
+    bool move_pins =
+        relocates && reason == CUT_BY_SIZE && pins_are_worth_moving(machine, wanted, last);
+    return (struct cut_plan){wanted, relocates ? wanted : 0, move_pins ? wanted : 0};
+}
+
+uint64_t cut_planner_useful_end(const struct machine *machine, uint64_t end)
+{
+    struct machine_cut done = machine_cut_done(machine);
+    uint64_t freed = machine_cut_reach(machine, end * SEGMENT_SIZE).log_first;
+    if (end == 0 || freed == done.log_first) {
+        return 0;
+    }
+    uint64_t low = done.position / SEGMENT_SIZE;
+    for (uint64_t high = end; low < high;) {
+        uint64_t middle = low + (high - low) / 2;
+        if (machine_cut_reach(machine, middle * SEGMENT_SIZE).log_first == freed) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    return low;
+}
