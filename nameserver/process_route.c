@@ -1,4 +1,5 @@
 /* Questions about routes, and what operators change in them. */
+#include "common/remoting/extension.h"
 #include "nameserver/nameserver_internal.h"
 
 static enum status topics(struct request *request, enum topic_filter filter, struct slice cluster);
@@ -42,7 +43,10 @@ enum status nameserver_route(struct request *request)
 
 enum status nameserver_cluster_info(struct request *request)
 {
-    route_table_clusters(request->nameserver->routes, request->view, &request->nameserver->body);
+    struct slice direct;
+    bool as_registered = command_find(request->command, FIELD_DIRECT, &direct);
+    route_table_clusters(request->nameserver->routes, as_registered ? VIEW_DIRECT : request->view,
+                         &request->nameserver->body);
     return STATUS_OK;
 }
 

@@ -120,6 +120,7 @@ static void run(struct group_host *host)
         again = recovery_closes(host->recovery) && !host->stop_wanted;
         if (again) {
             status = host->recovery == RECOVERY_REOPEN ? STATUS_OK : group_get_copy(host);
+            status = status == STATUS_DISK_FULL ? STATUS_OK : status; // Opening waits for space.
             tell_started(host, status);
             again = status == STATUS_OK;
         }
@@ -166,6 +167,7 @@ void group_on_tick(uv_timer_t *timer)
     if (host->stopping >= CLOSING_NETWORK) {
         return;
     }
+    replica_host_send_reports(host->replica);
     group_access_tick(host, now);
     group_look_at_disk(host, now);
     group_watch_faults(host, now);
@@ -176,6 +178,7 @@ void group_on_tick(uv_timer_t *timer)
     broker_tick(&host->broker);
     group_note_committed(host);
     registrar_tick(host->registrar);
+    host->checkpointer.short_of_space = host->pressure.over_ratio || host->broker.disk_full;
     checkpointer_tick(&host->checkpointer);
     apply_gate_tick(host);
     store_scrub_tick(host, now);

@@ -11,7 +11,7 @@
 struct group_sample {
     uint64_t time_ms;    /* Monotonic. */
     const char *unready; /* Static text; NULL if the replica can serve clients. */
-    bool open;           /* If false, everything below is zero. */
+    bool open;           /* If false, everything below but disk_full is zero. */
     struct replica_view view;
     struct machine_counters machine;
     struct broker_counters broker;
@@ -28,10 +28,15 @@ struct group_sample {
     uint64_t disk_total;
     uint64_t log_bytes;
     uint64_t feature_level;
+    uint64_t log_time_ahead_ms;
     bool leads;
     bool has_leader;
     bool disk_full;
     bool disk_hangs;
+    bool disk_slow;
+    bool clock_skew;
+    bool retention_blocked;
+    bool name_taken;
 };
 
 /* Published about once a second. Read each table with series_next(). */

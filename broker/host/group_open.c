@@ -1,6 +1,7 @@
 /* Opening a group: data directory, store, machine, replica, listener, in this order; and what is
  * done about damage on the way. */
 #include "broker/host/group_internal.h"
+#include "broker/host/recovery/space_wait.h"
 
 #include <stdlib.h>
 
@@ -202,11 +203,11 @@ static enum status try_open(struct group_host *host, struct replica_setup *setup
     return STATUS_OK;
 }
 
-enum status group_open(struct group_host *host)
+static enum status open_with_remedies(struct group_host *host)
 {
     // One fault can hide the next: store, frames, the store of a trimmed log, and term and vote.
     enum { REMEDIES_MAX = 8 };
-    enum status status = group_data_prepare(&host->data);
+    enum status status = STATUS_OK;
     for (unsigned remedies = 0; status == STATUS_OK; remedies++) {
         struct replica_setup setup;
         enum damage damage = DAMAGE_NONE;
@@ -216,6 +217,25 @@ enum status group_open(struct group_host *host)
         }
         status = damage == DAMAGE_STORE ? group_data_set_store_aside(&host->data)
                                         : group_data_repair(&host->data, &setup.options);
+        host->data.prepared = status == STATUS_OK; // A remedy may have stopped halfway.
     }
     return status;
+}
+
+enum status group_open(struct group_host *host)
+{
+    host->data.prepared = false;
+    for (;;) {
+        // Only once: a directory that was admitted and has no log yet would pass for a lost one.
+        enum status status = host->data.prepared ? STATUS_OK : group_data_prepare(&host->data);
+        host->data.prepared = status == STATUS_OK;
+        status = status == STATUS_OK ? open_with_remedies(host) : status;
+        if (status != STATUS_DISK_FULL) {
+            return status;
+        }
+        group_monitor_disk_full(host);
+        if (space_wait_run(host) != STATUS_OK) {
+            return STATUS_CANCELED;
+        }
+    }
 }

@@ -8,10 +8,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 struct node {
@@ -22,14 +24,40 @@ struct node {
     struct group_host *groups[GROUPS_PER_NODE_MAX];
 };
 
+/* After a call that failed with errno: if the disk is full, wait a while for space and return true.
+ * The signals that stop a node are blocked, and end the wait. */
+static bool waits_for_space(const struct log *log, const char *directory, unsigned *attempts)
+{
+    enum { LOG_EVERY = 10 };
+    int error = errno;
+    if (error != ENOSPC && error != EDQUOT) {
+        return false;
+    }
+    if ((*attempts)++ % LOG_EVERY == 0) {
+        log_error(log, "disk full, waiting for free space",
+                  "directory=%s; the node starts when you free disk space", directory);
+    }
+    sigset_t stop;
+    sigemptyset(&stop);
+    sigaddset(&stop, SIGTERM);
+    sigaddset(&stop, SIGINT);
+    bool stopped = sigtimedwait(&stop, NULL, &(struct timespec){.tv_sec = 1}) > 0;
+    errno = error;
+    return !stopped;
+}
+
 /* mkdir -p for the last component only: a wrong path should be seen, not made. Files written for
  * RocketMQ expect the whole path to be created. */
 static enum status lock_directory(const struct settings *settings, const struct log *log, int *lock)
 {
     char path[NAME_MAX_SIZE + 16];
     const char *directory = settings->store_path.text;
-    bool made = settings->style == SETTINGS_NATIVE ? mkdir(directory, 0750) == 0 || errno == EEXIST
-                                                   : file_make_directories(directory) == STATUS_OK;
+    unsigned attempts = 0;
+    bool made;
+    do {
+        made = settings->style == SETTINGS_NATIVE ? mkdir(directory, 0750) == 0 || errno == EEXIST
+                                                  : file_make_directories(directory) == STATUS_OK;
+    } while (!made && waits_for_space(log, directory, &attempts));
     if (!made) {
         log_error(log, "cannot create the data directory",
                   "storePathRootDir=%s: %s; create it, or its parent, for the user of this process",
@@ -37,7 +65,9 @@ static enum status lock_directory(const struct settings *settings, const struct 
         return STATUS_IO;
     }
     snprintf(path, sizeof path, "%s/lock", directory);
-    *lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+    do {
+        *lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+    } while (*lock < 0 && waits_for_space(log, directory, &attempts));
     if (*lock < 0) {
         log_error(log, "cannot use the data directory",
                   "storePathRootDir=%s: %s; check its owner, permissions and free space", directory,
@@ -61,8 +91,11 @@ static enum status mark_dledger(const struct settings *settings, const struct lo
     if (settings->style != SETTINGS_DLEDGER || access(path, F_OK) == 0) {
         return STATUS_OK;
     }
-    enum status status =
-        file_replace(path, slice_text(config_text(settings->config, "dLegerPeers")));
+    unsigned attempts = 0;
+    enum status status;
+    do {
+        status = file_replace(path, slice_text(config_text(settings->config, "dLegerPeers")));
+    } while (status != STATUS_OK && waits_for_space(log, settings->store_path.text, &attempts));
     if (status != STATUS_OK) {
         log_error(log, "cannot use the data directory", "file=%s: %s", path, status_text(status));
     }

@@ -88,5 +88,9 @@ enum {
 
 /* On UPDATE_CONSUMER_OFFSET: the offset is a progress report and never lowers the stored one. */
 #define FIELD_PROGRESS "rmqProgress"
+/* In a rejection of REQUEST_RAFTMQ_STATUS: why the replica is not open. */
+#define FIELD_FAULT "fault"
+/* In REQUEST_GET_BROKER_CLUSTER_INFO: the addresses as registered, on either port. */
+#define FIELD_DIRECT "raftmqDirect"
 
 #endif

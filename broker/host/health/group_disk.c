@@ -64,6 +64,7 @@ static void say(struct group_host *host, enum replica_room room)
                   "free disk space; a member with space leads meanwhile",
                   available, reserve, room == REPLICA_ROOM_FINE ? "kept" : "used", host->directory);
     } else {
-        log_info(&host->log, "disk has room again, taking messages", "available=%llu", available);
+        log_info(&host->log, "disk has free space again, accepting messages", "available=%llu",
+                 available);
     }
 }

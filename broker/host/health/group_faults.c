@@ -1,5 +1,6 @@
 /* Faults of a running replica that an operator should know of: detection, log lines and status. */
 #include "broker/host/group_internal.h"
+#include "broker/host/rules/slow_disk.h"
 #include "common/remoting/json_text.h"
 
 #include <inttypes.h>
@@ -8,6 +9,11 @@
 enum {
     DISTRUST_MS = 5000, /* After a hung sync ends, before the replica takes leadership again. */
     REPORT_MS = 5000,
+    SLOW_DIVISOR = 8, /* A sync is slow from this part of diskStallTimeoutMs on. */
+    SLOW_CONFIRM_MS = 500,
+    SLOW_DISTRUST_MS = 10000,
+    SLOW_PROBE_MS = 5000,
+    TICK_SIZE = 32,
 };
 
 void group_faults_open(struct group_host *host)
@@ -18,6 +24,11 @@ void group_faults_open(struct group_host *host)
 bool group_disk_hangs(const struct group_host *host)
 {
     return host->faults.disk.waited_ms >= host->settings->disk_stall_ms;
+}
+
+const char *group_name_holder(const struct group_host *host)
+{
+    return host->registrar == NULL ? NULL : registrar_name_holder(host->registrar);
 }
 
 /* Counts ticks, not time, so that a pause of the whole process is not blamed on the disk. */
@@ -40,6 +51,48 @@ static void watch_disk(struct group_host *host, const struct replica_view *view,
     }
 }
 
+/* An idle group syncs nothing, so a slow disk would never be seen to recover. */
+static void probe_disk(struct group_host *host, uint64_t now)
+{
+    struct buf *entry;
+    if (now >= host->faults.disk.probe_due_ms &&
+        proposer_begin(&host->broker.proposer, TICK_SIZE, &entry) == STATUS_OK) {
+        host->faults.disk.probe_due_ms = now + SLOW_PROBE_MS;
+        entry_put_tick(entry);
+        proposer_add(&host->broker.proposer, &(struct waiter){0});
+    }
+}
+
+static void watch_speed(struct group_host *host, uint64_t sync_ms, uint64_t now)
+{
+    struct disk_watch *watch = &host->faults.disk;
+    uint64_t slow_ms = host->settings->disk_stall_ms / SLOW_DIVISOR;
+    bool slower = sync_ms >= slow_ms;
+    if (slower) {
+        struct replica_view view;
+        replica_host_view(host->replica, &view);
+        slower = disk_slower_than_majority(&view, slow_ms);
+    }
+    if (!slower || watch->slow_since_ms == 0) {
+        watch->slow_since_ms = slower ? now : 0;
+    }
+    // The others' next reports may show that they have slowed down too.
+    bool slow = slower && now - watch->slow_since_ms >=
+                              SLOW_CONFIRM_MS + (uint64_t)host->settings->election_timeout_ms;
+    if (slow && !watch->slow) {
+        log_error(&host->log, "the disk is much slower than the other members' disks",
+                  "sync_ms=%" PRIu64 " directory=%s; declining leadership; check the disk", sync_ms,
+                  host->directory);
+    } else if (!slow && watch->slow) {
+        log_info(&host->log, "the disk is no longer slower than the others", "%s", "");
+    }
+    watch->slow = slow;
+    if (slow) {
+        watch->distrusted_until_ms = now + SLOW_DISTRUST_MS;
+        probe_disk(host, now);
+    }
+}
+
 /* A voter without which this replica does not vote; 0: none. */
 static uint64_t awaited_member(const struct group_host *host)
 {
@@ -58,6 +111,7 @@ void group_watch_faults(struct group_host *host, uint64_t now)
     struct replica_view view;
     replica_host_glance(host->replica, &view);
     watch_disk(host, &view, now);
+    watch_speed(host, view.sync_ms, now);
     uint64_t awaited = view.cautious ? awaited_member(host) : 0;
     if (awaited == 0 || host->faults.waiting_told_ms == 0) {
         host->faults.waiting_told_ms = now;
@@ -75,6 +129,7 @@ void group_describe_faults(const struct group_host *host, struct json_writer *js
     struct replica_view view;
     char waiting[48];
     const char *fault = NULL;
+    const char *holder = group_name_holder(host);
     uint64_t awaited = awaited_member(host);
     replica_host_glance(host->replica, &view);
     if (group_disk_hangs(host)) {
@@ -86,11 +141,27 @@ void group_describe_faults(const struct group_host *host, struct json_writer *js
         fault = "store corrupt";
     } else if (apply_gate_stalls(host)) {
         fault = "store stalls";
+    } else if (holder != NULL) {
+        fault = "name taken";
+    } else if (host->broker.retention.blocked) {
+        fault = "retention blocked";
+    } else if (host->faults.disk.slow) {
+        fault = "disk slow";
+    } else if (host->broker.timekeeper.skewed) {
+        fault = "clock skew";
     }
     if (fault != NULL) {
         json_member_text(json, "fault", slice_text(fault));
     }
+    if (holder != NULL) {
+        json_member_text(json, "nameTakenBy", slice_text(holder));
+    }
     json_member_bool(json, "diskHangs", group_disk_hangs(host));
+    json_member_bool(json, "diskSlow", host->faults.disk.slow);
+    json_member_bool(json, "retentionBlocked", host->broker.retention.blocked);
+    json_member_bool(json, "clockSkew", host->broker.timekeeper.skewed);
+    json_member_int(json, "clockOffsetMs", timekeeper_offset_ms(&host->broker));
+    json_member_int(json, "logTimeAheadMs", (int64_t)timekeeper_log_lead_ms(&host->broker));
     json_member_int(json, "waitingFor", (int64_t)awaited);
     json_member_int(json, "repairedFrames",
                     (int64_t)(host->data.repaired.frames + view.repaired.frames));

@@ -3,6 +3,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/config/permission.h"
 #include "broker/core/metadata/topic_tables.h"
+#include "broker/host/links/name_guard.h"
 #include "common/net/rpc.h"
 #include "common/remoting/body_register.h"
 #include "common/remoting/codes.h"
@@ -37,6 +38,7 @@ struct link {
     bool unreachable;  /* Said once. */
     size_t awaited;    /* Bytes of a large registration without a response; 0: none. */
     bool outdated;     /* A newer registration was held back. */
+    bool admitted;     /* By the name guard. */
 };
 
 /* A request of ours that a nameserver is to answer. */
@@ -56,6 +58,7 @@ struct registrar {
     uint64_t rest_ms; /* Until then, `soon` waits. */
     bool too_large;   /* Said once. */
     struct rpc *rpc;
+    struct name_guard guard;
     size_t ask_turn;
     bool was_leader; /* What the nameservers were told last. */
     bool closing;
@@ -72,6 +75,20 @@ static void finish(struct registrar *registrar);
 
 static const struct conn_events events = {.on_command = on_command, .on_close = on_close};
 
+/* A nameserver that has just been admitted has heard nothing of us yet. */
+static void admit_links(void *context)
+{
+    struct registrar *registrar = context;
+    for (size_t i = 0; i < registrar->link_count; i++) {
+        struct link *link = &registrar->links[i];
+        if (!link->admitted && name_guard_admits(&registrar->guard, i)) {
+            link->admitted = true;
+            link->unreachable = link->unreachable && link->conn == NULL;
+            registrar->soon = true;
+        }
+    }
+}
+
 struct registrar *registrar_new(uv_loop_t *loop, struct broker *broker, struct tls *tls)
 {
     struct registrar *registrar = mem_zalloc(sizeof *registrar);
@@ -80,6 +97,12 @@ struct registrar *registrar_new(uv_loop_t *loop, struct broker *broker, struct t
     registrar->tls = tls;
     registrar->soon = true;
     registrar->rpc = rpc_new(loop, CALLS_MAX);
+    registrar->guard = (struct name_guard){.loop = loop,
+                                           .broker = broker,
+                                           .rpc = registrar->rpc,
+                                           .on_change = admit_links,
+                                           .context = registrar};
+    name_guard_init(&registrar->guard);
     registrar->link_count = broker->settings->nameserver_count;
     for (size_t i = 0; i < registrar->link_count; i++) {
         registrar->links[i].registrar = registrar;
@@ -93,6 +116,7 @@ void registrar_close(struct registrar *registrar, void (*on_closed)(void *contex
     registrar->closing = true;
     registrar->on_closed = on_closed;
     registrar->context = context;
+    name_guard_close(&registrar->guard);
     unregister_all(registrar);
     registrar->open_count++; // So that the last connection does not finish within this loop.
     for (size_t i = 0; i < registrar->link_count; i++) {
@@ -114,6 +138,11 @@ static void finish(struct registrar *registrar)
     }
     rpc_close(registrar->rpc);
     free(registrar);
+}
+
+const char *registrar_name_holder(const struct registrar *registrar)
+{
+    return name_guard_holder(&registrar->guard);
 }
 
 void registrar_soon(struct registrar *registrar)
@@ -176,7 +205,11 @@ void registrar_tick(struct registrar *registrar)
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
     bool due = now - registrar->registered_ms >= broker->settings->register_period_ms;
     bool away = false;
+    admit_links(registrar);
     for (size_t i = 0; i < registrar->link_count; i++) {
+        if (registrar->links[i].conn != NULL) {
+            name_guard_poll(&registrar->guard, i, registrar->links[i].conn);
+        }
         away |= registrar->links[i].conn == NULL && now >= registrar->links[i].retry_ms;
         away |= registrar->links[i].outdated && registrar->links[i].awaited == 0;
     }
@@ -261,7 +294,7 @@ static void on_registered(void *context, enum status status, const struct comman
         // One whose machine lost power does not say so, and TCP needs minutes to find out.
         conn_close(link->conn, STATUS_TIMED_OUT);
     } else if (status == STATUS_OK && response->code != RESPONSE_SUCCESS) {
-        log_warn(log, "a nameserver refuses the registration", "code=%d remark=%.*s",
+        log_warn(log, "a nameserver rejects the registration", "code=%d remark=%.*s",
                  response->code, SLICE_ARGS(response->remark));
     } else if (status == STATUS_OK && link->unreachable) {
         link->unreachable = false;
@@ -335,7 +368,9 @@ static void register_at(struct registrar *registrar, bool everywhere)
     for (size_t i = 0; i < registrar->link_count; i++) {
         bool connected = registrar->links[i].conn != NULL;
         struct conn *conn = connect_link(&registrar->links[i], now);
-        if (conn != NULL && (everywhere || !connected || registrar->links[i].outdated)) {
+        if (conn != NULL && !registrar->links[i].admitted) {
+            name_guard_poll(&registrar->guard, i, conn);
+        } else if (conn != NULL && (everywhere || !connected || registrar->links[i].outdated)) {
             send_registration(&registrar->links[i], &request);
         }
     }
@@ -350,7 +385,8 @@ static void unregister_all(struct registrar *registrar)
     command_init_request(&request, REQUEST_UNREGISTER_BROKER, 0);
     add_identity(registrar, &request, broker_id(registrar->broker, registrar->was_leader), &texts);
     for (size_t i = 0; i < registrar->link_count; i++) {
-        if (registrar->links[i].conn != NULL) {
+        // Apache's nameserver would remove whichever broker has our name and id.
+        if (registrar->links[i].conn != NULL && registrar->links[i].admitted) {
             rpc_send(registrar->rpc, registrar->links[i].conn, &request);
         }
     }

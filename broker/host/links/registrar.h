@@ -25,6 +25,9 @@ void registrar_close(struct registrar *registrar, void (*on_closed)(void *contex
 void registrar_ask(struct registrar *registrar, struct command *request, nameserver_cb *done,
                    void *context);
 
+/* The address of another broker that keeps us from registering (name_guard.h); NULL: none does. */
+const char *registrar_name_holder(const struct registrar *registrar);
+
 /* Something changed: register at the end of this loop turn. */
 void registrar_soon(struct registrar *registrar);
 void registrar_turn_end(struct registrar *registrar);

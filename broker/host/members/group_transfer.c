@@ -12,6 +12,9 @@ static enum election_reason why_transfer(const struct group_host *host)
     if (group_disk_hangs(host) || apply_gate_stalls(host)) {
         return ELECTION_DISK_HANGS;
     }
+    if (host->faults.disk.slow) {
+        return ELECTION_DISK_SLOW;
+    }
     if (host->broker.disk_full || host->pressure.declines) {
         return ELECTION_DISK_FULL;
     }

@@ -81,6 +81,19 @@ static void put_groups(struct json_writer *json, const struct settings *settings
     json_end(json, ']');
 }
 
+/* This node's replicas. No nameserver knows one whose name is taken. */
+static void put_node_addresses(struct json_writer *json, const struct settings *settings)
+{
+    json_key(json, "nodeAddrs");
+    json_begin(json, '{');
+    for (size_t i = 0; i < settings->group_count; i++) {
+        const struct group_settings *group = &settings->groups[i];
+        put_host(json, group->name.text,
+                 group_settings_member(group, settings->node_id)->client_host);
+    }
+    json_end(json, '}');
+}
+
 static void put_members(struct json_writer *json, const struct broker *broker,
                         const struct replica_view *view)
 {
@@ -192,6 +205,7 @@ void group_describe(const struct broker *broker, const struct replica_host *repl
     put_resources(&json, CONTAINER_OF(broker, struct group_host, broker));
     group_monitor_describe(CONTAINER_OF(broker, struct group_host, broker), &view, &json);
     put_groups(&json, broker->settings);
+    put_node_addresses(&json, broker->settings);
     put_members(&json, broker, &view);
     put_counters(&json, broker);
     claimer_describe(broker, &json);

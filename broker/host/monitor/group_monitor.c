@@ -43,6 +43,7 @@ static const char *why_unready(const struct group_host *host, const struct repli
         {host->fitness.lags || view->abstaining || view->behind != 0 || view->catching_up,
          "catching up"},
         {host->membership.drained, "drained"},
+        {group_name_holder(host) != NULL, "name taken"},
     };
     for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
         if (reasons[i].applies) {
@@ -85,6 +86,11 @@ static void publish_sample(struct group_host *host, uint64_t now)
         .has_leader = broker->state.leader_id != 0,
         .disk_full = broker->disk_full,
         .disk_hangs = group_disk_hangs(host),
+        .disk_slow = host->faults.disk.slow,
+        .name_taken = group_name_holder(host) != NULL,
+        .clock_skew = broker->timekeeper.skewed,
+        .log_time_ahead_ms = timekeeper_log_lead_ms(broker),
+        .retention_blocked = broker->retention.blocked,
     };
     machine_counters(broker->machine, &sample->machine);
     replica_host_view(host->replica, &sample->view);
@@ -116,6 +122,15 @@ void group_monitor_closing(struct group_host *host)
     if (host->monitor.feed != NULL) {
         struct group_sample *sample = mem_zalloc(sizeof *sample);
         sample->unready = host->stop_wanted ? "stopping" : "recovering";
+        free(atomic_exchange(&host->monitor.feed->sample, sample));
+    }
+}
+
+void group_monitor_disk_full(struct group_host *host)
+{
+    if (host->monitor.feed != NULL) {
+        struct group_sample *sample = mem_alloc(sizeof *sample);
+        *sample = (struct group_sample){.unready = "disk full", .disk_full = true};
         free(atomic_exchange(&host->monitor.feed->sample, sample));
     }
 }

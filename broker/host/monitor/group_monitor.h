@@ -21,6 +21,8 @@ void group_monitor_init(struct group_host *host, struct group_feed *feed);
 void group_monitor_tick(struct group_host *host, uint64_t now);
 /* The replica is closing; no tick follows until it opens again. */
 void group_monitor_closing(struct group_host *host);
+/* The replica cannot open until there is free space. */
+void group_monitor_disk_full(struct group_host *host);
 
 /* The port `diagnose`; context is the group_host. */
 enum status group_diagnose(void *context, const struct reply_to *to);

@@ -56,6 +56,7 @@ enum status group_open_store(struct group_host *host)
         return group_data_fail(&host->data, "cannot load the state machine", status, error);
     }
     host->rebuild.postponed = false;
+    host->data.store_log_first = machine_cut_done(host->machine).log_first;
     if (may_rebuild(host)) {
         kv_set_replaceable(host->kv); // Should a CUT not be able to go on, the next start can.
     }
@@ -123,7 +124,7 @@ void group_look_at_store(struct group_host *host, uint64_t now)
                       RECOVERY_NONE); // The others were removed while it waited for them.
     }
     if (host->recovery == RECOVERY_NONE && checkpointer_needs_reopen(&host->checkpointer)) {
-        log_info(&host->log, "the disk quota has room again, reopening the store", "%s", "");
+        log_info(&host->log, "the disk quota has free space again, reopening the store", "%s", "");
         recovery_escalate(&host->recovery, RECOVERY_REOPEN);
     }
     if (!kv_damaged(host->kv) || host->recovery != RECOVERY_NONE) {

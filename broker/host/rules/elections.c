@@ -8,7 +8,7 @@ static const char *const reason_names[] = {
     [ELECTION_SHUTDOWN] = "shutdown",         [ELECTION_DRAIN] = "drain",
     [ELECTION_DISK_HANGS] = "diskHangs",      [ELECTION_DISK_FULL] = "diskFull",
     [ELECTION_RECOVERY] = "recovery",         [ELECTION_REBALANCE] = "rebalance",
-    [ELECTION_OPERATOR] = "operator",
+    [ELECTION_OPERATOR] = "operator",         [ELECTION_DISK_SLOW] = "diskSlow",
 };
 
 void elections_intend(struct elections *elections, enum election_reason reason,

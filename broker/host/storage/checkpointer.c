@@ -50,9 +50,10 @@ void checkpointer_tick(struct checkpointer *checkpointer)
     }
     bool large = machine_checkpoint_due(checkpointer->machine, checkpointer->size_max);
     bool late = now - checkpointer->last_ms >= checkpointer->interval_ms;
-    if (large || late) {
-        // A cut waits for it, and the disk may be short of what the cut gives back.
-        uint64_t log_first = machine_cut_done(checkpointer->machine).log_first;
+    // A cut waits for a flush, and the disk may be short of what the cut gives back.
+    uint64_t log_first = machine_cut_done(checkpointer->machine).log_first;
+    bool urgent = checkpointer->short_of_space && log_first > checkpointer->flushed_log_first;
+    if (large || late || urgent) {
         bool flush = checkpointer->unflushed_size >= FLUSH_SIZE ||
                      now - checkpointer->flushed_ms >= FLUSH_INTERVAL_MS ||
                      log_first > checkpointer->flushed_log_first;
@@ -154,7 +155,7 @@ static void on_done(uv_work_t *work, int uv_status)
     }
     if (checkpointer->waiting) {
         checkpointer->waiting = false;
-        log_info(checkpointer->log, "the state machine's store has room again", "");
+        log_info(checkpointer->log, "the state machine's store has free space again", "");
     }
     checkpointer->unflushed_size += kv_batch_size(checkpointer->batch);
     machine_checkpoint_written(checkpointer->machine);

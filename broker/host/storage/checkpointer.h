@@ -25,6 +25,7 @@ struct checkpointer {
      * that position. */
     void (*on_durable)(void *context, uint64_t index, uint64_t log_first);
     void *context;
+    bool short_of_space; /* The owner's to set: a cut is then flushed without delay. */
 
     uv_work_t work; /* Private from here. */
     struct kv_batch *batch;

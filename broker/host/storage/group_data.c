@@ -84,7 +84,7 @@ enum status group_data_set_store_aside(struct group_data *data)
 
 /* ---- Copying ---- */
 
-static void tell_wait(struct group_data *data)
+void group_data_tell_wait(struct group_data *data)
 {
     if (data->on_wait != NULL) {
         data->on_wait(data->context);
@@ -115,7 +115,7 @@ static enum status give_up_copy(const struct group_data *data)
     group_data_path(data, "copy", copy);
     enum status status = tree_remove(copy);
     return status == STATUS_OK ? STATUS_DISK_FULL
-                               : fail(data, "cannot remove part of a copy", status);
+                               : fail(data, "cannot remove an unfinished resync", status);
 }
 
 static enum status run_copy(struct group_data *data, struct fetch_options *options)
@@ -154,6 +154,7 @@ static struct fetch_options copy_options(struct group_data *data, const struct g
         .has_room = has_room,
         .context = data,
         .state = copy->state,
+        .timeout_ms = copy->timeout_ms,
         .canceled = data->canceled,
     };
 }
@@ -165,9 +166,9 @@ enum status group_data_copy(struct group_data *data, const struct group_copy *co
         status = make_tree(data, "copy/log");
     }
     if (status != STATUS_OK) {
-        return fail(data, "cannot make room for a copy", status);
+        return fail(data, "cannot create the directory for a resync", status);
     }
-    tell_wait(data);
+    group_data_tell_wait(data);
     data->identity.begun = true;
     struct fetch_options options = copy_options(data, copy);
     status = run_copy(data, &options);
@@ -183,7 +184,7 @@ enum status group_data_copy(struct group_data *data, const struct group_copy *co
     if (status == STATUS_OK) {
         status = take_copy(data);
     }
-    return status == STATUS_OK ? status : fail(data, "cannot store a copy of the data", status);
+    return status == STATUS_OK ? status : fail(data, "cannot store the data of a resync", status);
 }
 
 /* ---- Beginning ---- */
@@ -243,10 +244,10 @@ static enum status admit(struct group_data *data, const struct directory *direct
         .set_aside = tree_exists(damaged),
         .canceled = data->canceled,
     };
-    tell_wait(data);
+    group_data_tell_wait(data);
     enum status status = replica_admit(&options, &admission, &decision, &error);
     if (error != NULL) {
-        log_error(data->log, "cannot ask the other members", "%s", error);
+        log_error(data->log, "cannot contact the other members", "%s", error);
         free(error);
     }
     if (status != STATUS_OK) {
@@ -277,13 +278,19 @@ static void list_configured(const struct group_data *data, struct group_copy *co
 }
 
 /* Copy what a member had that still knows its term and vote. */
-static enum status copy_lost_log(struct group_data *data, const struct term_vote_state *state)
+static enum status copy_lost_log(struct group_data *data, const struct directory *directory,
+                                 uint64_t group, const struct term_vote_state *state)
 {
-    struct group_copy copy = {.state = *state};
+    // A resync needs a leader. There is none if others lost their logs too, and repair needs none.
+    enum { LEADER_WAIT_MS = 5000 };
+    bool repairable =
+        replica_repair_expect_lost_log(directory, group, data->settings->node_id) == STATUS_OK;
+    struct group_copy copy = {.state = *state, .timeout_ms = repairable ? LEADER_WAIT_MS : 0};
     list_configured(data, &copy);
     copy.state.rejoin_term = state->term > state->rejoin_term ? state->term : state->rejoin_term;
     copy.state.rejoin_index = 0; // The leader says.
-    return group_data_copy(data, &copy);
+    enum status status = group_data_copy(data, &copy);
+    return status == STATUS_TIMED_OUT && repairable ? STATUS_OK : status;
 }
 
 /* Give the directory an identity: the one it has, unless its log is gone. */
@@ -321,7 +328,7 @@ static enum status look(struct group_data *data, const struct directory *directo
     bool first_start = state.term <= 1 && state.voted_for == 0 && !state.empty_origin;
     if (contents == REPLICA_VOTE && !first_start) {
         log_error(data->log, "the log is gone", "directory=%s; resyncing", data->directory);
-        return copy_lost_log(data, &state);
+        return copy_lost_log(data, directory, group, &state);
     }
     return STATUS_OK;
 }
@@ -354,6 +361,8 @@ enum status group_data_prepare(struct group_data *data)
 
 /* ---- Damage ---- */
 
+enum { ONE_ROUND_MS = 1 }; /* A timeout after which each member has been asked once. */
+
 static enum status read_vote(const struct group_data *data, struct term_vote_state *state)
 {
     char path[GROUP_PATH_SIZE];
@@ -379,6 +388,7 @@ static enum status try_fetch_store(struct group_data *data)
     struct fetch_options options = copy_options(data, &copy);
     options.keep_log = true;
     options.behind = &copy.reach;
+    options.timeout_ms = ONE_ROUND_MS;
     enum status status = make_tree(data, "copy");
     status = status == STATUS_OK ? run_copy(data, &options) : status;
     if (status == STATUS_STALE) {
@@ -392,30 +402,52 @@ static enum status try_fetch_store(struct group_data *data)
     return status == STATUS_OK ? take_copy(data) : status;
 }
 
-static enum status fetch_store_only(struct group_data *data)
+/* Between attempts it supplies its log: the member with the store may need that to start. */
+static enum status fetch_store_only(struct group_data *data, const struct replica_repair *repair)
 {
-    enum { NO_SPACE_BACKOFF_MS = 5000 };
+    enum { SUPPLY_MS = 1500, LOG_EVERY = 3 };
     if (data->others == 0) {
         return STATUS_CORRUPT;
     }
-    tell_wait(data);
-    for (;;) {
+    group_data_tell_wait(data);
+    for (unsigned attempts = 1;; attempts++) {
         enum status status = try_fetch_store(data);
         if (status != STATUS_TIMED_OUT && status != STATUS_DISK_FULL) {
             return status;
         }
-        log_error(data->log, "waiting to fetch the store from another member", "%s",
-                  status == STATUS_DISK_FULL ? "free some disk space" : "start the other nodes");
-        if (status == STATUS_DISK_FULL &&
-            !fetch_pause(data->loop, data->canceled, NO_SPACE_BACKOFF_MS)) {
-            return STATUS_CANCELED;
+        if (attempts % LOG_EVERY == 0) {
+            log_error(data->log, "waiting to fetch the store from another member", "%s",
+                      status == STATUS_DISK_FULL ? "free some disk space"
+                                                 : "start the other nodes");
+        }
+        status = replica_repair_supply(repair, SUPPLY_MS);
+        if (status != STATUS_OK) {
+            return status;
         }
     }
 }
 
+/* A store that refers to what the source has trimmed is of no use without it. */
+static enum status before_rebase(void *context, uint64_t position)
+{
+    struct group_data *data = context;
+    return data->store_log_first < position ? group_data_set_store_aside(data) : STATUS_OK;
+}
+
+static enum status try_fetch_base(struct group_data *data)
+{
+    struct group_copy copy = {.reach = 1, .timeout_ms = ONE_ROUND_MS};
+    list_configured(data, &copy);
+    struct fetch_options options = copy_options(data, &copy);
+    options.keep_log = true;
+    options.has_room = NULL;
+    options.before_rebase = before_rebase;
+    return run_copy(data, &options);
+}
+
 static void on_repair_wait(void *context)
 {
-    tell_wait(context);
+    group_data_tell_wait(context);
 }
 
 /* The operator's word counts once. */
@@ -436,13 +468,16 @@ enum status group_data_repair(struct group_data *data, const struct replica_host
         .context = data,
         .counts = &data->repaired,
     };
-    enum status status = replica_repair_run(&repair);
+    enum status status;
+    do {
+        status = replica_repair_run(&repair);
+    } while (status == STATUS_BUSY && (status = try_fetch_base(data)) == STATUS_TIMED_OUT);
     (void)loss_accepted(data); // It must not apply to a later fault.
     if (status == STATUS_STALE) {
         return group_data_set_store_aside(data);
     }
     if (status == STATUS_NOT_FOUND) {
-        status = fetch_store_only(data);
+        status = fetch_store_only(data, &repair);
     }
     return status == STATUS_CORRUPT ? group_data_replace(data) : status;
 }
@@ -463,7 +498,7 @@ enum status group_data_replace(struct group_data *data)
         status = replace_tree(data, "log", "damaged/log");
     }
     if (status != STATUS_OK) {
-        return fail(data, "cannot set damaged data aside", status);
+        return fail(data, "cannot quarantine the corrupt data", status);
     }
     // What term and vote were is not carried over: a blank member asks for more than it needs, and
     // that is the careful side.

@@ -29,6 +29,9 @@ struct group_data {
     void (*on_wait)(void *context);
     void *context;
     size_t others; /* Voters but us: as configured, until a membership is known. */
+    bool prepared; /* group_data_prepare() has succeeded, and nothing has been moved since. */
+    uint64_t
+        store_log_first; /* The lowest log position that the store, when last opened, needed. */
     struct replica_identity identity;      /* Of the log's directory, after prepare. */
     struct replica_repair_counts repaired; /* Before the running replica was opened. */
 };
@@ -36,13 +39,17 @@ struct group_data {
 /* A copy of the group's data that is wanted. */
 struct group_copy {
     struct term_vote_state state; /* To carry on with. */
-    uint64_t reach;               /* As in fetch.h. */
+    uint64_t reach;               /* As in fetch.h, */
+    uint64_t timeout_ms;          /* as is this. */
     struct replica_voter servers[REPLICA_MEMBERS_KNOWN];
     size_t server_count;
 };
 
 /* Name a path below the directory. */
 void group_data_path(const struct group_data *data, const char *name, char to[GROUP_PATH_SIZE]);
+
+/* Call on_wait, unless that was done. */
+void group_data_tell_wait(struct group_data *data);
 
 /* Log what failed, and return the status. Takes error, which may be NULL. */
 enum status group_data_fail(const struct group_data *data, const char *what, enum status status,

@@ -26,6 +26,7 @@ const REASONS = {
   operator: ["", "Planned", "An operator requested the transfer"],
   recovery: ["warn", "Fault", "The leader had to repair its data or catch up"],
   diskFull: ["warn", "Fault", "The leader's disk was full"],
+  diskSlow: ["warn", "Fault", "The leader's disk was much slower than the others"],
   diskHangs: ["warn", "Fault", "The leader's disk stopped responding"],
 };
 

@@ -13,13 +13,25 @@ struct seen {
     size_t topic_count;
     int64_t term;
     int asked;
-    bool mute; /* Questions are not answered. */
-    bool dead; /* Nor are registrations. */
+    const char *listing; /* The addresses under our name. */
+    bool mute;           /* Questions are not answered. */
+    bool dead;           /* Nor are registrations. */
 };
 
 static void on_command(struct loop_peer *peer, struct conn *conn, const struct command *command)
 {
     struct seen *seen = peer->context;
+    if (command->code == 106) {
+        const char *listing = seen->listing != NULL ? seen->listing : "";
+        struct buf body = {0};
+        buf_printf(&body,
+                   "{\"brokerAddrTable\":{\"broker-a\":{\"brokerAddrs\":{%s},"
+                   "\"brokerName\":\"broker-a\",\"cluster\":\"C2\"}}}",
+                   listing);
+        loop_peer_answer(conn, command, 0, buf_slice(&body));
+        buf_close(&body);
+        return;
+    }
     if (command->code == 105) {
         seen->asked++;
         if (!seen->mute) {
@@ -247,11 +259,48 @@ static void a_question_without_an_answer_ends(void **state)
     assert_int_equal(code, -1);
 }
 
+/* Nothing listens at that address. */
+static void a_dead_address_under_our_name_holds_us_back_until_it_is_dropped(void **state)
+{
+    (void)state;
+    struct stage stage;
+    stage_open(&stage);
+    stage.seen.listing = "0:\"127.0.0.1:1\"";
+    pass(&stage, 5000);
+    assert_int_equal(stage.seen.registrations, 0);
+    assert_string_equal(registrar_name_holder(stage.registrar), "127.0.0.1:1");
+    stage.seen.listing = NULL;
+    pass(&stage, 2000);
+    assert_int_equal(stage.seen.registrations, 1);
+    assert_null(registrar_name_holder(stage.registrar));
+    stage_close(&stage);
+}
+
+static void a_former_address_beside_a_member_holds_nothing_back(void **state)
+{
+    (void)state;
+    static const char *const listings[] = {
+        "0:\"10.0.0.2:10911\",3:\"127.0.0.1:1\"",
+        "0:\"127.0.0.1:1\",2:\"10.0.0.2:10911\"",
+        "0:\"10.0.0.1:10911\"",
+    };
+    for (size_t i = 0; i < sizeof listings / sizeof listings[0]; i++) {
+        struct stage stage;
+        stage_open(&stage);
+        stage.seen.listing = listings[i];
+        pass(&stage, 2000);
+        assert_int_equal(stage.seen.registrations, 1);
+        stage_close(&stage);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_leader_registers_its_topics_and_term_and_unregisters),
         cmocka_unit_test(an_unreachable_nameserver_costs_the_others_nothing),
+        cmocka_unit_test(a_dead_address_under_our_name_holds_us_back_until_it_is_dropped),
+        cmocka_unit_test(a_former_address_beside_a_member_holds_nothing_back),
         cmocka_unit_test(one_that_comes_back_hears_of_us_at_once),
         cmocka_unit_test(one_that_does_not_answer_gets_a_new_connection),
         cmocka_unit_test(a_leader_without_a_majority_says_nothing),

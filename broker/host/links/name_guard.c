@@ -1,0 +1,248 @@
+#include "broker/host/links/name_guard.h"
+
+#include "common/base/config.h"
+#include "common/base/states.h"
+#include "common/remoting/body_route.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+
+#include <stdio.h>
+
+enum {
+    POLL_MS = 1000, /* Also how long a silent nameserver holds up the others. */
+    RESPONSE_TIMEOUT_MS = 5000,
+    PROBE_TIMEOUT_MS = 2000,
+};
+
+static const struct state_rule rules[] = {
+    [NAME_UNKNOWN] = {"unknown", STATE_BIT(NAME_LISTED) | STATE_BIT(NAME_FREE)},
+    [NAME_LISTED] = {"listed", STATE_BIT(NAME_TAKEN) | STATE_BIT(NAME_FREE)},
+    [NAME_TAKEN] = {"taken", STATE_BIT(NAME_FREE)},
+    [NAME_FREE] = {"free", 0},
+};
+
+void name_guard_init(struct name_guard *guard)
+{
+    for (size_t i = 0; i < NAMESERVERS_MAX; i++) {
+        guard->checks[i] = (struct name_check){.guard = guard};
+    }
+}
+
+void name_guard_close(struct name_guard *guard)
+{
+    for (size_t i = 0; i < NAMESERVERS_MAX; i++) {
+        if (guard->checks[i].probe != NULL) {
+            conn_set_context(guard->checks[i].probe, NULL);
+            conn_close(guard->checks[i].probe, STATUS_CANCELED);
+        }
+    }
+}
+
+static void move(struct name_check *check, enum name_state to)
+{
+    const struct log *log = check->guard->broker->log;
+    enum name_state from = check->state;
+    state_check(rules, from, to);
+    check->state = to;
+    if (to == NAME_LISTED) {
+        log_warn(log, "a nameserver lists another address under this broker name",
+                 "address=%s; not registering while it does", check->holder);
+    } else if (to == NAME_TAKEN) {
+        log_error(log, "another broker has this broker name, not registering",
+                  "address=%s; choose another name, or stop that broker and restart this node, or "
+                  "set takeOverRouteFrom=%s",
+                  check->holder, check->holder);
+    } else if (from != NAME_UNKNOWN) {
+        log_info(log, "the broker name is free, registering", "%s", "");
+    }
+    if (to == NAME_FREE) {
+        check->guard->on_change(check->guard->context);
+    }
+}
+
+/* ---- Is the holder alive? ---- */
+
+static void on_probe_bytes(struct conn *conn, struct slice bytes)
+{
+    (void)bytes;
+    conn_close(conn, STATUS_OK);
+}
+
+/* Any sign of a listener counts: a secured broker may hang up on us. */
+static void on_probe_close(struct conn *conn, enum status why)
+{
+    struct name_check *check = conn_context(conn);
+    if (check == NULL) {
+        return;
+    }
+    check->probe = NULL;
+    bool alive = why != STATUS_CONNECT_FAILED && why != STATUS_TIMED_OUT;
+    if (check->state == NAME_LISTED && (alive || check->beside_ours)) {
+        move(check, alive ? NAME_TAKEN : NAME_FREE);
+    }
+}
+
+static void probe(struct name_check *check)
+{
+    static const struct conn_events events = {.on_close = on_probe_close};
+    const struct conn_options options = {
+        .events = &events,
+        .context = check,
+        .log = check->guard->broker->log,
+        .idle_timeout_ms = PROBE_TIMEOUT_MS,
+        .on_bytes = on_probe_bytes,
+    };
+    struct host host;
+    if (check->probe == NULL && host_parse(slice_text(check->holder), &host) == STATUS_OK &&
+        conn_connect(check->guard->loop, host, &options, &check->probe) == STATUS_OK) {
+        struct command request;
+        command_init_request(&request, REQUEST_GET_BROKER_RUNTIME_INFO, 1);
+        conn_send_command(check->probe, &request);
+    }
+}
+
+/* ---- Whose are the addresses? ---- */
+
+static bool is_at(struct host host, struct slice address)
+{
+    char text[HOST_TEXT_SIZE];
+    return slice_equals_text(address, host_text(host, text));
+}
+
+static bool is_ours(const struct broker *broker, struct slice address)
+{
+    const struct member_ports *members = &broker->ports->members;
+    struct follower others[MEMBERS_MAX];
+    size_t count = members->followers(members->context, 0, others);
+    bool ours = false;
+    for (size_t i = 0; i < broker->group->member_count; i++) {
+        ours = ours || is_at(broker->group->members[i].client_host, address);
+    }
+    for (size_t i = 0; i < count && !ours; i++) {
+        struct host host;
+        ours = members->client_host(members->context, others[i].id, &host) && is_at(host, address);
+    }
+    return ours;
+}
+
+static bool may_take_over(const struct broker *broker, struct slice address)
+{
+    const char *at = config_text(broker->settings->config, "takeOverRouteFrom");
+    while (*at != '\0') {
+        size_t size = strcspn(at, ";, ");
+        if (size > 0 && slice_equals(slice_of(at, size), address)) {
+            return true;
+        }
+        at += size + (at[size] != '\0');
+    }
+    return false;
+}
+
+static void judge(struct name_check *check, const struct broker_data *listed)
+{
+    const struct broker *broker = check->guard->broker;
+    const struct broker_address *foreign = NULL;
+    bool allowed = false;
+    check->beside_ours = false;
+    for (size_t i = 0; listed != NULL && i < listed->address_count; i++) {
+        const struct broker_address *address = &listed->addresses[i];
+        if (is_ours(broker, address->address)) {
+            check->beside_ours = true;
+        } else {
+            foreign = foreign == NULL || address->id == 0 ? address : foreign;
+            allowed = allowed || may_take_over(broker, address->address);
+        }
+    }
+    if (allowed) {
+        log_warn(broker->log, "taking over the route of another broker", "address=%.*s",
+                 SLICE_ARGS(foreign->address));
+    }
+    // Beside a member, a follower's address is that of a member that was moved or removed.
+    bool ours = check->beside_ours && (foreign == NULL || foreign->id != 0);
+    if (allowed || ours || (foreign == NULL && check->state != NAME_TAKEN)) {
+        move(check, NAME_FREE);
+    } else if (check->state != NAME_TAKEN) {
+        snprintf(check->holder, sizeof check->holder, "%.*s", SLICE_ARGS(foreign->address));
+        if (check->state == NAME_UNKNOWN) {
+            move(check, NAME_LISTED);
+        }
+        probe(check);
+    }
+}
+
+static void take_listing(struct name_check *check, const struct command *response)
+{
+    struct body body = {0};
+    struct cluster_info info;
+    if (response->code != RESPONSE_SUCCESS ||
+        cluster_info_decode(response->body, &body, &info) != STATUS_OK) {
+        if (!check->tried) {
+            log_warn(check->guard->broker->log, "a nameserver does not list its brokers",
+                     "code=%d remark=%.*s; not registering there until it does", response->code,
+                     SLICE_ARGS(response->remark));
+        }
+        body_close(&body);
+        return;
+    }
+    const struct broker_data *listed = NULL;
+    for (size_t i = 0; i < info.broker_count; i++) {
+        if (slice_equals(info.brokers[i].name, name_slice(&check->guard->broker->group->name))) {
+            listed = &info.brokers[i];
+        }
+    }
+    judge(check, listed);
+    body_close(&body);
+}
+
+static void on_listing(void *context, enum status status, const struct command *response)
+{
+    struct name_check *check = context;
+    if (status == STATUS_TIMED_OUT) {
+        conn_close(check->conn, STATUS_TIMED_OUT);
+    } else if (status == STATUS_OK && check->state != NAME_FREE) {
+        take_listing(check, response);
+    }
+    check->conn = NULL;
+    check->tried = true;
+}
+
+void name_guard_poll(struct name_guard *guard, size_t index, struct conn *conn)
+{
+    struct name_check *check = &guard->checks[index];
+    uint64_t now = clock_monotonic_ms(guard->broker->ports->clock);
+    if (check->state == NAME_FREE || check->conn != NULL || now < check->due_ms) {
+        return;
+    }
+    struct command request;
+    command_init_request(&request, REQUEST_GET_BROKER_CLUSTER_INFO, 0);
+    command_add(&request, FIELD_DIRECT, slice_text("true"));
+    check->due_ms = now + POLL_MS;
+    if (rpc_call(guard->rpc, conn, &request, RESPONSE_TIMEOUT_MS, on_listing, check) ==
+        STATUS_PENDING) {
+        check->conn = conn;
+    }
+}
+
+bool name_guard_admits(struct name_guard *guard, size_t index)
+{
+    uint64_t now = clock_monotonic_ms(guard->broker->ports->clock);
+    // Clients choose among the nameservers, so the name must be free at all that respond.
+    bool held_up = name_guard_holder(guard) != NULL;
+    for (size_t i = 0; i < NAMESERVERS_MAX; i++) {
+        const struct name_check *check = &guard->checks[i];
+        held_up = held_up || (check->state == NAME_UNKNOWN && !check->tried && now < check->due_ms);
+    }
+    bool admits = guard->checks[index].state == NAME_FREE && (guard->established || !held_up);
+    guard->established = guard->established || admits;
+    return admits;
+}
+
+const char *name_guard_holder(const struct name_guard *guard)
+{
+    for (size_t i = 0; i < NAMESERVERS_MAX; i++) {
+        if (guard->checks[i].state == NAME_LISTED || guard->checks[i].state == NAME_TAKEN) {
+            return guard->checks[i].holder;
+        }
+    }
+    return NULL;
+}
