@@ -36,7 +36,7 @@ static void add_clock(json_t *findings, const char *node, const json_t *host, in
     bool skewed = at_least > SKEW_MAX_MS || at_most < -SKEW_MAX_MS;
     findings_add(findings, "clock", node,
                  skewed ? "Run NTP on that node and on this machine: delays, leases and retention "
-                          "follow the leader's clock."
+                          "follow the clocks of a majority."
                         : NULL,
                  "%+.0f ms from this machine", (at_least + at_most) / 2);
 }
@@ -74,6 +74,29 @@ void findings_add_host(json_t *findings, const char *node, const json_t *host, i
                           "maxConnections, and restart the node."
                         : NULL,
                  "%.0f of %.0f in use", open, limit);
+}
+
+const char *findings_health_remedy(const char *health)
+{
+    static const struct {
+        const char *health;
+        const char *remedy;
+    } remedies[] = {
+        {"ok", NULL},
+        {"clock skew",
+         "Run NTP on every node; `raftmq cluster status` names the clock that is off."},
+        {"disk slow", "Check the disk of the replica that `raftmq cluster status` names."},
+        {"disk full", "Free disk space on the node that `raftmq cluster status` names."},
+        {"retention blocked", "Add disk space, or lower fileReservedTime and reload."},
+        {"name taken", "Rename the broker group, or stop the other broker and restart the nodes, "
+                       "or set takeOverRouteFrom."},
+    };
+    for (size_t i = 0; i < OUTPUT_COUNT(remedies); i++) {
+        if (strcmp(health, remedies[i].health) == 0) {
+            return remedies[i].remedy;
+        }
+    }
+    return "Find the affected replica with `raftmq cluster status` and read its log.";
 }
 
 static bool is_per_node(const char *key)

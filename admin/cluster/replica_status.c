@@ -18,6 +18,7 @@ static void members_add(struct members *members, struct slice address);
 static void members_close(struct members *members);
 static json_t *replica_row(struct cli *cli, const struct broker_data *group, const char *address);
 static void add_unlisted(struct members *members, const json_t *rows);
+static json_t *replica_status(struct cli *cli, const char *address, const char **health);
 static void rows_compare(json_t *group, json_t *rows);
 
 json_t *group_status(struct cli *cli, const struct broker_data *group)
@@ -73,6 +74,108 @@ static void add_missing(json_t *names, const struct brokers *brokers, const json
     }
 }
 
+/* group_status() of the group that has a replica at this address. */
+static json_t *group_status_at(struct cli *cli, const char *name, const json_t *sibling,
+                               const char *address)
+{
+    const char *cluster = json_string_value(json_object_get(sibling, "cluster"));
+    struct broker_address only = {.address = slice_text(address)};
+    const struct broker_data group = {slice_text(cluster), slice_text(name), 1, &only};
+    return group_status(cli, &group);
+}
+
+/* Does a replica among these groups know of a member at this address? */
+static bool is_known(const json_t *groups, const json_t *address)
+{
+    for (size_t g = 0; g < json_array_size(groups); g++) {
+        const json_t *rows = json_object_get(json_array_get(groups, g), "replicas");
+        for (size_t r = 0; r < json_array_size(rows); r++) {
+            const json_t *status = json_object_get(json_array_get(rows, r), "status");
+            const json_t *members = json_object_get(status, "members");
+            for (size_t m = 0; m < json_array_size(members); m++) {
+                if (json_equal(json_object_get(json_array_get(members, m), "clientAddr"),
+                               address)) {
+                    return true;
+                }
+            }
+        }
+    }
+    return false;
+}
+
+static bool name_is_taken(const json_t *group)
+{
+    const json_t *rows = json_object_get(group, "replicas");
+    bool taken = false;
+    for (size_t r = 0; r < json_array_size(rows); r++) {
+        const json_t *status = json_object_get(json_array_get(rows, r), "status");
+        taken = taken || json_object_get(status, "nameTakenBy") != NULL;
+    }
+    return taken;
+}
+
+/* Append the other groups of a replica's node whose name is taken. `asked` has the names tried. */
+static void add_displaced(struct cli *cli, json_t *groups, const json_t *status, json_t *asked)
+{
+    const char *name;
+    json_t *address;
+    json_object_foreach(json_object_get(status, "nodeAddrs"), name, address)
+    {
+        if (!json_is_string(address) || has_text(asked, name) || is_known(groups, address)) {
+            continue;
+        }
+        json_array_append_new(asked, json_string(name));
+        json_t *group = group_status_at(cli, name, status, json_string_value(address));
+        if (name_is_taken(group)) {
+            json_array_append(groups, group);
+        }
+        json_decref(group);
+    }
+}
+
+static void add_all_displaced(struct cli *cli, json_t *groups)
+{
+    json_t *asked = json_array();
+    for (size_t g = json_array_size(groups); g > 0; g--) {
+        const json_t *rows = json_object_get(json_array_get(groups, g - 1), "replicas");
+        for (size_t r = 0; r < json_array_size(rows); r++) {
+            add_displaced(cli, groups, json_object_get(json_array_get(rows, r), "status"), asked);
+        }
+    }
+    json_decref(asked);
+}
+
+static bool has_group(const json_t *groups, const json_t *name)
+{
+    bool found = false;
+    for (size_t g = 0; g < json_array_size(groups); g++) {
+        found = found || json_equal(json_object_get(json_array_get(groups, g), "group"), name);
+    }
+    return found;
+}
+
+json_t *node_groups_status(struct cli *cli, const char *address, const char **trouble)
+{
+    json_t *status = replica_status(cli, address, trouble);
+    const char *own = json_string_value(json_object_get(status, "group"));
+    if (own == NULL) {
+        json_decref(status);
+        return NULL;
+    }
+    json_t *groups = json_pack("[o]", group_status_at(cli, own, status, address));
+    const char *name;
+    json_t *other;
+    json_object_foreach(json_object_get(status, "nodeAddrs"), name, other)
+    {
+        if (json_is_string(other) && strcmp(name, own) != 0) {
+            json_array_append_new(groups,
+                                  group_status_at(cli, name, status, json_string_value(other)));
+        }
+    }
+    json_decref(status);
+    return groups;
+}
+
 json_t *groups_status(struct cli *cli, const struct brokers *brokers, const char *broker)
 {
     static const struct column by_name[] = {{NULL, "group"}};
@@ -85,11 +188,14 @@ json_t *groups_status(struct cli *cli, const struct brokers *brokers, const char
             json_array_append_new(groups, group);
         }
     }
+    if (broker == NULL) {
+        add_all_displaced(cli, groups);
+    }
     size_t i;
     json_t *name;
     json_array_foreach(missing, i, name)
     {
-        if (broker == NULL) {
+        if (broker == NULL && !has_group(groups, name)) {
             json_array_append_new(groups,
                                   json_pack("{s:O, s:s, s:b, s:[]}", "group", name, "health",
                                             "no replica answers", "healthy", false, "replicas"));
@@ -110,6 +216,10 @@ static json_t *replica_status(struct cli *cli, const char *address, const char *
     command_init_request(&request, REQUEST_RAFTMQ_STATUS, 1);
     if (cli_call(cli, address, &request, &reply)) {
         *health = reply.command.code == RESPONSE_NO_PERMISSION ? "access denied" : "not raftmq";
+        struct slice fault;
+        if (command_find(&reply.command, FIELD_FAULT, &fault)) {
+            *health = slice_equals_text(fault, "disk full") ? "disk full" : "not open";
+        }
         if (reply.command.code == RESPONSE_SUCCESS) {
             status = json_parse(reply.command.body);
         }
@@ -296,7 +406,8 @@ static void row_compare(json_t *row, const json_t *leader, const char **health)
 {
     const char *own = json_string_value(json_object_get(row, "health"));
     if (json_object_get(row, "status") == NULL) {
-        *health = leader == NULL ? *health : "replica down";
+        bool full = strcmp(own, "disk full") == 0;
+        *health = leader == NULL ? *health : full ? "disk full" : "replica down";
         return;
     }
     bool fine = strcmp(own, "ok") == 0;
@@ -337,4 +448,19 @@ static void rows_compare(json_t *group, json_t *rows)
     }
     json_object_set_new(group, "health", json_string(health));
     json_object_set_new(group, "healthy", json_boolean(strcmp(health, "ok") == 0));
+}
+
+const char *health_text(const char *health)
+{
+    static const char *const texts[][2] = {
+        {"log damaged", "log corrupt"},
+        {"no room", "no free space"},
+        {"no replica answers", "no replica responds"},
+    };
+    for (size_t i = 0; i < OUTPUT_COUNT(texts); i++) {
+        if (strcmp(health, texts[i][0]) == 0) {
+            return texts[i][1];
+        }
+    }
+    return health;
 }

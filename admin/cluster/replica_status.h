@@ -18,7 +18,15 @@ json_t *group_status(struct cli *cli, const struct broker_data *group);
 
 /* group_status() of all groups, or of the one that a --broker option names, in a new array by name.
  * With all come those of which nothing is up, as unhealthy and without replicas: the nameserver
- * forgets them, but the others are configured with them. */
+ * forgets them, but the others are configured with them. So do those whose name another broker
+ * has, beside that broker. */
 json_t *groups_status(struct cli *cli, const struct brokers *brokers, const char *broker);
+
+/* group_status() of the groups of the node that has a replica at this address, without a
+ * nameserver. NULL if that replica gives no status; *trouble is then static text. */
+json_t *node_groups_status(struct cli *cli, const char *address, const char **trouble);
+
+/* A health value in words for people; JSON keeps the values that programs know. Borrows. */
+const char *health_text(const char *health);
 
 #endif

@@ -9,12 +9,15 @@
 
 struct status_options {
     const char *broker;
+    const char *node;
     int64_t watch_s;
 };
 
 static const struct cli_flag status_flags[] = {
     {'b', "broker", CLI_TEXT, "BROKER", "only this broker group",
      offsetof(struct status_options, broker), 0, 0},
+    {'N', "node", CLI_TEXT, "HOST:PORT", "the broker groups of this node, without a nameserver",
+     offsetof(struct status_options, node), 0, 0},
     {'w', "watch", CLI_NUMBER, "SECONDS", "refresh at this interval",
      offsetof(struct status_options, watch_s), 1, 3600},
     {0},
@@ -97,6 +100,49 @@ static void print_claim_warnings(struct cli *cli, const json_t *replica)
     }
 }
 
+static void print_clock_warnings(struct cli *cli, const json_t *replica)
+{
+    const json_t *status = json_object_get(replica, "status");
+    const char *group = json_string_value(json_object_get(replica, "group"));
+    const char *role = json_string_value(json_object_get(status, "role"));
+    json_int_t member = json_integer_value(json_object_get(status, "memberId"));
+    double offset_s = json_number_value(json_object_get(status, "clockOffsetMs")) / 1000;
+    double lead_s = json_number_value(json_object_get(status, "logTimeAheadMs")) / 1000;
+    if (json_is_true(json_object_get(status, "clockSkew"))) {
+        fprintf(cli->out, "warning: %s, member %lld: the clock is %.0f s %s the group's time\n",
+                group, member, offset_s < 0 ? -offset_s : offset_s,
+                offset_s < 0 ? "behind" : "ahead of");
+    }
+    if (lead_s > 0 && role != NULL && strcmp(role, "leader") == 0) {
+        fprintf(cli->out,
+                "warning: %s: the log's time is %.0f s ahead of the clocks and runs at half "
+                "speed\n",
+                group, lead_s);
+    }
+}
+
+static void print_name_warning(struct cli *cli, const json_t *replica)
+{
+    const json_t *status = json_object_get(replica, "status");
+    const char *holder = json_string_value(json_object_get(status, "nameTakenBy"));
+    if (holder != NULL) {
+        fprintf(cli->out, "warning: %s, member %lld: not registered, because %s has this name\n",
+                json_string_value(json_object_get(replica, "group")),
+                json_integer_value(json_object_get(status, "memberId")), holder);
+    }
+}
+
+static void word_health(json_t *rows)
+{
+    size_t i;
+    json_t *row;
+    json_array_foreach(rows, i, row)
+    {
+        const char *health = json_string_value(json_object_get(row, "health"));
+        json_object_set_new(row, "health", json_string(health_text(health)));
+    }
+}
+
 static void print(struct cli *cli, json_t *groups)
 {
     if (cli->json) {
@@ -110,27 +156,48 @@ static void print(struct cli *cli, json_t *groups)
     {
         json_array_extend(replicas, json_object_get(group, "replicas"));
     }
+    word_health(groups);
+    word_health(replicas);
     output_table(cli->out, groups, group_columns, OUTPUT_COUNT(group_columns));
     fprintf(cli->out, "\n");
     output_table(cli->out, replicas, replica_columns, OUTPUT_COUNT(replica_columns));
     for (i = 0; i < json_array_size(replicas); i++) {
         print_space_warnings(cli, json_array_get(replicas, i));
         print_claim_warnings(cli, json_array_get(replicas, i));
+        print_clock_warnings(cli, json_array_get(replicas, i));
+        print_name_warning(cli, json_array_get(replicas, i));
     }
     json_decref(replicas);
     json_decref(groups);
 }
 
-static enum cli_exit show(struct cli *cli, const struct status_options *options, bool clear)
+/* *groups is new, unless it fails. */
+static enum cli_exit collect(struct cli *cli, const struct status_options *options, json_t **groups)
 {
+    if (options->node != NULL && options->broker != NULL) {
+        return cli_fail(cli, CLI_USAGE, "--node and --broker exclude each other");
+    }
+    if (options->node != NULL) {
+        const char *trouble;
+        *groups = node_groups_status(cli, options->node, &trouble);
+        return *groups != NULL ? CLI_OK
+                               : cli_fail(cli, CLI_UNREACHABLE, "%s: %s", options->node, trouble);
+    }
     struct brokers brokers;
     enum cli_exit code = brokers_find(cli, &brokers);
     code = code == CLI_OK ? broker_check(cli, &brokers, options->broker) : code;
+    *groups = code == CLI_OK ? groups_status(cli, &brokers, options->broker) : NULL;
+    brokers_close(&brokers);
+    return code;
+}
+
+static enum cli_exit show(struct cli *cli, const struct status_options *options, bool clear)
+{
+    json_t *groups = NULL;
+    enum cli_exit code = collect(cli, options, &groups);
     if (code != CLI_OK) {
-        brokers_close(&brokers);
         return code;
     }
-    json_t *groups = groups_status(cli, &brokers, options->broker);
     size_t i;
     json_t *group;
     json_array_foreach(groups, i, group)
@@ -138,7 +205,6 @@ static enum cli_exit show(struct cli *cli, const struct status_options *options,
         add_counters(group);
         code = json_is_true(json_object_get(group, "healthy")) ? code : CLI_DEGRADED;
     }
-    brokers_close(&brokers);
     if (clear && !cli->json) {
         fprintf(cli->out, "\033[H\033[2J");
     }

@@ -156,11 +156,9 @@ static void check_group(struct doctor *doctor, const json_t *group)
     size_t i;
     const json_t *row;
     const json_t *replicas = json_object_get(group, "replicas");
-    bool healthy = json_is_true(json_object_get(group, "healthy"));
-    findings_add(
-        doctor->findings, "health", text_of(group, "group"),
-        healthy ? NULL : "Find the affected replica with `raftmq cluster status` and read its log.",
-        "%s; replicas: %zu", text_of(group, "health"), json_array_size(replicas));
+    findings_add(doctor->findings, "health", text_of(group, "group"),
+                 findings_health_remedy(text_of(group, "health")), "%s; replicas: %zu",
+                 health_text(text_of(group, "health")), json_array_size(replicas));
     check_route(doctor, text_of(group, "group"));
     json_array_foreach(replicas, i, row)
     {

@@ -64,6 +64,34 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.member }} does not complete a sync."
 
+      - alert: RaftmqDiskSlowerThanPeers
+        expr: max by (cluster, member) (raftmq_disk_slow) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of node {{ $labels.member }} is much slower than the others, so the node declines leadership."
+
+      - alert: RaftmqRetentionBlocked
+        expr: max by (cluster, node_id) (raftmq_retention_blocked) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Disks of {{ $labels.node_id }} are filling and no deletion would free space. Add disk space."
+
+      - alert: RaftmqClockSkew
+        expr: max by (cluster, member) (raftmq_clock_skew) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of node {{ $labels.member }} disagrees with the others. Check NTP."
+
+      - alert: RaftmqBrokerNameTaken
+        expr: max by (cluster, node_id) (raftmq_name_taken) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node_id }} is not registered, because another broker has its name."
+
       - alert: RaftmqDiskFilling
         expr: min by (cluster, member) (raftmq_disk_available_bytes / raftmq_disk_size_bytes) < 0.2
         for: 5m

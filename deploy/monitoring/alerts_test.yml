@@ -130,6 +130,58 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'raftmq_disk_slow{cluster="c",node_id="broker-a",member="1"}'
+        values: 0x9 1x30
+    alert_rule_test:
+      - {alertname: RaftmqDiskSlowerThanPeers, eval_time: 10m, exp_alerts: []}
+      - alertname: RaftmqDiskSlowerThanPeers
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: "c", member: "1"}
+            exp_annotations:
+              summary: "The disk of node 1 is much slower than the others, so the node declines leadership."
+
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_retention_blocked{cluster="c",node_id="broker-a",member="1"}'
+        values: 0x9 1x30
+    alert_rule_test:
+      - {alertname: RaftmqRetentionBlocked, eval_time: 10m, exp_alerts: []}
+      - alertname: RaftmqRetentionBlocked
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
+            exp_annotations:
+              summary: "Disks of broker-a are filling and no deletion would free space. Add disk space."
+
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_clock_skew{cluster="c",node_id="broker-a",member="1"}'
+        values: 0x9 1x30
+    alert_rule_test:
+      - {alertname: RaftmqClockSkew, eval_time: 10m, exp_alerts: []}
+      - alertname: RaftmqClockSkew
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: "c", member: "1"}
+            exp_annotations:
+              summary: "The clock of node 1 disagrees with the others. Check NTP."
+
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_name_taken{cluster="c",node_id="broker-a",member="1"}'
+        values: 0x9 1x30
+    alert_rule_test:
+      - {alertname: RaftmqBrokerNameTaken, eval_time: 10m, exp_alerts: []}
+      - alertname: RaftmqBrokerNameTaken
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
+            exp_annotations:
+              summary: "broker-a is not registered, because another broker has its name."
+
+  - interval: 1m
+    input_series:
       - series: 'raftmq_disk_available_bytes{cluster="c",node_id="broker-a",member="1"}'
         values: 21x9 19x30
       - series: 'raftmq_disk_size_bytes{cluster="c",node_id="broker-a",member="1"}'

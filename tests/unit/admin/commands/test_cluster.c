@@ -64,7 +64,7 @@ static void a_broker_group_that_is_down_is_missed(void **state)
     assert_int_equal(run("topic delete orders -n @"), CLI_OK);
     script.configured = "[\"broker-a\",\"broker-0\"]";
     assert_int_equal(run("cluster status -n @"), CLI_DEGRADED);
-    assert_contains(output, "no replica answers");
+    assert_contains(output, "no replica responds");
     assert_true(strstr(output, "broker-0") < strstr(output, "broker-a"));
     assert_int_equal(run("cluster status -b broker-a -n @"), CLI_OK);
     assert_int_equal(run("topic delete orders -n @"), CLI_UNREACHABLE);
