@@ -53,7 +53,9 @@ LEAST_AT_ALL = ["recalls", "calls of unknown outcome", "halves sent again", "mes
                 "messages recognised", "messages popped again", "popped messages acknowledged",
                 "fault: operator decided transactions", "fault: topic deleted in one group",
                 "fault: all nameservers lost", "twins in other groups", "claims by operators",
-                "readers sent to followers", "readers kept by followers"]
+                "readers sent to followers", "readers kept by followers",
+                "fault: one clock wrong", "fault: disk crawls", "fault: all disks slowed",
+                "visible messages relocated"]
 
 
 def run(binary, arguments):

@@ -5,6 +5,7 @@
 #include "tests/sim/cluster/sim_faults_internal.h"
 #include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_nodes.h"
+#include "tests/sim/cluster/sim_policy.h"
 #include "tests/sim/cluster/sim_scatter.h"
 #include "tests/sim/cluster/sim_twins.h"
 
@@ -13,6 +14,7 @@ enum {
     JUMP_MAX_MS = 3600 * 1000,
     // A node's clock stays below the time for which outcomes are remembered (docs/limits.md).
     NODE_JUMP_MAX_MS = 20 * 60 * 1000,
+    WRONG_MAX_MS = 4 * 24 * 3600 * 1000,
     DRIFT_PPM = 20000,
     SPARE_ROOM = 128 * 1024,
 };
@@ -247,6 +249,10 @@ static bool hurt_disk(enum sim_fault kind)
     case SIM_FAULT_SLOW_DISK:
         disk->sync_us = sim_between(SIM_FAULT, 10 * SIM_MS, 500 * SIM_MS);
         break;
+    case SIM_FAULT_CRAWL_DISK:
+        disk->sync_us = sim_between(SIM_FAULT, 500 * SIM_MS, 1300 * SIM_MS); // Never a hang.
+        us *= 4;
+        break;
     case SIM_FAULT_STALL_DISK:
         disk->stall_until_us = sim_now_us() + sim_draw(SIM_FAULT, STALL_MAX_US);
         break;
@@ -263,6 +269,17 @@ static bool hurt_disk(enum sim_fault kind)
     }
     sim_trace(host->name, sim_fault_name(kind), us, 0);
     fault_until(us, mend_disk, host->index, 0);
+    return true;
+}
+
+static bool slow_all_disks(void)
+{
+    uint64_t sync_us = sim_between(SIM_FAULT, 50 * SIM_MS, 600 * SIM_MS);
+    uint64_t us = fault_a_while();
+    for (size_t i = 0; i < sim_node_count(); i++) {
+        sim_node_host(i)->disk_faults.sync_us = sync_us;
+        fault_until(us, mend_disk, sim_node_host(i)->index, 0);
+    }
     return true;
 }
 
@@ -354,7 +371,30 @@ static bool hurt_clock(enum sim_fault kind)
         sim_host_freeze(host, true);
         fault_until(fault_a_while(), mend_clock, host->index, 0);
     }
+    policy_note_wrong_clock(host);
     sim_trace(host->name, sim_fault_name(kind), (uint64_t)jump, 0);
+    return true;
+}
+
+static void set_clock_right(size_t a, size_t b)
+{
+    (void)b;
+    sim_host_jump(sim_host_at(a), 0);
+}
+
+/* By seconds or by days; for a moment, for a while or for good. It outlasts restarts. */
+static bool wrong_clock(void)
+{
+    struct sim_host *host = sim_node_host(fault_plan()->wrong_clock_node);
+    int64_t off_ms = (int64_t)sim_draw(SIM_FAULT, sim_one_in(SIM_FAULT, 4) ? 10000 : WRONG_MAX_MS);
+    sim_host_jump(host, (sim_one_in(SIM_FAULT, 3) ? -off_ms : off_ms) * SIM_MS);
+    if (sim_one_in(SIM_FAULT, 2)) {
+        uint64_t us =
+            sim_one_in(SIM_FAULT, 3) ? sim_draw(SIM_FAULT, 100 * SIM_MS) : fault_a_while();
+        fault_until(us, set_clock_right, host->index, 0);
+    }
+    policy_note_wrong_clock(host);
+    sim_trace(host->name, "has a wrong clock", (uint64_t)off_ms, 0);
     return true;
 }
 
@@ -407,6 +447,11 @@ bool fault_strike(enum sim_fault kind)
         return break_some();
     case SIM_FAULT_SLOW_PEER:
         return slow_peer();
+    case SIM_FAULT_WRONG_CLOCK:
+        return wrong_clock();
+    case SIM_FAULT_SLOW_DISKS:
+        return slow_all_disks();
+    case SIM_FAULT_CRAWL_DISK:
     case SIM_FAULT_SLOW_DISK:
     case SIM_FAULT_STALL_DISK:
     case SIM_FAULT_FAIL_DISK:

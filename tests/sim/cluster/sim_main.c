@@ -98,6 +98,7 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("popped messages acknowledged", r->ledger.acks)                                              \
     X("messages sent back", r->ledger.sent_back)                                                   \
     X("segments cut", r->ledger.cuts)                                                              \
+    X("visible messages relocated", r->ledger.pins_moved)                                          \
     X("messages relocated", r->ledger.relocations)                                                 \
     X("early cuts", r->ledger.early_cuts)                                                          \
     X("messages cut", r->ledger.cut_messages)

@@ -113,6 +113,20 @@ static void draw_order(struct sim_plan *plan)
     plan->weights[SIM_FAULT_CLOCK_FREEZE] = 0;
 }
 
+/* All other clocks stay right, so that true time can be the judge. Messages are kept for longer
+ * than most runs last, but not for so long that the wrong clock is doubted until the end. */
+static void draw_wrong_clock(struct sim_plan *plan)
+{
+    plan->wrong_clock_node = between(0, plan->nodes - 1);
+    plan->weights[SIM_FAULT_WRONG_CLOCK] *= 3;
+    plan->weights[SIM_FAULT_CLOCK_JUMP] = 0;
+    plan->weights[SIM_FAULT_CLOCK_DRIFT] = 0;
+    plan->weights[SIM_FAULT_CLOCK_FREEZE] = 0;
+    if (plan->body_max > BODY_USUAL && likely(60)) {
+        plan->retention_ms = between(15000, 40000) * plan->scale;
+    }
+}
+
 void sim_plan_draw(struct sim_plan *plan, uint64_t chaos_ms, bool glacial)
 {
     *plan = (struct sim_plan){.scale = 1};
@@ -140,6 +154,9 @@ void sim_plan_draw(struct sim_plan *plan, uint64_t chaos_ms, bool glacial)
     }
     if (!glacial && plan->fault_every_us / SIM_MS % 6 == 1) {
         draw_order(plan);
+    }
+    if (plan->weights[SIM_FAULT_WRONG_CLOCK] > 0) {
+        draw_wrong_clock(plan);
     }
     if (plan->spares > 0) {
         // A member that lost its disk and one that was removed are not told apart by the atlas.

@@ -40,6 +40,9 @@
     X(OPERATOR, "operator decided transactions")                                                   \
     X(DELETE_TOPIC, "topic deleted in one group")                                                  \
     X(NAMESERVER_OUTAGE, "all nameservers lost")                                                   \
+    X(WRONG_CLOCK, "one clock wrong")                                                              \
+    X(CRAWL_DISK, "disk crawls")                                                                   \
+    X(SLOW_DISKS, "all disks slowed")                                                              \
     X(KILL_CLIENT, "client killed")                                                                \
     X(PAUSE_CLIENT, "client paused")                                                               \
     X(KILL_NAMESERVER, "nameserver killed")
@@ -95,6 +98,7 @@ struct sim_plan {
     uint64_t trouble_us;          /* How long most troubles last. */
     uint32_t relapse_of;          /* One restart in so many is cut short by a power cut; 0: none. */
     bool lasting_fault;           /* Before the chaos, a node has one until all groups go on. */
+    uint32_t wrong_clock_node;    /* The only node that SIM_FAULT_WRONG_CLOCK strikes. */
     bool bare_majority;           /* Heal no more than that. */
 };
 

@@ -1,7 +1,6 @@
 #include "tests/sim/cluster/sim_progress.h"
 
-#include "broker/core/broker.h"
-#include "raft-glue/replica_host.h"
+#include "broker/host/group_internal.h"
 #include "tests/sim/cluster/sim_atlas.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/os/sim_world.h"
@@ -12,6 +11,9 @@ enum {
     LOOK_US = 250 * SIM_MS,
     SILENT_FAILURE_MAX_US = 6 * SIM_SECOND,
     FAILOVER_MAX_US = 15 * SIM_SECOND,
+    CRAWL_US = 1200 * SIM_MS, /* Half as much again is still no hang. */
+    EQUALLY_SLOW_US = 400 * SIM_MS,
+    EQUALLY_SLOW_FOR_US = 5 * SIM_SECOND,
     OPERATOR_US = 40 * SIM_SECOND, /* Longer than a stalled disk takes. */
 };
 
@@ -81,12 +83,13 @@ void progress_run_until(uint64_t until_us)
     }
 }
 
-enum lasting_fault { DISK_HANGS, NODE_DOWN, NODE_ISOLATED };
+enum lasting_fault { DISK_HANGS, NODE_DOWN, NODE_ISOLATED, DISK_CRAWLS, DISKS_SLOW };
 
 static void set_fault(size_t node, enum lasting_fault fault, bool on)
 {
     struct sim_host *host = sim_node_host(node);
     host->disk_faults.hangs = on && fault == DISK_HANGS;
+    host->disk_faults.sync_us = on && fault == DISK_CRAWLS ? CRAWL_US : progress.plan->sync_us;
     sim_node_want(node, !on || fault != NODE_DOWN);
     if (on && fault == NODE_DOWN && host->process != NULL) {
         sim_process_kill(host->process, SIM_POWER_CUT);
@@ -118,6 +121,28 @@ static bool commits_beyond(size_t group, uint64_t index)
     return view.applied_index > index;
 }
 
+/* Disks that slow down together give no replica a reason to decline leadership. */
+static void check_equally_slow(void)
+{
+    for (size_t node = 0; node < sim_node_count(); node++) {
+        sim_node_host(node)->disk_faults.sync_us = EQUALLY_SLOW_US;
+    }
+    for (uint64_t end = sim_now_us() + EQUALLY_SLOW_FOR_US; sim_now_us() < end;) {
+        progress_run_until(sim_now_us() + LOOK_US);
+        for (size_t i = 0; i < progress.plan->nodes * sim_group_count(); i++) {
+            struct broker *broker = sim_node_broker(i / sim_group_count(), i % sim_group_count());
+            if (broker != NULL &&
+                CONTAINER_OF(broker, struct group_host, broker)->faults.disk.slow) {
+                sim_violation("equal disks", "%s blames its disk on node %" PRIu64,
+                              broker->group->name.text, broker->self->id);
+            }
+        }
+    }
+    for (size_t node = 0; node < sim_node_count(); node++) {
+        sim_node_host(node)->disk_faults.sync_us = progress.plan->sync_us;
+    }
+}
+
 void progress_check_minority(void)
 {
     uint64_t last[SIM_GROUPS_MAX] = {0};
@@ -131,16 +156,22 @@ void progress_check_minority(void)
             last[group] = view.last_index > last[group] ? view.last_index : last[group];
         }
     }
-    static const enum lasting_fault faults[] = {DISK_HANGS, DISK_HANGS, NODE_DOWN, NODE_ISOLATED};
-    enum lasting_fault fault = faults[sim_draw(SIM_FAULT, 4)];
+    static const enum lasting_fault faults[] = {DISK_HANGS,    DISK_HANGS,  NODE_DOWN,
+                                                NODE_ISOLATED, DISK_CRAWLS, DISKS_SLOW};
+    enum lasting_fault fault = faults[sim_draw(SIM_FAULT, sizeof faults / sizeof faults[0])];
+    if (fault == DISKS_SLOW) {
+        check_equally_slow();
+        return;
+    }
     size_t victim = (size_t)sim_group_leader(0);
     uint64_t deadline = sim_now_us() + FAILOVER_MAX_US * progress.plan->scale;
     sim_trace(sim_node_host(victim)->name, "gets a lasting fault", fault, 0);
     set_fault(victim, fault, true);
     for (size_t group = 0; group < sim_group_count(); group++) {
-        while (!commits_beyond(group, last[group] + 2)) {
+        while (!commits_beyond(group, last[group] + 2) ||
+               (fault == DISK_CRAWLS && sim_group_leader(group) == (int)victim)) {
             if (sim_now_us() > deadline) {
-                sim_violation("minority fault", "%s commits nothing while %s has fault %d",
+                sim_violation("minority fault", "%s is held up while %s has fault %d",
                               sim_group_name(group), sim_node_host(victim)->name, (int)fault);
             }
             progress_run_until(sim_now_us() + LOOK_US * progress.plan->scale);

@@ -6,6 +6,7 @@
 #include "tests/sim/cluster/sim_faults.h"
 #include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_order.h"
+#include "tests/sim/cluster/sim_policy.h"
 #include "tests/sim/cluster/sim_progress.h"
 #include "tests/sim/cluster/sim_twins.h"
 #include "tests/sim/cluster/sim_watch.h"
@@ -139,6 +140,7 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     sim_network_open(&plan.network);
     sim_watch_open(plan.cache_size);
     ledger_open(plan.check_max);
+    policy_open();
     bank_open();
     sim_twins_open();
     order_open();
@@ -165,6 +167,7 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     sim_clients_close();
     sim_nodes_close();
     sim_audit_close();
+    policy_close();
     bank_close();
     ledger_close();
     sim_network_close();

@@ -159,6 +159,11 @@ uint64_t sim_host_when(const struct sim_host *host, uint64_t monotonic_us)
     return clock->since_us + (ahead * 1000000 + clock->rate_ppm - 1) / clock->rate_ppm;
 }
 
+uint64_t sim_true_wall_us(void)
+{
+    return (uint64_t)EPOCH_S * SIM_SECOND + sim_now_us();
+}
+
 uint64_t sim_host_wall_us(const struct sim_host *host)
 {
     const struct sim_clock *clock = &host->clock;

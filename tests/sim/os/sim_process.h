@@ -117,6 +117,8 @@ void sim_process_pause(struct sim_process *process, uint64_t until_us);
 struct sim_process *sim_process_current(void);
 void sim_process_switch(struct sim_process *process);
 
+/* What a right wall clock says. */
+uint64_t sim_true_wall_us(void);
 uint64_t sim_host_monotonic_us(const struct sim_host *host);
 uint64_t sim_host_wall_us(const struct sim_host *host);
 /* World's time at which the host's monotonic clock says `monotonic_us`, if it goes on as it does.

@@ -345,7 +345,7 @@ enum status kv_open_rocksdb(const char *path, size_t cache_size, struct kv **out
     (void)cache_size;
     struct sim_store *store = sim_host_store(host(), path);
     if (store->kv != NULL && kv_damaged(store->kv)) {
-        *error = mem_copy_text(slice_text("damage was found in it"));
+        *error = mem_copy_text(slice_text("it was found corrupt"));
         return STATUS_CORRUPT;
     }
     if (store->kv == NULL) {
