@@ -4,7 +4,7 @@ import ctypes
 import mmap
 import os
 
-from cluster import BINARIES, Cluster
+from cluster import BINARIES, Cluster, wait_for
 
 LIBRARY = os.environ.get("RAFTMQ_STORE_FAULTS_LIBRARY") or os.path.abspath(
     os.path.join(BINARIES, "..", "tests", "libraftmq_store_faults.so"))
@@ -15,8 +15,8 @@ class StoreFaults(ctypes.Structure):
 
     _fields_ = [(name, ctypes.c_uint64) for name in (
         "table_delay_ms", "bad_inode", "store_error", "nowait_zero", "hold_log_reads", "capacity",
-        "reserved", "foreign", "hold_table_writes", "hold_syncs", "table_reads",
-        "loop_table_reads", "held_reads")]
+        "reserved", "foreign", "hold_table_writes", "hold_syncs", "sync_delay_ms",
+        "clock_offset_s", "table_reads", "loop_table_reads", "held_reads")]
 
     @classmethod
     def at(cls, path):
@@ -57,6 +57,14 @@ class FaultyCluster(Cluster):
     def field(self, node, name):
         """Of broker-a's status on a node; 0 if the node does not respond or has no such field."""
         return (self.status(node, "broker-a") or {}).get(name, 0)
+
+    def wait_for_status(self, *texts):
+        """Until `raftmq cluster status` prints all of these."""
+        def printed():
+            status = self.cli("cluster", "status", expect=None)
+            return all(text in status for text in texts)
+
+        wait_for(f"the status to say {texts}", printed, 60)
 
 
 def flip_byte(path, offset):

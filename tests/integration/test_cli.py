@@ -165,7 +165,7 @@ class Degraded(unittest.TestCase):
             cluster.kill(2)
             wait_for("the nameserver to forget it",
                      lambda: cluster.routed_leader("broker-x") is None)
-            self.assertIn("no replica answers", cluster.cli("cluster", "status", expect=DEGRADED))
+            self.assertIn("no replica responds", cluster.cli("cluster", "status", expect=DEGRADED))
             self.assertRegex(cluster.cli("leader", "show"), r"broker-x .*no replica answers")
             self.assertRegex(cluster.cli("node", "list"), r"broker-x .*no replica answers")
             for verb, advice in (("create", "create the topic again"), ("delete", "delete it again")):

@@ -162,7 +162,7 @@ class Copies(unittest.TestCase):
             cluster.kill(node)
             cluster.start(node)
             self.wait_whole(cluster, node)
-            self.assertIn("going on with an interrupted copy", cluster.log(node))
+            self.assertIn("resuming an interrupted resync", cluster.log(node))
             self.assertFalse(os.path.exists(data(cluster, node, "copy")))
             self.check_everywhere(cluster, [bytes([i]) * MIB for i in range(96)])
 

@@ -73,7 +73,7 @@ class FullDisk(unittest.TestCase):
                     connection.send(send_fields("T", 0, {}), b"taken elsewhere")
                     self.assertIn("disk nearly full", cluster.log(1))
                     os.remove(ballast)
-                    wait_for("room again", lambda: "disk has room again" in cluster.log(1))
+                    wait_for("room again", lambda: "disk has free space again" in cluster.log(1))
 
 
 class BrimfulDisk(unittest.TestCase):
@@ -110,7 +110,7 @@ class BrimfulDisk(unittest.TestCase):
         self.assertEqual(bodies, [f"U{i}".encode() for i in range(20)])
         os.remove(ballast)
         wait_for("sends to be taken again", lambda: not self.is_refused(connection))
-        wait_for("the store to have room", lambda: "store has room again" in cluster.log(1))
+        wait_for("the store to have room", lambda: "store has free space again" in cluster.log(1))
 
     def test_old_messages_make_room_for_new_ones(self):
         """Twice what the disk holds is sent to it."""

@@ -128,3 +128,54 @@ class Relocation(unittest.TestCase):
                     "commitLogOffset": str(position), "commitOrRollback": "8"})
                 found = wait_for("the commit", lambda: read_queue(connection, "Later", 0))
                 self.assertEqual([(m.body, m.prepared) for m in found], [(b"parked", position)])
+
+
+class Pins(unittest.TestCase):
+    """Messages whose bodies lie at the front of the log, when the disks pass the ratio."""
+
+    def pass_the_ratio(self, cluster):
+        """By less than a segment."""
+        used = max(cluster.field(node, "diskUsedBytes") for node in cluster.nodes)
+        for disk in cluster.disks.values():
+            disk.foreign = 85 * GIB // 10 - used + 32 * MIB
+
+    def fire_late(self, cluster):
+        """Delivers a message of segment 0 in segment 5."""
+        with cluster.connect(GROUP) as connection:
+            half = connection.send({**send_fields("Later", 0, {
+                "TRAN_MSG": "true", "PGROUP": "P", "UNIQ_KEY": "B2", "TIMER_DELAY_MS": 1}),
+                "f": "4"}, b"x").fields
+            fill(cluster, 84)
+            connection.invoke(37, {
+                "producerGroup": "P", "tranStateTableOffset": half["queueOffset"],
+                "commitLogOffset": str(message_position(half["msgId"])), "commitOrRollback": "8"})
+            wait_for("the message", lambda: read_queue(connection, "Later", 0))
+        wait_for("the disks to be measured", lambda: all(
+            cluster.field(node, "diskUsedBytes") > 6 * 64 * MIB for node in cluster.nodes))
+
+    def test_a_message_that_became_visible_late_costs_no_other_message(self):
+        with sized_cluster(10 * GIB) as cluster:
+            cluster.wait_ready()
+            self.fire_late(cluster)
+            self.pass_the_ratio(cluster)
+            wait_for("the first segment to go", lambda: cluster.field(1, "logFirstPosition"), 60)
+            for disk in cluster.disks.values():
+                disk.foreign = 0
+            self.assertLessEqual(deleted(cluster), 3 * 16)
+            cluster.restart()
+            with cluster.connect(GROUP) as connection:
+                self.assertEqual([m.body for m in read_queue(connection, "Later", 0)], [b"x"])
+
+    def test_a_backlog_of_delayed_messages_does_not_stop_early_deletion(self):
+        with sized_cluster(10 * GIB) as cluster:
+            cluster.wait_ready()
+            with cluster.open(cluster.address(1, GROUP), 60) as connection:
+                for _ in range(by_tier(20, 52)):
+                    connection.send(send_fields("Later", 0, {"TIMER_DELAY_SEC": 86400}),
+                                    bytes(4_000_000))
+            fill(cluster, by_tier(64, 200))
+            wait_for("the disks to be measured", lambda: all(
+                cluster.field(node, "diskUsedBytes") > 6 * 64 * MIB for node in cluster.nodes))
+            self.pass_the_ratio(cluster)
+            wait_for("early deletion", lambda: deleted(cluster), 60)
+            self.assertEqual(cluster.field(1, "counters")["delayedWaiting"], by_tier(20, 52))

@@ -8,6 +8,7 @@ from cluster import Cluster
 from remoting import RESPONSE, Connection, encode
 
 CREATE_TOPIC_LIST = 18
+CLUSTER_INFO = 106
 
 
 class Accepted(Connection):
@@ -17,7 +18,8 @@ class Accepted(Connection):
         self.socket.settimeout(60)
 
     def acknowledge(self, request):
-        self.send_raw(encode(0, {}, opaque=request.opaque, flag=RESPONSE))
+        body = b'{"brokerAddrTable":{}}' if request.code == CLUSTER_INFO else b""
+        self.send_raw(encode(0, {}, body, opaque=request.opaque, flag=RESPONSE))
 
 
 class SlowNameserver(unittest.TestCase):

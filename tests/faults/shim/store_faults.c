@@ -1,5 +1,6 @@
 /* libraftmq_store_faults.so: preloaded into a broker, it makes reads slow or failing, puts a quota
- * on the store and gives the disk a size. It also works beside a sanitizer and the power-cut shim.
+ * on the store, gives the disk a size and sets the wall clock off. It also works beside a sanitizer
+ * and the power-cut shim.
  *
  * RAFTMQ_STORE_FAULTS names the control file, which tests/integration/store_faults.py changes while
  * the process runs; RAFTMQ_FAULT_ROOT names the data directory. */
@@ -16,6 +17,7 @@
 #include <sys/mman.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
 #define EXPORTED __attribute__((visibility("default")))
@@ -36,6 +38,8 @@ struct control {
     uint64_t foreign;        /* and used by other files. */
     uint64_t hold_table_writes;
     uint64_t hold_syncs;
+    uint64_t sync_delay_ms;
+    uint64_t clock_offset_s;      /* Two's complement. */
     _Atomic uint64_t table_reads; /* Counters, while the fault is on. */
     _Atomic uint64_t loop_table_reads;
     _Atomic uint64_t held_reads;
@@ -137,7 +141,18 @@ EXPORTED int fdatasync(int fd)
     while (control->hold_syncs != 0) {
         usleep(10000);
     }
+    if (control->sync_delay_ms != 0) {
+        usleep((useconds_t)control->sync_delay_ms * 1000);
+    }
     return original(fd);
+}
+
+EXPORTED int clock_gettime(clockid_t id, struct timespec *now)
+{
+    ORIGINAL(clock_gettime)
+    int result = original(id, now);
+    now->tv_sec += id == CLOCK_REALTIME ? (time_t)control->clock_offset_s : 0;
+    return result;
 }
 
 static int add_size(const char *path, const struct stat *about, int type)

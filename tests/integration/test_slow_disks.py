@@ -1,0 +1,42 @@
+"""A leader whose disk is much slower than the others' hands over; equal disks change nothing."""
+
+import unittest
+
+from cluster import wait_for
+from remoting import send_fields
+from store_faults import FaultyCluster
+
+GROUP = "broker-a"
+STEADY = {"electionTimeoutMs": 1000}
+
+
+def send(cluster, node):
+    with cluster.open(cluster.address(node, GROUP), 30) as connection:
+        return connection.invoke(310, send_fields("T", 0, {}), b"x", expect=None).code == 0
+
+
+class SlowDisks(unittest.TestCase):
+    def test_leadership_leaves_a_slow_disk_and_returns_when_it_is_fast_again(self):
+        with FaultyCluster(settings=STEADY) as cluster:
+            cluster.wait_ready()
+            cluster.disks[1].sync_delay_ms = 1800
+            wait_for("another leader", lambda: send(cluster, 1) and cluster.leader(GROUP) in (2, 3))
+            cluster.wait_for_status("disk slow")
+            wait_for("the reason", lambda: cluster.field(1, "elections")[0]["reason"] == "diskSlow")
+            cluster.disks[1].sync_delay_ms = 0
+            wait_for("node 1 to lead again", lambda: cluster.leader(GROUP) == 1, 60)
+
+    def test_slow_followers_and_equally_slow_disks_cause_no_election(self):
+        with FaultyCluster(groups=1, settings=STEADY) as cluster:
+            cluster.wait_ready()
+            term = cluster.field(1, "term")
+            cluster.disks[3].sync_delay_ms = 400
+            wait_for("the cause", lambda: send(cluster, 1) and
+                     cluster.field(3, "fault") == "disk slow")
+            for disk in cluster.disks.values():
+                disk.sync_delay_ms = 400
+            for _ in range(10):
+                self.assertTrue(send(cluster, 1))
+            self.assertEqual((cluster.leader(GROUP), cluster.field(1, "term")), (1, term))
+            wait_for("no replica to be blamed",
+                     lambda: not any(cluster.field(node, "fault") for node in cluster.nodes))
