@@ -114,6 +114,15 @@ static void on_looked_up(struct broker *broker, void *context, enum status statu
     }
 }
 
+/* The message is not waiting. If its time is still to come, it cannot have fired. A time beyond the
+ * longest delay was issued by no broker, and proves nothing. */
+static bool gone_before_its_time(const struct broker *broker, const struct recalling *recalling)
+{
+    uint64_t now_ms = machine_clock_ms(broker->machine);
+    return now_ms < recalling->deliver_ms && recalling->deliver_ms - now_ms <= DELAY_MAX_MS &&
+           machine_delayed_find(broker->machine, recalling->position) == NULL;
+}
+
 static void on_recalled(struct broker *broker, const struct waiter *waiter,
                         const struct operation *operation, const struct operation_result *result)
 {
@@ -121,8 +130,7 @@ static void on_recalled(struct broker *broker, const struct waiter *waiter,
     (void)operation;
     if (result->status != STATUS_NOT_FOUND) {
         respond(broker, recalling, result->status);
-    } else if (machine_clock_ms(broker->machine) >= recalling->deliver_ms ||
-               machine_delayed_find(broker->machine, recalling->position) != NULL) {
+    } else if (!gone_before_its_time(broker, recalling)) {
         respond(broker, recalling, STATUS_RECALL_REFUSED); // Fired, or another message.
     } else {
         // The handle's time is not enough: that of a deduplicated send is later than the true one.

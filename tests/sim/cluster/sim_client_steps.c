@@ -160,6 +160,11 @@ static void recall(struct sim_client *client, const struct raftmq_send_result *r
         }
         raftmq_response_free(response);
     }
+    // Again, by the true handle: the broker must tell a recalled message from one that has fired.
+    if (result->recall_handle[0] != '\0' &&
+        raftmq_recall(client->raftmq, "later", result->recall_handle, 0, &error) == RAFTMQ_OK) {
+        ledger_recalled(group_named(result->broker), position);
+    }
     buf_close(&begun);
     buf_close(&handle);
 }

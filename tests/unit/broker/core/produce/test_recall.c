@@ -158,15 +158,15 @@ static void what_is_recalled_in_time_is_never_seen(void **state)
     assert_int_equal(visible(world), 0);
 }
 
-/* The handle with this key and a time far ahead. */
+/* The handle with this key and a time that is an hour later. */
 static const char *forge(const char *text, const char *key, struct buf *out)
 {
     struct buf scratch = {0};
     struct buf begun = {0};
     struct recall_handle handle;
     assert_true(recall_handle_parse(slice_text(text), &scratch, &handle));
-    assert_true(
-        recall_handle_begin(handle.topic, handle.broker, 9999999999999, slice_text(key), &begun));
+    assert_true(recall_handle_begin(handle.topic, handle.broker, handle.deliver_ms + 3600000,
+                                    slice_text(key), &begun));
     buf_clear(out);
     recall_handle_end(buf_slice(&begun), handle.position, out);
     buf_close(&scratch);
@@ -186,6 +186,8 @@ static void what_has_fired_or_is_anothers_stays(void **state)
     base64url_append(&forged, slice_text("v1 T broker-b 1999999999999 U1.597"));
     assert_int_equal(recall(world->pipe, "T", buf_text(&forged)), 604);
     buf_clear(&forged);
+    base64url_append(&forged, slice_text("v1 T broker-a 9999999999999 U2.597"));
+    assert_int_equal(recall(world->pipe, "T", buf_text(&forged)), 604);
     assert_int_equal(recall(world->pipe, "T", forge(world->handle, "U2", &forged)), 604);
     buf_clear(&forged);
     base64url_append(&forged, slice_text("v1 T broker-a 9999999999999 .597"));
