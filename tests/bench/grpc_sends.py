@@ -4,7 +4,7 @@
     unshare -n sh -c 'ip link set lo up; RAFTMQ_BIN=build/release/bin tests/bench/grpc_sends.py'
 
 Apache's proxy listens on all interfaces, hence the network namespace. Before that, run
-tests/interop/grpc/build with and without the argument `proxy`.
+tests/interop/grpc/build.
 """
 
 import argparse

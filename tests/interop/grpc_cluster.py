@@ -20,7 +20,7 @@ from secured import SecuredCluster  # noqa: E402
 BUILT = Path(os.environ.get("RAFTMQ_INTEROP", HERE.parents[1] / "build/interop"))
 PYTHON = BUILT / "grpc-python/bin/python"
 SDKS = {"java": "rocketmq-client-java 5.2.2", "python": "rocketmq-python-client 5.1.2",
-        "node": "rocketmq-client-nodejs 1.0.8"}
+        "node": "rocketmq-client-nodejs 1.0.8", "go": "rocketmq-clients/golang 5.1.4"}
 QUICK_JVM = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 
 
@@ -91,6 +91,7 @@ class Sdk:
             "java": ["java", *jvm, f"-Duser.home={home}", "-cp", f"{jars}:{jars}/lib/*",
                      "SdkAgent"],
             "python": [PYTHON, HERE / "grpc/sdk_agent.py"],
+            "go": [BUILT / "grpc-go/agent"],
             "node": ["node", HERE / "grpc/sdk_agent.js"]}[name]
         with Path(home, f"sdk-{name}.log").open("ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,

@@ -11,7 +11,7 @@ FEATURES = ("normal, FIFO, delayed and transactional messages", "recall of a del
 HEAD = """
 ## gRPC SDKs
 
-See [grpc.md](grpc.md). Java is tested over TLS, the others in cleartext.
+See [grpc.md](grpc.md). Java and Go are tested over TLS, the others in cleartext.
 `tests/run --long` repeats this without credentials.
 
 """
@@ -27,7 +27,10 @@ Each SDK has failover limits of its own:
   then that producer gets no transaction checks.
 - **Node.js** hangs at startup with several addresses, so it needs a load balancer. It does not
   retry a half message. It also rejects a gRPC message above 4 MiB, so keep bodies a little
-  below that."""
+  below that.
+- **Go** takes several addresses and reconnects to another. It reopens a lost Telemetry stream only
+  every five minutes, also after a planned restart. Until then that producer gets no transaction
+  checks: its undecided transactions wait without using attempts, or another producer gets them."""
 
 
 def grpc_section(noted):

@@ -20,7 +20,7 @@ from grpc_cluster import (
 )
 
 # isort: split
-from cluster import wait_for
+from cluster import BINARIES, wait_for
 from secured import secret_of
 from test_everyday_cli import Dev
 from tier import by_tier, long_only
@@ -48,6 +48,9 @@ class Matrix:
 
     def test_node(self):
         self.check("node", self.cluster.endpoints(2))
+
+    def test_go(self):
+        self.check("go", self.cluster.endpoints())
 
     def check(self, name, endpoints):
         require(name)
@@ -133,6 +136,21 @@ class Python(unittest.TestCase):
             self.assertEqual(self.python(example, endpoints), "received: order-1 is paid\n")
         manual = (HERE.parents[1] / "docs/grpc.md").read_text()
         self.assertIn(re.search(r"```python\n(.*?)```", manual, re.S)[1], example.read_text())
+
+    def test_the_manual_on_a_secured_cluster(self):
+        manual = (HERE.parents[1] / "docs/grpc.md").read_text()
+        script = re.search(r"```sh\n(.*?)```", manual, re.S)[1]
+        with SecuredGrpcCluster() as cluster:
+            cluster.wait_ready()
+            script = re.sub(r"python3 (\S+) '.*'",
+                            rf"{PYTHON} {HERE.parents[1]}/\1 '{cluster.endpoints()}'", script)
+            done = subprocess.run(
+                ["sh", "-ec", script], cwd=self.home, capture_output=True, text=True, timeout=300,
+                check=False, env=sdk_environment(self.home) | {
+                    "PATH": f"{os.path.abspath(BINARIES)}:{os.environ['PATH']}",
+                    "NAMESRV_ADDR": cluster.namesrv,
+                    "RAFTMQ_CREDENTIALS_FILE": cluster.credentials("admin")})
+            self.assertIn("received: order-1 is paid\n", done.stdout, done.stderr)
 
 
 class Failover(unittest.TestCase):

@@ -1,5 +1,6 @@
 """Sends a transactional message over gRPC and receives it. See docs/grpc.md."""
 
+import os
 import sys
 
 import rocketmq as mq
@@ -18,7 +19,10 @@ class Checker(mq.TransactionChecker):  # type: ignore[misc]
 
 
 endpoints = sys.argv[1] if len(sys.argv) > 1 else "127.0.0.1:8081"
-configuration = mq.ClientConfiguration(endpoints, mq.Credentials(), request_timeout=10)
+# Empty credentials suit an open cluster, such as that of `raftmq dev`.
+credentials = mq.Credentials(os.environ.get("RAFTMQ_ACCESS_KEY", ""),
+                             os.environ.get("RAFTMQ_SECRET_KEY", ""))
+configuration = mq.ClientConfiguration(endpoints, credentials, request_timeout=10)
 producer = mq.Producer(configuration, ["Orders"], checker=Checker())
 producer.startup()
 

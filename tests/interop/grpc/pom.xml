@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Only fetches jars: the Java gRPC SDK, or with -P proxy Apache's servers for the benchmark. -->
+<!-- Only fetches jars: the Java gRPC SDK, or with -P proxy Apache's servers. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>raftmq</groupId>
