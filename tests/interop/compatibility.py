@@ -16,6 +16,7 @@ import sys
 import unittest
 from pathlib import Path
 
+import grpc_differences
 from differences import INTENDED
 from features import CLIENTS, FEATURES
 from grpc_compatibility import grpc_section
@@ -48,6 +49,13 @@ DIFFERENCES = """
 `tests/interop/test_differential.py` sends the same seeded requests to Apache RocketMQ 5.3.3 and to raftmq, and compares
 the responses and the resulting state. It covers topics, groups, sends, transactions, pulls, pops, offsets and locks,
 and fails on any difference that is not listed here.
+
+"""
+
+GRPC_DIFFERENCES = """
+Over gRPC it compares raftmq with the proxy and two brokers of Apache RocketMQ 5.5.0. It covers routes, sends, receives,
+filters, retries, dead letters, delays, transactions, FIFO, retention, permissions, and topics and groups that exist on
+one broker only.
 
 """
 
@@ -101,10 +109,10 @@ def libraries(noted):
         yield row(name, word, word if transactions else "–")
 
 
-def differences():
+def differences(intended):
     yield row("Case", "Apache RocketMQ", "raftmq", "Reason")
     yield row(*["---"] * 4)
-    for each in INTENDED:
+    for each in intended:
         yield row(each.case, each.apache, each.raftmq, each.reason)
 
 
@@ -129,7 +137,8 @@ def page(noted, left):
         HEAD, "\n".join(clients([line for line in noted if isinstance(line, dict)], left)), "\n",
         grpc_section(noted), "\n",
         OTHERS, "\n".join(libraries(noted)), "\n",
-        DIFFERENCES, "\n".join(differences()), "\n",
+        DIFFERENCES, "\n".join(differences(INTENDED)), "\n",
+        GRPC_DIFFERENCES, "\n".join(differences(grpc_differences.INTENDED)), "\n",
         MQADMIN, "\n".join(mqadmin({tuple(line) for line in noted if isinstance(line, list)}, left)),
         "\n"])
 

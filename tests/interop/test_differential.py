@@ -1,7 +1,9 @@
 """Compares raftmq with Apache RocketMQ 5.3.3; differences.py lists what may differ."""
 
 import os
+import subprocess
 import sys
+import tempfile
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
@@ -9,6 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
 from apache import BROKER, Apache, is_built  # noqa: E402
 from cluster import Cluster  # noqa: E402
 from differences import INTENDED  # noqa: E402
+from grpc_cluster import BUILT, HERE, PYTHON, require, sdk_environment  # noqa: E402
 from operations import wait_for_level  # noqa: E402
 from remoting import Connection  # noqa: E402
 from sequences import Session, corner_steps, steps  # noqa: E402
@@ -44,3 +47,20 @@ class Differential(unittest.TestCase):
                 )
         if unlisted:
             self.fail("".join(f"\n{seen} at {tuple(step)}" for seen, step in unlisted.items()))
+
+
+class Grpc(unittest.TestCase):
+    """Against the proxy and two brokers of 5.5.0; grpc_differences.py lists what may differ."""
+
+    def test_every_difference_is_listed(self):
+        require("python")
+        if not (BUILT / "grpc-proxy/ready").exists():
+            self.skipTest("Apache's proxy could not be had")
+        # The proxy listens on all interfaces, and the JVMs' writes would stall a shared disk.
+        script = 'ip link set lo up; mount -t tmpfs none "$TMPDIR"; exec "$@"'
+        with tempfile.TemporaryDirectory() as home:
+            done = subprocess.run(
+                ["unshare", "--map-root-user", "--net", "--mount", "sh", "-ec", script, "sh",
+                 PYTHON, HERE / "grpc/differential.py"], capture_output=True, text=True,
+                env=sdk_environment(home) | {"TMPDIR": home}, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr + done.stdout)

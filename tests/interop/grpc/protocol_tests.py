@@ -94,12 +94,12 @@ class Client:
             "message_id": half.message_id, "transaction_id": half.transaction_id,
             **fields}).status.code
 
-    def telemetry(self, **settings):
+    def telemetry(self, seconds=60, **settings):
         """The stream stays open until it is cancelled."""
         def requests():
             yield service_pb2.TelemetryCommand(settings=settings)
             time.sleep(3600)
-        return self.stub.Telemetry(requests(), metadata=self.metadata, timeout=60)
+        return self.stub.Telemetry(requests(), metadata=self.metadata, timeout=seconds)
 
 
 class Http2:
