@@ -99,7 +99,7 @@ INTENDED = [
         [(f"assignment of route-write-only, orderly {orderly}", ("FORBIDDEN", []), ("OK", []))
          for orderly in (False, True)]),
     Difference(
-        "A handle, transaction id, filter or topic is wrong, a send is empty, or a group is disabled",
+        "A handle, transaction id, filter or topic is wrong; a send is empty; a group is disabled",
         f"mostly {INTERNAL}", "the code that names the cause",
         "SDKs retry an internal error in vain",
         [("send a topic that does not exist", "MESSAGE_PROPERTY_CONFLICT_WITH_TYPE",

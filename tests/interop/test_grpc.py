@@ -230,6 +230,27 @@ class Failover(unittest.TestCase):
               f"{len(sdk.events['failed'])} failed calls; "
               f"{stored.total() - len(stored)} duplicates from the SDK's retries")
 
+    def test_a_go_producer_without_its_stream_uses_up_no_checks(self):
+        require("go")
+        with GrpcCluster() as cluster, Sdk("go", cluster.directory) as first:
+            cluster.wait_ready()
+            cluster.create_topic("T")
+            first.run("connect", cluster.endpoints(1), TIMEOUT)
+            first.run("producer", "T")
+            self.assertEqual(cluster.stop(1), 0)
+            cluster.start(1)
+            cluster.wait_ready()
+            wait_for("a send", lambda: not first.attempt("send", "T", "orphan-commit"), 90)
+            (parked,) = wait_for("a parked transaction", lambda: [
+                row for row in transactions(cluster, "pending") if "parked" in row["why"]])
+            self.assertEqual(parked["attempts"], 0)
+            with Sdk("go", cluster.directory) as second:
+                second.run("connect", cluster.endpoints(2), TIMEOUT)
+                second.run("producer", "T")
+                wait_for("the check", lambda: not transactions(cluster, "pending"))
+            self.assertEqual([message.body for queue in cluster.stored("T").values()
+                              for message in queue], [b"orphan-commit"])
+
     @long_only
     def test_python_moves_to_another_node(self):
         require("python")

@@ -129,7 +129,7 @@ def round_trip(side):
         system.queue_offset == entry.offset)
     yield "send gzip", peer.attempt(peer.message(gzip.compress(b"packed"), body_encoding=pb.GZIP))
     yield "receive gzip", [
-        (gzip.decompress(m.body) if m.system_properties.body_encoding == pb.GZIP else m.body).decode()
+        gzip.decompress(m.body) if m.system_properties.body_encoding == pb.GZIP else m.body
         for m in peer.collect(1)]
     yield "send a batch", peer.attempt(peer.message(b"one"), peer.message(b"two"))
     yield "receive a batch", bodies(peer.drain(2))
@@ -359,7 +359,7 @@ def fewer_queues(side):
     peer.send()
     side.put_topic("shrinks", read=1, write=1)
     wait_for("the new route", lambda: len(peer.route()) == 2, PATIENCE)
-    yield "sends after queues were removed", sorted({peer.attempt(peer.message()) for _ in range(16)})
+    yield "sends after queues were removed", {peer.attempt(peer.message()) for _ in range(16)}
 
 
 def deleted_topic(side):

@@ -1,7 +1,6 @@
 """One of the two systems of the gRPC differential test, as its cases see it."""
 
 import json
-import os
 import time
 
 import grpc
@@ -16,7 +15,7 @@ from remoting import send_fields
 BROKERS = ("broker-a", "broker-b")
 UPDATE_TOPIC, UPDATE_GROUP, DELETE_TOPIC, DELETE_ROUTE, MIN_OFFSET = 17, 200, 215, 216, 31
 READ, WRITE = 4, 2
-PATIENCE = int(os.environ.get("RAFTMQ_PATIENCE", "90"))  # Seconds that a case waits for something that must happen.
+PATIENCE = 90  # Seconds that a case waits for something that must happen.
 
 
 def name_of(status):
@@ -60,7 +59,8 @@ class Peer(Client):
     def declare(self, **settings):
         """Returns the server's settings. The stream stays open."""
         self.stream = self.telemetry(
-            seconds=4 * PATIENCE, access_point=self.access_point, request_timeout={"seconds": 3}, **settings)
+            4 * PATIENCE, access_point=self.access_point, request_timeout={"seconds": 3},
+            **settings)
         return next(self.stream).settings
 
     def subscribe(self):
