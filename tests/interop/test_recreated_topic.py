@@ -17,8 +17,8 @@ class RecreatedTopic(unittest.TestCase):
         self.check("5.3.3")
 
     @long_only
-    def test_java_494(self):
-        self.check("4.9.4")
+    def test_java_498(self):
+        self.check("4.9.8")
 
     def check(self, version):
         if not java_built(version):
