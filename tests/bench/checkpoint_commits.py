@@ -18,7 +18,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
 
-from checkpoints import commit_frames, store_halves, wait_decided
+from checkpoints import commit_frames, connect_leaders, store_halves, wait_decided
 from secured import SecuredCluster
 
 
@@ -26,7 +26,7 @@ def measure(count):
     with SecuredCluster() as cluster, contextlib.ExitStack() as stack:
         cluster.wait_ready()
         cluster.create_topic("T", 1)
-        connections = [stack.enter_context(cluster.connect(group)) for group in cluster.group_names]
+        connections = connect_leaders(cluster, stack)
         keys = [f"{number:032X}" for number in range(count)]
         frames = [commit_frames(connection, store_halves(connection, "T", keys[place::3]))
                   for place, connection in enumerate(connections)]

@@ -13,6 +13,16 @@ def signed(connection, fields, body=b""):
     return connection.sign(fields, body) if hasattr(connection, "sign") else fields
 
 
+def connect_leaders(cluster, stack):
+    """One connection to each group. A broker closes one that does not authenticate soon."""
+    connections = []
+    for group in cluster.group_names:
+        address = cluster.address(cluster.wait_leader(group), group)
+        connections.append(stack.enter_context(cluster.open(address, 60)))
+        connections[-1].invoke(7100)
+    return connections
+
+
 def store_halves(connection, topic, keys):
     """Each key is also its body. Returns the fields of each commit."""
     commits = []

@@ -8,7 +8,7 @@ import socket
 import threading
 import unittest
 
-from checkpoints import commit_frames, store_halves, wait_decided
+from checkpoints import commit_frames, connect_leaders, store_halves, wait_decided
 from cluster import Cluster, wait_for
 from operations import call, end, send_half
 from remoting import RESPONSE, Connection, encode, read_queue
@@ -226,9 +226,7 @@ class Floods(unittest.TestCase):
         with SecuredCluster(settings=settings) as cluster, contextlib.ExitStack() as stack:
             cluster.wait_ready()
             cluster.create_topic("T", 1)
-            leaders = [cluster.address(cluster.wait_leader(group), group)
-                       for group in cluster.group_names]
-            connections = [stack.enter_context(cluster.open(leader, 60)) for leader in leaders]
+            connections = connect_leaders(cluster, stack)
             keys = [f"{number:032X}" for number in range(count)]
             # Every tenth record of a group has a twin in the next one.
             commits = [commit_frames(connection, store_halves(
