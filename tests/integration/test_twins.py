@@ -104,14 +104,33 @@ class Twins(OneCluster):
             self.cluster.node_settings[node] = {"groups": groups}
             self.cluster.start(node)
 
-    def test_waiting_for_an_unreachable_group_survives_restarts(self):
-        self.store(A, C)
-        self.end(C)
+    def lose_group_c(self):
         self.restart(f"{A};{B}")
         self.cluster.kill(1)
         del self.cluster.node_settings[1]
         self.cluster.start(1)  # It leads broker-a, and is the only replica of broker-c.
         wait_for("node 1 to lead", lambda: self.cluster.leader(A) == 1)
+
+    def test_a_claim_that_loses_its_topic_is_listed_and_goes_on_with_it(self):
+        self.store(A, B)
+        self.lose_group_c()
+        self.end(A, check=True)
+        wait_for("the claim", lambda: self.shown(B)["duplicate"])
+        with self.cluster.connect(A) as connection:
+            call(connection, 215, topic=self.topic)
+        self.restart(f"{A};{B};{C}")
+        self.cluster.wait_ready()
+        wait_for("the expiry", lambda: self.shown(A)["state"] == "expired")
+        self.assertRegex(self.cluster.cli("txn", "show", self.name(A)),
+                         "(?s)its topic was deleted.*body +body")
+        self.assertIn("wait for an operator", self.cluster.cli("cluster", "status", expect=None))
+        self.cluster.create_topic(self.topic, 1)
+        self.assertEqual(self.visible(), [A])
+
+    def test_waiting_for_an_unreachable_group_survives_restarts(self):
+        self.store(A, C)
+        self.end(C)
+        self.lose_group_c()
         self.end(A, check=True)
         wait_for("the reason", lambda: f"broker group {C}" in self.shown(A)["why"])
         self.assertIn(f"broker group {C}", self.cluster.cli("txn", "list", "--broker", A))
