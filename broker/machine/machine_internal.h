@@ -573,6 +573,8 @@ bool delayed_has_room(const struct machine *machine);
 /* Into the schedule. */
 void delayed_add(struct machine *machine, struct topic *topic, int32_t queue_id,
                  const struct hidden_message *message, uint64_t due_ms);
+/* It is due now, in queue 0 of another topic. */
+void delayed_redirect(struct machine *machine, struct delayed *delayed, struct topic *topic);
 /* A topic goes: so do its messages, visible or not. */
 void delayed_topic_deleted(struct machine *machine, const struct topic *topic);
 enum status delayed_load(struct machine *machine, struct slice key, struct slice value);

@@ -3,6 +3,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/read/reader.h"
+#include "broker/machine/feature.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
@@ -436,6 +437,11 @@ const char *checker_reason(const struct checker *checker, const struct transacti
     case TRANSACTION_COMMITTED:
         if (machine_delayed_find(broker->machine, transaction->position) != NULL) {
             return "committed, and not yet visible: its delay has begun";
+        }
+        if (transaction->topic == NULL && transaction->delay.ms != 0 &&
+            machine_feature_level(broker->machine) >= FEATURE_LEVEL_3) {
+            return "committed, and its topic was deleted; if its delay was still running, the "
+                   "message is in " TOPIC_CHECK_MAX;
         }
         return transaction->settled_by_hand ? "committed by an operator" : "committed";
     case TRANSACTION_ROLLED_BACK:

@@ -219,6 +219,20 @@ static void delayed_free(struct machine *machine, struct delayed *delayed)
     free(delayed);
 }
 
+void delayed_redirect(struct machine *machine, struct delayed *delayed, struct topic *topic)
+{
+    ASSERT(topic->queue_count > 0);
+    delayed->topic = topic;
+    delayed->queue_id = 0;
+    delayed->key_count = 0; // Its keys are hashed for the topic that it leaves.
+    heap_remove(&machine->schedule, &delayed->due);
+    heap_put(&machine->schedule, &delayed->due, machine->meta.clock_ms, delayed->position);
+    if (!list_linked(&delayed->dirty)) {
+        list_append(&machine->delayed_dirty, &delayed->dirty);
+        machine->dirty_size += DELAYED_DIRTY_SIZE;
+    }
+}
+
 void delayed_topic_deleted(struct machine *machine, const struct topic *topic)
 {
     MAP_FOREACH(node, &machine->delayed)

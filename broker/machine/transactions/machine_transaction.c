@@ -377,9 +377,7 @@ void apply_expire(struct machine *machine, const struct operation *operation,
     result->transaction.queue_offset = transaction->visible_offset;
 }
 
-/* Give it up for now, and show it to whoever looks after such messages. */
-static void expire(struct machine *machine, struct transaction *transaction, bool age,
-                   uint64_t position)
+static struct topic *expired_topic_get(struct machine *machine)
 {
     struct topic *topic = topic_find(machine, slice_text(TOPIC_CHECK_EXPIRED));
     if (topic == NULL) {
@@ -392,6 +390,14 @@ static void expire(struct machine *machine, struct transaction *transaction, boo
         transactions_topic_created(machine, topic);
     }
     topic_queues_grow(machine, topic, 1);
+    return topic;
+}
+
+/* Give it up for now, and show it to whoever looks after such messages. */
+static void expire(struct machine *machine, struct transaction *transaction, bool age,
+                   uint64_t position)
+{
+    struct topic *topic = expired_topic_get(machine);
     struct hidden_message message = hidden_of(transaction);
     message.key_count = 0; // Found by key where it belongs, or not at all.
     message_show(machine, &topic->queues[0], &message, position);
@@ -448,8 +454,26 @@ void transactions_forget(struct machine *machine)
     }
 }
 
+/* A commit whose delay is running was never visible, and twins in groups that keep the topic may
+ * have given way to it. So its message goes where expired ones go. */
+static void rescue_delayed_commits(struct machine *machine, const struct topic *topic)
+{
+    if (machine->feature_level < FEATURE_LEVEL_3 ||
+        slice_equals_text(name_slice(&topic->name), TOPIC_CHECK_EXPIRED)) {
+        return;
+    }
+    MAP_FOREACH(node, &machine->delayed)
+    {
+        struct delayed *delayed = CONTAINER_OF(node, struct delayed, node);
+        if (delayed->topic == topic && !delayed->recallable) {
+            delayed_redirect(machine, delayed, expired_topic_get(machine));
+        }
+    }
+}
+
 void transactions_topic_deleted(struct machine *machine, const struct topic *topic)
 {
+    rescue_delayed_commits(machine, topic);
     struct transaction *transaction = NULL;
     while ((transaction = transaction_walk(machine, transaction)) != NULL) {
         if (transaction->topic != topic) {

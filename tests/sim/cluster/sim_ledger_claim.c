@@ -174,8 +174,11 @@ void ledger_topic_deleted(struct ledger_group *group, struct slice topic)
         struct ledger_delayed *delayed = CONTAINER_OF(node, struct ledger_delayed, by_position);
         if (delayed->fired_at == 0 && !delayed->recalled &&
             slice_equals(name_slice(&delayed->topic), topic)) {
-            delayed->recalled = true;
-            group->delayed_waiting--;
+            // All are transactions, so at level 3 they go where expired ones go.
+            delayed->recalled = group->feature_level < FEATURE_LEVEL_3;
+            group->delayed_waiting -= delayed->recalled;
+            ASSERT(name_set(&delayed->topic, slice_text(TOPIC_CHECK_EXPIRED)));
+            delayed->due_ms = group->clock_ms;
         }
     }
 }

@@ -82,7 +82,9 @@ void ledger_apply_fire(struct ledger_group *group, const struct operation_fire *
     }
     delayed->fired_at = position;
     delayed->item.position = position;
-    ledger_append(group, name_slice(&delayed->topic), delayed->queue_id, &delayed->item);
+    if (!slice_equals_text(name_slice(&delayed->topic), TOPIC_CHECK_MAX)) { // It has no model.
+        ledger_append(group, name_slice(&delayed->topic), delayed->queue_id, &delayed->item);
+    }
     group->delayed_waiting--;
     ledger_counts()->fired++;
     ledger_refer(group, fire->position, position);

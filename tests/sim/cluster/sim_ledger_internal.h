@@ -50,7 +50,7 @@ void ledger_apply_halt(struct ledger_group *group, const struct operation_expire
                        uint64_t position);
 void ledger_apply_peer(struct ledger_group *group, const struct operation_peer *peer);
 void ledger_topic_created(struct ledger_group *group, struct slice topic);
-/* Its queues and delayed messages go. */
+/* Its queues go, and its delayed messages leave it. */
 void ledger_topic_deleted(struct ledger_group *group, struct slice topic);
 void ledger_apply_claim(struct ledger_group *group, const struct operation_claim *claim);
 

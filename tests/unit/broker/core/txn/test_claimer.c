@@ -187,6 +187,29 @@ static void a_claim_without_its_topic_says_so(void **state)
     assert_int_equal(visible(&twins.own), 1);
 }
 
+static void a_delayed_commit_without_its_topic_keeps_its_message(void **state)
+{
+    (void)state;
+    struct command response;
+    struct message message;
+    send_half(twins.own.pipe, "DELAYED", "DELAY\0019\002");
+    twins.own.half = receive_half(twins.own.pipe);
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown("its delay has begun");
+    harness_reopen(twins.own.pipe->replica);
+    delete_topic(&twins.own);
+    harness_reopen(twins.own.pipe->replica);
+    twins_advance(500);
+    harness_send(twins.own.pipe, 11, 6, 0, slice_of(NULL, 0), "consumerGroup", "G", "topic",
+                 "TRANS_CHECK_MAX_TIME_TOPIC", "queueId", "0", "queueOffset", "0", "maxMsgNums",
+                 "1", "sysFlag", "4", "commitOffset", "0", "subscription", "*", NULL);
+    assert_true(harness_receive(twins.own.pipe, &response));
+    assert_int_equal(response.code, 0);
+    harness_message(response.body, &message);
+    assert_true(slice_equals_text(message.body, "pay 100"));
+    assert_shown("TRANS_CHECK_MAX_TIME_TOPIC");
+}
+
 /* All searches together take far longer than a request may. */
 static void slow_searches_keep_their_progress(void **state)
 {
@@ -244,6 +267,7 @@ int main(void)
         AT_LEVEL_2(doubt_is_judged_by_the_other_groups_log_time),
         AT_LEVEL_3(a_claim_without_its_topic_expires_and_resumes),
         AT_LEVEL_2(a_claim_without_its_topic_says_so),
+        AT_LEVEL_3(a_delayed_commit_without_its_topic_keeps_its_message),
         AT_LEVEL_2(slow_searches_keep_their_progress),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
