@@ -163,6 +163,11 @@ class OneNode(unittest.TestCase):
         for endpoint in ("message/tail", "message/query", "dlq/show"):
             self.cluster.get(endpoint, 403, PROXIED)
         self.cluster.post("topic/create", 403, PROXIED, topic="remote")
+        with self.cluster.connect("broker-a") as broker:
+            name = f"broker-a:{send_half(broker, 'T', 'secret', b'pin')['commitLogOffset']}"
+        self.assertNotIn("message", self.cluster.get("txn/show", 200, PROXIED, id=name))
+        self.assertEqual(self.cluster.get("txn/show", id=name)["message"]["body"], "pin")
+        self.cluster.post("txn/rollback", id=name)
 
     def test_oversized_requests_are_rejected_before_their_body(self):
         for header, status in ((b"Content-Length: 999999999", b"413"),

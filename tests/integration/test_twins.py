@@ -149,8 +149,9 @@ class Expired(unittest.TestCase):
                      "KEYS": "order-7", "note": "\x1b[2J<b>"}
             names = {}
             for group in (A, B):
+                fields = send_fields("T", 0, pairs) | {"f": "4"}
                 with cluster.connect(group) as connection:
-                    sent = connection.send(send_fields("T", 0, pairs) | {"f": "4"}, "100 €".encode())
+                    sent = connection.send(fields, "100 €".encode())
                 names[group] = f"{group}:{message_position(sent.fields['msgId'])}"
             cluster.cli("txn", "commit", "--force", names[B])
 
