@@ -21,6 +21,14 @@ struct history_row {
     uint32_t back[HISTORY_ROW_COMMITS];
 };
 
+/* Raises a bound on the time of missing commits. It is never 0, which says that none is missing,
+ * even if the log had no time yet. */
+static uint64_t raised(uint64_t bound_ms, uint64_t time_ms)
+{
+    bound_ms = time_ms > bound_ms ? time_ms : bound_ms;
+    return bound_ms > 0 ? bound_ms : 1;
+}
+
 static uint64_t fingerprint_of(const uint8_t *identity)
 {
     return le64_get(identity) ^ le64_get(identity + FINGERPRINT_SIZE);
@@ -78,7 +86,7 @@ void history_add(struct machine *machine, const struct transaction *committed)
         struct key key = key_history(history->first / HISTORY_ROW_COMMITS);
         uint64_t last_ms = le64_get((*slot_of(history, history->first))->value);
         kv_batch_delete(machine->deletes, key_slice(&key));
-        history->floor_ms = last_ms > history->floor_ms ? last_ms : history->floor_ms;
+        history->floor_ms = raised(history->floor_ms, last_ms);
         history->first += HISTORY_ROW_COMMITS;
         history->head_dirty = true;
     }
@@ -94,7 +102,8 @@ static uint64_t outcomes_floor_ms(const struct machine *machine)
         return 0;
     }
     if (meta->outcome_next - meta->outcome_first >= OUTCOMES_MAX) {
-        return CONTAINER_OF(machine->outcomes.next, struct transaction, outcome)->decided_ms;
+        return raised(
+            0, CONTAINER_OF(machine->outcomes.next, struct transaction, outcome)->decided_ms);
     }
     // There is room, so the last one left for its age.
     return meta->clock_ms > OUTCOME_RETENTION_MS ? meta->clock_ms - OUTCOME_RETENTION_MS : 1;
@@ -133,7 +142,7 @@ struct commit_horizon machine_commit_horizon(const struct machine *machine)
     if (machine->meta.cut_position > 0) {
         const struct segment *oldest = segment_at(machine, machine->meta.cut_position);
         ASSERT(oldest != NULL);
-        index_ms = oldest->row.first_ms > index_ms ? oldest->row.first_ms : index_ms;
+        index_ms = raised(index_ms, oldest->row.first_ms);
     }
     return (struct commit_horizon){memory_ms, index_ms < memory_ms ? index_ms : memory_ms};
 }
