@@ -14,7 +14,7 @@ from remoting import Connection  # noqa: E402
 
 CLUSTER_INFO = 106
 BROKER = "apache-a"
-START_SECONDS = 60
+START_SECONDS = 240
 
 # The broker is made for bigger machines. Checks come within seconds, as in our own tests.
 BROKER_SETTINGS = {

@@ -65,9 +65,9 @@ class ApacheProxy(Apache):
                     "storePathRootDir": store, "storePathCommitLog": store / "commitlog",
                 }, "384m")
             wait_for("the brokers", lambda: all(name in self._brokers() for name in self.ports),
-                     4 * START_SECONDS)
+                     START_SECONDS)
             self._start_proxy()
-            wait_for("the proxy", lambda: self._brokers() and self._listens(), 4 * START_SECONDS)
+            wait_for("the proxy", lambda: self._brokers() and self._listens(), START_SECONDS)
         except BaseException:
             self.__exit__(True)
             raise

@@ -10,14 +10,14 @@ static enum raftmq_transaction on_check(void *context, const struct raftmq_recei
     return fixture->decide_check;
 }
 
-int setup(void **state)
+int setup_with_timeout(void **state, uint32_t timeout_ms)
 {
     struct fixture *fixture = mem_zalloc(sizeof *fixture);
     char address[32];
     fake_broker_start(&fixture->fake);
     const struct raftmq_client_options options = {
         .nameservers = fake_broker_address(&fixture->fake, address),
-        .timeout_ms = 3000,
+        .timeout_ms = timeout_ms,
         .worker_threads = 2,
         .sends_max = 64,
     };
@@ -27,6 +27,11 @@ int setup(void **state)
                      RAFTMQ_OK);
     *state = fixture;
     return 0;
+}
+
+int setup(void **state)
+{
+    return setup_with_timeout(state, 3000);
 }
 
 int teardown(void **state)

@@ -27,6 +27,7 @@ struct fixture {
 
 /* The fixture is in *state. A test that closes its producer, of group "g", sets that to NULL. */
 int setup(void **state);
+int setup_with_timeout(void **state, uint32_t timeout_ms);
 int teardown(void **state);
 
 /* To topic T. What it points to is static. */

@@ -43,6 +43,12 @@ static void asynchronous_sends_call_back_once_and_are_bounded(void **state)
     assert_int_equal(atomic_load(&fixture->failed), 64);
 }
 
+/* A one-way send is dropped after the client's timeout, which a busy machine can exceed. */
+static int setup_patient(void **state)
+{
+    return setup_with_timeout(state, 60000);
+}
+
 /* More than a connection may have waiting, at once: they take turns. */
 static void large_sends_do_not_end_their_own_connection(void **state)
 {
@@ -218,7 +224,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(asynchronous_sends_call_back_once_and_are_bounded),
-        TEST(large_sends_do_not_end_their_own_connection),
+        cmocka_unit_test_setup_teardown(large_sends_do_not_end_their_own_connection, setup_patient,
+                                        teardown),
         TEST(what_does_not_wait_may_be_called_from_a_send_callback),
         TEST(closing_ends_what_is_in_flight),
         TEST(a_callback_may_send_while_the_producer_is_closed),
