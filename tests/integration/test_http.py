@@ -93,6 +93,8 @@ class OneNode(unittest.TestCase):
         self.cluster.post("txn/commit", 409, id=name)
         self.assertEqual(self.cluster.get("txn/show", id=name)["state"], "rolledback")
         self.cluster.get("txn/show", 404, id="broker-a:1")
+        self.assertEqual(self.cluster.get("topic/describe", 404, topic="Absent")["error"],
+                         "no such topic: Absent", "without the hint for a command line")
         self.cluster.post("node/drain", 409, node=1)
 
     def test_bodies_are_decompressed_and_truncated_between_characters(self):

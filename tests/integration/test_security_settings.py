@@ -64,23 +64,26 @@ class Settings(unittest.TestCase):
     def test_plain_acl_is_reloaded_and_a_broken_file_changes_nothing(self):
         path = self.directory / "plain_acl.yml"
         path.write_text(ACCOUNT.format("app", "PUB"))
-        with SecuredCluster(1, 1, settings={
+        with SecuredCluster(1, 3, settings={
                 "aclEnable": "true", "aclFilePath": path, "authenticationEnabled": "false",
                 "authorizationEnabled": "false", "authenticationWhitelist": "7100"}) as cluster:
-            def may_send(user, **more):
-                with Signed(cluster.address(1, "broker-a"), user) as connection:
+            def may_send(user, group="broker-a", **more):
+                with Signed(cluster.address(1, group), user) as connection:
                     connection.invoke("RAFTMQ_STATUS")
                     return connection.allowed("SEND_MESSAGE", {"topic": "T", **more})
 
             cluster.wait_ready()
             self.assertEqual([may_send("app"), may_send(None)], [True, False])
+            self.assertEqual(cluster.log(1).count("ACL files loaded"), 1, "once for all groups")
             path.write_text(ACCOUNT.format("app", "DENY") + "  topicPerm: []\n")
             wait_for("the reason", lambda: "line 5: unknown key" in cluster.log(1))
             self.assertTrue(may_send("app"))
             path.write_text(ACCOUNT.format("app", "SUB"))
             (self.directory / "acl").mkdir()
             (self.directory / "acl/more.yml").write_text(ACCOUNT.format("more", "PUB"))
-            wait_for("the new rules", lambda: may_send("more") and not may_send("app"))
+            wait_for("the new rules", lambda: all(
+                may_send("more", group) and not may_send("app", group)
+                for group in cluster.group_names))
             path.write_text("globalWhiteRemoteAddresses: [127.0.*.*]")
             wait_for("the whitelist", lambda: may_send(None))
             self.assertFalse(may_send(None, rmqOnBehalfOf="127.0.0.1"))
