@@ -415,7 +415,7 @@ static enum status copy_from(struct fetch *fetch, const struct replica_voter *se
     }
     enum hello_answer answer = HELLO_WELCOME;
     struct hello hello = our_hello(fetch, HELLO_FETCH, server->id);
-    fetch->begun = leader && fetch->options->before_rebase == NULL;
+    fetch->begun = leader && fetch->options->rebase == REBASE_NONE;
     status = fetch_client_connect(&fetch->client, host, &hello, &answer);
     if (status == STATUS_OK) {
         status =

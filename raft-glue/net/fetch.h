@@ -40,8 +40,13 @@ struct fetch_options {
      * result is STATUS_STALE, and *behind is the reach for a full resync. */
     bool keep_log;
     uint64_t *behind;
-    /* With keep_log: fetch only the base of a source that has trimmed more than we have, for a log
-     * that lost its front. First called with the position at which that source's log begins. */
+    /* With keep_log: fetch only a source's base, in place of ours. */
+    enum fetch_rebase {
+        REBASE_NONE,
+        REBASE_FORWARD, /* It has trimmed the front that our log lost. */
+        REBASE_BACK,    /* Its store needs a front that we have trimmed, and repair can restore. */
+    } rebase;
+    /* Called before a forward one, with the position at which the source's log begins. */
     enum status (*before_rebase)(void *context, uint64_t position);
     /* Give up with STATUS_TIMED_OUT when no source has responded for so long; 0: after some seconds
      * with `reach`, and never without. */

@@ -113,10 +113,10 @@ static enum status fetch_base(struct fetch *fetch, uint64_t from)
 {
     const struct fetch_options *options = fetch->options;
     struct fetch_answer opened;
-    struct replica_base base;
+    struct replica_base base = {0}; // Of an untrimmed source. Stored, it reads as no base.
     enum status status = fetch_ask(fetch, FETCH_OPEN, options->reach, &opened);
-    if (status != STATUS_OK || !source_base(fetch, &opened, &base)) {
-        return status == STATUS_OK ? STATUS_NOT_FOUND : status;
+    if (status != STATUS_OK || (opened.first_index != 1 && !source_base(fetch, &opened, &base))) {
+        return status == STATUS_OK ? STATUS_MALFORMED : status;
     }
     struct replica_base_file file;
     struct replica_base own;
@@ -124,11 +124,15 @@ static enum status fetch_base(struct fetch *fetch, uint64_t from)
     if (status == STATUS_IO) {
         return fetch_own(fetch, status);
     }
-    if (status == STATUS_OK && own.index >= base.index) {
+    bool forward = options->rebase == REBASE_FORWARD;
+    bool helps =
+        forward ? base.index > own.index : base.index < own.index && opened.last_index >= own.index;
+    if (!helps) {
         replica_base_close(&file);
         return STATUS_NOT_FOUND;
     }
-    status = options->before_rebase(options->context, le64_get(fetch->client.body.data));
+    status = forward ? options->before_rebase(options->context, le64_get(fetch->client.body.data))
+                     : STATUS_OK;
     status = status == STATUS_OK ? replica_base_store(&file, &base) : status;
     replica_base_close(&file);
     if (status == STATUS_OK) {
@@ -159,7 +163,7 @@ static enum status check_source(struct fetch *fetch, const struct replica_storag
 enum status fetch_store(struct fetch *fetch, uint64_t from)
 {
     const struct fetch_options *options = fetch->options;
-    if (options->before_rebase != NULL) {
+    if (options->rebase != REBASE_NONE) {
         return fetch_base(fetch, from);
     }
     const struct replica_storage_options storage_options = {

@@ -73,3 +73,21 @@ class DoubleLosses(unittest.TestCase):
         cluster = self.trimmed()
         self.recovers(cluster, None, lose_oldest_segment, lose_oldest_segment)
         self.recovers(cluster, lose_base, None, lose_base)
+
+    def test_two_stores_while_the_third_replica_has_not_trimmed_yet(self):
+        cluster = Cluster(groups=1, settings={**STEADY, "logSizeMax": 2 * SEGMENT})
+        cluster.node_settings[3] = {"checkpointIntervalMs": 600000}
+        with cluster:
+            cluster.wait_ready()
+            send(cluster, *[bytes(3 * MIB)] * 44)
+            wait_for("trimmed logs", lambda: all(field(cluster, n, "firstIndex") > 1 for n in (1, 2)))
+            wait_applied(cluster)
+            before = stored(cluster)
+            for node in cluster.nodes:
+                cluster.kill(node)
+            for node in cluster.nodes:
+                if node != 3:
+                    lose_store(cluster, node)
+                cluster.start(node)
+            cluster.wait_leader(GROUP, seconds=90)
+            wait_for("the messages", lambda: stored(cluster)[-len(before):] == before)

@@ -402,6 +402,25 @@ static enum status try_fetch_store(struct group_data *data)
     return status == STATUS_OK ? take_copy(data) : status;
 }
 
+/* A store that refers to what the source has trimmed is of no use without it. */
+static enum status before_rebase(void *context, uint64_t position)
+{
+    struct group_data *data = context;
+    return data->store_log_first < position ? group_data_set_store_aside(data) : STATUS_OK;
+}
+
+static enum status try_fetch_base(struct group_data *data, enum fetch_rebase rebase)
+{
+    struct group_copy copy = {.reach = 1, .timeout_ms = ONE_ROUND_MS};
+    list_configured(data, &copy);
+    struct fetch_options options = copy_options(data, &copy);
+    options.keep_log = true;
+    options.has_room = NULL;
+    options.rebase = rebase;
+    options.before_rebase = before_rebase;
+    return run_copy(data, &options);
+}
+
 /* Between attempts it supplies its log: the member with the store may need that to start. */
 static enum status fetch_store_only(struct group_data *data, const struct replica_repair *repair)
 {
@@ -416,6 +435,10 @@ static enum status fetch_store_only(struct group_data *data, const struct replic
             return status;
         }
         if (attempts % LOG_EVERY == 0) {
+            // Without a leader, a member that has trimmed less never catches up with us.
+            if (status == STATUS_TIMED_OUT && try_fetch_base(data, REBASE_BACK) == STATUS_OK) {
+                return STATUS_OK;
+            }
             log_error(data->log, "waiting to fetch the store from another member", "%s",
                       status == STATUS_DISK_FULL ? "free some disk space"
                                                  : "start the other nodes");
@@ -425,24 +448,6 @@ static enum status fetch_store_only(struct group_data *data, const struct replic
             return status;
         }
     }
-}
-
-/* A store that refers to what the source has trimmed is of no use without it. */
-static enum status before_rebase(void *context, uint64_t position)
-{
-    struct group_data *data = context;
-    return data->store_log_first < position ? group_data_set_store_aside(data) : STATUS_OK;
-}
-
-static enum status try_fetch_base(struct group_data *data)
-{
-    struct group_copy copy = {.reach = 1, .timeout_ms = ONE_ROUND_MS};
-    list_configured(data, &copy);
-    struct fetch_options options = copy_options(data, &copy);
-    options.keep_log = true;
-    options.has_room = NULL;
-    options.before_rebase = before_rebase;
-    return run_copy(data, &options);
 }
 
 static void on_repair_wait(void *context)
@@ -471,7 +476,8 @@ enum status group_data_repair(struct group_data *data, const struct replica_host
     enum status status;
     do {
         status = replica_repair_run(&repair);
-    } while (status == STATUS_BUSY && (status = try_fetch_base(data)) == STATUS_TIMED_OUT);
+    } while (status == STATUS_BUSY &&
+             (status = try_fetch_base(data, REBASE_FORWARD)) == STATUS_TIMED_OUT);
     (void)loss_accepted(data); // It must not apply to a later fault.
     if (status == STATUS_STALE) {
         return group_data_set_store_aside(data);
