@@ -55,7 +55,7 @@ LEAST_AT_ALL = ["recalls", "calls of unknown outcome", "halves sent again", "mes
                 "fault: all nameservers lost", "twins in other groups", "claims by operators",
                 "readers sent to followers", "readers kept by followers",
                 "fault: one clock wrong", "fault: disk crawls", "fault: all disks slowed",
-                "visible messages relocated"]
+                "visible messages relocated", "early cuts"]
 
 
 def run(binary, arguments):

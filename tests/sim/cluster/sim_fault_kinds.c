@@ -329,6 +329,22 @@ static bool corrupt_several(void)
     return scatter_corrupt() && (sim_one_in(SIM_FAULT, 2) || power_all());
 }
 
+/* Of a bare majority, so that there is no leader until one of them has recovered. */
+static bool lose_files(void)
+{
+    size_t group = (size_t)sim_draw(SIM_FAULT, fault_plan()->groups);
+    if (!scatter_can_lose_files(group)) {
+        return false;
+    }
+    size_t first = any_node();
+    for (size_t i = 0; i < (sim_node_count() + 1) / 2; i++) {
+        size_t node = (first + i) % sim_node_count();
+        kill_node(node, SIM_KILL);
+        scatter_lose_files(node, group);
+    }
+    return true;
+}
+
 /* Often the leader goes too, which may be the only other holder. */
 static bool lose_tail(void)
 {
@@ -464,6 +480,8 @@ bool fault_strike(enum sim_fault kind)
         return flip_bits();
     case SIM_FAULT_SCATTER:
         return corrupt_several();
+    case SIM_FAULT_LOSE_FILES:
+        return lose_files();
     case SIM_FAULT_LOSE_TAIL:
         return lose_tail();
     case SIM_FAULT_MEMBERS:

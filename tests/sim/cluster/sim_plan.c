@@ -75,6 +75,12 @@ static void draw_retention(struct sim_plan *plan)
     plan->body_max = between(BODY_USUAL, MESSAGE_BODY_MAX);
     plan->retention_ms = likely(60) ? between(1000, 8000) : 0;
     plan->log_size_max = likely(60) ? (uint64_t)between(2, 4) * SEGMENT_SIZE : 0;
+    plan->crowded = likely(30);
+    if (plan->crowded) {
+        plan->body_max = MESSAGE_BODY_MAX;
+        plan->retention_ms *= 10;
+        plan->log_size_max *= 10;
+    }
 }
 
 /* Make all that the seed drew last longer. Bounds are those of the settings. */
@@ -169,6 +175,16 @@ void sim_plan_draw(struct sim_plan *plan, uint64_t chaos_ms, bool glacial)
     if (plan->weights[SIM_FAULT_SCATTER] > 0) {
         // Every node may hold the only good copy of some entry.
         plan->weights[SIM_FAULT_SCATTER] *= 4;
+        plan->weights[SIM_FAULT_LOSE_DISK] = plan->weights[SIM_FAULT_FLIP_BITS] = 0;
+        plan->weights[SIM_FAULT_LOSE_TAIL] = 0;
+        plan->bare_majority = false;
+    }
+    if (plan->spares > 0 || plan->body_max == BODY_USUAL) {
+        plan->weights[SIM_FAULT_LOSE_FILES] = 0;
+    } else if (plan->weights[SIM_FAULT_LOSE_FILES] > 0) {
+        // The others may hold the only good copy.
+        plan->weights[SIM_FAULT_LOSE_FILES] *= 10;
+        plan->weights[SIM_FAULT_SCATTER] = 0;
         plan->weights[SIM_FAULT_LOSE_DISK] = plan->weights[SIM_FAULT_FLIP_BITS] = 0;
         plan->weights[SIM_FAULT_LOSE_TAIL] = 0;
         plan->bare_majority = false;

@@ -31,6 +31,7 @@
     X(FLIP_BITS, "bits flipped")                                                                   \
     X(SCATTER, "several replicas corrupted")                                                       \
     X(LOSE_TAIL, "end of a log lost")                                                              \
+    X(LOSE_FILES, "files lost on several replicas")                                                \
     X(HANG_DISK, "disk hung")                                                                      \
     X(MEMBERS, "membership changed")                                                               \
     X(DRAIN, "node drained")                                                                       \
@@ -98,6 +99,7 @@ struct sim_plan {
     uint64_t trouble_us;          /* How long most troubles last. */
     uint32_t relapse_of;          /* One restart in so many is cut short by a power cut; 0: none. */
     bool lasting_fault;           /* Before the chaos, a node has one until all groups go on. */
+    bool crowded;                 /* All disks are, so that messages are deleted early. */
     uint32_t wrong_clock_node;    /* The only node that SIM_FAULT_WRONG_CLOCK strikes. */
     bool bare_majority;           /* Heal no more than that. */
 };

@@ -146,3 +146,50 @@ bool scatter_lose_tail(size_t node)
     atlas_mark(node);
     return true;
 }
+
+bool scatter_can_lose_files(size_t group)
+{
+    struct replica_view view;
+    uint64_t applied = UINT64_MAX;
+    uint64_t needed = 0;
+    for (size_t i = 0; i < sim_node_count(); i++) {
+        static struct segment second;
+        if (!sim_node_view(i, group, &view) || view.abstaining ||
+            !read_segment(log_disk(i, group), group, view.log_first_position / SEGMENT_SIZE + 1,
+                          &second) ||
+            atlas_vulnerable(second.disk, group, second.name) == 0) {
+            return false;
+        }
+        applied = view.applied_index < applied ? view.applied_index : applied;
+        needed = second.first_index > needed ? second.first_index : needed;
+    }
+    return applied >= needed;
+}
+
+void scatter_lose_files(size_t node, size_t group)
+{
+    struct sim_disk *disk = log_disk(node, group);
+    struct directory directory = sim_disk_directory(disk);
+    char name[SIM_PATH_MAX];
+    uint64_t oldest = UINT64_MAX;
+    uint64_t kind = sim_draw(SIM_FAULT, 4);
+    sim_trace(sim_node_host(node)->name, "loses files of kind", kind, group);
+    if (kind == 0) {
+        snprintf(name, sizeof name, "/data/%s/store", sim_group_name(group));
+        sim_host_remove(sim_node_host(node), name);
+        return;
+    }
+    for (size_t i = 0; i < sim_disk_count(disk); i++) {
+        uint64_t number = 0;
+        if (segment_name_parse(sim_disk_name(disk, i), &number) && number < oldest) {
+            oldest = number;
+        }
+    }
+    segment_name_format(oldest, name);
+    const char *const names[] = {kind == 1 ? "base.0" : name, kind == 1 ? "base.1" : name};
+    for (size_t i = 0; i < 2; i++) {
+        enum status status = directory_remove(&directory, names[i]);
+        ASSERT(status == STATUS_OK || status == STATUS_NOT_FOUND);
+    }
+    ASSERT(directory_sync_names(&directory) == STATUS_OK);
+}

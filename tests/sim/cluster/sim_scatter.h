@@ -13,4 +13,9 @@ bool scatter_corrupt(void);
 /* Zero a part or all of the last frames of a log. The node was killed, and the atlas allows it. */
 bool scatter_lose_tail(size_t node);
 
+/* Do all replicas of a group run, and has each of them what is in the others' oldest segments? */
+bool scatter_can_lose_files(size_t group);
+/* A replica loses its store, its base or its oldest segment. It is not running. */
+void scatter_lose_files(size_t node, size_t group);
+
 #endif
