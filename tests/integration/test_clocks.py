@@ -67,7 +67,8 @@ class WrongClock(unittest.TestCase):
             self.assertLess(abs(store_time_error(cluster)), 30)
 
             cluster.disks[1].clock_offset_s = 0
-            wait_for("agreement", lambda: "skew" not in cluster.cli("cluster", "status", expect=None))
+            wait_for("agreement",
+                     lambda: "skew" not in cluster.cli("cluster", "status", expect=None))
             cluster.disks[2].clock_offset_s = cluster.disks[3].clock_offset_s = 4 * DAY
             wait_for("the delay", lambda: counters(cluster)["delayedFired"] == 1)
             wait_for("retention", lambda: deleted(cluster), 90)

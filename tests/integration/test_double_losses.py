@@ -8,8 +8,10 @@ import unittest
 from cluster import Cluster, wait_for
 from test_copies import MIB, SEGMENT, data, flip, segments
 from test_repair import GROUP, field, send, stored, wait_applied
+from tier import long_only
 
 STEADY = {"checkpointIntervalMs": 200, "electionTimeoutMs": 1000}
+TRIMMING = {**STEADY, "logSizeMax": 2 * SEGMENT}
 
 
 def lose_oldest_segment(cluster, node):
@@ -36,7 +38,7 @@ class DoubleLosses(unittest.TestCase):
         before = stored(cluster)
         for node in cluster.nodes:
             cluster.stop(node)
-        for node, loss in zip(cluster.nodes, losses):
+        for node, loss in zip(cluster.nodes, losses, strict=True):
             if loss is not None:
                 loss(cluster, node)
             cluster.start(node)
@@ -52,6 +54,7 @@ class DoubleLosses(unittest.TestCase):
             send(cluster, *(b"%d" % n * 300 for n in range(60)))
             self.recovers(cluster, lose_oldest_segment, lose_oldest_segment, None)
 
+    @long_only
     def test_the_oldest_segment_of_an_untrimmed_log(self):
         with Cluster(groups=1, settings=STEADY) as cluster:
             cluster.wait_ready()
@@ -59,7 +62,7 @@ class DoubleLosses(unittest.TestCase):
             self.recovers(cluster, lose_oldest_segment, lose_oldest_segment, corrupt_newest_segment)
 
     def trimmed(self):
-        cluster = self.enterContext(Cluster(groups=1, settings={**STEADY, "logSizeMax": 2 * SEGMENT}))
+        cluster = self.enterContext(Cluster(groups=1, settings=TRIMMING))
         cluster.wait_ready()
         send(cluster, *[bytes(3 * MIB)] * 44)
         wait_for("trimmed logs",
@@ -74,13 +77,15 @@ class DoubleLosses(unittest.TestCase):
         self.recovers(cluster, None, lose_oldest_segment, lose_oldest_segment)
         self.recovers(cluster, lose_base, None, lose_base)
 
+    @long_only
     def test_two_stores_while_the_third_replica_has_not_trimmed_yet(self):
-        cluster = Cluster(groups=1, settings={**STEADY, "logSizeMax": 2 * SEGMENT})
+        cluster = Cluster(groups=1, settings=TRIMMING)
         cluster.node_settings[3] = {"checkpointIntervalMs": 600000}
         with cluster:
             cluster.wait_ready()
             send(cluster, *[bytes(3 * MIB)] * 44)
-            wait_for("trimmed logs", lambda: all(field(cluster, n, "firstIndex") > 1 for n in (1, 2)))
+            wait_for("trimmed logs",
+                     lambda: all(field(cluster, n, "firstIndex") > 1 for n in (1, 2)))
             wait_applied(cluster)
             before = stored(cluster)
             for node in cluster.nodes:

@@ -50,7 +50,8 @@ class NameConflicts(unittest.TestCase):
 
     def takes_over_when_told(self, first, second):
         second.settings["takeOverRouteFrom"] = first.address(1, GROUP)
-        while second.status(second.wait_leader(GROUP), GROUP)["term"] <= first.status(1, GROUP)["term"]:
+        term = first.status(1, GROUP)["term"]
+        while second.status(second.wait_leader(GROUP), GROUP)["term"] <= term:
             second.transfer(GROUP)  # A nameserver ignores a lower term.
         second.stop(1)
         second.start(1)
