@@ -202,7 +202,7 @@ static enum status conclude(struct session *session)
         }
         return discard(session, "it was never committed");
     case REPAIR_NEEDS_RESYNC:
-        return STATUS_CORRUPT;
+        return search->leader_says == REPAIR_NEEDS_RESYNC ? STATUS_LIMIT : STATUS_CORRUPT;
     case REPAIR_WAIT:
         break;
     }
@@ -336,6 +336,10 @@ static enum status open_to_gap(const struct replica_host_options *host,
 static enum status diagnose(const struct replica_host_options *host,
                             const struct replica_storage *storage)
 {
+    const struct replica_base *base = &storage->base;
+    if (base->index != 0 && segment_log_term(storage->log, base->index) != base->term) {
+        return STATUS_LIMIT; // Another member's base, which this log does not reach.
+    }
     return host->applied_index + 1 < segment_log_first_index(storage->log) ? STATUS_NOT_FOUND
                                                                            : STATUS_CORRUPT;
 }

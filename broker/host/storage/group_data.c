@@ -12,6 +12,8 @@
 #include <stdlib.h>
 #include <sys/statvfs.h>
 
+enum { LEADER_WAIT_MS = 5000 }; /* For a resync, where something else can be tried. */
+
 void group_data_path(const struct group_data *data, const char *name, char to[GROUP_PATH_SIZE])
 {
     int size = snprintf(to, GROUP_PATH_SIZE, "%s/%s", data->directory, name);
@@ -277,19 +279,24 @@ static void list_configured(const struct group_data *data, struct group_copy *co
     }
 }
 
-/* Copy what a member had that still knows its term and vote. */
-static enum status copy_lost_log(struct group_data *data, const struct directory *directory,
-                                 uint64_t group, const struct term_vote_state *state)
+/* Resync a member that still knows its term and vote, from a leader. */
+static enum status resync_with_vote(struct group_data *data, const struct term_vote_state *state,
+                                    uint64_t timeout_ms)
 {
-    // A resync needs a leader. There is none if others lost their logs too, and repair needs none.
-    enum { LEADER_WAIT_MS = 5000 };
-    bool repairable =
-        replica_repair_expect_lost_log(directory, group, data->settings->node_id) == STATUS_OK;
-    struct group_copy copy = {.state = *state, .timeout_ms = repairable ? LEADER_WAIT_MS : 0};
+    struct group_copy copy = {.state = *state, .timeout_ms = timeout_ms};
     list_configured(data, &copy);
     copy.state.rejoin_term = state->term > state->rejoin_term ? state->term : state->rejoin_term;
     copy.state.rejoin_index = 0; // The leader says.
-    enum status status = group_data_copy(data, &copy);
+    return group_data_copy(data, &copy);
+}
+
+/* There is no leader if others lost their logs too. Repair needs none. */
+static enum status copy_lost_log(struct group_data *data, const struct directory *directory,
+                                 uint64_t group, const struct term_vote_state *state)
+{
+    bool repairable =
+        replica_repair_expect_lost_log(directory, group, data->settings->node_id) == STATUS_OK;
+    enum status status = resync_with_vote(data, state, repairable ? LEADER_WAIT_MS : 0);
     return status == STATUS_TIMED_OUT && repairable ? STATUS_OK : status;
 }
 
@@ -450,6 +457,17 @@ static enum status fetch_store_only(struct group_data *data, const struct replic
     }
 }
 
+/* Not by way of quarantine: two members that forgot their votes would wait for each other. */
+static enum status try_resync(struct group_data *data)
+{
+    struct term_vote_state state;
+    enum status status = read_vote(data, &state);
+    log_error(data->log, "the log lacks entries that the group has trimmed, resyncing",
+              "directory=%s; this needs a leader", data->directory);
+    status = status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
+    return status == STATUS_OK ? resync_with_vote(data, &state, LEADER_WAIT_MS) : status;
+}
+
 static void on_repair_wait(void *context)
 {
     group_data_tell_wait(context);
@@ -476,8 +494,10 @@ enum status group_data_repair(struct group_data *data, const struct replica_host
     enum status status;
     do {
         status = replica_repair_run(&repair);
-    } while (status == STATUS_BUSY &&
-             (status = try_fetch_base(data, REBASE_FORWARD)) == STATUS_TIMED_OUT);
+        status = status == STATUS_BUSY    ? try_fetch_base(data, REBASE_FORWARD)
+                 : status == STATUS_LIMIT ? try_resync(data)
+                                          : status;
+    } while (status == STATUS_TIMED_OUT);
     (void)loss_accepted(data); // It must not apply to a later fault.
     if (status == STATUS_STALE) {
         return group_data_set_store_aside(data);
