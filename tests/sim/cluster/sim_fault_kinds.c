@@ -463,8 +463,6 @@ bool fault_strike(enum sim_fault kind)
         return break_some();
     case SIM_FAULT_SLOW_PEER:
         return slow_peer();
-    case SIM_FAULT_WRONG_CLOCK:
-        return wrong_clock();
     case SIM_FAULT_SLOW_DISKS:
         return slow_all_disks();
     case SIM_FAULT_CRAWL_DISK:
@@ -491,7 +489,8 @@ bool fault_strike(enum sim_fault kind)
     case SIM_FAULT_CLOCK_JUMP:
     case SIM_FAULT_CLOCK_DRIFT:
     case SIM_FAULT_CLOCK_FREEZE:
-        return hurt_clock(kind);
+    case SIM_FAULT_WRONG_CLOCK:
+        return kind == SIM_FAULT_WRONG_CLOCK ? wrong_clock() : hurt_clock(kind);
     case SIM_FAULT_OPERATOR:
         return sim_twins_order_decisions();
     case SIM_FAULT_DELETE_TOPIC:
