@@ -175,6 +175,20 @@ uint64_t group_ready_member(const struct group_host *host)
     return 0;
 }
 
+uint64_t group_crowded_member(const struct group_host *host)
+{
+    struct replica_view view;
+    replica_host_view(host->replica, &view);
+    for (size_t i = 0; i < view.member_count; i++) {
+        struct replica_member_view member = view.members[i];
+        member.draining = !member.short_of_space;
+        if (member.id != host->settings->node_id && is_ready(host, &member)) {
+            return member.id;
+        }
+    }
+    return 0;
+}
+
 static uint64_t preferred(void *context)
 {
     const struct group_host *host = context;

@@ -21,6 +21,8 @@ struct group_membership {
 struct member_ports group_member_ports(struct group_host *host);
 /* A member that could take over at once, 0: none. */
 uint64_t group_ready_member(const struct group_host *host);
+/* A member that could take over at once but is over diskSpaceCleanForciblyRatio, 0: none. */
+uint64_t group_crowded_member(const struct group_host *host);
 /* At the end of each tick: until the next one, a member that has all this is ready. */
 void group_note_committed(struct group_host *host);
 /* Tell the other members whether this replica wants no leadership: drained, or unfit. */

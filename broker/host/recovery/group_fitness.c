@@ -28,6 +28,10 @@ static void on_handed_over(void *context, enum status status)
 static void hand_over(struct group_host *host, uint64_t now)
 {
     uint64_t target = group_ready_member(host);
+    if (target == 0 && host->faults.disk.slow) {
+        // Such a member declines only to save space, and serves better than a slow leader.
+        target = group_crowded_member(host);
+    }
     bool useless = host->broker.log_full || group_disk_hangs(host);
     if ((target == 0 && !useless) || host->fitness.handing_over ||
         now < host->fitness.hand_over_due_ms) {
