@@ -48,14 +48,16 @@ LEAST_AT_ALL = ["recalls", "calls of unknown outcome", "halves sent again", "mes
                 "decisions too late", "expirations", "nodes killed", "nodes cut from power",
                 "nodes that gave up", "fault: disk lost", "fault: bits flipped", "copies",
                 "stores set aside", "leadership declined",
-                "segments cut", "members added", "members promoted", "members removed",
+                "segments cut", "members added",
                 "fault: node drained", "halves with a delay", "messages consumed in order",
-                "messages recognised", "messages popped again", "popped messages acknowledged",
+                "messages popped again", "popped messages acknowledged",
                 "fault: operator decided transactions", "fault: topic deleted in one group",
                 "fault: all nameservers lost", "twins in other groups", "claims by operators",
                 "readers sent to followers", "readers kept by followers",
                 "fault: one clock wrong", "fault: disk crawls", "fault: all disks slowed",
-                "visible messages relocated", "early cuts"]
+                "visible messages relocated"]
+# These come from about one seed in a hundred, so only a large sample is sure to have them.
+LEAST_IN_THOUSANDS = ["members promoted", "members removed", "messages recognised", "early cuts"]
 
 
 def run(binary, arguments):
@@ -118,6 +120,8 @@ def idle(totals):
              for name, least in LEAST_PER_SEED.items() if totals.get(name) < least * seeds]
     if seeds >= 100:
         lacks += [f"{name}: none" for name in LEAST_AT_ALL if totals.get(name) == 0]
+    if seeds >= 2000:
+        lacks += [f"{name}: none" for name in LEAST_IN_THOUSANDS if totals.get(name) == 0]
     return lacks
 
 
