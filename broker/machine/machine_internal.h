@@ -421,7 +421,7 @@ void apply_settle(struct machine *machine, const struct operation *operation,
                   struct operation_result *result);
 /* Outcomes that are too many or too old. */
 void transactions_forget(struct machine *machine);
-/* A topic goes, or comes (again). */
+/* A topic goes, comes (again), or gains readable queues. */
 void transactions_topic_deleted(struct machine *machine, const struct topic *topic);
 void transactions_topic_created(struct machine *machine, struct topic *topic);
 

@@ -431,7 +431,8 @@ const char *checker_reason(const struct checker *checker, const struct transacti
         return claimer_reason(&broker->claimer, transaction);
     }
     if (transaction->state == TRANSACTION_EXPIRED && transaction->topic == NULL) {
-        return "its topic was deleted; create the topic and run txn commit, or run txn rollback";
+        return "its topic was deleted; create the topic with enough queues to include its queue; "
+               "then run txn commit, or run txn rollback";
     }
     switch (transaction->state) {
     case TRANSACTION_COMMITTED:

@@ -464,7 +464,8 @@ const char *claimer_reason(const struct claimer *claimer, const struct transacti
 {
     ASSERT(claim->claim == CLAIM_OPEN);
     if (claim->topic == NULL) {
-        return "committed, but its topic was deleted; create the topic to deliver it";
+        return "committed, but its topic was deleted; to deliver it, create the topic with enough "
+               "queues to include its queue";
     }
     if (claim->state == TRANSACTION_EXPIRED ||
         (claimer->blocked[0] == '\0' && claim->position <= claimer->doubt_end)) {

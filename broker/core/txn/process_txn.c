@@ -66,6 +66,7 @@ static void put_transaction(struct broker *broker, struct json_writer *json,
     json_member_int(json, "visibleOffset", transaction->visible_offset);
     json_member_bool(json, "duplicate", transaction->claim == CLAIM_LOST);
     json_member_bool(json, "claiming", transaction->claim == CLAIM_OPEN);
+    json_member_bool(json, "queueMissing", open && transaction->topic == NULL);
     json_member_text(json, "why", slice_text(checker_reason(&broker->checker, transaction)));
     json_end(json, '}');
 }

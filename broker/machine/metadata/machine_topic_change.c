@@ -4,9 +4,12 @@
 void apply_topic_put(struct machine *machine, const struct operation_topic_put *put,
                      struct operation_result *result)
 {
-    bool existed = topic_find(machine, put->config.name) != NULL;
+    const struct topic *before = topic_find(machine, put->config.name);
+    bool existed = before != NULL;
+    bool grows = existed && !put->create_only && machine->feature_level >= FEATURE_LEVEL_3 &&
+                 put->config.read_queue_count > before->read_queue_count;
     result->status = existed && put->create_only ? STATUS_OK : topic_put(machine, &put->config);
-    if (result->status == STATUS_OK && !existed) {
+    if (result->status == STATUS_OK && (!existed || grows)) {
         transactions_topic_created(machine, topic_find(machine, put->config.name));
     }
 }

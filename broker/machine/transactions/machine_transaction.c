@@ -488,13 +488,23 @@ void transactions_topic_deleted(struct machine *machine, const struct topic *top
     }
 }
 
+/* A stored message names its queue, so it cannot move to another. From feature level 3 on it stays
+ * without a topic until consumers can read that queue. */
+static bool belongs_to(const struct machine *machine, const struct transaction *transaction,
+                       const struct topic *topic)
+{
+    return transaction->topic == NULL && transaction->topic_hash == topic_hash_of(topic) &&
+           (machine->feature_level < FEATURE_LEVEL_3 ||
+            transaction->queue_id < topic->read_queue_count);
+}
+
 /* Open transactions of a deleted topic find their way again when it is created anew. */
 static void adopt(struct machine *machine, enum transaction_state state, struct topic *topic)
 {
     LIST_FOREACH(node, &machine->ages[state])
     {
         struct transaction *transaction = CONTAINER_OF(node, struct transaction, age);
-        if (transaction->topic == NULL && transaction->topic_hash == topic_hash_of(topic)) {
+        if (belongs_to(machine, transaction, topic)) {
             transaction->topic = topic;
             topic_queues_grow(machine, topic, (uint32_t)transaction->queue_id + 1);
             machine->orphans--;

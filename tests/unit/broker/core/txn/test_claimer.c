@@ -177,6 +177,43 @@ static void a_claim_without_its_topic_expires_and_resumes(void **state)
     assert_int_equal(visible(&twins.own), 1);
 }
 
+static void a_claim_waits_for_its_queue(void **state)
+{
+    (void)state;
+    lose_the_topic_in_mid_claim();
+    put_topic(&twins.own, 2);
+    twins_advance(3000);
+    assert_shown(EXPIRED);
+    assert_shown("\"queueMissing\":true");
+    assert_int_not_equal(settle("commit", true), 0);
+    harness_reopen(twins.own.pipe->replica);
+    put_topic(&twins.own, 3);
+    twins_advance(3000);
+    assert_int_equal(visible(&twins.own), 1);
+}
+
+static void a_direct_commit_without_its_queue_expires(void **state)
+{
+    (void)state;
+    delete_topic(&twins.own);
+    put_topic(&twins.own, 2);
+    assert_int_not_equal(end_half(twins.own.pipe, &twins.own.half, "8", "P"), 0);
+    assert_shown(EXPIRED);
+    put_topic(&twins.own, 3);
+    assert_int_equal(settle("commit", false), 0);
+    assert_int_equal(visible(&twins.own), 1);
+}
+
+/* Logs of release 0.2 must replay to the same state. */
+static void a_commit_goes_to_an_unreadable_queue(void **state)
+{
+    (void)state;
+    delete_topic(&twins.own);
+    put_topic(&twins.own, 2);
+    assert_int_equal(end_half(twins.own.pipe, &twins.own.half, "8", "P"), 0);
+    assert_int_equal(visible(&twins.own), 1);
+}
+
 static void a_claim_without_its_topic_says_so(void **state)
 {
     (void)state;
@@ -266,6 +303,9 @@ int main(void)
         AT_LEVEL_2(a_lost_commit_leaves_the_claim_to_an_operator),
         AT_LEVEL_2(doubt_is_judged_by_the_other_groups_log_time),
         AT_LEVEL_3(a_claim_without_its_topic_expires_and_resumes),
+        AT_LEVEL_3(a_claim_waits_for_its_queue),
+        AT_LEVEL_3(a_direct_commit_without_its_queue_expires),
+        AT_LEVEL_2(a_commit_goes_to_an_unreadable_queue),
         AT_LEVEL_2(a_claim_without_its_topic_says_so),
         AT_LEVEL_3(a_delayed_commit_without_its_topic_keeps_its_message),
         AT_LEVEL_2(slow_searches_keep_their_progress),

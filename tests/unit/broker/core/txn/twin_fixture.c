@@ -178,6 +178,16 @@ void delete_topic(const struct side *side)
     commit_entry(side);
 }
 
+void put_topic(const struct side *side, int32_t queues)
+{
+    const struct topic_spec config = {.name = slice_text("T"),
+                                      .read_queue_count = queues,
+                                      .write_queue_count = queues,
+                                      .perm = 6};
+    entry_put_topic_put(entry_of(side), &(struct operation_topic_put){.config = config});
+    commit_entry(side);
+}
+
 void trim_log(const struct side *side)
 {
     const struct machine *machine = side->pipe->replica->machine;

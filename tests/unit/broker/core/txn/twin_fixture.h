@@ -37,6 +37,8 @@ int64_t visible(const struct side *side);
 /* Decide side->half, and let its outcome leave memory. */
 void decide_and_forget(struct side *side, const char *decision);
 void delete_topic(const struct side *side);
+/* Creates or changes the topic. Half messages are in queue 2. */
+void put_topic(const struct side *side, int32_t queues);
 /* Retention deletes all that the group holds. */
 void trim_log(const struct side *side);
 
