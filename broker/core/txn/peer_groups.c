@@ -185,6 +185,21 @@ static void probe_end(struct peer_groups *groups, struct peer_group *group, uint
     group->probe_ms = clock_monotonic_ms(groups->broker->ports->clock) + pause_ms;
 }
 
+/* A later mark gains nothing unless the group has committed since the last one, or a claim by that
+ * mark would have to search the key index. So the logs of an idle cluster come to rest. */
+static bool needs_mark(const struct peer_groups *groups, const struct peer_group *group,
+                       uint64_t clock_ms, uint64_t forgotten_ms)
+{
+    uint64_t marked_ms = 0;
+    if (!peer_clock_before(machine_peer_find(groups->broker->machine, name_slice(&group->name)),
+                           INT64_MAX, &marked_ms)) {
+        return true;
+    }
+    return clock_ms > marked_ms &&
+           (marked_ms < group->counted_ms ||
+            (forgotten_ms > 0 && marked_ms <= forgotten_ms + CLAIM_LOOK_BACK_MS));
+}
+
 static void on_clock(void *context, const struct command *response)
 {
     struct errand *errand = context;
@@ -193,6 +208,7 @@ static void on_clock(void *context, const struct command *response)
     int64_t clock_ms = 0;
     int64_t commits = 0;
     int64_t lost_ms = 0;
+    int64_t forgotten_ms = 0;
     free(errand);
     if (group == NULL) {
         return;
@@ -200,6 +216,7 @@ static void on_clock(void *context, const struct command *response)
     bool told = response != NULL && response->code == RESPONSE_SUCCESS &&
                 command_i64(response, "clock", true, &clock_ms) == STATUS_OK && clock_ms > 0 &&
                 command_i64(response, "commits", true, &commits) == STATUS_OK &&
+                command_i64(response, "forgottenUntil", true, &forgotten_ms) == STATUS_OK &&
                 command_i64(response, "lostUntil", true, &lost_ms) == STATUS_OK;
     bool earlier_release = group->kind == PEER_RAFTMQ && response != NULL &&
                            response->code == status_response_code(STATUS_NOT_SUPPORTED);
@@ -211,10 +228,11 @@ static void on_clock(void *context, const struct command *response)
     group->kind = PEER_RAFTMQ;
     group->may_hold = true;
     probe_end(groups, group, is_logged(groups) ? MARK_PERIOD_MS : 0);
-    const struct stored_peer *stored =
-        machine_peer_find(groups->broker->machine, name_slice(&group->name));
-    // One mark is enough for a group that has never committed.
-    if (told && (stored == NULL || stored->mark_count == 0 || commits > 0)) {
+    if (told && commits != group->commits) {
+        group->commits = commits;
+        group->counted_ms = (uint64_t)clock_ms;
+    }
+    if (told && needs_mark(groups, group, (uint64_t)clock_ms, (uint64_t)forgotten_ms)) {
         log_group(groups, group, (uint64_t)clock_ms, lost_ms == 0);
     }
 }

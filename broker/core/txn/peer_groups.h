@@ -29,7 +29,9 @@ struct peer_group {
     struct host foreign; /* Where a foreign broker responded. */
     bool probing;
     bool logging;
-    uint64_t probe_ms; /* Monotonic; no probe begins earlier. */
+    uint64_t probe_ms;   /* Monotonic; no probe begins earlier. */
+    int64_t commits;     /* How many it has made, */
+    uint64_t counted_ms; /* and its log's time when it first reported so many. */
 };
 
 /* Zeroed but for the broker, it is empty and valid. */

@@ -151,6 +151,8 @@ enum status process_txn_clock(struct broker *broker, struct request *request)
     machine_counters(broker->machine, &counters);
     request_add_i64(request, "clock", (int64_t)machine_clock_ms(broker->machine));
     request_add_i64(request, "commits", (int64_t)counters.commits);
-    request_add_i64(request, "lostUntil", (int64_t)machine_commit_horizon(broker->machine).lost_ms);
+    struct commit_horizon horizon = machine_commit_horizon(broker->machine);
+    request_add_i64(request, "forgottenUntil", (int64_t)horizon.memory_ms);
+    request_add_i64(request, "lostUntil", (int64_t)horizon.lost_ms);
     return STATUS_OK;
 }

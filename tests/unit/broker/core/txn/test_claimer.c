@@ -1,4 +1,5 @@
 /* Claims between two broker groups: each case ends in one delivery, or waits and says why. */
+#include "broker/machine/claims.h"
 #include "tests/support/test.h"
 #include "tests/unit/broker/core/txn/twin_fixture.h"
 
@@ -247,6 +248,38 @@ static void a_delayed_commit_without_its_topic_keeps_its_message(void **state)
     assert_shown("TRANS_CHECK_MAX_TIME_TOPIC");
 }
 
+/* Lets the other group's log time advance, and returns the mark for a new half message. */
+static uint64_t next_mark(int32_t queues)
+{
+    uint64_t clock_ms = 0;
+    put_topic(&twins.other, queues);
+    twins_advance(31000);
+    assert_true(
+        peer_clock_before(machine_peer_find(twins.own.pipe->replica->machine, slice_text("other")),
+                          INT64_MAX, &clock_ms));
+    return clock_ms;
+}
+
+static void only_new_commits_cost_a_mark(void **state)
+{
+    (void)state;
+    uint64_t first_ms = next_mark(5);
+    assert_int_equal(end_half(twins.other.pipe, &twins.other.half, "8", "P"), 0);
+    uint64_t second_ms = next_mark(6);
+    assert_true(second_ms > first_ms);
+    assert_int_equal(next_mark(7), second_ms);
+}
+
+/* Below level 3, time alone makes a group forget commits. */
+static void marks_stay_ahead_of_forgotten_commits(void **state)
+{
+    (void)state;
+    harness_raise_level(twins.own.harness);
+    decide_and_forget(&twins.other, "8");
+    uint64_t first_ms = next_mark(5);
+    assert_true(next_mark(6) > first_ms);
+}
+
 /* All searches together take far longer than a request may. */
 static void slow_searches_keep_their_progress(void **state)
 {
@@ -308,6 +341,8 @@ int main(void)
         AT_LEVEL_2(a_commit_goes_to_an_unreadable_queue),
         AT_LEVEL_2(a_claim_without_its_topic_says_so),
         AT_LEVEL_3(a_delayed_commit_without_its_topic_keeps_its_message),
+        AT_LEVEL_3(only_new_commits_cost_a_mark),
+        AT_LEVEL_2(marks_stay_ahead_of_forgotten_commits),
         AT_LEVEL_2(slow_searches_keep_their_progress),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
