@@ -13,7 +13,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PAGE_SIZE = 200, LIST_MAX = 1000000, BODY_SHOWN_MAX = 16 * 1024 * 1024 };
+enum {
+    PAGE_SIZE = 200,
+    LIST_MAX = 1000000,
+    JSON_BODY_MAX = 16 * 1024 * 1024,
+    TABLE_BODY_MAX = 4096,
+};
 
 struct list_options {
     const char *state;
@@ -91,7 +96,8 @@ static void decorate(json_t *transaction, struct slice broker)
     }
     json_t *next = json_object_get(transaction, "nextCheckInMs");
     const char *state = json_string_value(json_object_get(transaction, "state"));
-    if (json_is_integer(next) && state != NULL && strcmp(state, "pending") == 0) {
+    if (json_is_integer(next) && state != NULL && strcmp(state, "pending") == 0 &&
+        !json_is_true(json_object_get(transaction, "claiming"))) {
         json_object_set_new(transaction, "next",
                             json_integer_value(next) <= 0
                                 ? json_string("due")
@@ -226,7 +232,9 @@ static void add_message(const struct cli *cli, const struct broker_data *broker,
     struct message message;
     size_t size;
     quiet.err = NULL;
-    quiet.body_max = cli->body_max > 0 ? cli->body_max : BODY_SHOWN_MAX; // Also decompresses.
+    if (quiet.body_max == 0) {
+        quiet.body_max = cli->json ? JSON_BODY_MAX : TABLE_BODY_MAX; // Also decompresses.
+    }
     command_init_request(&request, REQUEST_VIEW_MESSAGE_BY_ID, 1);
     command_add(&request, "offset", position);
     const char *error = NULL;
@@ -248,7 +256,7 @@ static void add_message(const struct cli *cli, const struct broker_data *broker,
 /* Takes the transaction. */
 static void print_transaction(struct cli *cli, json_t *transaction)
 {
-    struct column all[OUTPUT_COUNT(members) + OUTPUT_COUNT(shown_members)];
+    struct column all[OUTPUT_COUNT(members) + OUTPUT_COUNT(shown_members) + 1];
     json_t *message = json_object_get(transaction, "message");
     size_t count = OUTPUT_COUNT(members);
     memcpy(all, members, sizeof members);
@@ -258,6 +266,14 @@ static void print_transaction(struct cli *cli, json_t *transaction)
         json_object_update_missing(transaction, message);
         memcpy(all + count, shown_members, sizeof shown_members);
         count += OUTPUT_COUNT(shown_members);
+        if (json_object_get(message, "bodyHex") != NULL) {
+            all[count - 1].title = "body in hex";
+        }
+        if (json_is_true(json_object_get(message, "bodyTruncated"))) {
+            json_object_set_new(transaction, "note",
+                                json_string("the body is cut short; -o json shows all of it"));
+            all[count++] = (struct column){"note", "note"};
+        }
     }
     output_object(cli, transaction, all, count);
 }

@@ -97,6 +97,15 @@ class Twins(OneCluster):
         self.assertIn("twice", self.cluster.cli("txn", "commit", "--force", self.name(A)))
         self.assertEqual(self.visible(), [A, B])
 
+    def test_a_table_shows_the_start_of_a_large_body_and_json_all_of_it(self):
+        self.store(A, body=b"x" * 1000000)
+        table = self.cluster.cli("txn", "show", self.name(A))
+        self.assertRegex(table, r"\nbody +x{4096}\nnote +.*-o json")
+        whole = json.loads(self.cluster.cli("txn", "show", self.name(A), "-o", "json"))
+        self.assertEqual(len(whole["message"]["body"]), 1000000)
+        self.store(B, body=b"\xff\x00")
+        self.assertRegex(self.cluster.cli("txn", "show", self.name(B)), r"\nbody in hex +ff00\n$")
+
     def restart(self, groups):
         for node in self.cluster.nodes:
             self.cluster.kill(node)
@@ -134,6 +143,7 @@ class Twins(OneCluster):
         self.end(A, check=True)
         wait_for("the reason", lambda: f"broker group {C}" in self.shown(A)["why"])
         self.assertIn(f"broker group {C}", self.cluster.cli("txn", "list", "--broker", A))
+        self.assertRegex(self.cluster.cli("txn", "show", self.name(A)), "next check +-")
         self.restart(f"{A};{B};{C}")
         self.cluster.wait_ready()
         self.assertEqual(self.visible(), [C])
