@@ -8,7 +8,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
 
 from browser import chromium
 from cluster import wait_for
-from operations import heartbeat, send_half
+from operations import call, end, heartbeat, send_half, wait_for_level
 from remoting import read_queue
 from secured import secret_of
 from web import SecuredWebCluster, WebCluster, commit_offset, dead_letter, send
@@ -103,6 +103,34 @@ class Console(unittest.TestCase):
         self.assertEqual(self.bodies("payments"), [b"pay"])
         self.click("Offset 0", "link")
         self.see("pay", "td")
+
+    def test_a_commit_that_waits_offers_only_what_can_work(self):
+        def offered():
+            return self.page.locator("main").get_by_role("button").all_inner_texts()
+
+        with WebCluster(nodes=1, groups=2) as cluster:
+            cluster.wait_ready()
+            wait_for_level(cluster)
+            cluster.create_topic("payments")
+            with cluster.connect("broker-a") as broker:
+                half = send_half(broker, "payments", "waits")
+                end(broker, send_half(broker, "payments", "meets broker-b"), check=True)
+                wait_for("the first claim", lambda: read_queue(broker, "payments", 0))
+            view = f"transactions/broker-a:{half['commitLogOffset']}"
+            cluster.stop(1)
+            cluster.node_settings[1]["groups"] = "broker-a"
+            cluster.start(1)
+            with cluster.connect("broker-a") as broker:
+                end(broker, half, check=True)
+                self.visit(view, 1, cluster)
+                self.see("Not visible yet")
+                self.assertEqual(offered(), ["Force commit"])
+                call(broker, 215, topic="payments")
+            wait_for("the expiry", lambda: cluster.get("txn/list", state="expired")["items"])
+            self.page.reload()
+            self.see("its topic was deleted")
+            self.assertEqual(offered(), ["Roll back"])
+            self.page.goto("about:blank")
 
     def test_a_dead_letter_is_replayed(self):
         self.cluster.create_topic("mail")

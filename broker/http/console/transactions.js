@@ -57,9 +57,11 @@ function timeline(txn) {
     step("Half message stored", time(txn.storedTime)),
     txn.lastCheckTime > 0 && step(`Producer last checked (${txn.attempts} so far)`, time(txn.lastCheckTime)),
     txn.state === "pending" && !txn.claiming && step("Next check", txn.next === "due" ? "Due now" : `In ${txn.next}`, "open"),
-    txn.state === "expired" && step("Expired", "The broker has stopped checking"),
-    isOpen(txn.state) ? step("Commit or rollback", txn.claiming ? "Committed, not visible yet" : "Undecided", "open")
-      : step(STATES[txn.state], time(txn.decidedTime)),
+    txn.state === "expired" && !txn.claiming && step("Expired", "The broker has stopped checking"),
+    txn.claiming && step("Committed", "The decision is durable"),
+    txn.claiming ? step("Not visible yet", txn.state === "expired" ? "Waits for an operator" : "Waits to rule out a duplicate", "open")
+      : isOpen(txn.state) ? step("Commit or rollback", "Undecided", "open")
+        : step(STATES[txn.state], time(txn.decidedTime)),
     txn.visibleOffset >= 0 && step("Visible to consumers", h("a", {
       href: href("topics", txn.topic, { queue: `${txn.broker}:${txn.queueId}`, offset: txn.visibleOffset }),
     }, `Offset ${txn.visibleOffset}`)));
@@ -69,31 +71,33 @@ function timeline(txn) {
 function messageCard({ message, messageError }) {
   if (!message) return card("Message", h("p", "padded muted", capitalize(messageError ?? "not shown")));
   return card("Message", h("div", "padded stack",
+    facts([["Tag", message.tag ?? "–"], ["Keys", message.keys ?? "–"], ["Size", plural(message.bodySize, "byte")]]),
+    h("h3", {}, message.bodyHex ? "Body in hex" : "Body"),
     message.bodyTruncated && banner("Only the first 64 KiB of the body are shown.", "warn"),
     h("pre", { tabIndex: 0 }, message.body ?? message.bodyHex?.replace(/../g, "$& ")),
-    facts([["Tag", message.tag ?? "–"], ["Keys", message.keys ?? "–"], ["Size", plural(message.bodySize, "byte")]]),
     h("h3", {}, "Properties"),
     facts(Object.entries(message.properties).map(([name, value]) => [name, h("code", {}, value)]))));
 }
 
-/** @param {Transaction} txn */
-function actions({ id, topic, claiming }) {
+/** Only those that the broker would accept. @param {Transaction} txn */
+function actions({ id, topic, state, claiming, queueMissing }) {
   /** @param {boolean} force */
   const commit = (force) => post("txn/commit", { id, force: String(force) }).then((outcome) =>
     outcome.claiming || outcome.duplicate ? `${capitalize(outcome.why ?? "")}.` : "The transaction was committed.");
   return [
-    actionButton("Recheck", {
+    !claiming && actionButton("Recheck", {
       title: `Recheck ${id}`,
       effect: "The broker asks the producer group for the outcome again, with a fresh check count.",
       run: () => post("txn/recheck", { id }).then(() => "The checks were restarted."),
     }),
-    actionButton("Roll back", {
+    (!claiming || state === "expired") && actionButton("Roll back", {
       title: `Roll back ${id}`, style: "danger",
-      effect: "The message is discarded. Confirm first that the producer's local transaction "
-        + "failed. This cannot be undone.",
+      effect: `The message is discarded. Confirm first that ${claiming
+        ? "consumers have a copy or do not need it: the transaction was committed"
+        : "the producer's local transaction failed"}. This cannot be undone.`,
       run: () => post("txn/rollback", { id }).then(() => "The transaction was rolled back."),
     }),
-    claiming ? actionButton("Force commit", {
+    !queueMissing && (claiming ? actionButton("Force commit", {
       title: `Force commit ${id}`, style: "danger",
       effect: `The message is delivered to consumers of ${topic} without asking the other broker `
         + "groups. If one of them delivers a copy, consumers get it twice. This cannot be undone.",
@@ -103,7 +107,7 @@ function actions({ id, topic, claiming }) {
       effect: `The message is delivered to consumers of ${topic}, unless another broker group delivers `
         + "a copy. Confirm first that the producer's local transaction succeeded. This cannot be undone.",
       run: () => commit(false),
-    }),
+    })),
   ];
 }
 

@@ -46,7 +46,7 @@ interface Transaction {
   id: string; state: string; why: string; age: string; topic: string; broker: string;
   queueId: number; producerGroup: string; transactionId: string; attempts: number; next?: string;
   storedTime: number; lastCheckTime: number; decidedTime: number; visibleOffset: number;
-  claiming?: boolean; message?: Message; messageError?: string;
+  claiming?: boolean; queueMissing?: boolean; message?: Message; messageError?: string;
 }
 
 interface Message {
