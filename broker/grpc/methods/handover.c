@@ -21,12 +21,29 @@ struct parcel {
     struct receipt receipts[RECEIVE_BATCH_MAX];
 };
 
-static void settle(struct call_cargo *cargo, bool sent)
+/* The client may be unable to take a message, for its size or for its deadline, and the same batch
+ * would come for ever. So it gets single messages next. True if it has failed on one of those. */
+static bool note_break(const struct parcel *parcel)
+{
+    struct source *source = session_source(parcel->session, name_slice(&parcel->group),
+                                           name_slice(&parcel->topic), parcel->receipts[0].target);
+    bool again = source->broke_off;
+    source->broke_off = true;
+    source->batch_limit = 1;
+    return again && parcel->count == 1;
+}
+
+static void settle(struct call_cargo *cargo, enum call_sent sent)
 {
     struct parcel *parcel = CONTAINER_OF(cargo, struct parcel, cargo);
-    for (uint32_t i = 0; !sent && i < parcel->count; i++) {
+    bool attempted = sent == CALL_SENT_PART && note_break(parcel);
+    for (uint32_t i = 0; sent != CALL_SENT_ALL && i < parcel->count; i++) {
         lease_end(&parcel->session->leases, &parcel->receipts[i]);
-        receipt_release(&parcel->receipts[i]);
+        if (attempted) {
+            receipt_return(&parcel->receipts[i]);
+        } else {
+            receipt_release(&parcel->receipts[i]);
+        }
     }
     session_release(parcel->session);
     free(parcel);
@@ -121,7 +138,7 @@ bool handover(struct call *call, const struct command *response, bool from_retry
         }
     }
     if (parcel->count == 0) {
-        settle(&parcel->cargo, false);
+        settle(&parcel->cargo, CALL_SENT_NOTHING);
         return false;
     }
     adapt_batch_limit(call, parcel, overflowed);

@@ -28,6 +28,7 @@ struct source {
     uint64_t subscribe_due_ms;
     uint64_t retry_topic_due_ms;
     uint32_t batch_limit; /* As many messages as fit into a response; 0: all. */
+    bool broke_off;       /* The client has abandoned a response that it had begun to get. */
 };
 
 struct session {

@@ -35,7 +35,7 @@ static void start_timer(struct call *call, uint64_t ms, call_step *step)
     heap_put(&gateway->timers, &call->timer, gateway_now(gateway) + ms, gateway->timer_sequence++);
 }
 
-static void settle_cargo(struct call *call, bool sent)
+static void settle_cargo(struct call *call, enum call_sent sent)
 {
     struct call_cargo *cargo = call->cargo;
     call->cargo = NULL;
@@ -62,7 +62,7 @@ static void finish(struct call *call, enum grpc_status status, const char *messa
     call->request = NULL;
     call->request_size = 0;
     if (call_cancelled(call)) {
-        settle_cargo(call, false);
+        settle_cargo(call, call->out_start > 0 ? CALL_SENT_PART : CALL_SENT_NOTHING);
         budget_charge(call->gateway, call->connection, &call->charged, 0);
         list_remove(&call->in_connection);
         buf_close(&call->out);
@@ -327,7 +327,7 @@ size_t call_take_output(struct call *call, uint8_t *to, size_t capacity)
         recharge(call);
     }
     if (size == left && call->state == CALL_FINISHED) {
-        settle_cargo(call, true);
+        settle_cargo(call, CALL_SENT_ALL);
     }
     return size;
 }

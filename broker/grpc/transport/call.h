@@ -45,10 +45,12 @@ struct method {
     bool carries_body; /* Its request may be larger by maxMessageSize. */
 };
 
+/* How much of a response has gone to the socket. */
+enum call_sent { CALL_SENT_NOTHING, CALL_SENT_PART, CALL_SENT_ALL };
+
 /* Something whose fate depends on whether the response reaches the client. */
 struct call_cargo {
-    /* Called once. `sent`: the whole response has gone to the socket. */
-    void (*settle)(struct call_cargo *cargo, bool sent);
+    void (*settle)(struct call_cargo *cargo, enum call_sent sent); /* Called once. */
 };
 
 struct call {

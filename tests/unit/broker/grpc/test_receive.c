@@ -154,6 +154,66 @@ static void a_response_that_was_never_written_uses_no_attempt(void **state)
     expect_first_attempt();
 }
 
+/* As an SDK that rejects messages above some size. Returns how many it has acknowledged. */
+static size_t receive_small_ones(void)
+{
+    struct stream *stream =
+        stream_open(client, "ReceiveMessage", &receive_request("G", "T", 32)->base, 30000);
+    world_advance(300);
+    if (!stream->ended) {
+        stream_cancel(stream);
+        return 0;
+    }
+    struct batch_received batch = received_from(stream);
+    for (size_t i = 0; i < batch.count; i++) {
+        assert_int_equal(batch.messages[i]->system_properties->delivery_attempt, 1);
+        assert_int_equal(ack(client, "G", batch.messages[i]), PB__CODE__OK);
+    }
+    return batch.count;
+}
+
+static void reject_one_message(bool fifo)
+{
+    size_t total = 0;
+    open_world(1, FEATURE_LEVEL_3);
+    client_narrow_window(client);
+    put_topic("T", 1);
+    put_consumer_group("G", 1, fifo);
+    store_some(0, "T", 0, 3);
+    store_large(1);
+    store_some(0, "T", 0, 3);
+    for (int round = 0; round < 25; round++) {
+        total += receive_small_ones();
+    }
+    assert_int_equal(total, 6);
+    assert_int_equal(stored_in(0, "%DLQ%G"), 1);
+    assert_int_equal(lag_of("G", "T"), 0);
+}
+
+static void a_message_that_the_client_rejects_blocks_no_other(void **state)
+{
+    (void)state;
+    reject_one_message(false);
+}
+
+static void nor_does_it_block_a_fifo_queue(void **state)
+{
+    (void)state;
+    reject_one_message(true);
+}
+
+static void one_response_that_breaks_off_uses_no_attempt(void **state)
+{
+    (void)state;
+    struct stream *stream = push_receive();
+    client_narrow_window(client);
+    store_large(1);
+    world_settle();
+    assert_true(stream->response.size > 0);
+    stream_cancel(stream);
+    expect_first_attempt();
+}
+
 static void store_replayed(const char *origin, int count)
 {
     struct buf properties = {0};
@@ -377,6 +437,9 @@ int main(void)
         TEST(at_level_2_large_messages_lose_one_attempt_at_most),
         TEST(a_cancelled_receive_uses_no_attempt),
         TEST(a_response_that_was_never_written_uses_no_attempt),
+        TEST(a_message_that_the_client_rejects_blocks_no_other),
+        TEST(nor_does_it_block_a_fifo_queue),
+        TEST(one_response_that_breaks_off_uses_no_attempt),
         TEST(a_replayed_message_waits_for_a_consumer_of_its_topic),
         TEST(it_waits_at_level_2_as_well),
         TEST(a_client_of_two_topics_gets_the_replayed_messages_of_both),

@@ -302,6 +302,11 @@ struct client *client_connect(void)
     return client;
 }
 
+void client_narrow_window(struct client *client)
+{
+    send_frame(client, FRAME_SETTINGS, 0, 0, slice_of("\0\4\0\1\0\0", 6));
+}
+
 void client_disconnect(struct client *client)
 {
     if (client->connection != NULL) {

@@ -62,6 +62,8 @@ void world_advance(uint64_t ms);
 void world_lose_links(size_t group);
 
 struct client *client_connect(void);
+/* Responses stall after 64 KiB. */
+void client_narrow_window(struct client *client);
 void client_disconnect(struct client *client);
 
 /* Begins a call. Only Telemetry stays open for further requests. */
