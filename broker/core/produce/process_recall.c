@@ -133,7 +133,7 @@ static void on_recalled(struct broker *broker, const struct waiter *waiter,
     } else if (!gone_before_its_time(broker, recalling)) {
         respond(broker, recalling, STATUS_RECALL_REFUSED); // Fired, or another message.
     } else {
-        // The handle's time is not enough: that of a deduplicated send is later than the true one.
+        // The handle's time is not enough: earlier releases gave a duplicate a later one.
         read_position(broker, recalling->position, on_looked_up, recalling);
     }
 }

@@ -473,10 +473,23 @@ static void format_ids(const struct broker *broker, const struct stored_context 
     }
 }
 
+/* A duplicate's handle has the first message's time, by which a recall tells whether it has fired.
+ */
+static void format_recall_handle(const struct broker *broker, struct buf *begun,
+                                 const struct operation_result *result, struct buf *out)
+{
+    if (result->message.duplicate) {
+        const struct delayed *first =
+            machine_delayed_find(broker->machine, result->message.position);
+        recall_handle_retime(begun, first != NULL ? first->due.due : 0);
+    }
+    recall_handle_end(buf_slice(begun), result->message.position, out);
+}
+
 static void answer_stored(struct broker *broker, const struct waiter *waiter,
                           const struct operation_result *result)
 {
-    const struct stored_context *context = waiter->context;
+    struct stored_context *context = waiter->context;
     const struct settings *settings = broker->settings;
     struct command response;
     char queue[DECIMAL_SIZE_MAX];
@@ -496,7 +509,7 @@ static void answer_stored(struct broker *broker, const struct waiter *waiter,
     }
     struct buf handle = {0};
     if (context->recall.size > 0) {
-        recall_handle_end(buf_slice(&context->recall), result->message.position, &handle);
+        format_recall_handle(broker, &context->recall, result, &handle);
         command_add(&response, "recallHandle", buf_slice(&handle));
     }
     command_add(&response, "MSG_REGION", name_slice(&settings->region));

@@ -41,6 +41,20 @@ static struct slice next_word(struct slice *rest)
     return word;
 }
 
+void recall_handle_retime(struct buf *begun, uint64_t deliver_ms)
+{
+    struct buf text = {0};
+    struct slice rest = buf_slice(begun);
+    next_word(&rest);
+    struct slice topic = next_word(&rest);
+    struct slice broker = next_word(&rest);
+    next_word(&rest);
+    if (recall_handle_begin(topic, broker, deliver_ms, rest, &text)) {
+        buf_close(begun);
+        *begun = text;
+    }
+}
+
 static bool number_of(struct slice text, uint64_t *number)
 {
     int64_t value;

@@ -21,6 +21,8 @@ struct recall_handle {
  * appended, if the key has a space in it: then there is no handle. */
 bool recall_handle_begin(struct slice topic, struct slice broker, uint64_t deliver_ms,
                          struct slice unique_key, struct buf *out);
+/* Replace the time in what was begun. */
+void recall_handle_retime(struct buf *begun, uint64_t deliver_ms);
 /* Append the handle of what was begun. */
 void recall_handle_end(struct slice begun, uint64_t position, struct buf *out);
 

@@ -200,6 +200,62 @@ static void what_has_fired_or_is_anothers_stays(void **state)
     assert_int_equal(visible(world), 1);
 }
 
+static void deduplicate(struct world *world)
+{
+    struct command response;
+    harness_raise_level(world->harness);
+    harness_send(world->pipe, 17, 3, 0, slice_of(NULL, 0), "topic", "T", "defaultTopic", "TBW102",
+                 "readQueueNums", "1", "writeQueueNums", "1", "perm", "6", "topicFilterType",
+                 "SINGLE_TAG", "order", "false", "attributes", "+unique.key.window=600", NULL);
+    harness_commit(world->harness);
+    assert_true(harness_receive(world->pipe, &response));
+    assert_int_equal(response.code, 0);
+}
+
+static void a_duplicate_is_recalled_by_the_time_of_the_first(void **state)
+{
+    struct world *world = *state;
+    deduplicate(world);
+    send_with(world, "T", "UNIQ_KEY\001U1\002TIMER_DELAY_MS\0015000\002");
+    send_with(world, "T", "UNIQ_KEY\001U1\002TIMER_DELAY_MS\0011000\002");
+    harness_advance(world->harness, 2000);
+    assert_int_equal(recall(world->pipe, "T", world->handle), 0);
+    harness_advance(world->harness, 4000);
+    assert_int_equal(visible(world), 0);
+}
+
+/* Then nothing but the handle's time tells that the message has fired. */
+static void retention_deletes_all(struct world *world)
+{
+    struct broker *broker = &harness_leader(world->harness)->broker;
+    struct buf *entry;
+    harness_next_segment(world->harness);
+    assert_int_equal(proposer_begin(&broker->proposer, 32, &entry), STATUS_OK);
+    entry_put_cut(entry,
+                  &(struct operation_cut){
+                      .position = (machine_segment_newest(broker->machine) + 1) * SEGMENT_SIZE});
+    proposer_add(&broker->proposer, &(struct waiter){0});
+    harness_commit(world->harness);
+    assert_int_equal(machine_queue_find(broker->machine, slice_text("T"), 0)->offset_first, 1);
+}
+
+static void a_duplicate_of_a_delivered_message_is_not_recalled(void **state)
+{
+    struct world *world = *state;
+    char early[sizeof world->handle];
+    deduplicate(world);
+    send_with(world, "T", "UNIQ_KEY\001U1\002TIMER_DELAY_MS\0015000\002");
+    harness_advance(world->harness, 4000);
+    send_with(world, "T", "UNIQ_KEY\001U1\002TIMER_DELAY_MS\0015000\002");
+    memcpy(early, world->handle, sizeof early);
+    harness_advance(world->harness, 1200);
+    send_with(world, "T", "UNIQ_KEY\001U1\002TIMER_DELAY_MS\0015000\002");
+    assert_int_equal(visible(world), 1);
+    retention_deletes_all(world);
+    assert_int_equal(recall(world->pipe, "T", early), 604);
+    assert_int_equal(recall(world->pipe, "T", world->handle), 604);
+}
+
 static void only_timers_have_a_handle_and_only_if_it_is_switched_on(void **state)
 {
     struct world *world = *state;
@@ -230,6 +286,8 @@ int main(void)
         cmocka_unit_test(rubbish_is_no_handle),
         TEST(what_is_recalled_in_time_is_never_seen),
         TEST(what_has_fired_or_is_anothers_stays),
+        TEST(a_duplicate_is_recalled_by_the_time_of_the_first),
+        TEST(a_duplicate_of_a_delivered_message_is_not_recalled),
         TEST(only_timers_have_a_handle_and_only_if_it_is_switched_on),
     };
 #undef TEST
