@@ -20,7 +20,11 @@ class RecreatedTopic(unittest.TestCase):
     def test_java_498(self):
         self.check("4.9.8")
 
-    def check(self, version):
+    @long_only
+    def test_the_leader_dies_before_the_next_pull(self):
+        self.check("5.3.3", failover=True)
+
+    def check(self, version, failover=False):
         if not java_built(version):
             self.skipTest(f"Java or rocketmq-client {version} could not be had")
         cluster = self.enterContext(Cluster(groups=1))
@@ -41,6 +45,9 @@ class RecreatedTopic(unittest.TestCase):
         client("suspend")
         connection.invoke(215, {"topic": "T"})
         cluster.create_topic("T", 2)
+        if failover:
+            cluster.kill(cluster.wait_leader("broker-a"))
+            connection = self.enterContext(cluster.connect("broker-a"))
         send("new", 5, 15)  # One queue ends before the consumer's offset, and one after it.
         client("resume")
         wait_for("the new messages", lambda: client("total") == "40 40", 90)

@@ -60,14 +60,18 @@ void stale_offsets_note(struct broker *broker, struct slice group, struct slice 
     mark->until_ms = TOPIC_ABSENT;
 }
 
-static void note_subscribers(struct broker *broker, struct slice topic)
+/* A follower holds no pulls, so it knows a pull consumer only by its group's offsets. */
+static void note_consumers(struct broker *broker, const struct topic *topic)
 {
+    struct slice name = name_slice(&topic->name);
     MAP_FOREACH(node, &broker->channels.consumers)
     {
         const struct client_group *members = CONTAINER_OF(node, struct client_group, node);
-        if (members->consume_type == CONSUME_PASSIVELY &&
-            client_group_subscription(members, topic) != NULL) {
-            stale_offsets_note(broker, name_slice(&members->name), topic);
+        struct slice group = name_slice(&members->name);
+        if ((members->consume_type == CONSUME_PASSIVELY &&
+             client_group_subscription(members, name) != NULL) ||
+            machine_offset_count(broker->machine, group, topic) > 0) {
+            stale_offsets_note(broker, group, name);
         }
     }
 }
@@ -75,7 +79,7 @@ static void note_subscribers(struct broker *broker, struct slice topic)
 void stale_offsets_on_topic_changed(struct broker *broker, const struct topic *topic, bool deleted)
 {
     if (deleted) {
-        note_subscribers(broker, name_slice(&topic->name));
+        note_consumers(broker, topic);
         return;
     }
     uint64_t hash = map_hash(name_slice(&topic->name));

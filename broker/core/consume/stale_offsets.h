@@ -21,7 +21,8 @@ void stale_offsets_close(struct stale_offsets *stale);
 /* A member of the group has pulled beyond offset 0 in a topic that is gone, or about to go. */
 void stale_offsets_note(struct broker *broker, struct slice group, struct slice topic);
 
-/* Within apply. A deletion marks the push consumers that subscribe to the topic. */
+/* Within apply. A deletion marks the connected groups that have offsets in the topic, or push
+ * consumers that subscribe to it. */
 void stale_offsets_on_topic_changed(struct broker *broker, const struct topic *topic, bool deleted);
 
 /* Whether the group must begin this queue at offset 0. */

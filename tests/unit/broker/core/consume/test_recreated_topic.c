@@ -15,17 +15,22 @@ static struct command response(int32_t code)
     return command;
 }
 
-static void join(const char *model)
+static void join_as(const char *type, const char *model)
 {
     struct buf body = {0};
     buf_printf(&body,
                "{\"clientID\":\"c\",\"consumerDataSet\":[{\"groupName\":\"G\",\"consumeType\":"
-               "\"CONSUME_PASSIVELY\",\"messageModel\":\"%s\",\"subscriptionDataSet\":"
+               "\"%s\",\"messageModel\":\"%s\",\"subscriptionDataSet\":"
                "[{\"topic\":\"T\",\"subString\":\"*\",\"subVersion\":1}]}]}",
-               model);
+               type, model);
     harness_send(consumer, 34, 1, COMMAND_FLAG_ONEWAY, buf_slice(&body), NULL);
     harness_commit(harness);
     buf_close(&body);
+}
+
+static void join(const char *model)
+{
+    join_as("CONSUME_PASSIVELY", model);
 }
 
 static void commit(const char *offset)
@@ -91,6 +96,20 @@ static void and_one_that_pulled_while_the_topic_was_gone(void **state)
     assert_int_equal(pull("10", OFFSET_MOVED), 0);
 }
 
+/* All that a follower knows of a pull consumer, when it comes to lead. */
+static void and_a_member_that_had_an_offset(void **state)
+{
+    (void)state;
+    join_as("CONSUME_ACTIVELY", "CLUSTERING");
+    send_some("", 10);
+    commit("10");
+    delete_topic();
+    send_some("", 15);
+    commit("10");
+    assert_int_equal(pull("10", OFFSET_MOVED), 0);
+    assert_int_equal(pull("0", 0), 15);
+}
+
 static void a_group_that_comes_much_later_begins_where_it_likes(void **state)
 {
     (void)state;
@@ -130,6 +149,7 @@ int main(void)
         POP_TEST(a_push_consumer_begins_again_with_the_first_message),
         POP_TEST(so_does_a_consumer_whose_pull_was_held),
         POP_TEST(and_one_that_pulled_while_the_topic_was_gone),
+        POP_TEST(and_a_member_that_had_an_offset),
         POP_TEST(a_group_that_comes_much_later_begins_where_it_likes),
         POP_TEST(a_broadcasting_consumer_is_not_moved),
         POP_TEST(a_push_consumer_has_an_offset_from_its_first_pull),
