@@ -13,7 +13,7 @@ from secured import SecuredCluster, Signed
 
 MIB = 1024 * 1024
 QUERY_OFFSET, UPDATE_OFFSET, END_TRANSACTION, LOCK, SEND, RECALL = 14, 15, 37, 41, 310, 370
-ACK = 200051
+ACK, CHANGE_INVISIBLE = 200051, 200053
 OFFSET = {"consumerGroup": "Pull", "topic": "T", "queueId": "0"}
 
 
@@ -25,6 +25,15 @@ def levels(cluster):
         return len(groups) == cluster.group_count and all(g["healthy"] for g in groups) and groups
 
     return {group["featureLevel"] for group in wait_for("a healthy cluster", healthy, 60)}
+
+
+def state_hashes(cluster, group):
+    """Of all replicas at one log index."""
+    def aligned():
+        replicas = [cluster.status(node, group, hash_too=True) for node in cluster.nodes]
+        return all(replicas) and len({each["appliedIndex"] for each in replicas}) == 1 and replicas
+
+    return {each["stateHash"] for each in wait_for("replicas at one index", aligned)}
 
 
 def takes_lock(connection, client):
@@ -209,3 +218,56 @@ class FromSecondRelease(Upgrade, unittest.TestCase):
                 self.assertEqual(len(read_queue(connection, "More", 0)), 2)
 
         return check
+
+    def test_its_pops_are_released_at_level_3(self):
+        cluster, new = self.old_cluster(groups=1, settings={"checkpointIntervalMs": 200})
+
+        def connect():
+            return Signed(cluster.address(cluster.wait_leader("broker-a"), "broker-a"), "reader")
+
+        def restart(*nodes):
+            cluster.broker_program = new
+            for node in nodes:
+                self.assertEqual(cluster.stop(node), 0)
+                cluster.start(node)
+                cluster.wait_ready()
+                self.assertEqual(len(state_hashes(cluster, "broker-a")), 1)
+
+        def release(message):
+            with Signed(cluster.address(2, "broker-a"), "reader") as follower:
+                call(follower, CHANGE_INVISIBLE, invisibleTime=0, undelivered=True,
+                     **message.receipt)
+
+        def take(group, **fields):
+            with connect() as reader:
+                return pop(reader, group, "T", maxMsgNums=2, order=group == "Fifo", **fields)
+
+        with cluster:
+            cluster.wait_ready()
+            cluster.create_topic("T")
+            cluster.add_user("reader", "Sub", "Topic:T", "Group:*")
+            with cluster.connect("broker-a") as connection:
+                for body in b"first", b"second":
+                    connection.send(send_fields("T", 0, {}), body)
+            held = {group: take(group) for group in ("Plain", "Fifo")}
+
+            restart(1)  # This build leads, and the released one applies what it proposes.
+            self.assertEqual(levels(cluster), {2})
+            for message in take("Mixed"):
+                release(message)
+            held["Mixed"] = wait_for("a second pop", lambda: take("Mixed"))
+            self.assertEqual([message.retries for message in held["Mixed"]], [1, 1])
+            self.assertEqual(len(state_hashes(cluster, "broker-a")), 1)
+
+            restart(2)
+            cluster.level = 3
+            restart(3)
+            for messages in held.values():
+                for message in messages:
+                    release(message)
+            restart(1)
+            self.assertEqual(
+                {group: [(m.body, m.retries) for m in take(group)] for group in held},
+                {group: [(b"first", retries), (b"second", retries)]
+                 for group, retries in (("Plain", 0), ("Fifo", 0), ("Mixed", 1))})
+            self.assertEqual(len(state_hashes(cluster, "broker-a")), 1)
