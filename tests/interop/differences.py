@@ -28,6 +28,13 @@ INTENDED = [
         ("ordered pop after acks", [0, 1, 2], [0]),
     ),
     Difference(
+        "A running consumer pulls a re-created topic at its old offset",
+        "continues there",
+        "PULL_OFFSET_MOVED to 0",
+        "It would skip the new topic's first messages",
+        ("pull in a re-created topic", (19, "1"), (21, "0")),
+    ),
+    Difference(
         "An offset beyond the queue's end is committed",
         "stored",
         "ignored",

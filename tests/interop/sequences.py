@@ -75,6 +75,7 @@ class Session:
     def __init__(self, connection, broker):
         self.connection, self.broker = connection, broker
         self.locked = []
+        self.joined = []
 
     def ask(self, code, step, body=b"", **fields):
         return call(
@@ -115,7 +116,10 @@ class Session:
         ).code
 
     def delete_topic(self, step):
+        """Members that outlive their topic are left to CORNERS."""
         self.unlock_all()
+        while self.joined:
+            self.leave(self.joined.pop())
         return self.ask(215, step).code
 
     def create_group(self, step):
@@ -231,6 +235,7 @@ class Session:
         return self.lease(step, 42)
 
     def join(self, step):
+        self.joined.append(step)
         return heartbeat(
             self.connection, step.group, step.topic, consumeType="CONSUME_ACTIVELY"
         ).code
@@ -344,6 +349,16 @@ class Session:
         pop(self.connection, step.group, step.topic, queueId=1, initMode=1)
         return self.number(14, step, setZeroIfNotFound=False)
 
+    def outlive_topic(self, step):
+        heartbeat(self.connection, step.group, step.topic, consumeType="CONSUME_ACTIVELY")
+        wait_for("the index", lambda: self.size(step) == 1)
+        self.commit(step)
+        self.ask(215, step)
+        self.create_topic(step)
+        self.send(step)
+        wait_for("the index", lambda: self.size(step) == 1)
+        return self.pull(step)[:2]
+
     def recall_twice(self, step):
         fields = send_fields(step.topic, 0, {"UNIQ_KEY": "A" * 32, "TIMER_DELAY_SEC": "600"})
         handle = self.connection.invoke(310, fields, b"later").fields["recallHandle"]
@@ -404,6 +419,7 @@ CORNERS = {
     "ordered pop with new messages": lambda s, step: s.pop_in_order(step, 0, 2),
     "pop of two queues": Session.pop_all_queues,
     "offset after an empty pop": Session.pop_nothing,
+    "pull in a re-created topic": Session.outlive_topic,
     "repeated recall": Session.recall_twice,
     "mode of a new group": lambda s, step: s.ask(
         401, step, {"topic": step.topic, "consumerGroup": "New" + step.key, "mode": "POP"}
