@@ -96,8 +96,8 @@ static bool begin(struct conn *conn)
     bool encrypts = conn->in.data[0] == TLS_CLIENT_HELLO;
     if (encrypts ? conn->tls == NULL : conn->tls_only) {
         log_warn(conn->log,
-                 encrypts ? "connection refused: it is encrypted, which tls.server.mode disables"
-                          : "connection refused: tls.server.mode wants it to be encrypted",
+                 encrypts ? "rejected a TLS connection: tls.server.mode disables TLS"
+                          : "rejected a plain connection: tls.server.mode requires TLS",
                  CONN_PEER_FORMAT, CONN_PEER_ARGS(conn));
         conn_close(conn, STATUS_NOT_SUPPORTED);
         return false;

@@ -117,14 +117,15 @@ static bool use_certificate(const struct tls_options *options, SSL_CTX *context,
             return complain(why, "certificate", options->certificate_file);
         }
         if (SSL_CTX_use_PrivateKey_file(context, options->key_file, SSL_FILETYPE_PEM) != 1) {
-            return complain(why, "key", options->key_file);
+            return complain(why, TLS_WHY_KEY, options->key_file);
         }
         // Only keys of one kind were compared yet.
         if (SSL_CTX_check_private_key(context) != 1) {
-            return complain(why, "key", options->key_file);
+            return complain(why, TLS_WHY_KEY, options->key_file);
         }
     } else if (is_set(options->key_file)) {
-        snprintf(why, TLS_WHY_SIZE, "key %s: there is no certificate for it", options->key_file);
+        snprintf(why, TLS_WHY_SIZE, TLS_WHY_KEY " %s: there is no certificate for it",
+                 options->key_file);
         return false;
     } else if (options->server && !options->key_only) {
         EVP_PKEY *key;
@@ -143,7 +144,7 @@ static bool use_trust(const struct tls_options *options, SSL_CTX *context, char 
     int mode = SSL_VERIFY_NONE;
     if (is_set(options->trust_file)) {
         if (SSL_CTX_load_verify_file(context, options->trust_file) != 1) {
-            return complain(why, "trusted certificates", options->trust_file);
+            return complain(why, TLS_WHY_TRUST, options->trust_file);
         }
         if (!options->server || options->peer != TLS_PEER_UNASKED) {
             mode = SSL_VERIFY_PEER;
@@ -154,7 +155,7 @@ static bool use_trust(const struct tls_options *options, SSL_CTX *context, char 
         X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     } else if (options->verify_server || options->verify_host) {
         if (SSL_CTX_set_default_verify_paths(context) != 1) {
-            return complain(why, "trusted certificates", "of the system");
+            return complain(why, TLS_WHY_TRUST, "of the system");
         }
         mode = SSL_VERIFY_PEER;
     }
@@ -182,7 +183,7 @@ static bool use_cluster_key(struct tls *tls, SSL_CTX *context, char why[TLS_WHY_
     const char *error = cluster_keys_read(&keys, file);
     if (error != NULL) {
         // Without the path: an operator may have put the key itself there.
-        snprintf(why, TLS_WHY_SIZE, "cluster key: %s", error);
+        snprintf(why, TLS_WHY_SIZE, TLS_WHY_CLUSTER_KEY ": %s", error);
         return false;
     }
     tls->keys = keys;

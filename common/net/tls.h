@@ -40,6 +40,11 @@ struct tls_options {
     bool key_only;
 };
 
+/* How `why` begins, for each file but the certificate. */
+#define TLS_WHY_KEY "key"
+#define TLS_WHY_TRUST "trusted certificates"
+#define TLS_WHY_CLUSTER_KEY "cluster key"
+
 /* Copies options but for log, which is borrowed.
  * Errors: STATUS_INVALID_ARGUMENT  a file cannot be used; `why` names it and says what is wrong. */
 WARN_UNUSED enum status tls_new(const struct tls_options *options, struct tls **out,

@@ -18,13 +18,13 @@ static int choose(const struct config *config, const char *key, const char *cons
 /* The key of the file that an error of tls_new() begins with. */
 static const char *key_at_fault(bool server, struct slice why)
 {
-    if (slice_starts_with(why, "cluster")) {
+    if (slice_starts_with(why, TLS_WHY_CLUSTER_KEY)) {
         return "clusterKeyPath";
     }
-    if (slice_starts_with(why, "key")) {
+    if (slice_starts_with(why, TLS_WHY_KEY)) {
         return server ? "tls.server.keyPath" : "tls.client.keyPath";
     }
-    if (slice_starts_with(why, "trusted")) {
+    if (slice_starts_with(why, TLS_WHY_TRUST)) {
         return server ? "tls.server.trustCertPath" : "tls.client.trustCertPath";
     }
     return server ? "tls.server.certPath" : "tls.client.certPath";
@@ -115,8 +115,8 @@ enum status tls_config_server(const struct config *config, const struct log *log
     }
     if (peer != TLS_PEER_UNASKED && options.trust_file[0] == '\0') {
         log_error(log, "cannot use TLS",
-                  "tls.server.need.client.auth=%s needs tls.server.trustCertPath, the certificates "
-                  "of who may sign those of clients",
+                  "tls.server.need.client.auth=%s needs tls.server.trustCertPath, the CA bundle "
+                  "for client certificates",
                   peers[peer]);
         return STATUS_INVALID_ARGUMENT;
     }

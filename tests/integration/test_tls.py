@@ -97,7 +97,7 @@ class Encrypted(unittest.TestCase):
         with Connection(self.cluster.address(1, "broker-a")) as connection:
             with self.assertRaises(ConnectionError):
                 connection.invoke(105, {"topic": "T"})
-        wait_for("a line about it", lambda: "wants it to be encrypted" in self.cluster.log(1))
+        wait_for("a line about it", lambda: "tls.server.mode requires TLS" in self.cluster.log(1))
 
 
 class OnlyNameservers(unittest.TestCase):
