@@ -317,6 +317,21 @@ enum status settings_parse_groups(struct settings *settings)
     return status;
 }
 
+static enum status check_takeovers(const struct config *config)
+{
+    struct slice rest = slice_text(config_text(config, "takeOverRouteFrom"));
+    struct slice part;
+    struct host host;
+    while (config_next_item(&rest, ';', &part)) {
+        if (host_parse(part, &host) != STATUS_OK) {
+            return config_reject(config, "takeOverRouteFrom",
+                                 "expected the HOST:PORT that cluster status names, or several "
+                                 "separated by semicolons");
+        }
+    }
+    return STATUS_OK;
+}
+
 enum status settings_parse_nameservers(struct settings *settings)
 {
     const struct config *config = settings->config;
@@ -333,7 +348,7 @@ enum status settings_parse_nameservers(struct settings *settings)
         }
         settings->nameserver_count++;
     }
-    return STATUS_OK;
+    return check_takeovers(config);
 }
 
 const struct member_settings *group_settings_member(const struct group_settings *group, uint64_t id)

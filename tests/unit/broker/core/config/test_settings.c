@@ -186,6 +186,8 @@ static void every_mistake_is_refused(void **state)
 {
     (void)state;
     static const char *const mistakes[] = {
+        "takeOverRouteFrom=10.0.0.9",
+        "takeOverRouteFrom=10.0.0.9:10911;broker-a",
         "nodes=1",
         "nodes=@10.0.0.1:1:2",
         "nodes=x@10.0.0.1:1:2",
