@@ -8,6 +8,7 @@
 #include "common/net/listener.h"
 #include "common/net/remote.h"
 #include "common/net/tls.h"
+#include "common/remoting/response_status.h"
 
 #include <pthread.h>
 
@@ -93,8 +94,9 @@ static void on_remote_request(void *context, struct remote *remote, struct conn 
     link_on_request(context, request);
     if (!command_is_oneway(request)) {
         struct command response;
-        command_init_response(&response, request, status_response_code(STATUS_NOT_SUPPORTED));
-        response.remark = slice_text("this request is not supported for gRPC clients");
+        command_init_response(&response, request, 0);
+        response_set_status(&response, STATUS_NOT_SUPPORTED,
+                            slice_text("this request is not supported for gRPC clients"));
         conn_send_command(conn, &response);
     }
 }

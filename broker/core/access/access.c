@@ -408,8 +408,10 @@ void access_check_nameserver_change(struct broker *broker, struct request *reque
         request->channel = NULL;
     }
     broker->counters.denials += status != STATUS_OK;
-    command_init_response(&request->response, question, status_response_code(status));
-    request->response.remark = slice_text(request->remark);
+    command_init_response(&request->response, question, 0);
+    if (status != STATUS_OK) {
+        response_set_status(&request->response, status, slice_text(request->remark));
+    }
     snprintf(request->scratch, sizeof request->scratch, "%s", client.principal.user.text);
     request_add_text(request, "user", slice_text(request->scratch));
     buf_close(&scratch);

@@ -7,6 +7,7 @@
 #include "broker/core/manage/processors.h"
 #include "broker/core/read/position_reader.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/response_status.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -54,10 +55,9 @@ static void on_answered(struct broker *broker, void *context, enum status status
         response.opaque = to->opaque;
         response.serialize_type = (enum serialize_type)to->serialize_type;
     } else {
-        reply_init(&response, to,
-                   status == STATUS_TIMED_OUT ? CODE_CONSUME_TIMEOUT
-                                              : status_response_code(status));
-        response.remark = slice_text(status_text(status));
+        reply_init(&response, to, 0);
+        response_set_status(&response, status, (struct slice){0});
+        response.code = status == STATUS_TIMED_OUT ? CODE_CONSUME_TIMEOUT : response.code;
     }
     broker_reply(broker, to, &response);
     free(to);

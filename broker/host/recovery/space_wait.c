@@ -3,6 +3,7 @@
 #include "broker/host/group_internal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
 
 #include <inttypes.h>
 #include <sys/statvfs.h>
@@ -26,8 +27,9 @@ static void on_command(struct conn *conn, const struct command *command, struct 
     (void)frame;
     if (command->code == REQUEST_RAFTMQ_STATUS && !command_is_response(command)) {
         struct command response;
-        command_init_response(&response, command, RESPONSE_SERVICE_NOT_AVAILABLE);
-        response.remark = slice_text("the replica waits for free disk space");
+        command_init_response(&response, command, 0);
+        response_set_status(&response, STATUS_DISK_FULL,
+                            slice_text("the replica waits for free disk space"));
         command_add(&response, FIELD_FAULT, slice_text("disk full"));
         conn_send_command(conn, &response);
     } else {
