@@ -155,7 +155,7 @@ static void on_pending(struct listener *listener)
     // The gate closes the oldest instead, so that anonymous clients cannot keep a broker out.
     if (!nameserver->key_required &&
         nameserver->connection_count > (size_t)config_integer(settings, "connectionsMax")) {
-        log_warn(nameserver->options.log, "connection refused: there are too many",
+        log_warn(nameserver->options.log, "connection rejected: there are too many",
                  "connectionsMax=%zu", nameserver->connection_count - 1);
         conn_close(connection->conn, STATUS_LIMIT);
     }

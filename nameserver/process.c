@@ -68,7 +68,7 @@ void nameserver_answer(struct nameserver *nameserver, const struct command *comm
     enum status status = handle(&request);
     if (status == STATUS_OK && nameserver->body.size > FRAME_SIZE_MAX - HEADER_SIZE_MAX) {
         buf_clear(&nameserver->remark);
-        buf_put_text(&nameserver->remark, "the answer is larger than a frame");
+        buf_put_text(&nameserver->remark, "the response is larger than a frame");
         status = STATUS_INTERNAL;
     }
     response->remark = buf_slice(&nameserver->remark);

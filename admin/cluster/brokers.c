@@ -74,7 +74,7 @@ enum cli_exit call_nameserver(struct cli *cli, const struct command *request,
 {
     return cli_call(cli, NULL, request, reply)
                ? CLI_OK
-               : cli_fail(cli, CLI_UNREACHABLE, "no nameserver answers at %s: %s%s",
+               : cli_fail(cli, CLI_UNREACHABLE, "no nameserver responds at %s: %s%s",
                           cli->nameservers, reply->error.remark,
                           cli_hint(cli, " (-n HOST:PORT names another one)"));
 }
@@ -229,7 +229,7 @@ enum cli_exit cli_refused(struct cli *cli, struct slice who, const struct comman
 
 enum cli_exit cli_nonsense(struct cli *cli, struct slice who)
 {
-    return cli_fail(cli, CLI_FAILED, "%.*s: the answer makes no sense", SLICE_ARGS(who));
+    return cli_fail(cli, CLI_FAILED, "%.*s: the response is malformed", SLICE_ARGS(who));
 }
 
 void route_close(struct route *route)

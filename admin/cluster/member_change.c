@@ -175,7 +175,7 @@ enum cli_exit member_drain(struct cli *cli, const struct broker_data *group, int
     struct cli_reply reply = {0};
     char *address = find_replica(cli, group, id);
     if (address == NULL) {
-        return cli_fail(cli, CLI_UNREACHABLE, "%.*s: node %" PRId64 " does not answer",
+        return cli_fail(cli, CLI_UNREACHABLE, "%.*s: node %" PRId64 " does not respond",
                         SLICE_ARGS(group->name), id);
     }
     command_init_request(&request, REQUEST_RAFTMQ_DRAIN, 1);

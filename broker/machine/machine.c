@@ -116,7 +116,7 @@ static const struct {
     {KEY_HISTORY, "the commit history", history_load},
     {KEY_PEER, "another broker group", peer_load},
     {KEY_DELAYED, "a delayed message", delayed_load},
-    {KEY_UNIQUES, "messages recognised when sent again", uniques_load},
+    {KEY_UNIQUES, "a deduplication window", uniques_load},
 };
 
 static enum status load_failed(enum status status, const char *what, char **error)
@@ -166,7 +166,7 @@ static enum status load(struct machine *machine, char **error)
     }
     status = uniques_check(machine);
     if (status != STATUS_OK) {
-        return load_failed(status, "a gap in recognised messages", error);
+        return load_failed(status, "a gap in the deduplication windows", error);
     }
     machine->uniques_written = machine->meta.unique_next;
     machine->queues_dirty_count = 0;

@@ -55,7 +55,8 @@ enum status process_spare(struct broker *broker, struct request *request)
 {
     uint64_t id = request->channel->member_id;
     if (id == 0) {
-        return request_fail(request, STATUS_REFUSED, "only members of the group are let go");
+        return request_fail(request, STATUS_REFUSED,
+                            "only a member of the group can ask to go offline");
     }
     if (!broker_leads(broker)) {
         return STATUS_NOT_LEADER;

@@ -450,12 +450,12 @@ const char *checker_reason(const struct checker *checker, const struct transacti
             return "duplicate: another copy of this half message is delivered";
         }
         if (transaction->dropped_by_cut) {
-            return "rolled back by retention: given up before, and too old to be kept";
+            return "rolled back by retention: it had expired, and was too old to be kept";
         }
         return transaction->settled_by_hand ? "rolled back by an operator" : "rolled back";
     case TRANSACTION_EXPIRED:
-        return transaction->expired_by_age ? "given up: too old; settle it with txn commit|rollback"
-                                           : "given up: no decision after the last check; settle "
+        return transaction->expired_by_age ? "expired: too old; resolve it with txn commit|rollback"
+                                           : "expired: no decision after the last check; resolve "
                                              "it with txn commit|rollback";
     case TRANSACTION_PENDING:
         break;
@@ -469,7 +469,7 @@ const char *checker_reason(const struct checker *checker, const struct transacti
     }
     if (transaction->due.due > broker_now_ms(broker)) {
         return transaction->attempts == 0 ? "waiting for its producer's decision"
-                                          : "asked, waiting for the answer or the next check";
+                                          : "asked, waiting for the response or the next check";
     }
     return "due: about to be asked";
 }

@@ -82,7 +82,7 @@ static void an_unreachable_nameserver_is_told_apart(void **state)
 {
     (void)state;
     assert_int_equal(run("topic list -n 127.0.0.1:1"), CLI_UNREACHABLE);
-    assert_contains(errors, "no nameserver answers");
+    assert_contains(errors, "no nameserver responds");
     assert_contains(errors, "-n"); // How to name another one.
     assert_int_equal(run("leader show -n 127.0.0.1:1;no-address"), CLI_USAGE);
     // The second one is tried.

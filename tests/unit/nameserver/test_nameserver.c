@@ -383,7 +383,7 @@ static void an_answer_larger_than_a_frame_is_refused(void **state)
     assert_int_equal(call(fixture, REQUEST_GET_ALL_TOPIC_LIST_FROM_NAMESERVER, NULL),
                      RESPONSE_SYSTEM_ERROR);
     assert_true(
-        slice_equals_text(fixture->client.response.remark, "the answer is larger than a frame"));
+        slice_equals_text(fixture->client.response.remark, "the response is larger than a frame"));
     assert_body(fixture, "");
     assert_int_equal(call(fixture, REQUEST_GET_BROKER_CLUSTER_INFO, NULL), 0);
 }

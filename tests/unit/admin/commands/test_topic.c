@@ -93,7 +93,7 @@ static void a_topic_that_cannot_be_read_is_not_changed(void **state)
     (void)state;
     script.topic = "{}";
     assert_int_equal(run("topic create orders -A +a=b -n @"), CLI_FAILED);
-    assert_contains(errors, "makes no sense");
+    assert_contains(errors, "is malformed");
     script.refuse_request = REQUEST_GET_TOPIC_CONFIG;
     script.refuse_code = RESPONSE_SYSTEM_ERROR;
     assert_int_equal(run("topic create orders -A +a=b -n @"), CLI_FAILED);
