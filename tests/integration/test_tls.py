@@ -94,6 +94,7 @@ class Encrypted(unittest.TestCase):
         self.assertIn("absent.pem: No such file", said)
 
     def test_who_does_not_encrypt_is_refused(self):
+        self.cluster.wait_ready()
         with Connection(self.cluster.address(1, "broker-a")) as connection:
             with self.assertRaises(ConnectionError):
                 connection.invoke(105, {"topic": "T"})
