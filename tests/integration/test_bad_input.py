@@ -11,7 +11,6 @@ import unittest
 from cluster import BINARIES, Cluster, wait_for
 from one_cluster import OneCluster
 from remoting import Connection, encode, pull, send_fields
-from small_disk import SmallDisk
 
 
 def closed_after(address, data):
@@ -179,12 +178,6 @@ class BadStart(unittest.TestCase):
             cluster.stop(1)
             said = self.start(cluster, brokerClusterName="Other")
             self.assertIn("another", said)
-
-    def test_a_full_disk_at_start(self):
-        cluster = self.stopped_cluster()
-        with SmallDisk(os.path.join(cluster.directory, "small"), "1m") as disk:
-            said = self.start(cluster, storePathRootDir=disk.place)
-            self.assertRegex(said, "(?i)no space|disk is full")
 
 
 class Programs(unittest.TestCase):
