@@ -62,7 +62,8 @@ class Checks(unittest.TestCase):
     def test_a_level_reaches_only_lower_levels(self):
         low, high = "broker/machine/queues/new.c", "broker/machine/retention/new.c"
         include = '#include "broker/machine/consumers/machine_popped.h"'
-        for rule, text in ((check.check_levels, include), (check.check_call_levels, "popped_cut();")):
+        call = "popped_cut();"
+        for rule, text in ((check.check_levels, include), (check.check_call_levels, call)):
             self.assertEqual([findings(rule, name, text) for name in (low, high)], [1, 0])
         self.assertEqual(findings(check.check_call_levels, high, "machine_apply();"), 1)
 

@@ -168,6 +168,7 @@ static void serve(struct remote *remote)
         return;
     }
     while (!list_empty(&remote->pending)) {
+        // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): complete() unlinks what it frees.
         complete(CONTAINER_OF(remote->pending.next, struct pending, in_remote),
                  STATUS_CONNECTION_LOST, NULL);
     }
@@ -431,10 +432,12 @@ void world_open(size_t group_count, uint32_t feature_level, uint64_t seed)
 void world_close(void)
 {
     gateway_disconnect(&world.gateway);
-    for (struct list *node; (node = list_pop(&world.clients)) != NULL;) {
+    LIST_FOREACH(node, &world.clients)
+    {
         struct client *client = CONTAINER_OF(node, struct client, in_world);
         client_disconnect(client);
-        for (struct list *each; (each = list_pop(&client->streams)) != NULL;) {
+        LIST_FOREACH(each, &client->streams)
+        {
             struct stream *stream = CONTAINER_OF(each, struct stream, in_client);
             buf_close(&stream->response);
             free(stream);
@@ -442,6 +445,7 @@ void world_close(void)
         buf_close(&client->input);
         free(client);
     }
+    list_init(&world.clients);
     world_settle();
     assert_true(list_empty(&world.remotes));
     gateway_close(&world.gateway);
