@@ -1,18 +1,16 @@
 #include "broker/host/storage/group_data.h"
 
+#include "broker/host/storage/group_data_internal.h"
 #include "broker/host/storage/store_image.h"
 #include "broker/host/storage/tree.h"
 #include "common/base/random.h"
 #include "raft-glue/net/replica_admit.h"
 #include "raft-glue/replica_repair.h"
-#include "raft-glue/state/replica_recover.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
-
-enum { LEADER_WAIT_MS = 5000 }; /* For a resync, where something else can be tried. */
 
 void group_data_path(const struct group_data *data, const char *name, char to[GROUP_PATH_SIZE])
 {
@@ -20,7 +18,8 @@ void group_data_path(const struct group_data *data, const char *name, char to[GR
     ASSERT(size > 0 && size < GROUP_PATH_SIZE); // settings_load() bounds storePathRootDir.
 }
 
-static enum status fail(const struct group_data *data, const char *what, enum status status)
+enum status group_data_fail_on_disk(const struct group_data *data, const char *what,
+                                    enum status status)
 {
     log_error(data->log, what, "directory=%s: %s; check the disk, its owner and its free space",
               data->directory, status_text(status));
@@ -38,8 +37,7 @@ enum status group_data_fail(const struct group_data *data, const char *what, enu
 
 /* ---- Moving ---- */
 
-/* Give `from` the place of `to`. */
-static enum status replace_tree(const struct group_data *data, const char *from, const char *to)
+enum status group_data_replace_tree(const struct group_data *data, const char *from, const char *to)
 {
     char source[GROUP_PATH_SIZE];
     char target[GROUP_PATH_SIZE];
@@ -52,8 +50,7 @@ static enum status replace_tree(const struct group_data *data, const char *from,
     return status == STATUS_OK ? tree_rename(source, target) : status;
 }
 
-/* A copy that is whole takes the place of log and store; again, if a crash interrupted that. */
-static enum status take_copy(const struct group_data *data)
+enum status group_data_take_copy(const struct group_data *data)
 {
     char complete[GROUP_PATH_SIZE];
     char copy[GROUP_PATH_SIZE];
@@ -62,14 +59,14 @@ static enum status take_copy(const struct group_data *data)
     if (!tree_exists(complete)) {
         return STATUS_OK;
     }
-    enum status status = replace_tree(data, "copy/store", "store");
+    enum status status = group_data_replace_tree(data, "copy/store", "store");
     if (status == STATUS_OK) {
-        status = replace_tree(data, "copy/log", "log");
+        status = group_data_replace_tree(data, "copy/log", "log");
     }
     return status == STATUS_OK ? tree_remove(copy) : status;
 }
 
-static enum status make_tree(const struct group_data *data, const char *name)
+enum status group_data_make_tree(const struct group_data *data, const char *name)
 {
     char path[GROUP_PATH_SIZE];
     group_data_path(data, name, path);
@@ -80,8 +77,8 @@ enum status group_data_set_store_aside(struct group_data *data)
 {
     log_error(data->log, "the state machine's store is corrupt",
               "quarantining it in %s/damaged and rebuilding it", data->directory);
-    enum status status = make_tree(data, "damaged");
-    return status == STATUS_OK ? replace_tree(data, "store", "damaged/store") : status;
+    enum status status = group_data_make_tree(data, "damaged");
+    return status == STATUS_OK ? group_data_replace_tree(data, "store", "damaged/store") : status;
 }
 
 /* ---- Copying ---- */
@@ -116,11 +113,12 @@ static enum status give_up_copy(const struct group_data *data)
     char copy[GROUP_PATH_SIZE];
     group_data_path(data, "copy", copy);
     enum status status = tree_remove(copy);
-    return status == STATUS_OK ? STATUS_DISK_FULL
-                               : fail(data, "cannot remove an unfinished resync", status);
+    return status == STATUS_OK
+               ? STATUS_DISK_FULL
+               : group_data_fail_on_disk(data, "cannot remove an unfinished resync", status);
 }
 
-static enum status run_copy(struct group_data *data, struct fetch_options *options)
+enum status group_data_run_copy(struct group_data *data, struct fetch_options *options)
 {
     char log_path[GROUP_PATH_SIZE];
     char store_path[GROUP_PATH_SIZE];
@@ -137,7 +135,7 @@ static enum status run_copy(struct group_data *data, struct fetch_options *optio
     return status;
 }
 
-static struct fetch_options copy_options(struct group_data *data, const struct group_copy *copy)
+struct fetch_options group_data_copy_options(struct group_data *data, const struct group_copy *copy)
 {
     return (struct fetch_options){
         .loop = data->loop,
@@ -163,30 +161,32 @@ static struct fetch_options copy_options(struct group_data *data, const struct g
 
 enum status group_data_copy(struct group_data *data, const struct group_copy *copy)
 {
-    enum status status = make_tree(data, "copy");
+    enum status status = group_data_make_tree(data, "copy");
     if (status == STATUS_OK) {
-        status = make_tree(data, "copy/log");
+        status = group_data_make_tree(data, "copy/log");
     }
     if (status != STATUS_OK) {
-        return fail(data, "cannot create the directory for a resync", status);
+        return group_data_fail_on_disk(data, "cannot create the directory for a resync", status);
     }
     group_data_tell_wait(data);
     data->identity.begun = true;
-    struct fetch_options options = copy_options(data, copy);
-    status = run_copy(data, &options);
+    struct fetch_options options = group_data_copy_options(data, copy);
+    status = group_data_run_copy(data, &options);
     if (status == STATUS_CANCELED || status == STATUS_TIMED_OUT) {
         return status;
     }
     if (status == STATUS_OK) {
-        status = make_tree(data, "copy/complete");
+        status = group_data_make_tree(data, "copy/complete");
     }
     if (status == STATUS_DISK_FULL && copy->reach != 0) {
         return give_up_copy(data);
     }
     if (status == STATUS_OK) {
-        status = take_copy(data);
+        status = group_data_take_copy(data);
     }
-    return status == STATUS_OK ? status : fail(data, "cannot store the data of a resync", status);
+    return status == STATUS_OK
+               ? status
+               : group_data_fail_on_disk(data, "cannot store the data of a resync", status);
 }
 
 /* ---- Beginning ---- */
@@ -220,7 +220,8 @@ static enum status begin_new_group(struct group_data *data, const struct directo
     admission_count(admission, &data->identity);
     data->identity.begun = true;
     enum status status = replica_identity_store(directory, &data->identity);
-    return status == STATUS_OK ? status : fail(data, "cannot begin the log", status);
+    return status == STATUS_OK ? status
+                               : group_data_fail_on_disk(data, "cannot begin the log", status);
 }
 
 static enum status admit(struct group_data *data, const struct directory *directory)
@@ -267,7 +268,7 @@ static enum status admit(struct group_data *data, const struct directory *direct
     return group_data_copy(data, &copy);
 }
 
-static void list_configured(const struct group_data *data, struct group_copy *copy)
+void group_data_list_configured(const struct group_data *data, struct group_copy *copy)
 {
     for (size_t i = 0; i < data->group->member_count; i++) {
         const struct member_settings *member = &data->group->members[i];
@@ -279,12 +280,11 @@ static void list_configured(const struct group_data *data, struct group_copy *co
     }
 }
 
-/* Resync a member that still knows its term and vote, from a leader. */
-static enum status resync_with_vote(struct group_data *data, const struct term_vote_state *state,
-                                    uint64_t timeout_ms)
+enum status group_data_resync_with_vote(struct group_data *data,
+                                        const struct term_vote_state *state, uint64_t timeout_ms)
 {
     struct group_copy copy = {.state = *state, .timeout_ms = timeout_ms};
-    list_configured(data, &copy);
+    group_data_list_configured(data, &copy);
     copy.state.rejoin_term = state->term > state->rejoin_term ? state->term : state->rejoin_term;
     copy.state.rejoin_index = 0; // The leader says.
     return group_data_copy(data, &copy);
@@ -296,7 +296,7 @@ static enum status copy_lost_log(struct group_data *data, const struct directory
 {
     bool repairable =
         replica_repair_expect_lost_log(directory, group, data->settings->node_id) == STATUS_OK;
-    enum status status = resync_with_vote(data, state, repairable ? LEADER_WAIT_MS : 0);
+    enum status status = group_data_resync_with_vote(data, state, repairable ? LEADER_WAIT_MS : 0);
     return status == STATUS_TIMED_OUT && repairable ? STATUS_OK : status;
 }
 
@@ -310,7 +310,9 @@ static enum status identify(struct group_data *data, const struct directory *dir
         data->identity = (struct replica_identity){.number = fresh};
         status = replica_identity_store(directory, &data->identity);
     }
-    return status == STATUS_OK ? status : fail(data, "cannot use the log's directory", status);
+    return status == STATUS_OK
+               ? status
+               : group_data_fail_on_disk(data, "cannot use the log's directory", status);
 }
 
 /* Look at what there is and decide. */
@@ -323,7 +325,7 @@ static enum status look(struct group_data *data, const struct directory *directo
     enum status status =
         replica_storage_look(directory, group, data->settings->node_id, &contents, &state);
     if (status != STATUS_OK) {
-        return fail(data, "cannot read the log's directory", status);
+        return group_data_fail_on_disk(data, "cannot read the log's directory", status);
     }
     status = identify(data, directory, contents == REPLICA_BLANK);
     if (status != STATUS_OK) {
@@ -346,10 +348,10 @@ enum status group_data_prepare(struct group_data *data)
     struct directory directory;
     enum status status = tree_make(data->directory);
     if (status == STATUS_OK) {
-        status = take_copy(data);
+        status = group_data_take_copy(data);
     }
     if (status == STATUS_OK) {
-        status = make_tree(data, "log");
+        status = group_data_make_tree(data, "log");
     }
     group_data_path(data, "log", path);
     if (status == STATUS_OK) {
@@ -363,207 +365,5 @@ enum status group_data_prepare(struct group_data *data)
     }
     status = look(data, &directory);
     directory_posix_close(&directory);
-    return status;
-}
-
-/* ---- Damage ---- */
-
-enum { ONE_ROUND_MS = 1 }; /* A timeout after which each member has been asked once. */
-
-static enum status read_vote(const struct group_data *data, struct term_vote_state *state)
-{
-    char path[GROUP_PATH_SIZE];
-    struct directory directory;
-    struct term_vote vote = {0};
-    uint64_t group = replica_group_identity(name_slice(&data->settings->cluster),
-                                            name_slice(&data->group->name));
-    group_data_path(data, "log", path);
-    enum status status = directory_posix_open(path, &directory);
-    if (status == STATUS_OK) {
-        status = term_vote_open(&vote, &directory, group, data->settings->node_id, state);
-        term_vote_close(&vote);
-        directory_posix_close(&directory);
-    }
-    return status;
-}
-
-static enum status try_fetch_store(struct group_data *data)
-{
-    char path[GROUP_PATH_SIZE];
-    struct group_copy copy = {.reach = 1}; // Any member will do, leader or not.
-    list_configured(data, &copy);
-    struct fetch_options options = copy_options(data, &copy);
-    options.keep_log = true;
-    options.behind = &copy.reach;
-    options.timeout_ms = ONE_ROUND_MS;
-    enum status status = make_tree(data, "copy");
-    status = status == STATUS_OK ? run_copy(data, &options) : status;
-    if (status == STATUS_STALE) {
-        status = read_vote(data, &copy.state);
-        copy.state.caution_term = copy.state.term; // Its tail may have been torn.
-        return status == STATUS_OK ? group_data_copy(data, &copy) : status;
-    }
-    group_data_path(data, "copy/log", path); // Part of an earlier resync must not replace the log.
-    status = status == STATUS_OK ? tree_remove(path) : status;
-    status = status == STATUS_OK ? make_tree(data, "copy/complete") : status;
-    return status == STATUS_OK ? take_copy(data) : status;
-}
-
-/* A store that refers to what the source has trimmed is of no use without it. */
-static enum status before_rebase(void *context, uint64_t position)
-{
-    struct group_data *data = context;
-    return data->store_log_first < position ? group_data_set_store_aside(data) : STATUS_OK;
-}
-
-static enum status try_fetch_base(struct group_data *data, enum fetch_rebase rebase)
-{
-    struct group_copy copy = {.reach = 1, .timeout_ms = ONE_ROUND_MS};
-    list_configured(data, &copy);
-    struct fetch_options options = copy_options(data, &copy);
-    options.keep_log = true;
-    options.has_room = NULL;
-    options.rebase = rebase;
-    options.before_rebase = before_rebase;
-    return run_copy(data, &options);
-}
-
-/* Between attempts it supplies its log: the member with the store may need that to start. */
-static enum status fetch_store_only(struct group_data *data, const struct replica_repair *repair)
-{
-    enum { SUPPLY_MS = 1500, LOG_EVERY = 3 };
-    if (data->others == 0) {
-        return STATUS_CORRUPT;
-    }
-    group_data_tell_wait(data);
-    for (unsigned attempts = 1;; attempts++) {
-        enum status status = try_fetch_store(data);
-        if (status != STATUS_TIMED_OUT && status != STATUS_DISK_FULL) {
-            return status;
-        }
-        if (attempts % LOG_EVERY == 0) {
-            // Without a leader, a member that has trimmed less never catches up with us.
-            if (status == STATUS_TIMED_OUT && try_fetch_base(data, REBASE_BACK) == STATUS_OK) {
-                return STATUS_OK;
-            }
-            log_error(data->log, "waiting to fetch the store from another member", "%s",
-                      status == STATUS_DISK_FULL ? "free some disk space"
-                                                 : "start the other nodes");
-        }
-        status = replica_repair_supply(repair, SUPPLY_MS);
-        if (status != STATUS_OK) {
-            return status;
-        }
-    }
-}
-
-/* Not by way of quarantine: two members that forgot their votes would wait for each other. */
-static enum status try_resync(struct group_data *data)
-{
-    struct term_vote_state state;
-    enum status status = read_vote(data, &state);
-    log_error(data->log, "the log lacks entries that the group has trimmed, resyncing",
-              "directory=%s; this needs a leader", data->directory);
-    status = status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
-    return status == STATUS_OK ? resync_with_vote(data, &state, LEADER_WAIT_MS) : status;
-}
-
-static void on_repair_wait(void *context)
-{
-    group_data_tell_wait(context);
-}
-
-/* The operator's word counts once. */
-static bool loss_accepted(void *context)
-{
-    char path[GROUP_PATH_SIZE];
-    group_data_path(context, "accept-loss", path);
-    return tree_exists(path) && tree_remove(path) == STATUS_OK;
-}
-
-enum status group_data_repair(struct group_data *data, const struct replica_host_options *replica)
-{
-    const struct replica_repair repair = {
-        .host = replica,
-        .canceled = data->canceled,
-        .loss_accepted = loss_accepted,
-        .on_wait = on_repair_wait,
-        .context = data,
-        .counts = &data->repaired,
-    };
-    enum status status;
-    do {
-        status = replica_repair_run(&repair);
-        status = status == STATUS_BUSY    ? try_fetch_base(data, REBASE_FORWARD)
-                 : status == STATUS_LIMIT ? try_resync(data)
-                                          : status;
-    } while (status == STATUS_TIMED_OUT);
-    (void)loss_accepted(data); // It must not apply to a later fault.
-    if (status == STATUS_STALE) {
-        return group_data_set_store_aside(data);
-    }
-    if (status == STATUS_NOT_FOUND) {
-        status = fetch_store_only(data, &repair);
-    }
-    return status == STATUS_CORRUPT ? group_data_replace(data) : status;
-}
-
-enum status group_data_replace(struct group_data *data)
-{
-    if (data->others < 2) {
-        return STATUS_CORRUPT; // The others alone are no majority: nobody could lead.
-    }
-    log_error(data->log, "this replica's data is corrupt, resyncing",
-              "the old files are quarantined in %s/damaged, which you may delete after the resync",
-              data->directory);
-    enum status status = make_tree(data, "damaged");
-    if (status == STATUS_OK) {
-        status = replace_tree(data, "store", "damaged/store");
-    }
-    if (status == STATUS_OK) {
-        status = replace_tree(data, "log", "damaged/log");
-    }
-    if (status != STATUS_OK) {
-        return fail(data, "cannot quarantine the corrupt data", status);
-    }
-    // What term and vote were is not carried over: a blank member asks for more than it needs, and
-    // that is the careful side.
-    return group_data_prepare(data);
-}
-
-/* ---- The last resort ---- */
-
-enum status group_data_recover_alone(struct group_data *data)
-{
-    char path[GROUP_PATH_SIZE];
-    char address[REPLICA_ADDRESS_SIZE];
-    char *error = NULL;
-    group_data_path(data, "log", path);
-    replica_address_format(group_settings_member(data->group, data->settings->node_id)->raft_host,
-                           address);
-    struct replica_recover_options options = {
-        .log = data->log,
-        .group = replica_group_identity(name_slice(&data->settings->cluster),
-                                        name_slice(&data->group->name)),
-        .id = data->settings->node_id,
-        .address = address,
-        .segment_size = SEGMENT_SIZE,
-    };
-    // What was copied for the group as it was is no beginning of a copy of what it becomes.
-    char copy[GROUP_PATH_SIZE];
-    group_data_path(data, "copy", copy);
-    enum status status = tree_remove(copy);
-    if (status == STATUS_OK) {
-        status = directory_posix_open(path, &options.directory);
-    }
-    if (status == STATUS_OK) {
-        status = replica_recover_alone(&options, &error);
-        directory_posix_close(&options.directory);
-    }
-    if (status != STATUS_OK) {
-        log_error(data->log, "cannot become the only member", "%s",
-                  error != NULL ? error : status_text(status));
-    }
-    free(error);
     return status;
 }

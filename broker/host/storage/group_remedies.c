@@ -1,0 +1,207 @@
+/* Remedies for a data directory that a replica cannot start from, the mildest first. */
+#include "broker/host/storage/group_data_internal.h"
+#include "broker/host/storage/tree.h"
+#include "raft-glue/replica_repair.h"
+#include "raft-glue/state/replica_recover.h"
+
+#include <stdlib.h>
+
+enum { ONE_ROUND_MS = 1 }; /* A timeout after which each member has been asked once. */
+
+static enum status read_vote(const struct group_data *data, struct term_vote_state *state)
+{
+    char path[GROUP_PATH_SIZE];
+    struct directory directory;
+    struct term_vote vote = {0};
+    uint64_t group = replica_group_identity(name_slice(&data->settings->cluster),
+                                            name_slice(&data->group->name));
+    group_data_path(data, "log", path);
+    enum status status = directory_posix_open(path, &directory);
+    if (status == STATUS_OK) {
+        status = term_vote_open(&vote, &directory, group, data->settings->node_id, state);
+        term_vote_close(&vote);
+        directory_posix_close(&directory);
+    }
+    return status;
+}
+
+static enum status try_fetch_store(struct group_data *data)
+{
+    char path[GROUP_PATH_SIZE];
+    struct group_copy copy = {.reach = 1}; // Any member will do, leader or not.
+    group_data_list_configured(data, &copy);
+    struct fetch_options options = group_data_copy_options(data, &copy);
+    options.keep_log = true;
+    options.behind = &copy.reach;
+    options.timeout_ms = ONE_ROUND_MS;
+    enum status status = group_data_make_tree(data, "copy");
+    status = status == STATUS_OK ? group_data_run_copy(data, &options) : status;
+    if (status == STATUS_STALE) {
+        status = read_vote(data, &copy.state);
+        copy.state.caution_term = copy.state.term; // Its tail may have been torn.
+        return status == STATUS_OK ? group_data_copy(data, &copy) : status;
+    }
+    group_data_path(data, "copy/log", path); // Part of an earlier resync must not replace the log.
+    status = status == STATUS_OK ? tree_remove(path) : status;
+    status = status == STATUS_OK ? group_data_make_tree(data, "copy/complete") : status;
+    return status == STATUS_OK ? group_data_take_copy(data) : status;
+}
+
+/* A store that refers to what the source has trimmed is of no use without it. */
+static enum status before_rebase(void *context, uint64_t position)
+{
+    struct group_data *data = context;
+    return data->store_log_first < position ? group_data_set_store_aside(data) : STATUS_OK;
+}
+
+static enum status try_fetch_base(struct group_data *data, enum fetch_rebase rebase)
+{
+    struct group_copy copy = {.reach = 1, .timeout_ms = ONE_ROUND_MS};
+    group_data_list_configured(data, &copy);
+    struct fetch_options options = group_data_copy_options(data, &copy);
+    options.keep_log = true;
+    options.has_room = NULL;
+    options.rebase = rebase;
+    options.before_rebase = before_rebase;
+    return group_data_run_copy(data, &options);
+}
+
+/* Between attempts it supplies its log: the member with the store may need that to start. */
+static enum status fetch_store_only(struct group_data *data, const struct replica_repair *repair)
+{
+    enum { SUPPLY_MS = 1500, LOG_EVERY = 3 };
+    if (data->others == 0) {
+        return STATUS_CORRUPT;
+    }
+    group_data_tell_wait(data);
+    for (unsigned attempts = 1;; attempts++) {
+        enum status status = try_fetch_store(data);
+        if (status != STATUS_TIMED_OUT && status != STATUS_DISK_FULL) {
+            return status;
+        }
+        if (attempts % LOG_EVERY == 0) {
+            // Without a leader, a member that has trimmed less never catches up with us.
+            if (status == STATUS_TIMED_OUT && try_fetch_base(data, REBASE_BACK) == STATUS_OK) {
+                return STATUS_OK;
+            }
+            log_error(data->log, "waiting to fetch the store from another member", "%s",
+                      status == STATUS_DISK_FULL ? "free some disk space"
+                                                 : "start the other nodes");
+        }
+        status = replica_repair_supply(repair, SUPPLY_MS);
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+}
+
+/* Not by way of quarantine: two members that forgot their votes would wait for each other. */
+static enum status try_resync(struct group_data *data)
+{
+    struct term_vote_state state;
+    enum status status = read_vote(data, &state);
+    log_error(data->log, "the log lacks entries that the group has trimmed, resyncing",
+              "directory=%s; this needs a leader", data->directory);
+    status = status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
+    return status == STATUS_OK ? group_data_resync_with_vote(data, &state, LEADER_WAIT_MS) : status;
+}
+
+static void on_repair_wait(void *context)
+{
+    group_data_tell_wait(context);
+}
+
+/* The operator's word counts once. */
+static bool loss_accepted(void *context)
+{
+    char path[GROUP_PATH_SIZE];
+    group_data_path(context, "accept-loss", path);
+    return tree_exists(path) && tree_remove(path) == STATUS_OK;
+}
+
+enum status group_data_repair(struct group_data *data, const struct replica_host_options *replica)
+{
+    const struct replica_repair repair = {
+        .host = replica,
+        .canceled = data->canceled,
+        .loss_accepted = loss_accepted,
+        .on_wait = on_repair_wait,
+        .context = data,
+        .counts = &data->repaired,
+    };
+    enum status status;
+    do {
+        status = replica_repair_run(&repair);
+        status = status == STATUS_BUSY    ? try_fetch_base(data, REBASE_FORWARD)
+                 : status == STATUS_LIMIT ? try_resync(data)
+                                          : status;
+    } while (status == STATUS_TIMED_OUT);
+    (void)loss_accepted(data); // It must not apply to a later fault.
+    if (status == STATUS_STALE) {
+        return group_data_set_store_aside(data);
+    }
+    if (status == STATUS_NOT_FOUND) {
+        status = fetch_store_only(data, &repair);
+    }
+    return status == STATUS_CORRUPT ? group_data_replace(data) : status;
+}
+
+enum status group_data_replace(struct group_data *data)
+{
+    if (data->others < 2) {
+        return STATUS_CORRUPT; // The others alone are no majority: nobody could lead.
+    }
+    log_error(data->log, "this replica's data is corrupt, resyncing",
+              "the old files are quarantined in %s/damaged, which you may delete after the resync",
+              data->directory);
+    enum status status = group_data_make_tree(data, "damaged");
+    if (status == STATUS_OK) {
+        status = group_data_replace_tree(data, "store", "damaged/store");
+    }
+    if (status == STATUS_OK) {
+        status = group_data_replace_tree(data, "log", "damaged/log");
+    }
+    if (status != STATUS_OK) {
+        return group_data_fail_on_disk(data, "cannot quarantine the corrupt data", status);
+    }
+    // What term and vote were is not carried over: a blank member asks for more than it needs, and
+    // that is the careful side.
+    return group_data_prepare(data);
+}
+
+/* ---- The last resort ---- */
+
+enum status group_data_recover_alone(struct group_data *data)
+{
+    char path[GROUP_PATH_SIZE];
+    char address[REPLICA_ADDRESS_SIZE];
+    char *error = NULL;
+    group_data_path(data, "log", path);
+    replica_address_format(group_settings_member(data->group, data->settings->node_id)->raft_host,
+                           address);
+    struct replica_recover_options options = {
+        .log = data->log,
+        .group = replica_group_identity(name_slice(&data->settings->cluster),
+                                        name_slice(&data->group->name)),
+        .id = data->settings->node_id,
+        .address = address,
+        .segment_size = SEGMENT_SIZE,
+    };
+    // What was copied for the group as it was is no beginning of a copy of what it becomes.
+    char copy[GROUP_PATH_SIZE];
+    group_data_path(data, "copy", copy);
+    enum status status = tree_remove(copy);
+    if (status == STATUS_OK) {
+        status = directory_posix_open(path, &options.directory);
+    }
+    if (status == STATUS_OK) {
+        status = replica_recover_alone(&options, &error);
+        directory_posix_close(&options.directory);
+    }
+    if (status != STATUS_OK) {
+        log_error(data->log, "cannot become the only member", "%s",
+                  error != NULL ? error : status_text(status));
+    }
+    free(error);
+    return status;
+}
