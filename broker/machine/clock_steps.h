@@ -8,7 +8,7 @@
 
 struct machine;
 
-/* Beyond so many, the two oldest become one step at the later time, which only lowers ages. */
+/* Beyond so many, two neighbours become one step at the later time, which only lowers ages. */
 enum { CLOCK_STEPS_MAX = 32 };
 
 struct clock_steps {

@@ -35,12 +35,33 @@ static struct slice row_encode(const struct clock_steps *steps, uint8_t row[ROW_
     return slice_of(row, 1 + (size_t)steps->count * STEP_SIZE);
 }
 
+/* Moving a step to the time of the next one makes the stamps in between younger by its size. This
+ * is the step for which that is the smallest part of their age. Always moving the oldest would
+ * charge every step since the group began to stamps that are only CLOCK_STEPS_MAX steps old. */
+static uint32_t cheapest_to_move(const struct clock_steps *steps, uint64_t now_ms)
+{
+    enum { PRECISION = 1024 };
+    uint32_t cheapest = 0;
+    uint64_t best = 0;
+    for (uint32_t i = 0; i + 1 < steps->count; i++) {
+        uint64_t age_ms = now_ms - steps->steps[i + 1].at_ms;
+        uint64_t size_ms = steps->steps[i].size_ms;
+        uint64_t ratio = age_ms * PRECISION / (size_ms > 0 ? size_ms : 1);
+        if (ratio > best) {
+            best = ratio;
+            cheapest = i;
+        }
+    }
+    return cheapest;
+}
+
 static void add_step(struct clock_steps *steps, struct clock_step step)
 {
     if (steps->count == CLOCK_STEPS_MAX) {
-        steps->steps[1].size_ms += steps->steps[0].size_ms;
+        uint32_t at = cheapest_to_move(steps, step.at_ms);
+        steps->steps[at + 1].size_ms += steps->steps[at].size_ms;
         steps->count--;
-        memmove(steps->steps, steps->steps + 1, steps->count * sizeof step);
+        memmove(steps->steps + at, steps->steps + at + 1, (steps->count - at) * sizeof step);
     }
     steps->steps[steps->count++] = step;
 }

@@ -150,6 +150,28 @@ static void a_step_that_no_majority_saw_both_ends_of_is_no_age(void **state)
     }
 }
 
+/* A single node that runs for one hour in two, for 40 days. */
+static void old_steps_are_not_charged_to_recent_messages(void **state)
+{
+    (void)state;
+    struct scene scene = scene_new(1);
+    struct broker *broker = &scene.leader->broker;
+    harness_raise_level(scene.harness);
+    for (int restart = 0; restart < 480; restart++) {
+        struct buf *entry;
+        scene.harness->now_ms += 2 * HOUR_MS;
+        assert_int_equal(proposer_begin(&broker->proposer, 32, &entry), STATUS_OK);
+        entry_put_clock(entry, &(struct operation_clock){HOUR_MS, true});
+        proposer_add(&broker->proposer, &(struct waiter){0});
+        harness_commit(scene.harness);
+    }
+    for (uint64_t hours = 2; hours <= 900; hours += 2) {
+        uint64_t age_ms = timekeeper_age_ms(broker, broker_now_ms(broker) - hours * HOUR_MS);
+        assert_in_range(age_ms, hours / 4 * HOUR_MS, hours / 2 * HOUR_MS);
+    }
+    scene_free(&scene);
+}
+
 static void no_limit_by_age_keeps_all(void **state)
 {
     (void)state;
@@ -487,6 +509,7 @@ int main(void)
         cmocka_unit_test(a_clock_that_is_wrong_for_a_moment_costs_nothing),
         cmocka_unit_test(only_a_majority_of_clocks_makes_messages_old),
         cmocka_unit_test(a_step_that_no_majority_saw_both_ends_of_is_no_age),
+        cmocka_unit_test(old_steps_are_not_charged_to_recent_messages),
         cmocka_unit_test(no_limit_by_age_keeps_all),
         cmocka_unit_test(messages_go_when_the_log_is_too_large),
         cmocka_unit_test(a_disk_that_fills_up_takes_one_segment_after_the_other),
