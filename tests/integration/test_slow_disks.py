@@ -1,5 +1,7 @@
 """A leader whose disk is much slower than the others' hands over; equal disks change nothing."""
 
+import signal
+import time
 import unittest
 
 from cluster import wait_for
@@ -40,3 +42,18 @@ class SlowDisks(unittest.TestCase):
             self.assertEqual((cluster.leader(GROUP), cluster.field(1, "term")), (1, term))
             wait_for("no replica to be blamed",
                      lambda: not any(cluster.field(node, "fault") for node in cluster.nodes))
+
+    def test_pauses_of_a_process_are_not_blamed_on_its_disk(self):
+        with FaultyCluster(groups=1, settings=STEADY) as cluster:
+            cluster.wait_ready()
+            cluster.disks[3].sync_delay_ms = 20  # Each pause falls into a sync.
+            process = cluster.processes["node-3"]
+            for _ in range(10):
+                process.send_signal(signal.SIGSTOP)
+                try:
+                    self.assertTrue(send(cluster, 1))
+                    time.sleep(0.4)
+                finally:
+                    process.send_signal(signal.SIGCONT)
+                time.sleep(0.01)
+            self.assertNotIn("much slower", cluster.log(3))

@@ -11,9 +11,9 @@ struct disk_watch {
     uint64_t sync_count; /* At the last tick. */
     uint64_t waited_ms;  /* For the sync under way. */
     uint64_t distrusted_until_ms;
-    uint64_t slow_since_ms; /* Since when it has been much slower than the others'; 0: it is not. */
-    bool slow;              /* For long enough to be sure. */
-    uint64_t probe_due_ms;  /* Of the next write that shows whether it still is. */
+    uint64_t slower_ms;    /* For how long it has been much slower than the others'. */
+    bool slow;             /* For long enough to be sure. */
+    uint64_t probe_due_ms; /* Of the next write that shows whether it still is. */
 };
 
 /* Valid when zeroed. */
