@@ -313,7 +313,7 @@ static const char *own_health(const json_t *status)
         return "removed";
     }
     const char *fault = json_string_value(json_object_get(status, "fault"));
-    if (fault != NULL) {
+    if (fault != NULL && !health_serves(fault)) {
         return fault;
     }
     if (json_integer_value(json_object_get(status, "damagedFrames")) > 0) {
@@ -322,11 +322,17 @@ static const char *own_health(const json_t *status)
     if (room != NULL && strcmp(room, "none") == 0) {
         return "no room";
     }
+    if (json_is_true(json_object_get(status, "retentionBlocked"))) {
+        return "retention blocked"; // The cause, if the disk is full too.
+    }
     if (json_is_true(json_object_get(status, "diskFull")) ||
         (room != NULL && strcmp(room, "low") == 0)) {
         return "disk full";
     }
-    return json_is_true(json_object_get(status, "abstaining")) ? "recovering" : "ok";
+    if (json_is_true(json_object_get(status, "abstaining"))) {
+        return "recovering";
+    }
+    return fault != NULL ? fault : "ok";
 }
 
 static json_t *replica_row(struct cli *cli, const struct broker_data *group, const char *address)
@@ -355,6 +361,11 @@ static json_t *replica_row(struct cli *cli, const struct broker_data *group, con
 static json_int_t integer(const json_t *row, const char *key)
 {
     return json_integer_value(json_object_get(row, key));
+}
+
+bool replica_lags(const json_t *row)
+{
+    return integer(row, "lag") > LAG_HEALTHY;
 }
 
 /* The leader of the highest term, if any: a deposed one may not know yet. */
@@ -414,7 +425,7 @@ static void row_compare(json_t *row, const json_t *leader, const char **health)
     if (leader != NULL) {
         json_int_t lag = integer(leader, "last") - integer(row, "applied");
         json_object_set_new(row, "lag", json_integer(lag < 0 ? 0 : lag));
-        if (lag > LAG_HEALTHY && fine) {
+        if (replica_lags(row) && fine) {
             json_object_set_new(row, "health", json_string("behind"));
             *health = strcmp(*health, "ok") == 0 ? "replica behind" : *health;
         }
@@ -450,6 +461,17 @@ static void rows_compare(json_t *group, json_t *rows)
     json_object_set_new(group, "healthy", json_boolean(strcmp(health, "ok") == 0));
 }
 
+bool health_serves(const char *health)
+{
+    static const char *const serving[] = {"ok", "disk full", "retention blocked", "disk slow",
+                                          "clock skew"};
+    bool serves = false;
+    for (size_t i = 0; i < OUTPUT_COUNT(serving); i++) {
+        serves = serves || strcmp(health, serving[i]) == 0;
+    }
+    return serves;
+}
+
 const char *health_text(const char *health)
 {
     static const char *const texts[][2] = {
@@ -463,4 +485,17 @@ const char *health_text(const char *health)
         }
     }
     return health;
+}
+
+void health_reword(json_t *rows, const char *key)
+{
+    size_t i;
+    json_t *row;
+    json_array_foreach(rows, i, row)
+    {
+        const char *health = json_string_value(json_object_get(row, key));
+        if (health != NULL) {
+            json_object_set_new(row, key, json_string(health_text(health)));
+        }
+    }
 }

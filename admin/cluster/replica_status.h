@@ -26,7 +26,15 @@ json_t *groups_status(struct cli *cli, const struct brokers *brokers, const char
  * nameserver. NULL if that replica gives no status; *trouble is then static text. */
 json_t *node_groups_status(struct cli *cli, const char *address, const char **trouble);
 
+/* Does a replica of this health serve consumers, and so belong in service? */
+bool health_serves(const char *health);
+
+/* Is the replica of this row too far behind its leader? */
+bool replica_lags(const json_t *row);
+
 /* A health value in words for people; JSON keeps the values that programs know. Borrows. */
 const char *health_text(const char *health);
+/* Replace this member of each row by its health_text(). For tables only. */
+void health_reword(json_t *rows, const char *key);
 
 #endif

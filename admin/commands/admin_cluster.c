@@ -132,17 +132,6 @@ static void print_name_warning(struct cli *cli, const json_t *replica)
     }
 }
 
-static void word_health(json_t *rows)
-{
-    size_t i;
-    json_t *row;
-    json_array_foreach(rows, i, row)
-    {
-        const char *health = json_string_value(json_object_get(row, "health"));
-        json_object_set_new(row, "health", json_string(health_text(health)));
-    }
-}
-
 static void print(struct cli *cli, json_t *groups)
 {
     if (cli->json) {
@@ -156,8 +145,8 @@ static void print(struct cli *cli, json_t *groups)
     {
         json_array_extend(replicas, json_object_get(group, "replicas"));
     }
-    word_health(groups);
-    word_health(replicas);
+    health_reword(groups, "health");
+    health_reword(replicas, "health");
     output_table(cli->out, groups, group_columns, OUTPUT_COUNT(group_columns));
     fprintf(cli->out, "\n");
     output_table(cli->out, replicas, replica_columns, OUTPUT_COUNT(replica_columns));

@@ -31,6 +31,9 @@ static enum cli_exit run_show(struct cli *cli, const void *options, char **argum
         {
             json_object_del(row, "replicas");
         }
+        if (!cli->json) {
+            health_reword(rows, "health");
+        }
         output_rows(cli, rows, leader_columns, OUTPUT_COUNT(leader_columns));
     }
     brokers_close(&brokers);
@@ -70,6 +73,9 @@ static enum cli_exit run_transfer(struct cli *cli, const void *opaque, char **ar
     if (code == CLI_OK) {
         json_t *result = group_status(cli, group);
         json_object_del(result, "replicas");
+        const char *health = json_string_value(json_object_get(result, "health"));
+        json_object_set_new(result, "health",
+                            json_string(cli->json ? health : health_text(health)));
         output_object(cli, result, leader_columns, OUTPUT_COUNT(leader_columns));
     }
     brokers_close(&brokers);

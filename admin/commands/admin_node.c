@@ -183,6 +183,9 @@ static enum cli_exit run_list(struct cli *cli, const void *opaque, char **argume
             list_members(rows, group);
         }
         json_decref(groups);
+        if (!cli->json) {
+            health_reword(rows, "role");
+        }
         output_rows(cli, rows, node_columns, OUTPUT_COUNT(node_columns));
     }
     brokers_close(&brokers);

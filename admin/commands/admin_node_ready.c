@@ -15,7 +15,7 @@ static enum cli_exit probe(struct cli *cli, const char *address, json_t *rows)
     const char *health = json_string_value(json_object_get(replica, "health"));
     enum cli_exit code = CLI_UNREACHABLE;
     if (json_object_get(group, "leader") != NULL) {
-        code = strcmp(health, "ok") == 0 ? CLI_OK : CLI_DEGRADED;
+        code = health_serves(health) && !replica_lags(replica) ? CLI_OK : CLI_DEGRADED;
     } else if (json_object_get(replica, "status") != NULL) {
         health = "no leader";
     }
@@ -40,6 +40,9 @@ static enum cli_exit run_ready(struct cli *cli, const void *options, char **argu
     for (char **address = arguments; *address != NULL; address++) {
         enum cli_exit result = probe(cli, *address, rows);
         code = code == CLI_OK ? result : code;
+    }
+    if (!cli->json) {
+        health_reword(rows, "health");
     }
     output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
     return code;

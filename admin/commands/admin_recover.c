@@ -154,7 +154,7 @@ static void print_ahead(struct cli *cli, const json_t *rows, const json_t *chose
     {
         if (json_object_get(row, "status") != NULL && is_ahead(row, chosen)) {
             fprintf(cli->out,
-                    "  Node %lld answers and has MORE, up to %lld: that is LOST, too, unless you "
+                    "  Node %lld responds and has MORE, up to %lld: that is LOST, too, unless you "
                     "choose it.\n",
                     (long long)integer(row, "memberId"), (long long)integer(row, "last"));
         }
@@ -172,7 +172,8 @@ static void print_plan(struct cli *cli, const char *group, json_t *rows, const j
                                    last, "survivors", rows, "uncertainTransactions", pending));
         return;
     }
-    fprintf(cli->out, "Broker group %s has no leader. What answers of it:\n\n", group);
+    fprintf(cli->out, "Broker group %s has no leader. These replicas are known:\n\n", group);
+    health_reword(rows, "health");
     output_table(cli->out, rows, survivor_columns, OUTPUT_COUNT(survivor_columns));
     fprintf(cli->out,
             "\nNode %lld would become its only member and go on from what it has:\n"
@@ -244,7 +245,7 @@ static enum cli_exit plan_and_recover(struct cli *cli, const struct broker_data 
                         "it use 'raftmq node remove'",
                         name);
     } else if (chosen == NULL) {
-        code = cli_fail(cli, CLI_UNREACHABLE, "no such replica of %s answers", name);
+        code = cli_fail(cli, CLI_UNREACHABLE, "no such replica of %s responds", name);
     } else if (has_majority(rows, chosen)) {
         code =
             cli_fail(cli, CLI_FAILED,

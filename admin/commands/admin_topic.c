@@ -169,7 +169,7 @@ static enum cli_exit tell_missing(struct cli *cli, const struct brokers *brokers
     {
         const char *name = json_string_value(json_object_get(group, "group"));
         if (brokers_group(brokers, name) == NULL) {
-            code = cli_fail(cli, CLI_UNREACHABLE, "%s: no replica answers; %s", name, advice);
+            code = cli_fail(cli, CLI_UNREACHABLE, "%s: no replica responds; %s", name, advice);
         }
     }
     json_decref(groups);

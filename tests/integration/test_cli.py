@@ -166,11 +166,13 @@ class Degraded(unittest.TestCase):
             wait_for("the nameserver to forget it",
                      lambda: cluster.routed_leader("broker-x") is None)
             self.assertIn("no replica responds", cluster.cli("cluster", "status", expect=DEGRADED))
-            self.assertRegex(cluster.cli("leader", "show"), r"broker-x .*no replica answers")
-            self.assertRegex(cluster.cli("node", "list"), r"broker-x .*no replica answers")
+            self.assertRegex(cluster.cli("leader", "show"), r"broker-x .*no replica responds")
+            self.assertRegex(cluster.cli("node", "list"), r"broker-x .*no replica responds")
+            for command in (("leader", "show"), ("node", "list")):
+                self.assertIn("no replica answers", cluster.cli(*command, "-o", "json"))
             for verb, advice in (("create", "create the topic again"), ("delete", "delete it again")):
                 said = cluster.cli("topic", verb, "Everywhere", expect=UNREACHABLE)
-                self.assertIn("broker-x: no replica answers", said)
+                self.assertIn("broker-x: no replica responds", said)
                 self.assertIn(advice, said)
 
 

@@ -52,6 +52,7 @@ class WrongClock(unittest.TestCase):
             self.assertLess(abs(store_time_error(cluster)), 30)
             cluster.wait_for_status("clock skew", "member 1: the clock is 34560", "ahead of")
             self.assertIn("clock skew", cluster.cli("doctor", expect=None))
+            cluster.cli("node", "ready", cluster.address(1, GROUP))
 
             # It starts with that clock, is elected, and has only one other clock to go by.
             cluster.stop(1)

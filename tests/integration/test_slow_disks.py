@@ -35,6 +35,7 @@ class SlowDisks(unittest.TestCase):
             cluster.disks[3].sync_delay_ms = 400
             wait_for("the cause", lambda: send(cluster, 1) and
                      cluster.field(3, "fault") == "disk slow")
+            cluster.cli("node", "ready", cluster.address(3, GROUP))
             for disk in cluster.disks.values():
                 disk.sync_delay_ms = 400
             for _ in range(10):

@@ -30,6 +30,19 @@ const REASONS = {
   diskHangs: ["warn", "Fault", "The leader's disk stopped responding"],
 };
 
+/**
+ * The API keeps the health values that programs know.
+ * @type {Record<string, string>}
+ */
+const HEALTH_TEXTS = {
+  "log damaged": "log corrupt",
+  "no room": "no free space",
+  "no replica answers": "no replica responds",
+};
+
+/** @param {string} health */
+const healthText = (health) => capitalize(HEALTH_TEXTS[health] ?? health);
+
 /** @param {BrokerGroup} group */
 const leaderOf = (group) => group.replicas.find((replica) => replica.address === group.leader);
 
@@ -55,7 +68,7 @@ function replicaCell(group, node) {
   const role = member.membership === "standby" ? "standby" : replica.role ?? "";
   return twoLines(
     h("div", "row", badge(capitalize(role), replica === leaderOf(group) ? "accent" : ""),
-      replica.health !== "ok" && badge(capitalize(replica.health), "warn")),
+      replica.health !== "ok" && badge(healthText(replica.health), "warn")),
     replica.address + (replica.health === "behind" ? ` · ${count(replica.lag)} entries` : ""));
 }
 
@@ -96,7 +109,7 @@ function replicaTable(groups) {
   return table(groups, [
     ["Broker group", (group) => twoLines(h("strong", {}, group.group), `Term ${count(group.term)}`)],
     ["Health", (group) => group.healthy ? badge("Healthy", "good")
-      : badge(capitalize(group.health), group.leader ? "warn" : "bad")],
+      : badge(healthText(group.health), group.leader ? "warn" : "bad")],
     ...nodesOf(groups).map(/** @returns {Column<BrokerGroup>} */
       (node) => [nodeTitle(groups, node), (group) => replicaCell(group, node)]),
     ["", transferButton, "number"],

@@ -68,7 +68,7 @@ static void a_broker_group_that_is_down_is_missed(void **state)
     assert_true(strstr(output, "broker-0") < strstr(output, "broker-a"));
     assert_int_equal(run("cluster status -b broker-a -n @"), CLI_OK);
     assert_int_equal(run("topic delete orders -n @"), CLI_UNREACHABLE);
-    assert_contains(errors, "broker-0: no replica answers");
+    assert_contains(errors, "broker-0: no replica responds");
 }
 
 static void a_node_that_is_not_there_is_told(void **state)
@@ -135,7 +135,7 @@ static void a_recovery_tells_of_all_that_it_makes_uncertain(void **state)
     assert_null(strstr(output, "has MORE"));
     assert_int_equal(run("group unsafe-recover broker-a -m 1 -n @"), CLI_FAILED);
     assert_contains(output, "Node 1 would become its only member");
-    assert_contains(output, "Node 2 answers and has MORE, up to 95");
+    assert_contains(output, "Node 2 responds and has MORE, up to 95");
     assert_contains(output, "\n     100  pending"); // A page each.
     assert_contains(output, "\n     200  pending");
     assert_int_equal(script.recoveries, 0);
