@@ -87,7 +87,8 @@ const char *findings_health_remedy(const char *health)
          "Run NTP on every node; `raftmq cluster status` names the clock that is off."},
         {"disk slow", "Check the disk of the replica that `raftmq cluster status` names."},
         {"disk full", "Free disk space on the node that `raftmq cluster status` names."},
-        {"retention blocked", "Add disk space, or lower fileReservedTime and reload."},
+        {"retention blocked", "Add disk space, or set the fileReservedTimeMs that `raftmq cluster "
+                              "status` gives, if any."},
         {"name taken", "Rename the broker group, or stop the other broker and restart the nodes, "
                        "or set takeOverRouteFrom."},
     };

@@ -115,13 +115,28 @@ static uint64_t higher(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+/* The longest retention by age that deletes every message that keeps the oldest segment; 0: none
+ * does. A longer one would delete other messages and free nothing. */
+static uint64_t freeing_age_ms(const struct broker *broker, uint64_t kept, uint64_t last)
+{
+    struct machine_segment oldest;
+    struct machine_segment referring;
+    if (!machine_segment_find(broker->machine, kept, &oldest) || oldest.referred_from == 0) {
+        return 0;
+    }
+    uint64_t from = higher(oldest.referred_from, oldest.pinned_from) / SEGMENT_SIZE;
+    bool deletable = from < last && machine_segment_find(broker->machine, from, &referring);
+    return deletable ? timekeeper_age_ms(broker, referring.last_ms) : 0;
+}
+
 static void note_blocked(struct retention *retention, bool blocked)
 {
     if (blocked && !retention->blocked) {
-        log_error(retention->broker->log,
-                  "retention is blocked by delayed or transactional messages",
-                  "log_first=%" PRIu64 "; deleting early would free nothing; add disk space",
-                  machine_cut_done(retention->broker->machine).log_first);
+        log_error(
+            retention->broker->log, "retention is blocked by delayed or transactional messages",
+            "log_first=%" PRIu64 "; deleting early would free nothing; add disk space, or see "
+            "`raftmq cluster status`",
+            machine_cut_done(retention->broker->machine).log_first);
     }
     retention->blocked = blocked;
 }
@@ -157,6 +172,7 @@ static struct operation_cut wanted_cut(struct retention *retention)
     if (forced != 0 || !retention->forced) {
         note_blocked(retention, forced != 0 && kept < last && (space.end == 0 || !fits));
     }
+    retention->freeing_age_ms = retention->blocked ? freeing_age_ms(broker, kept, last) : 0;
     uint64_t due = higher(first, higher(old, beyond));
     bool counted = at > due && machine_feature_level(machine) >= FEATURE_LEVEL_2;
     return (struct operation_cut){at * SEGMENT_SIZE, counted ? at - due : 0};

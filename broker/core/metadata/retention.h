@@ -23,11 +23,12 @@ enum {
 
 struct retention {
     struct broker *broker;
-    uint64_t looked_ms;    /* Monotonic. */
-    uint64_t old_since_ms; /* Since when some segment has been too old; 0: none is. Monotonic. */
-    bool proposed;         /* A CUT is on its way. */
-    bool forced;           /* The disk has been filling up. */
-    bool blocked;          /* And bodies that cannot be relocated keep the oldest segment. */
+    uint64_t looked_ms;      /* Monotonic. */
+    uint64_t old_since_ms;   /* Since when some segment has been too old; 0: none is. Monotonic. */
+    bool proposed;           /* A CUT is on its way. */
+    bool forced;             /* The disk has been filling up. */
+    bool blocked;            /* And bodies that cannot be relocated keep the oldest segment. */
+    uint64_t freeing_age_ms; /* While blocked: the retention by age that frees it; 0: none does. */
     struct relocator relocator;
 };
 

@@ -1,0 +1,97 @@
+"""Clocks, names and retention in clusters that began on the second release."""
+
+import signal
+import time
+import unittest
+from pathlib import Path
+
+import released
+from cluster import wait_for
+from operations import end, send_half
+from remoting import read_queue, send_fields
+from secured import SecuredCluster
+from store_faults import FaultyCluster
+from test_disk_pressure import FORCED, GIB, GROUP, MIB, deleted, fill
+from test_upgrade import levels
+
+FALSE_ALARMS = ("clock skew", "steps forward", "broker name", "much slower", "malformed")
+
+
+def on_second_release(cluster):
+    """Makes the cluster start the released broker; returns the path of this build's."""
+    new, cluster.broker_program = cluster.broker_program, released.program("raftmq-broker", 2)
+    return new
+
+
+def bodies(cluster, node=None):
+    with cluster.connect(GROUP, node) as connection:
+        return [message.body for message in read_queue(connection, "Later", 0)]
+
+
+class ReloadedCluster(FaultyCluster):
+    """One node that also reads a file."""
+
+    def node_arguments(self, node):
+        Path(self.directory, "broker.conf").touch()
+        return [*super().node_arguments(node), "-c", Path(self.directory, "broker.conf")]
+
+    def reload(self, text):
+        Path(self.directory, "broker.conf").write_text(text, encoding="ascii")
+        self.processes["node-1"].send_signal(signal.SIGHUP)
+
+
+class FromSecondRelease(unittest.TestCase):
+    def test_a_mixed_cluster_raises_no_alarm_and_keeps_a_fired_delay(self):
+        cluster = SecuredCluster(settings={"electionTimeoutMs": 1000})
+        cluster.level = 2
+        new = on_second_release(cluster)
+        with cluster:
+            cluster.wait_ready()
+            with cluster.connect(GROUP) as connection:
+                connection.send(send_fields("Later", 0, {"TIMER_DELAY_MS": 100}), b"old")
+            wait_for("the delay", lambda: bodies(cluster))
+            cluster.broker_program = new
+            for node in cluster.nodes:
+                self.assertEqual(cluster.stop(node), 0)
+                cluster.start(node)
+                cluster.wait_ready()
+                if node != 3:
+                    links = sum(cluster.log(n).count("link up") for n in cluster.nodes)
+                    time.sleep(2.5)  # Reports are exchanged, and skew is named after 2 seconds.
+                    self.assertEqual(levels(cluster), {2})
+                    self.assertEqual(sum(cluster.log(n).count("link up") for n in cluster.nodes),
+                                     links)
+            wait_for("feature level 3", lambda: levels(cluster) == {3})
+            for node in cluster.nodes:
+                self.assertEqual(bodies(cluster, node), [b"old"])
+                self.assertEqual([text for text in FALSE_ALARMS if text in cluster.log(node)], [])
+
+    def test_the_status_gives_the_age_that_ends_blocked_retention(self):
+        cluster = ReloadedCluster(nodes=1, groups=1, settings=FORCED)
+        cluster.disks[1].capacity = 10 * GIB
+        new = on_second_release(cluster)
+        with cluster:
+            cluster.wait_ready()
+            self.commit_five_segments_late(cluster)
+            fill(cluster, 34)
+            cluster.broker_program = new
+            cluster.restart()
+            wait_for("feature level 3", lambda: levels(cluster) == {3})
+            used = cluster.field(1, "diskUsedBytes")
+            cluster.disks[1].foreign = 85 * GIB // 10 - used + 32 * MIB
+            cluster.wait_for_status("retention blocked")
+            self.assertEqual((deleted(cluster), bodies(cluster)), (0, [b"old"]))
+            cluster.cli("node", "ready", cluster.address(1, GROUP))  # It still serves consumers.
+
+            cluster.wait_for_status("set fileReservedTimeMs=")
+            advice = cluster.cli("cluster", "status", expect=None).split(" set ")[1].split()[0]
+            cluster.reload(advice)
+            wait_for("free space", lambda: cluster.field(1, "logFirstPosition"))
+            self.assertEqual(levels(cluster), {3})
+
+    def commit_five_segments_late(self, cluster):
+        with cluster.connect(GROUP) as connection:
+            half = send_half(connection, "Later", "H", b"old")
+            fill(cluster, 84)
+            end(connection, half)
+        wait_for("the commit", lambda: bodies(cluster))
