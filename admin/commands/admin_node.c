@@ -380,7 +380,7 @@ static enum cli_exit wait_until_it_leads_nothing(struct cli *cli,
         }
         if (leading.count > 0 && clock_monotonic_ms(clock_system()) >= until) {
             return cli_fail(cli, CLI_FAILED,
-                            "node %" PRId64 " still leads %u groups, or does not answer for them",
+                            "node %" PRId64 " still leads %u groups, or does not respond for them",
                             id, leading.count);
         }
         usleep(leading.count > 0 ? 200000 : 0);

@@ -249,7 +249,7 @@ static enum cli_exit plan_and_recover(struct cli *cli, const struct broker_data 
     } else if (has_majority(rows, chosen)) {
         code =
             cli_fail(cli, CLI_FAILED,
-                     "%s has lost no majority: most of its voters answer. Wait for them to elect "
+                     "%s has lost no majority: most of its voters respond. Wait for them to elect "
                      "a leader; if none comes, look at their disks and logs",
                      name);
     } else {

@@ -217,7 +217,7 @@ static void a_gap_in_the_store_is_refused(void **state)
     struct machine *machine = NULL;
     char *error = NULL;
     assert_int_equal(machine_open(driver.kv, NULL, &machine, &error), STATUS_CORRUPT);
-    assert_non_null(strstr(error, "recognised"));
+    assert_non_null(strstr(error, "deduplication"));
     free(error);
 }
 
