@@ -62,10 +62,10 @@ static const char *tell_pending(size_t group, const struct ledger_group *ledger)
         }
         sim_process_switch(sim_node_host((size_t)leader)->process);
         snprintf(text, sizeof text,
-                 "the half of %s at %" PRIu64
+                 "the half of %s for %s at %" PRIu64
                  " of %s is not decided, asked %u times, due in %" PRId64 " ms: %s",
-                 half->producer_group.text, half->position, ledger->name.text, half->attempts,
-                 (int64_t)(transaction->due.due - broker_now_ms(broker)),
+                 half->producer_group.text, half->topic.text, half->position, ledger->name.text,
+                 half->attempts, (int64_t)(transaction->due.due - broker_now_ms(broker)),
                  checker_reason(&broker->checker, transaction));
         sim_process_switch(NULL);
         return text;

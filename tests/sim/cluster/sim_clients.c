@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/sim_clients.h"
 
+#include "common/remoting/codes.h"
 #include "tests/sim/cluster/sim_client.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_order.h"
@@ -64,6 +65,8 @@ void sim_clients_close(void)
 
 /* ---- A client's process ---- */
 
+enum { REJECTED_DELAY_MS = 20 * 24 * 3600 * 1000 };
+
 /* Learn the topic's route, and with it whom to send heartbeats to: a producer that has just started
  * and sends nothing would be asked nothing. */
 static void greet(struct sim_client *client)
@@ -75,6 +78,16 @@ static void greet(struct sim_client *client)
     struct raftmq_error error;
     while (!client->stopping &&
            raftmq_send(client->producer, &message, 0, &result, &error) != RAFTMQ_OK) {
+        sim_sleep(GREET_AGAIN_US);
+    }
+    // The topic that gets deleted may have reached a group that the producer's own topic has not.
+    // A send to an unknown topic makes the client follow the template's route, which names every
+    // group. Its delay is too long, so that the broker rejects it and creates nothing.
+    const struct raftmq_message probe = {
+        .topic = "nowhere", .body = "hello", .body_size = 5, .delay_ms = REJECTED_DELAY_MS};
+    while (client->plan->weights[SIM_FAULT_DELETE_TOPIC] > 0 && !client->stopping &&
+           (raftmq_send(client->producer, &probe, 0, &result, &error) != RAFTMQ_REFUSED ||
+            error.code != RESPONSE_MESSAGE_ILLEGAL)) {
         sim_sleep(GREET_AGAIN_US);
     }
 }
