@@ -259,6 +259,9 @@ static void give_up_exhausted(struct checker *checker)
     const struct settings *settings = broker->settings;
     const struct transaction *due[ROUND_MAX];
     uint32_t given_up = 0;
+    if (checker->rechecks > 0) {
+        return; // An EXPIRE would be applied after the recheck, and undo it.
+    }
     const struct map *groups = machine_producer_groups(broker->machine);
     MAP_FOREACH(node, groups)
     {

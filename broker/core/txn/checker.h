@@ -20,6 +20,7 @@ struct checker {
     struct check_round *round; /* At most one is under way. */
     int32_t next_opaque;
     uint64_t last_group_id; /* The producer group that took the last places of a round. */
+    size_t rechecks;        /* Operators' rechecks that are proposed and not applied yet. */
 };
 
 void checker_init(struct checker *checker, struct broker *broker);

@@ -18,6 +18,14 @@ static void on_committed(struct broker *broker, const struct waiter *waiter,
     }
 }
 
+static void on_rechecked(struct broker *broker, const struct waiter *waiter,
+                         const struct operation *operation, const struct operation_result *result)
+{
+    ASSERT(broker->checker.rechecks > 0);
+    broker->checker.rechecks--;
+    reply_with_status(broker, waiter, operation, result);
+}
+
 /* At feature level 2 only an END opens a claim, and at level 1 nothing does. */
 static void put_claim(const struct broker *broker, struct buf *entry,
                       const struct transaction *half)
@@ -80,12 +88,14 @@ enum status process_txn_settle(struct broker *broker, struct request *request)
     }
     log_info(broker->log, "operator settles a transaction", "position=%" PRId64 " action=%.*s%s",
              position, SLICE_ARGS(action), force ? " force=true" : "");
-    proposer_add(&broker->proposer,
-                 &(struct waiter){
-                     .done = decision == DECISION_COMMIT ? on_committed : reply_with_status,
-                     .to = request->to,
-                     .number = half->position,
-                 });
+    broker->checker.rechecks += decision == DECISION_RECHECK;
+    proposer_add(&broker->proposer, &(struct waiter){
+                                        .done = decision == DECISION_COMMIT    ? on_committed
+                                                : decision == DECISION_RECHECK ? on_rechecked
+                                                                               : reply_with_status,
+                                        .to = request->to,
+                                        .number = half->position,
+                                    });
     return STATUS_PENDING;
 }
 

@@ -306,6 +306,29 @@ static void the_age_of_a_half_that_is_checked_anew_begins_anew(void **state)
     harness_free(harness);
 }
 
+static void no_expiry_follows_a_recheck_that_is_on_its_way(void **state)
+{
+    (void)state;
+    struct harness *harness = harness_new(1);
+    struct harness_replica *leader = harness_leader(harness);
+    struct harness_pipe *pipe = harness_connect(leader, 5000);
+    leader->settings.transaction_age_max_ms = 60000;
+    struct half half = make_half(pipe, "U1");
+    harness_advance(harness, 59500);
+    harness_send(pipe, 7112, 7, 0, slice_of(NULL, 0), "position", half.position, "action",
+                 "recheck", NULL);
+    harness->now_ms += 900;
+    broker_tick(&leader->broker);
+    harness_commit(harness);
+    const struct transaction *transaction =
+        machine_transaction_find(leader->machine, strtoull(half.position, NULL, 10));
+    assert_int_equal(transaction->state, TRANSACTION_PENDING);
+    harness_advance(harness, 61000);
+    assert_int_equal(transaction->state, TRANSACTION_EXPIRED);
+    harness_disconnect(pipe);
+    harness_free(harness);
+}
+
 /* After a start those that are pending are in the order in which they were sent. */
 static void one_that_is_checked_anew_does_not_keep_others_from_growing_old(void **state)
 {
@@ -376,6 +399,7 @@ int main(void)
         cmocka_unit_test(after_the_last_check_it_expires_visibly_and_can_be_settled),
         cmocka_unit_test(a_half_that_is_too_old_is_given_up_though_nobody_could_be_asked),
         cmocka_unit_test(the_age_of_a_half_that_is_checked_anew_begins_anew),
+        cmocka_unit_test(no_expiry_follows_a_recheck_that_is_on_its_way),
         cmocka_unit_test(one_that_is_checked_anew_does_not_keep_others_from_growing_old),
         cmocka_unit_test(a_check_that_is_due_at_a_failover_is_asked_by_the_next_leader),
     };
