@@ -5,6 +5,8 @@
 #include "raft-glue/state/replica_recover.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 /* A voter that does not exist: with it we do not lead. */
@@ -39,20 +41,23 @@ static void a_copy_need_not_be_read_to_be_opened(void **state)
 }
 
 /* Is the middle of the leader's first segment in the system's cache? The log does not write there.
- */
+ * A read would start readahead, even one that does not wait, and so change the answer. */
 static bool leader_is_cached(const struct fixture *f)
 {
-    struct directory directory;
-    struct file *file = NULL;
     char name[DIRECTORY_NAME_MAX];
-    uint8_t byte;
+    unsigned char resident = 0;
     segment_name_format(0, name);
-    assert_int_equal(directory_posix_open(f->leader_directory.path, &directory), STATUS_OK);
-    assert_int_equal(directory_open(&directory, name, &file), STATUS_OK);
-    bool cached = directory_read_now(&directory, file, SEGMENT_SIZE / 2, &byte, 1) == STATUS_OK;
-    directory_close_file(&directory, file);
-    directory_posix_close(&directory);
-    return cached;
+    int directory = open(f->leader_directory.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    assert_true(directory >= 0);
+    int file = openat(directory, name, O_RDONLY | O_CLOEXEC);
+    assert_true(file >= 0);
+    void *page = mmap(NULL, 1, PROT_READ, MAP_SHARED, file, SEGMENT_SIZE / 2);
+    assert_true(page != MAP_FAILED);
+    assert_int_equal(mincore(page, 1, &resident), 0);
+    assert_int_equal(munmap(page, 1), 0);
+    assert_int_equal(close(file), 0);
+    assert_int_equal(close(directory), 0);
+    return (resident & 1) != 0;
 }
 
 static void a_copy_leaves_the_cache_to_others(void **state)
