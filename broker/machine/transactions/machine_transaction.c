@@ -343,12 +343,21 @@ void apply_checked(struct machine *machine, const struct operation_checked *chec
     result->status = STATUS_OK;
 }
 
+/* Its checks began anew and none is logged since, so they cannot be exhausted: the EXPIRE is from
+ * before, forwarded by a former leader. */
+static bool is_checked_anew(const struct machine *machine, const struct transaction *transaction)
+{
+    return machine->feature_level >= FEATURE_LEVEL_3 && transaction->state == TRANSACTION_PENDING &&
+           transaction->decided_ms != 0 && transaction->attempts == 0;
+}
+
 /* A halt ends only a pending claim, and an ordinary EXPIRE only what has none. */
 static bool is_outdated(const struct machine *machine, const struct operation_expire *operation,
                         const struct transaction *transaction)
 {
     if (operation->halt == HALT_NONE) {
-        return is_begun_again(machine, transaction) || transaction->claim == CLAIM_OPEN;
+        return is_begun_again(machine, transaction) || transaction->claim == CLAIM_OPEN ||
+               (!operation->age && is_checked_anew(machine, transaction));
     }
     return transaction->claim != CLAIM_OPEN ||
            (operation->halt == HALT_TOPIC_DELETED && transaction->topic != NULL);

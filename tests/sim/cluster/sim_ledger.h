@@ -55,6 +55,7 @@ struct ledger_half {
     uint32_t logged;        /* how many of them are in the log, */
     uint32_t attempts;      /* and since it was last sent, or a person had them begin anew. */
     uint64_t checked_ms;    /* When the next is due. */
+    bool anew;              /* Its checks have begun anew at some time. */
     bool resent;            /* Since the last one. */
     uint8_t identity[TRANSACTION_IDENTITY_SIZE];
     bool claiming;    /* A check-back committed it; the other groups have yet to agree. */

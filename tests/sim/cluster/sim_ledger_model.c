@@ -148,6 +148,7 @@ static void check_anew(struct ledger_group *group, struct ledger_half *half, uin
         group->pending += half->state == LEDGER_EXPIRED;
         half->state = LEDGER_PENDING;
         half->attempts = 0;
+        half->anew = true;
         half->checked_ms = checked_ms;
     }
 }
@@ -316,6 +317,10 @@ static void apply_expire(struct ledger_group *group, const struct operation_expi
     struct ledger_half *half = ledger_half_find(group, expire->half_position);
     if (half == NULL || half->claiming || half->state != LEDGER_PENDING ||
         (half->resent && group->clock_ms < half->checked_ms)) {
+        return;
+    }
+    if (!expire->age && half->anew && half->attempts == 0 &&
+        group->feature_level >= FEATURE_LEVEL_3) {
         return;
     }
     if (!expire->age && half->attempts < ledger_check_max()) {

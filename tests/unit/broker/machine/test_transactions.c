@@ -1,6 +1,7 @@
 /* Transactions: one outcome each, visible once. */
 #include "tests/support/machine_fixture.h"
 
+#include "common/base/feature_level.h"
 #include "common/base/random.h"
 
 #include <stdio.h>
@@ -525,6 +526,26 @@ static void an_expired_one_is_shown_and_can_still_be_decided(void **state)
     assert_int_equal(driver_expire(&driver, 1).status, STATUS_TRANSACTION_UNKNOWN);
 }
 
+/* A former leader forwards what it had not proposed yet, so its EXPIRE can follow a recheck. */
+static void a_late_expiry_does_not_undo_a_recheck(void **state)
+{
+    (void)state;
+    entry_put_feature_level(&driver.entry, FEATURE_LEVEL_3);
+    assert_int_equal(driver_apply(&driver).status, STATUS_OK);
+    struct operation_result half = send_half("u1");
+    const struct operation_expire expire = {.half_position = half.message.position};
+    check(&half, 30000);
+    driver_settle(&driver, half.message.position, DECISION_RECHECK);
+    driver_restart_unchanged(&driver);
+    entry_put_expire(&driver.entry, &expire);
+    assert_false(driver_apply(&driver).transaction.changed);
+    assert_int_equal(find(&half)->state, TRANSACTION_PENDING);
+    check(&half, 30000);
+    entry_put_expire(&driver.entry, &expire);
+    assert_true(driver_apply(&driver).transaction.changed);
+    assert_int_equal(find(&half)->state, TRANSACTION_EXPIRED);
+}
+
 static void a_person_can_settle_or_have_it_checked_anew(void **state)
 {
     (void)state;
@@ -589,6 +610,7 @@ int main(void)
         ORDERS_TEST(a_check_counts_and_sets_the_next),
         ORDERS_TEST(a_restart_knows_how_often_and_when_a_half_was_asked_about),
         ORDERS_TEST(an_expired_one_is_shown_and_can_still_be_decided),
+        ORDERS_TEST(a_late_expiry_does_not_undo_a_recheck),
         ORDERS_TEST(a_person_can_settle_or_have_it_checked_anew),
         ORDERS_TEST(states_are_listed_oldest_first),
     };
