@@ -38,6 +38,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/random.h"
+#include "common/remoting/topology.h"
 #include "raft-glue/replica_machine.h"
 
 /* A read of the log that may take its time. Owned by the caller until done is called. */
@@ -137,6 +138,9 @@ struct broker {
     const struct member_settings *self;
     const struct broker_ports *ports;
     const struct log *log;
+    /* This node's copy; NULL: it has none. The host replaces it between ticks, so keep no pointer
+     * into it. */
+    const struct topology *topology;
     struct random random;
     struct machine *machine;
     struct replica_state state;

@@ -68,6 +68,33 @@ enum {
     REQUEST_RAFTMQ_BROKER_KIND = 7162,
 };
 
+/* The cluster record (docs/protocol.md). */
+enum {
+    /* To any replica: the topology as its node last stored it. STATUS_NOT_FOUND: it has none. */
+    REQUEST_RAFTMQ_TOPOLOGY = 7170,
+    /* To any replica, which asks the metadata group: the topology, progress and drift. */
+    REQUEST_RAFTMQ_CLUSTER_STATUS = 7171,
+    /* The same way; ext action and its arguments. Plans an operation and, unless ext dryRun is
+     * true, starts it. */
+    REQUEST_RAFTMQ_CLUSTER_CHANGE = 7172,
+    /* To a broker group; ext kind (topic or group), name, to (broker groups, separated by
+     * semicolons). The record gives them this group's state of that item when they are back. */
+    REQUEST_RAFTMQ_CLUSTER_SPREAD = 7173,
+    /* Node-only, to any replica of the metadata group, once a second. Ext nodeId, clientAddr and
+     * raftAddr (of group 0), rack, problem (why a replica does not start), and recordId and
+     * revision of the topology that the node has stored and carried out (0: none).
+     * Response: a newer topology as the body; or ext upload, and the next report carries the
+     * node's topology as its body. */
+    REQUEST_RAFTMQ_NODE_REPORT = 7174,
+    /* Node-only, from a group's leader to the metadata group (broker/core/cluster/sync_wire.h). */
+    REQUEST_RAFTMQ_GROUP_SYNC = 7175,
+    /* Node-only, to the metadata group; ext topic. Body of the response: the broker groups that
+     * hold or held it, separated by semicolons. */
+    REQUEST_RAFTMQ_TOPIC_HOLDERS = 7176,
+    /* Node-only, between broker groups; ext holder. Body: topics that it holds, as above. */
+    REQUEST_RAFTMQ_HOLDER_NOTICE = 7177,
+};
+
 /* Of forwarded commands: the forwarder's number of the client's connection, and its ip:port. */
 #define FIELD_FORWARD_CHANNEL "rmqChannel"
 #define FIELD_FORWARD_HOST "rmqHost"

@@ -124,3 +124,14 @@ struct slice topic_group(struct slice topic)
     }
     return (struct slice){0};
 }
+
+bool broker_name_valid(struct slice name)
+{
+    const uint8_t *at = name.size == 0 ? NULL : memchr(name.data, '@', name.size);
+    if (at == NULL) {
+        return topic_name_valid(name);
+    }
+    size_t room_size = (size_t)(at - name.data);
+    return name.size <= TOPIC_NAME_MAX && topic_name_valid(slice_of(name.data, room_size)) &&
+           topic_name_valid(slice_from(name, room_size + 1));
+}

@@ -57,4 +57,8 @@ bool topic_dead_letter_of(struct slice group, struct name *topic);
 /* The group of a retry or dead-letter topic; borrows from topic. Empty for other topics. */
 struct slice topic_group(struct slice topic);
 
+/* "broker-a", or "room@broker-a": clients that share out queues by machine room
+ * (AllocateMessageQueueByMachineRoom) look for the room there. */
+bool broker_name_valid(struct slice name);
+
 #endif

@@ -26,6 +26,7 @@ struct group_settings {
     size_t member_count;
     struct member_settings members[MEMBERS_MAX]; /* Ascending by id. */
     uint32_t number;                             /* Its place in `groups`, from 0. */
+    bool metadata;                               /* It holds the cluster record, not messages. */
     /* Of this node's replica. */
     struct host client_bind;
     struct host raft_bind;

@@ -131,19 +131,6 @@ static bool ids_known(struct slice ids, const struct group_settings *all)
     return known;
 }
 
-/* "broker-a", or "room@broker-a": clients that share out queues by machine room
- * (AllocateMessageQueueByMachineRoom) look for the room there. */
-static bool broker_name_valid(struct slice name)
-{
-    const uint8_t *at = name.size == 0 ? NULL : memchr(name.data, '@', name.size);
-    if (at == NULL) {
-        return topic_name_valid(name);
-    }
-    size_t room_size = (size_t)(at - name.data);
-    return name.size <= TOPIC_NAME_MAX && topic_name_valid(slice_of(name.data, room_size)) &&
-           topic_name_valid(slice_from(name, room_size + 1));
-}
-
 /* Where a list of ids begins: behind the last '@', if there is nothing else behind it. */
 static bool find_ids(struct slice text, size_t *begin)
 {
