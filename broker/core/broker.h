@@ -183,6 +183,9 @@ struct broker {
     struct batch *applying; /* The batch whose entry is being applied. */
     struct topic_growth grown;
     struct topic_changes topic_changes;
+    struct route_changes *route_changes;
+    struct queue_drains *queue_drains;
+    struct remains_requests *remains_requests;
     bool stopping;
     struct send_scratch send_scratch;
     struct broker_counters counters;

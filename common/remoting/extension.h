@@ -29,6 +29,10 @@ enum {
     REQUEST_RAFTMQ_TXN_FORGET = 7114,
     /* The node's clock, fsync latency, disk space and descriptors, as JSON. */
     REQUEST_RAFTMQ_DIAGNOSE = 7120,
+    /* ext topic, or none for the whole broker group: what its removal would lose. Leader only. */
+    REQUEST_RAFTMQ_REMAINS = 7125,
+    /* To a nameserver; ext topic, brokerName: take that broker group out of the topic's route. */
+    REQUEST_RAFTMQ_DELETE_ROUTE = 7126,
     /* Check the signature and, with ext action ("Pub", or "Pub,Sub" for either), that the user may
      * do that to ext topic and consumerGroup, or to the cluster if both are absent.
      * Response: ext user, which is empty without access control. */
@@ -109,6 +113,19 @@ enum {
 /* Optional in REGISTER_BROKER: the settings stableAddress and externalAddress. */
 #define FIELD_STABLE_ADDRESS "raftmqStableAddr"
 #define FIELD_EXTERNAL_ADDRESS "raftmqExternalAddr"
+/* In the response to REGISTER_BROKER: the next one on this connection may list only changes. */
+#define FIELD_TAKES_CHANGES "raftmqTakesChanges"
+/* In such a REGISTER_BROKER: the counter of the DataVersion that it changes, and the deleted
+ * topics, separated by commas. */
+#define FIELD_CHANGES_SINCE "raftmqSince"
+#define FIELD_DELETED_TOPICS "raftmqDeleted"
+
+/* In UPDATE_AND_CREATE_TOPIC, "true": both queue counts may be 0, which closes the topic here. */
+#define FIELD_CLOSE_TOPIC "raftmqClose"
+/* In the response to GET_TOPIC_CONFIG: the read queues of the route, with those that drain. */
+#define FIELD_ROUTED_QUEUES "raftmqRoutedQueues"
+/* In GET_SUBSCRIPTIONGROUP_CONFIG and its response, "true": do not create the group; it was not. */
+#define FIELD_NO_CREATE "raftmqNoCreate"
 
 /* On the console's requests, which come from a node's address: the IP address of the browser. */
 #define FIELD_ON_BEHALF "rmqOnBehalfOf"
