@@ -61,6 +61,15 @@ struct queue {
 
 static_assert(sizeof(struct queue) == 128, "one of thousands costs two cache lines");
 
+/* Messages that name a queue and may still become visible in it. Derived, so neither stored nor
+ * hashed. */
+struct queue_waits {
+    uint32_t delayed;
+    uint32_t pending; /* Half messages without a claim, */
+    uint32_t expired;
+    uint32_t claims; /* and those with an open one. */
+};
+
 struct topic {
     struct map_node node; /* By name. */
     struct name name;
@@ -75,11 +84,12 @@ struct topic {
     uint64_t changed_index;   /* Log index of the last change. */
     uint32_t queue_count;     /* max(read, write) ever: size of queues. */
     struct queue *queues;
-    uint64_t id;            /* private: never given twice, also not under the same name */
-    struct list dirty;      /* private */
-    struct map_node by_id;  /* private */
-    struct list pop_places; /* private */
-    size_t told;            /* private: bytes in a registration, about */
+    struct queue_waits *waits; /* As many as queues. */
+    uint64_t id;               /* private: never given twice, also not under the same name */
+    struct list dirty;         /* private */
+    struct map_node by_id;     /* private */
+    struct list pop_places;    /* private */
+    size_t told;               /* private: bytes in a registration, about */
 };
 
 struct group {
@@ -347,6 +357,11 @@ struct machine_version {
 };
 struct machine_version machine_topics_version(const struct machine *machine);
 struct machine_version machine_groups_version(const struct machine *machine);
+
+/* How many queues consumers may read: read_queue_count, and after a reduction every further queue
+ * up to the last that retains or awaits a message. A topic with fewer read than write queues hides
+ * the others on purpose. */
+int32_t topic_readable_count(const struct topic *topic);
 
 /* The queue, or NULL if the topic has no such queue. */
 const struct queue *machine_queue_find(const struct machine *machine, struct slice topic,

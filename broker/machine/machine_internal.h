@@ -399,6 +399,19 @@ void apply_offset_set(struct machine *machine, const struct operation_offset_set
  * Errors: STATUS_LIMIT. */
 WARN_UNUSED enum status offset_move(struct machine *machine, struct slice group,
                                     struct topic *topic, int32_t queue_id, int64_t offset);
+/* The offsets of one consumer group in one topic. */
+struct offset_row;
+/* Returns the work that it did, in queues. */
+typedef size_t offset_row_visit(void *context, const struct offset_row *row, struct slice group,
+                                struct slice topic);
+/* Visit all rows, in steps. Cursor, budget and results are those of machine_backlog_scan(). */
+WARN_UNUSED enum status offsets_scan(const struct machine *machine, struct buf *cursor,
+                                     size_t budget, offset_row_visit *visit, void *context);
+/* Retained messages from the row's offset on; all of them if it has none, or if row is NULL. */
+uint64_t offset_row_unread(const struct offset_row *row, const struct queue *queue);
+/* NULL if the group has no offsets there. */
+const struct offset_row *offset_row_find(const struct machine *machine, struct slice group,
+                                         struct slice topic);
 /* Forget all offsets in a topic, or all of a group; how many rows. */
 size_t offsets_delete_topic(struct machine *machine, struct slice topic);
 size_t offsets_delete_group(struct machine *machine, struct slice group);
@@ -473,6 +486,8 @@ struct transaction *transaction_new(struct machine *machine);
 /* Take it out of every list, map and schedule, and free it. */
 void transaction_free(struct machine *machine, struct transaction *transaction);
 void transaction_mark_dirty(struct machine *machine, struct transaction *transaction);
+/* Add it to (step 1) or take it from (-1) its queue's waits, around a change of claim or topic. */
+void transaction_count_wait(const struct transaction *transaction, int64_t step);
 /* Into the maps and counts; its fields are set. */
 void transaction_link(struct machine *machine, struct transaction *transaction);
 /* Change its state, with lists, schedule and counts. due_ms matters for PENDING only. */

@@ -348,7 +348,8 @@ uint32_t machine_offset_count(const struct machine *machine, struct slice group,
 {
     const struct offset_row *row = row_find(machine, group, name_slice(&topic->name));
     uint32_t count = 0;
-    for (int32_t id = 0; row != NULL && id < topic->read_queue_count; id++) {
+    int32_t readable = topic_readable_count(topic);
+    for (int32_t id = 0; row != NULL && id < readable; id++) {
         count += row_at(row, id) != OFFSET_NONE;
     }
     return count;
@@ -367,26 +368,23 @@ bool machine_offset_held(const struct machine *machine, struct slice group, stru
     return true;
 }
 
-static uint64_t row_backlog(const struct machine *machine, const struct offset_row *row,
-                            const struct topic *topic)
+const struct offset_row *offset_row_find(const struct machine *machine, struct slice group,
+                                         struct slice topic)
 {
-    uint64_t messages = 0;
-    bool pops = machine_popped_total(machine) > 0;
-    for (int32_t id = 0; id < topic->read_queue_count; id++) {
-        const struct queue *queue = &topic->queues[id];
-        int64_t offset = row_at(row, id);
-        offset = offset == OFFSET_NONE ? 0 : offset & ~OFFSET_HELD;
-        offset = offset > queue->offset_first ? offset : queue->offset_first;
-        messages += offset < queue->offset_next ? (uint64_t)(queue->offset_next - offset) : 0;
-        messages += pops ? machine_popped_count(machine, row->group, row->topic, id) : 0;
-    }
-    return messages;
+    return row_find(machine, group, topic);
 }
 
-enum status machine_backlog_scan(const struct machine *machine, struct buf *cursor, size_t budget,
-                                 backlog_visit *visit, void *context)
+uint64_t offset_row_unread(const struct offset_row *row, const struct queue *queue)
 {
-    enum { ROW_COST = 8 }; // Its lookups, in queues.
+    int64_t offset = row == NULL ? OFFSET_NONE : row_at(row, queue->id);
+    offset = offset == OFFSET_NONE ? 0 : offset & ~OFFSET_HELD;
+    offset = offset > queue->offset_first ? offset : queue->offset_first;
+    return offset < queue->offset_next ? (uint64_t)(queue->offset_next - offset) : 0;
+}
+
+enum status offsets_scan(const struct machine *machine, struct buf *cursor, size_t budget,
+                         offset_row_visit *visit, void *context)
+{
     const struct map *rows = &machine->offsets;
     bool resumes = cursor->size > 0;
     const struct map_node *node = resumes ? map_find(rows, buf_slice(cursor)) : map_first(rows);
@@ -401,14 +399,42 @@ enum status machine_backlog_scan(const struct machine *machine, struct buf *curs
             buf_put_slice(cursor, row->node.key);
             return STATUS_PENDING;
         }
-        const struct topic *topic = machine_topic_find(machine, row->topic);
-        spent += ROW_COST;
-        if (topic != NULL) {
-            visit(context, row->group, row->topic, row_backlog(machine, row, topic));
-            spent += topic->queue_count;
-        }
+        spent += visit(context, row, row->group, row->topic);
     }
     return STATUS_OK;
+}
+
+struct backlog_visitor {
+    const struct machine *machine;
+    backlog_visit *visit;
+    void *context;
+};
+
+static size_t visit_backlog(void *context, const struct offset_row *row, struct slice group,
+                            struct slice name)
+{
+    enum { ROW_COST = 8 }; // Its lookups, in queues.
+    const struct backlog_visitor *visitor = context;
+    const struct topic *topic = machine_topic_find(visitor->machine, name);
+    if (topic == NULL) {
+        return ROW_COST;
+    }
+    uint64_t messages = 0;
+    bool pops = machine_popped_total(visitor->machine) > 0;
+    int32_t readable = topic_readable_count(topic);
+    for (int32_t id = 0; id < readable; id++) {
+        messages += offset_row_unread(row, &topic->queues[id]);
+        messages += pops ? machine_popped_count(visitor->machine, group, name, id) : 0;
+    }
+    visitor->visit(visitor->context, group, name, messages);
+    return ROW_COST + topic->queue_count;
+}
+
+enum status machine_backlog_scan(const struct machine *machine, struct buf *cursor, size_t budget,
+                                 backlog_visit *visit, void *context)
+{
+    struct backlog_visitor visitor = {machine, visit, context};
+    return offsets_scan(machine, cursor, budget, visit_backlog, &visitor);
 }
 
 void machine_offsets_visit(const struct machine *machine,

@@ -193,6 +193,7 @@ static void delayed_link(struct machine *machine, struct delayed *delayed, uint6
     heap_put(&machine->schedule, &delayed->due, due_ms, delayed->position);
     segment_hold(machine, HOLD_DELAYED, &delayed->hold, delayed->position, delayed->size);
     machine->meta.counters.delayed_waiting++;
+    delayed->topic->waits[delayed->queue_id].delayed++;
 }
 
 /* It is not to come back with the store either. */
@@ -205,6 +206,8 @@ static void delayed_remove(struct machine *machine, struct delayed *delayed)
     }
     segment_release(machine, &delayed->hold, delayed->position, delayed->size);
     machine->meta.counters.delayed_waiting--;
+    ASSERT(delayed->topic->waits[delayed->queue_id].delayed > 0);
+    delayed->topic->waits[delayed->queue_id].delayed--;
     delayed_free(machine, delayed);
 }
 
@@ -222,6 +225,8 @@ static void delayed_free(struct machine *machine, struct delayed *delayed)
 void delayed_redirect(struct machine *machine, struct delayed *delayed, struct topic *topic)
 {
     ASSERT(topic->queue_count > 0);
+    delayed->topic->waits[delayed->queue_id].delayed--;
+    topic->waits[0].delayed++;
     delayed->topic = topic;
     delayed->queue_id = 0;
     delayed->key_count = 0; // Its keys are hashed for the topic that it leaves.

@@ -113,6 +113,9 @@ void topic_queues_grow(struct machine *machine, struct topic *topic, uint32_t co
         }
     }
     free(topic->queues);
+    topic->waits = mem_realloc(topic->waits, count * sizeof *topic->waits);
+    memset(topic->waits + topic->queue_count, 0,
+           (count - topic->queue_count) * sizeof *topic->waits);
     machine->queue_count += count - topic->queue_count;
     topic->queues = queues;
     topic->queue_count = count;
@@ -210,6 +213,7 @@ static void topic_free(struct machine *machine, struct topic *topic)
     list_remove(&topic->dirty);
     buf_close(&topic->attributes);
     free(topic->queues);
+    free(topic->waits);
     free(topic);
 }
 
@@ -305,6 +309,25 @@ void topics_close(struct machine *machine)
 const struct topic *machine_topic_find(const struct machine *machine, struct slice name)
 {
     return topic_find(machine, name);
+}
+
+static bool queue_in_use(const struct topic *topic, int32_t id)
+{
+    const struct queue_waits *waits = &topic->waits[id];
+    return topic->queues[id].offset_first < topic->queues[id].offset_next ||
+           (waits->delayed | waits->pending | waits->expired | waits->claims) != 0;
+}
+
+int32_t topic_readable_count(const struct topic *topic)
+{
+    if (topic->read_queue_count < topic->write_queue_count) {
+        return topic->read_queue_count;
+    }
+    int32_t count = (int32_t)topic->queue_count;
+    while (count > topic->read_queue_count && !queue_in_use(topic, count - 1)) {
+        count--;
+    }
+    return count;
 }
 
 const struct map *machine_topics(const struct machine *machine)

@@ -34,7 +34,9 @@ bool claim_open(struct machine *machine, struct transaction *transaction,
     transaction_set_state(machine, transaction, TRANSACTION_PENDING, 0);
     if (transaction->claim == CLAIM_NONE) {
         heap_remove(&transaction->schedule->due, &transaction->due);
+        transaction_count_wait(transaction, -1);
         transaction->claim = CLAIM_OPEN;
+        transaction_count_wait(transaction, 1);
         transaction->resent = false;
         transaction_schedule(machine, transaction, 0);
     }

@@ -516,6 +516,7 @@ static void adopt(struct machine *machine, enum transaction_state state, struct 
         if (belongs_to(machine, transaction, topic)) {
             transaction->topic = topic;
             topic_queues_grow(machine, topic, (uint32_t)transaction->queue_id + 1);
+            transaction_count_wait(transaction, 1);
             machine->orphans--;
             if (machine->feature_level >= FEATURE_LEVEL_3 && state == TRANSACTION_EXPIRED &&
                 transaction->claim == CLAIM_OPEN) {

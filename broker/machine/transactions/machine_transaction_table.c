@@ -272,10 +272,24 @@ void transactions_close(struct machine *machine)
     }
 }
 
+void transaction_count_wait(const struct transaction *transaction, int64_t step)
+{
+    if (transaction->topic == NULL || is_decided(transaction->state)) {
+        return;
+    }
+    struct queue_waits *waits = &transaction->topic->waits[transaction->queue_id];
+    uint32_t *count = transaction->claim == CLAIM_OPEN            ? &waits->claims
+                      : transaction->state == TRANSACTION_PENDING ? &waits->pending
+                                                                  : &waits->expired;
+    ASSERT(step > 0 || *count > 0);
+    *count += (uint32_t)step;
+}
+
 /* Count it (step 1) or take it out of the counts (step -1), by its present state. */
 static void count_add(struct machine *machine, struct transaction *transaction, int64_t step)
 {
     struct machine_counters *counters = &machine->meta.counters;
+    transaction_count_wait(transaction, step);
     if (transaction->state == TRANSACTION_PENDING) {
         counters->pending += (uint64_t)step;
         transaction->group->pending_count += (uint64_t)step;

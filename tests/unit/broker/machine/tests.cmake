@@ -21,3 +21,4 @@ raftmq_unit_test(broker/machine/feature LINK raftmq_machine SOURCES ${MACHINE_DR
 raftmq_unit_test(broker/machine/claims LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/consumption LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/users LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
+raftmq_unit_test(broker/machine/remains LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
