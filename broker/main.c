@@ -273,7 +273,7 @@ int main(int argc, char **argv)
     }
     log.level = settings.log_level;
     log_format_select(settings.config);
-    settings_fit_memory(&settings, memory_size());
+    settings.memory_size = memory_size();
     raise_file_limit();
     limit_arenas(settings.group_count);
     budget_descriptors(settings.group_count, http_service_descriptors(&settings), &log);

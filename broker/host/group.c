@@ -17,7 +17,9 @@ struct group_host *group_host_start(const struct settings *settings,
     struct group_host *host = mem_zalloc(sizeof *host);
     char name[64];
     host->settings = settings;
-    host->group = group;
+    host->own_group = *group;
+    host->group = &host->own_group;
+    settings_tune_replica(settings, settings->group_count, &host->own_group);
     host->access.files = acl_files;
     group_monitor_init(host, feed);
     snprintf(name, sizeof name, "%s", group->name.text);

@@ -40,7 +40,8 @@ struct group_thread {
 
 struct group_host {
     const struct settings *settings;
-    const struct group_settings *group;
+    const struct group_settings *group; /* Points to the next field. */
+    struct group_settings own_group;
     struct log log;
     char directory[GROUP_PATH_SIZE];
     struct group_thread thread;

@@ -11,7 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/status.h"
 
-enum { CONFIG_VALUE_MAX = 4096, CONFIG_FILE_MAX = 1024 * 1024 };
+enum { CONFIG_VALUE_MAX = 64 * 1024, CONFIG_FILE_MAX = 1024 * 1024 };
 
 enum config_type {
     CONFIG_TEXT,

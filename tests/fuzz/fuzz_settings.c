@@ -9,7 +9,8 @@ enum { LINES_MAX = 24 };
 
 static void assert_sensible(const struct settings *settings)
 {
-    ASSERT(settings->group_count > 0 && settings->group_count <= GROUPS_PER_NODE_MAX);
+    ASSERT(settings->group_count > 0 || settings->metadata_offset != 0);
+    ASSERT(settings->group_count <= GROUPS_PER_NODE_MAX);
     ASSERT(settings->nameserver_count <= NAMESERVERS_MAX);
     ASSERT(settings->message_body_max > 0 && settings->message_body_max <= MESSAGE_BODY_MAX);
     for (size_t i = 0; i < settings->group_count; i++) {

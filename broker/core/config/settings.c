@@ -2,6 +2,7 @@
 
 #include "broker/core/config/memory_budget.h"
 #include "broker/core/config/settings_addresses.h"
+#include "broker/core/config/settings_record.h"
 #include "broker/core/config/settings_rocketmq.h"
 #include "broker/core/config/settings_security.h"
 #include "broker/machine/operation.h"
@@ -13,6 +14,7 @@
 #include "common/remoting/names.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define MINUTE_MS (60 * 1000)
@@ -28,9 +30,14 @@ static const struct config_key keys[] = {
      "ID@HOST:CLIENT_PORT/RAFT_HOST:RAFT_PORT."},
     {"groups", CONFIG_TEXT, "broker-a", 0, 0,
      "Broker groups (the broker names that clients see), separated by semicolons: "
-     "[ROOM@]NAME[@ID,ID,...]. Without ids, a group runs on all nodes."},
+     "[ROOM@]NAME[@ID,ID,...]. Without ids, a group runs on all nodes. Empty: this node joins "
+     "an existing cluster."},
     {"portStep", CONFIG_INTEGER, "10", 1, 1000,
      "Distance between the ports of consecutive broker groups."},
+    {"metadataPortOffset", CONFIG_INTEGER, "-1", -65535, 65535,
+     "Distance of the metadata group's ports from those in `nodes`. 0: the cluster has no record."},
+    {"rack", CONFIG_TEXT, "", 0, 0,
+     "Failure domain of this node. Empty: the node is a rack of its own."},
     {"listenAddress", CONFIG_TEXT, "", 0, 0,
      "HOST[:PORT] to bind for clients. Empty: the advertised IP address, or all interfaces if a "
      "name is advertised."},
@@ -265,9 +272,6 @@ static void take_numbers(struct settings *settings, const struct config *config)
     settings->inflight_max = (uint32_t)config_integer(config, "maxInflight");
     settings->held_pulls_max = (uint32_t)config_integer(config, "maxHeldPulls");
     settings->election_timeout_ms = (uint32_t)config_integer(config, "electionTimeoutMs");
-    settings->heartbeat_interval_ms = (uint32_t)config_integer(config, "raftHeartbeatMs");
-    settings->store_cache_size = (size_t)config_integer(config, "storeCacheSize");
-    settings->checkpoint_size = (size_t)config_integer(config, "checkpointSize");
     settings->checkpoint_interval_ms = (uint64_t)config_integer(config, "checkpointIntervalMs");
     settings->balance_delay_ms = (uint64_t)config_integer(config, "leaderBalanceDelayMs");
     settings->disk_reserve_size = (uint64_t)config_integer(config, "diskReserveSize");
@@ -317,16 +321,6 @@ static enum status take_texts(struct settings *settings, const struct config *co
     return settings_parse_nameservers(settings);
 }
 
-/* Heartbeats are most of an idle node's work, and each group has its own. */
-static void pace_heartbeats(struct settings *settings)
-{
-    enum { GROUPS_USUAL = 3, SLOW_MS = 50 };
-    if (settings->group_count > GROUPS_USUAL && settings->election_timeout_ms >= 4 * SLOW_MS &&
-        !config_is_set(settings->config, "raftHeartbeatMs")) {
-        settings->heartbeat_interval_ms = SLOW_MS;
-    }
-}
-
 static enum status check_numbers(const struct settings *settings)
 {
     uint64_t budget = (uint64_t)config_integer(settings->config, "memoryBudget");
@@ -335,13 +329,14 @@ static enum status check_numbers(const struct settings *settings)
                              "memoryBudget must be at least %d MiB per broker group",
                              MEMORY_SHARE_MIN / MIB);
     }
-    if (settings->heartbeat_interval_ms * 3 > settings->election_timeout_ms) {
+    uint32_t heartbeat_ms = (uint32_t)config_integer(settings->config, "raftHeartbeatMs");
+    if (heartbeat_ms * 3 > settings->election_timeout_ms) {
         return config_reject(
             settings->config,
             config_is_set(settings->config, "raftHeartbeatMs") ? "raftHeartbeatMs"
                                                                : "electionTimeoutMs",
-            "raftHeartbeatMs (%u) must be at most a third of electionTimeoutMs (%u)",
-            settings->heartbeat_interval_ms, settings->election_timeout_ms);
+            "raftHeartbeatMs (%u) must be at most a third of electionTimeoutMs (%u)", heartbeat_ms,
+            settings->election_timeout_ms);
     }
     // Slower, and who copies gives up before a piece of some MiB is there.
     if (settings->copy_rate > 0 && settings->copy_rate < COPY_RATE_MIN) {
@@ -390,7 +385,9 @@ enum status settings_read(struct settings *settings, const struct settings_sourc
         status = settings_parse_groups(settings);
     }
     if (status == STATUS_OK) {
-        pace_heartbeats(settings);
+        status = settings_parse_record(settings, log);
+    }
+    if (status == STATUS_OK) {
         status = check_numbers(settings);
     }
     if (status != STATUS_OK) {
@@ -416,6 +413,9 @@ void settings_close(struct settings *settings)
         config_free(settings->config);
         settings->config = NULL;
     }
+    free(settings->listed);
+    settings->listed = NULL;
+    settings->listed_count = 0;
 }
 
 void settings_print(const struct settings *settings, struct buf *out)
@@ -430,18 +430,30 @@ void settings_help(struct buf *out)
     config_free(config);
 }
 
-void settings_fit_memory(struct settings *settings, uint64_t available)
+void settings_tune_replica(const struct settings *settings, size_t hosted,
+                           struct group_settings *group)
 {
+    enum { GROUPS_USUAL = 3, SLOW_MS = 50, METADATA_SLOWER = 5 };
     const struct config *config = settings->config;
-    struct memory_share share =
-        memory_budget_share((uint64_t)config_integer(config, "memoryBudget"), available,
-                            settings->group_count > 0 ? settings->group_count : 1);
-    settings->memory_size = available;
-    settings->log_cache_size = share.log_cache;
-    if (!config_is_set(config, "storeCacheSize")) {
-        settings->store_cache_size = share.store_cache;
+    group->election_timeout_ms = settings->election_timeout_ms;
+    group->heartbeat_interval_ms = (uint32_t)config_integer(config, "raftHeartbeatMs");
+    // Heartbeats are most of an idle node's work, and each group has its own.
+    if (group->metadata) {
+        group->election_timeout_ms *= METADATA_SLOWER;
+        group->heartbeat_interval_ms *= METADATA_SLOWER;
+    } else if (hosted > GROUPS_USUAL && settings->election_timeout_ms >= 4 * SLOW_MS &&
+               !config_is_set(config, "raftHeartbeatMs")) {
+        group->heartbeat_interval_ms = SLOW_MS;
     }
-    if (!config_is_set(config, "checkpointSize")) {
-        settings->checkpoint_size = share.checkpoint;
-    }
+    uint64_t budget =
+        group->metadata ? MEMORY_SHARE_MIN : (uint64_t)config_integer(config, "memoryBudget");
+    struct memory_share share = memory_budget_share(budget, settings->memory_size,
+                                                    group->metadata || hosted == 0 ? 1 : hosted);
+    group->log_cache_size = share.log_cache;
+    group->store_cache_size = config_is_set(config, "storeCacheSize") && !group->metadata
+                                  ? (size_t)config_integer(config, "storeCacheSize")
+                                  : share.store_cache;
+    group->checkpoint_size = config_is_set(config, "checkpointSize")
+                                 ? (size_t)config_integer(config, "checkpointSize")
+                                 : share.checkpoint;
 }

@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/name.h"
 #include "common/remoting/message.h"
+#include "common/remoting/topology.h"
 
 enum { NAMESERVERS_MAX = 16 };
 
@@ -25,13 +26,25 @@ struct group_settings {
     struct name name; /* The broker name that clients see. */
     size_t member_count;
     struct member_settings members[MEMBERS_MAX]; /* Ascending by id. */
-    uint32_t number;                             /* Its place in `groups`, from 0. */
-    bool metadata;                               /* It holds the cluster record, not messages. */
+    int32_t number; /* Its place in `groups`, from 0, or else its number in the topology. */
+    bool metadata;  /* It holds the cluster record, not messages. */
     /* Of this node's replica. */
     struct host client_bind;
     struct host raft_bind;
     struct host stable_host;   /* stableAddress; port 0: none. */
     struct host external_host; /* externalAddress; port 0: none. */
+    /* Set by settings_tune_replica(). */
+    uint32_t election_timeout_ms;
+    uint32_t heartbeat_interval_ms;
+    size_t log_cache_size;   /* Bytes of the newest log entries in memory. */
+    size_t store_cache_size; /* Bytes of RocksDB block cache. */
+    size_t checkpoint_size;  /* Bytes of change that start a checkpoint. */
+};
+
+/* An entry of `groups`, with or without a replica on this node. Its index is its number. */
+struct listed_group {
+    struct name name;
+    struct node_set members;
 };
 
 struct config;
@@ -67,8 +80,17 @@ struct settings {
     int32_t permission; /* brokerPermission */
     size_t nameserver_count;
     struct host nameservers[NAMESERVERS_MAX];
+    /* The configured replicas of this node. The topology may add others and end these. */
     size_t group_count;
     struct group_settings groups[GROUPS_PER_NODE_MAX];
+    struct group_settings base; /* This node alone, with the ports of group 0 and no name. */
+    size_t node_count;
+    struct member_settings nodes[NODE_ID_MAX]; /* Ascending by id, with the ports of group 0. */
+    size_t listed_count;                       /* 0: this node joins an existing cluster. */
+    struct listed_group *listed;               /* Owned. */
+    int32_t port_step;
+    int32_t metadata_offset; /* Of the metadata group's ports; 0: the cluster has no record. */
+    char rack[RACK_SIZE];
 
     uint32_t message_body_max;       /* maxMessageSize, bytes */
     bool auto_create_topic;          /* autoCreateTopicEnable */
@@ -97,11 +119,7 @@ struct settings {
     uint32_t connections_max; /* Per group. */
     uint32_t inflight_max;    /* Operations per group waiting for their outcome. */
     uint32_t held_pulls_max;  /* Per group. */
-    uint32_t election_timeout_ms;
-    uint32_t heartbeat_interval_ms;
-    size_t log_cache_size;   /* Bytes of the newest log entries in memory per group. */
-    size_t store_cache_size; /* Bytes of RocksDB block cache per group. */
-    size_t checkpoint_size;  /* Bytes of change that start a checkpoint. */
+    uint32_t election_timeout_ms; /* Of broker groups; a replica has its own in group_settings. */
     uint64_t checkpoint_interval_ms;
     uint64_t balance_delay_ms;     /* 0: leadership stays where it is. */
     uint64_t copy_rate;            /* Bytes a second; 0: no limit. */
@@ -158,7 +176,12 @@ void settings_print(const struct settings *settings, struct buf *out);
 const struct member_settings *group_settings_member(const struct group_settings *group,
                                                     uint64_t id);
 
-/* Size the caches for a process that may use this many bytes; 0: unknown. */
-void settings_fit_memory(struct settings *settings, uint64_t available);
+/* Set the timeouts and cache sizes of a replica on a node that hosts `hosted` broker groups. */
+void settings_tune_replica(const struct settings *settings, size_t hosted,
+                           struct group_settings *group);
+
+/* The topology that the configuration describes: all nodes, the metadata group and all groups are
+ * active, and no group has replicas. Overwrites *topology; its id and revision are 0. */
+void settings_seed_topology(const struct settings *settings, struct topology *topology);
 
 #endif

@@ -51,11 +51,21 @@ static bool same_host(struct host a, struct host b)
     return a.port != 0 && host_equals(a, b);
 }
 
-static bool shares_port(const struct group_settings *all, const struct member_settings *node)
+const struct member_settings *settings_node(const struct settings *settings, uint64_t id)
+{
+    for (size_t i = 0; i < settings->node_count; i++) {
+        if (settings->nodes[i].id == id) {
+            return &settings->nodes[i];
+        }
+    }
+    return NULL;
+}
+
+static bool shares_port(const struct settings *settings, const struct member_settings *node)
 {
     bool shares = same_host(node->client_host, node->raft_host);
-    for (size_t i = 0; i < all->member_count; i++) {
-        const struct member_settings *other = &all->members[i];
+    for (size_t i = 0; i < settings->node_count; i++) {
+        const struct member_settings *other = &settings->nodes[i];
         shares |= same_host(node->client_host, other->client_host) ||
                   same_host(node->client_host, other->raft_host) ||
                   same_host(node->raft_host, other->client_host) ||
@@ -64,8 +74,9 @@ static bool shares_port(const struct group_settings *all, const struct member_se
     return shares;
 }
 
-static enum status parse_nodes(const struct config *config, struct group_settings *all)
+static enum status parse_nodes(struct settings *settings)
 {
+    const struct config *config = settings->config;
     struct slice rest = slice_text(config_text(config, "nodes"));
     struct slice part;
     while (config_next_item(&rest, ';', &part)) {
@@ -76,19 +87,18 @@ static enum status parse_nodes(const struct config *config, struct group_setting
                                  "with semicolons and put IPv6 addresses in brackets",
                                  SLICE_ARGS(part));
         }
-        if (all->member_count == MEMBERS_MAX || group_settings_member(all, node.id) != NULL) {
-            return config_reject(config, "nodes", "list at most %d nodes, each id once",
-                                 MEMBERS_MAX);
+        if (settings_node(settings, node.id) != NULL) {
+            return config_reject(config, "nodes", "list each id once");
         }
-        if (shares_port(all, &node)) {
+        if (shares_port(settings, &node)) {
             return config_reject(config, "nodes", "\"%.*s\" repeats an address and port",
                                  SLICE_ARGS(part));
         }
-        size_t at = all->member_count++;
-        for (; at > 0 && all->members[at - 1].id > node.id; at--) {
-            all->members[at] = all->members[at - 1];
+        size_t at = settings->node_count++;
+        for (; at > 0 && settings->nodes[at - 1].id > node.id; at--) {
+            settings->nodes[at] = settings->nodes[at - 1];
         }
-        all->members[at] = node;
+        settings->nodes[at] = node;
     }
     return STATUS_OK;
 }
@@ -119,14 +129,13 @@ static bool lists_node(struct slice ids, uint64_t node_id)
 }
 
 /* Does every part of "1,2,3" name a node? */
-static bool ids_known(struct slice ids, const struct group_settings *all)
+static bool ids_known(struct slice ids, const struct settings *settings)
 {
     struct slice text;
     int64_t id;
     bool known = ids.size > 0;
     while (known && config_next_item(&ids, ',', &text)) {
-        known =
-            decimal_parse(text, &id) && id > 0 && group_settings_member(all, (uint64_t)id) != NULL;
+        known = decimal_parse(text, &id) && id > 0 && settings_node(settings, (uint64_t)id) != NULL;
     }
     return known;
 }
@@ -156,10 +165,11 @@ bool settings_next_group(struct slice *rest, struct slice *name)
 }
 
 /* A broker's name; after that "@1,2,3", or nothing for all nodes. */
-static enum status parse_group(struct slice text, const struct group_settings *all, uint32_t number,
-                               uint32_t port_offset, struct group_settings *group,
-                               const struct config *config)
+static enum status parse_group(struct slice text, const struct settings *settings, int32_t number,
+                               struct group_settings *group)
 {
+    const struct config *config = settings->config;
+    uint32_t port_offset = (uint32_t)(number * settings->port_step);
     struct slice ids = {0};
     struct slice name = text;
     size_t ids_at;
@@ -175,13 +185,18 @@ static enum status parse_group(struct slice text, const struct group_settings *a
                              "are separated by semicolons",
                              SLICE_ARGS(text));
     }
-    if (!everywhere && !ids_known(ids, all)) {
+    if (!everywhere && !ids_known(ids, settings)) {
         return config_reject(config, "groups", "\"%.*s\" lists an id that is not in `nodes`",
                              SLICE_ARGS(text));
     }
-    for (size_t i = 0; i < all->member_count; i++) {
-        const struct member_settings *node = &all->members[i];
+    for (size_t i = 0; i < settings->node_count; i++) {
+        const struct member_settings *node = &settings->nodes[i];
         bool member = everywhere || lists_node(ids, node->id);
+        if (member && group->member_count == MEMBERS_MAX) {
+            return config_reject(config, "groups",
+                                 "%s has more than %d replicas; name its nodes, as in %s@1,2,3",
+                                 group->name.text, MEMBERS_MAX, group->name.text);
+        }
         if (member && !add_member(group, node, port_offset)) {
             return config_reject(config, "groups",
                                  "the ports of %.*s exceed 65535; lower portStep or the ports",
@@ -189,7 +204,7 @@ static enum status parse_group(struct slice text, const struct group_settings *a
         }
     }
     if (group->member_count == 0) {
-        return config_reject(config, all->member_count == 0 ? "nodes" : "groups",
+        return config_reject(config, settings->node_count == 0 ? "nodes" : "groups",
                              "%.*s has no nodes", SLICE_ARGS(text));
     }
     group->number = number;
@@ -232,7 +247,7 @@ static struct host default_bind(struct host advertised)
     return advertised;
 }
 
-static size_t raft_addresses_size(const struct group_settings *group)
+size_t group_settings_addresses_size(const struct group_settings *group)
 {
     char text[HOST_TEXT_SIZE];
     size_t size = 0;
@@ -252,7 +267,7 @@ static enum status place_replica(const struct settings *settings, struct group_s
     if (port == 0) {
         return config_reject(config, "nodes", "this node's own entry needs a client address");
     }
-    if (raft_addresses_size(group) > MEMBER_ADDRESSES_SIZE_MAX) {
+    if (group_settings_addresses_size(group) > MEMBER_ADDRESSES_SIZE_MAX) {
         return config_reject(
             config, "nodes",
             "the Raft addresses of %s exceed %d characters in total; use shorter names",
@@ -268,21 +283,49 @@ static enum status place_replica(const struct settings *settings, struct group_s
     return valid ? STATUS_OK : STATUS_INVALID_ARGUMENT;
 }
 
+static void list_group(struct settings *settings, const struct group_settings *group)
+{
+    settings->listed =
+        mem_realloc(settings->listed, (settings->listed_count + 1) * sizeof *settings->listed);
+    struct listed_group *listed = &settings->listed[settings->listed_count++];
+    *listed = (struct listed_group){.name = group->name};
+    for (size_t i = 0; i < group->member_count; i++) {
+        node_set_put(&listed->members, group->members[i].id, true);
+    }
+}
+
+static enum status place_base(struct settings *settings)
+{
+    const struct member_settings *self = settings_node(settings, settings->node_id);
+    if (self == NULL) {
+        return config_reject(settings->config, "nodeId",
+                             "this node has no group: nodeId must be in `nodes` (%s)",
+                             config_origin(settings->config, "nodes"));
+    }
+    if (settings->listed_count == 0 && settings->node_count > 1) {
+        return config_reject(settings->config, "groups",
+                             "a node without groups joins an existing cluster, and lists only "
+                             "itself in `nodes` (%s)",
+                             config_origin(settings->config, "nodes"));
+    }
+    settings->base = (struct group_settings){.member_count = 1, .members = {*self}};
+    return place_replica(settings, &settings->base, 0);
+}
+
 enum status settings_parse_groups(struct settings *settings)
 {
     const struct config *config = settings->config;
-    struct group_settings all = {0};
     struct slice rest = slice_text(config_text(config, "groups"));
     struct slice part;
-    enum status status = parse_nodes(config, &all);
-    uint32_t offset = 0;
-    for (uint32_t n = 0; status == STATUS_OK && config_next_item(&rest, ';', &part); n++) {
+    enum status status = parse_nodes(settings);
+    settings->port_step = (int32_t)config_integer(config, "portStep");
+    for (int32_t n = 0; status == STATUS_OK && config_next_item(&rest, ';', &part); n++) {
         struct group_settings group = {0};
-        offset = n * (uint32_t)config_integer(config, "portStep");
-        status = parse_group(part, &all, n, offset, &group, config);
+        status = parse_group(part, settings, n, &group);
         if (status == STATUS_OK && is_known_group(settings, &group.name)) {
             return config_reject(config, "groups", "%s is listed twice", group.name.text);
         }
+        list_group(settings, &group);
         // A group that has no replica here only takes its number, so that ports agree everywhere.
         if (status != STATUS_OK || group_settings_member(&group, settings->node_id) == NULL) {
             continue;
@@ -291,17 +334,10 @@ enum status settings_parse_groups(struct settings *settings)
             return config_reject(config, "groups", "a node can host at most %d groups",
                                  GROUPS_PER_NODE_MAX);
         }
-        status = place_replica(settings, &group, offset);
+        status = place_replica(settings, &group, (uint32_t)(n * settings->port_step));
         settings->groups[settings->group_count++] = group;
     }
-    if (status == STATUS_OK && settings->group_count == 0) {
-        return config_reject(
-            config, group_settings_member(&all, settings->node_id) == NULL ? "nodeId" : "groups",
-            "this node has no group: nodeId must be in `nodes` (%s) and in at least one of "
-            "`groups`",
-            config_origin(config, "nodes"));
-    }
-    return status;
+    return status == STATUS_OK ? place_base(settings) : status;
 }
 
 static enum status check_takeovers(const struct config *config)

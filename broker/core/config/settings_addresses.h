@@ -5,11 +5,17 @@
 
 #include "broker/core/config/settings.h"
 
-/* Fill settings->groups with the groups that have a replica on this node, from settings->config,
- * node_id and nothing else.
+/* Fill the nodes, the listed groups and this node's replicas, from settings->config, node_id and
+ * nothing else.
  * Errors: STATUS_INVALID_ARGUMENT  a name, an id or an address is bad, or there are too many; was
  *                                  logged with what is allowed */
 WARN_UNUSED enum status settings_parse_groups(struct settings *settings);
+
+/* An entry of `nodes`; NULL if there is none. */
+const struct member_settings *settings_node(const struct settings *settings, uint64_t id);
+
+/* Characters of all Raft addresses. A group can store MEMBER_ADDRESSES_SIZE_MAX. */
+size_t group_settings_addresses_size(const struct group_settings *group);
 
 /* Whether clients may reach the group through a load balancer or NAT. */
 static inline bool group_settings_proxied(const struct group_settings *group)

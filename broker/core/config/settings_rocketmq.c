@@ -8,8 +8,6 @@
 #include <inttypes.h>
 #include <strings.h>
 
-enum { NODE_ID_MAX = 255 };
-
 /* Keys that promise security or a feature are absent on purpose: each gets its own warning. */
 const char settings_rocketmq_ignored[] =
     "aclCacheExpiredSecond aclCacheMaxNum aclCacheRefreshSecond authConfigPath "

@@ -159,14 +159,8 @@ enum status settings_read_security(struct settings *settings, char *const *envir
 
 void settings_warn_if_open(const struct settings *settings, const struct log *log)
 {
-    bool open = false;
-    for (size_t i = 0; i < settings->group_count; i++) {
-        open |= !settings->security.authentication &&
-                !host_is_loopback(settings->groups[i].client_bind);
-        open |=
-            !settings->security.key_required && !host_is_loopback(settings->groups[i].raft_bind);
-    }
-    if (open) {
+    if ((!settings->security.authentication && !host_is_loopback(settings->base.client_bind)) ||
+        (!settings->security.key_required && !host_is_loopback(settings->base.raft_bind))) {
         log_warn(log, "listening beyond loopback without access control",
                  "anyone who reaches this node can read and change its data; see docs/security.md");
     }

@@ -76,7 +76,7 @@ static void watch_speed(struct group_host *host, uint64_t sync_ms, uint64_t now)
     // In ticks, so that pauses of the whole process, which lengthen its syncs, do not confirm it.
     watch->slower_ms = slower ? watch->slower_ms + BROKER_TICK_MS : 0;
     // The others' next reports may show that they have slowed down too.
-    bool slow = watch->slower_ms > SLOW_CONFIRM_MS + (uint64_t)host->settings->election_timeout_ms;
+    bool slow = watch->slower_ms > SLOW_CONFIRM_MS + (uint64_t)host->group->election_timeout_ms;
     if (slow && !watch->slow) {
         log_error(&host->log, "the disk is much slower than the other members' disks",
                   "sync_ms=%" PRIu64 " directory=%s; declining leadership; check the disk", sync_ms,

@@ -27,7 +27,7 @@ static bool is_well(const struct group_host *host, const struct replica_view *vi
         return true;
     }
     return member->connected && member->match_index + PROMOTION_LAG_MAX >= view->commit_index &&
-           member->last_contact_ms_ago < 4 * (uint64_t)host->settings->election_timeout_ms;
+           member->last_contact_ms_ago < 4 * (uint64_t)host->group->election_timeout_ms;
 }
 
 /* Would a majority of the voters be well without this one? */
@@ -133,8 +133,7 @@ static enum status change(void *context, uint64_t id, enum member_action action,
 
 static bool is_ready(const struct group_host *host, const struct replica_member_view *member)
 {
-    return group_member_ready(member, host->membership.committed,
-                              host->settings->election_timeout_ms);
+    return group_member_ready(member, host->membership.committed, host->group->election_timeout_ms);
 }
 
 void group_note_committed(struct group_host *host)
@@ -150,7 +149,7 @@ static bool spare(void *context, uint64_t id)
     struct replica_view view;
     replica_host_view(host->replica, &view);
     return host->stopping == RUNNING && // Else this one is about to leave.
-           group_can_spare(&view, id, host->settings->election_timeout_ms);
+           group_can_spare(&view, id, host->group->election_timeout_ms);
 }
 
 static bool ready(void *context, uint64_t id)
@@ -194,7 +193,7 @@ static uint64_t preferred(void *context)
     const struct group_host *host = context;
     struct replica_view view;
     replica_host_view(host->replica, &view);
-    return group_preferred_member(&view, host->group->number);
+    return group_preferred_member(&view, (uint32_t)host->group->number);
 }
 
 static size_t followers(void *context, uint64_t position, struct follower *to)
@@ -210,7 +209,7 @@ static size_t followers(void *context, uint64_t position, struct follower *to)
         const struct replica_member_view *member = &view.members[i];
         if (member->id != host->settings->node_id && member->role != REPLICA_MEMBER_STRANGER) {
             bool ready =
-                reader_may_follow(&view, member, position, host->settings->election_timeout_ms);
+                reader_may_follow(&view, member, position, host->group->election_timeout_ms);
             to[count++] = (struct follower){member->id, ready};
         }
     }
@@ -225,7 +224,7 @@ static bool hears_leader(void *context)
         return false;
     }
     replica_host_view(host->replica, &view);
-    return reader_may_stay(&view, host->settings->election_timeout_ms);
+    return reader_may_stay(&view, host->group->election_timeout_ms);
 }
 
 static bool client_host(void *context, uint64_t id, struct host *out)

@@ -46,7 +46,7 @@ enum status group_open_store(struct group_host *host)
     char path[GROUP_PATH_SIZE];
     char *error = NULL;
     group_data_path(&host->data, "store", path);
-    enum status status = kv_open_rocksdb(path, host->settings->store_cache_size, &host->kv, &error);
+    enum status status = kv_open_rocksdb(path, host->group->store_cache_size, &host->kv, &error);
     if (status != STATUS_OK) {
         return group_data_fail(&host->data, "cannot open the state machine's store", status, error);
     }

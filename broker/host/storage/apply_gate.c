@@ -30,7 +30,7 @@ static void after_fetch(uv_work_t *work, int status)
 static bool needs_checkpoint(const struct group_host *host)
 {
     return machine_dirty_size(host->machine) >= DIRTY_SIZE_MAX &&
-           machine_checkpoint_due(host->machine, host->settings->checkpoint_size);
+           machine_checkpoint_due(host->machine, host->group->checkpoint_size);
 }
 
 bool apply_gate_admits(void *context, struct slice payload)

@@ -124,7 +124,7 @@ enum status group_data_run_copy(struct group_data *data, struct fetch_options *o
     char store_path[GROUP_PATH_SIZE];
     group_data_path(data, options->keep_log ? "log" : "copy/log", log_path);
     group_data_path(data, "copy/store", store_path);
-    struct store_sink sink = {.path = store_path, .cache_size = data->settings->store_cache_size};
+    struct store_sink sink = {.path = store_path, .cache_size = data->group->store_cache_size};
     options->sink = store_image_sink(&sink);
     enum status status = directory_posix_open(log_path, &options->directory);
     if (status == STATUS_OK) {

@@ -50,6 +50,7 @@ raftmq_unit_test(broker/core/read/store_reads SOURCES ${HARNESS} LINK raftmq_cor
 raftmq_unit_test(broker/filter/sql_filter LINK raftmq_filter)
 raftmq_unit_test(broker/core/read/sql_pull SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/config/settings LINK raftmq_core)
+raftmq_unit_test(broker/core/config/settings_record LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/log_clock LINK raftmq_core)
 if(TARGET raftmq_host)
   raftmq_unit_test(broker/host/group_preferred LINK raftmq_host)

@@ -25,10 +25,11 @@ static void a_budget_is_divided_and_explicit_sizes_win(void **state)
     struct settings settings;
     const char *keys[] = {"groups=a;b", "memoryBudget=48MiB", "checkpointSize=1MiB"};
     assert_int_equal(settings_load(&settings, NULL, keys, 3, NULL), STATUS_OK);
-    settings_fit_memory(&settings, 65536 * MIB);
-    assert_int_equal(settings.log_cache_size, 8 * MIB);
-    assert_int_equal(settings.store_cache_size, 2 * MIB);
-    assert_int_equal(settings.checkpoint_size, MIB);
+    settings.memory_size = 65536 * MIB;
+    settings_tune_replica(&settings, 2, &settings.groups[0]);
+    assert_int_equal(settings.groups[0].log_cache_size, 8 * MIB);
+    assert_int_equal(settings.groups[0].store_cache_size, 2 * MIB);
+    assert_int_equal(settings.groups[0].checkpoint_size, MIB);
     settings_close(&settings);
     keys[1] = "memoryBudget=11MiB";
     assert_int_not_equal(settings_load(&settings, NULL, keys, 3, NULL), STATUS_OK);

@@ -210,7 +210,7 @@ static void every_mistake_is_refused(void **state)
         "nodes=",
         "nodes=1@1.1.1.1:1:2;2@1.1.1.2:1:2;3@1.1.1.3:1:2;4@1.1.1.4:1:2;5@1.1.1.5:1:2;"
         "6@1.1.1.6:1:2;7@1.1.1.7:1:2;8@1.1.1.8:1:2;9@1.1.1.9:1:2;10@1.1.1.10:1:2",
-        "groups=",
+        "rack=a b",
         "groups=a b",
         "groups=../etc",
         "groups=a@7",
@@ -322,7 +322,8 @@ static void many_groups_send_fewer_heartbeats_unless_configured(void **state)
     const char *keys[] = {"groups=a;b;c;d", "raftHeartbeatMs=20"};
     for (size_t count = 1; count <= 2; count++) {
         assert_int_equal(settings_load(&settings, NULL, keys, count, NULL), STATUS_OK);
-        assert_int_equal(settings.heartbeat_interval_ms, count == 1 ? 50 : 20);
+        settings_tune_replica(&settings, settings.group_count, &settings.groups[0]);
+        assert_int_equal(settings.groups[0].heartbeat_interval_ms, count == 1 ? 50 : 20);
         settings_close(&settings);
     }
 }
