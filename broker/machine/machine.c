@@ -1,5 +1,6 @@
 /* Opening, applying and checkpointing: the frame around what the modules do. */
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/metadata/machine_item.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,7 +27,7 @@ enum status machine_open(struct kv *kv, const struct machine_events *events, str
         &machine->groups_dirty,       &machine->offsets_dirty,         &machine->outcomes,
         &machine->transactions_dirty, &machine->producer_groups_dirty, &machine->slabs,
         &machine->queues_touched,     &machine->locks_dirty,           &machine->delayed_dirty,
-        &machine->popped_dirty,       &machine->modes_dirty,
+        &machine->popped_dirty,       &machine->modes_dirty,           &machine->items.dirty,
     };
     for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++) {
         list_init(heads[i]);
@@ -60,6 +61,7 @@ void machine_close(struct machine *machine)
     popped_close(machine);
     modes_close(machine);
     users_close(machine);
+    item_table_close(&machine->items);
     topics_close(machine);
     queue_indexes_close(machine);
     groups_close(machine);
@@ -117,6 +119,7 @@ static const struct {
     {KEY_PEER, "another broker group", peer_load},
     {KEY_DELAYED, "a delayed message", delayed_load},
     {KEY_UNIQUES, "a deduplication window", uniques_load},
+    {KEY_ITEM, "an item", item_load},
 };
 
 static enum status load_failed(enum status status, const char *what, char **error)
@@ -160,6 +163,7 @@ static enum status load(struct machine *machine, char **error)
             return load_failed(status, families[i].what, error);
         }
     }
+    item_table_sort(&machine->items);
     status = outcomes_check(machine);
     if (status != STATUS_OK) {
         return load_failed(status, "a gap in transaction outcomes", error);
@@ -220,6 +224,7 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
         }
         struct operation_result result = {0};
         operation_apply(machine, operation, &result);
+        items_follow(machine, operation, &result);
         if (machine->events.on_result != NULL) {
             machine->events.on_result(machine->events.context, ordinal, operation, &result);
         }
@@ -316,6 +321,9 @@ static void operation_apply(struct machine *machine, const struct operation *ope
     case OPERATION_USER_PUT:
         apply_user_put(machine, &operation->user_put, result);
         return;
+    case OPERATION_ITEM:
+        apply_item(machine, &operation->item, result);
+        return;
     case OPERATION_FEATURE_LEVEL:
         apply_feature_level(machine, operation->feature_level);
         return;
@@ -381,6 +389,7 @@ struct kv_batch *machine_checkpoint_begin(struct machine *machine)
     locks_checkpoint(machine, batch);
     modes_checkpoint(machine, batch);
     users_checkpoint(machine, batch);
+    items_checkpoint(machine, batch);
     popped_checkpoint(machine, batch);
     transactions_checkpoint(machine, batch);
     history_checkpoint(machine, batch);
@@ -435,7 +444,7 @@ uint64_t machine_memory_hash(struct machine *machine)
     hash += topics_hash(machine) + groups_hash(machine) + offsets_hash(machine) +
             locks_hash(machine) + transactions_hash(machine) + delayed_hash(machine) +
             uniques_hash(machine) + modes_hash(machine) + popped_hash(machine);
-    hash += users_hash(machine);
+    hash += users_hash(machine) + items_hash(machine);
     hash += history_hash(machine) + peers_hash(machine);
     hash += pins_hash(machine) + clock_steps_hash(machine);
     hash += machine->feature_level - FEATURE_LEVEL_1;

@@ -9,6 +9,7 @@
 #include "broker/machine/claims.h"
 #include "broker/machine/clock_steps.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/items/item_table.h"
 #include "broker/machine/machine.h"
 #include "broker/machine/operations/operation_fields.h"
 #include "broker/machine/relocation.h"
@@ -157,6 +158,7 @@ struct machine {
     uint32_t feature_level;
     struct map users;
     uint64_t users_version;
+    struct item_table items;
 
     /* The entry being applied. */
     uint64_t entry_index;
@@ -302,6 +304,8 @@ enum status topic_put(struct machine *machine, const struct topic_spec *config);
 void topic_delete_begin(struct machine *machine, struct topic *topic);
 void topic_delete_end(struct machine *machine, struct topic *topic);
 struct topic *topic_find(const struct machine *machine, struct slice name);
+/* Borrows from the topic. */
+struct topic_spec topic_spec_of(const struct topic *topic);
 /* The caller calls transactions_topic_created() next. */
 struct topic *topic_create(struct machine *machine, const struct topic_spec *config);
 /* NULL if there is none. */

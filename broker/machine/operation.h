@@ -54,6 +54,7 @@ enum operation_type {
     OPERATION_RENEW = 31,            /* INVISIBLE that keeps the delivery's handle valid. */
     OPERATION_USER_PUT = 32,         /* Replaces or deletes a user with its policies. */
     OPERATION_PEER = 33,             /* Level 3: what is known of another broker group. */
+    OPERATION_ITEM = 34,             /* Level 3: changes an item (items.h). */
     OPERATION_CLOCK = 40,            /* Level 3: the log's time stepped (clock_steps.h). */
     OPERATION_RELEASE = 47,          /* Level 3: a popped message did not reach a consumer. */
     OPERATION_LAST = OPERATION_RELEASE,
@@ -364,6 +365,24 @@ struct operation_user_put {
     struct slice record; /* Empty: delete. */
 };
 
+/* What `stamp` means, and when the operation fails with STATUS_STALE. */
+enum item_mode {
+    ITEM_WRITE = 1, /* Nothing: apply stamps it. Never. */
+    ITEM_MERGE = 2, /* The stamp that another log gave it. If the stored one is not earlier. */
+    ITEM_SWAP = 3,  /* The expected sequence number; 0: there is no item. If that differs. */
+    ITEM_SET = 4,   /* The stamp. Never. */
+    ITEM_DROP = 5,  /* As ITEM_SWAP; removes the item and leaves no tombstone. */
+};
+
+/* Further results: STATUS_LIMIT, and those of the operation that changes a topic, a consumer group
+ * or a user. */
+struct operation_item {
+    enum item_mode mode;
+    uint64_t stamp;
+    struct slice key;
+    struct slice value; /* Empty: delete. */
+};
+
 /* A decoded operation; borrows from the entry. */
 struct operation {
     enum operation_type type;
@@ -396,6 +415,7 @@ struct operation {
         struct operation_clock clock;
         uint32_t feature_level;
         struct operation_user_put user_put;
+        struct operation_item item;
         struct operation_claim claim;
         struct operation_resolve resolve;
         struct operation_peer peer;
@@ -421,6 +441,7 @@ void entry_operation_end(struct buf *entry, size_t begin);
 /* A delay as part of such a body. */
 void entry_put_delay(struct buf *entry, const struct delay *delay);
 
+void entry_put_item(struct buf *entry, const struct operation_item *item);
 void entry_put_user(struct buf *entry, const struct operation_user_put *put);
 void entry_put_end(struct buf *entry, const struct operation_end *end);
 void entry_put_checked(struct buf *entry, const struct operation_checked *checked);

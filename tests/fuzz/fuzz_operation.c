@@ -119,6 +119,9 @@ static void encode(const struct operation *operation, struct buf *entry)
     case OPERATION_GROUP_DELETE:
         entry_put_group_delete(entry, &operation->group_delete);
         return;
+    case OPERATION_ITEM:
+        entry_put_item(entry, &operation->item);
+        return;
     case OPERATION_USER_PUT:
         entry_put_user(entry, &operation->user_put);
         return;

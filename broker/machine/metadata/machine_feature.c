@@ -2,6 +2,7 @@
 #include "broker/machine/feature.h"
 
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/metadata/machine_item.h"
 #include "common/base/bytes.h"
 
 enum { ROW_SIZE = 4 };
@@ -15,6 +16,7 @@ void apply_feature_level(struct machine *machine, uint32_t level)
 {
     if (level >= FEATURE_LEVEL_3 && machine->feature_level < FEATURE_LEVEL_3) {
         history_begin(machine);
+        items_begin(machine);
     }
     if (level > machine->feature_level) {
         machine->feature_level = level;

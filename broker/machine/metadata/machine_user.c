@@ -34,7 +34,10 @@ void apply_user_put(struct machine *machine, const struct operation_user_put *pu
 {
     struct stored_user *user = find(machine, put->name);
     if (put->revision != (user == NULL ? 0 : user->revision)) {
-        result->status = STATUS_BUSY;
+        // The cluster record may have brought the same change from another group.
+        bool done = machine->feature_level >= FEATURE_LEVEL_3 &&
+                    slice_equals(put->record, user == NULL ? (struct slice){0} : user->record);
+        result->status = done ? STATUS_OK : STATUS_BUSY;
         return;
     }
     if (user == NULL && put->record.size > 0 && machine->users.count >= USERS_MAX) {

@@ -620,6 +620,8 @@ enum status operation_body_decode(struct operation *operation)
         return operation_peer_decode(body, &operation->peer);
     case OPERATION_OFFSET_SET:
         return offset_set_decode(body, &operation->offset_set);
+    case OPERATION_ITEM:
+        return operation_item_decode(body, &operation->item);
     case OPERATION_USER_PUT:
         return operation_user_put_decode(body, &operation->user_put);
     }

@@ -28,6 +28,9 @@ WARN_UNUSED enum status operation_resolve_decode(struct slice body,
                                                  struct operation_resolve *resolve);
 WARN_UNUSED enum status operation_peer_decode(struct slice body, struct operation_peer *peer);
 
+/* operation_item.c */
+WARN_UNUSED enum status operation_item_decode(struct slice body, struct operation_item *item);
+
 /* operation_user.c */
 WARN_UNUSED enum status operation_user_put_decode(struct slice body,
                                                   struct operation_user_put *put);

@@ -243,21 +243,25 @@ struct topic *topic_by_id(const struct machine *machine, uint64_t id)
     return node == NULL ? NULL : CONTAINER_OF(node, struct topic, by_id);
 }
 
+struct topic_spec topic_spec_of(const struct topic *topic)
+{
+    return (struct topic_spec){
+        .name = name_slice(&topic->name),
+        .read_queue_count = topic->read_queue_count,
+        .write_queue_count = topic->write_queue_count,
+        .perm = topic->perm,
+        .sys_flag = topic->sys_flag,
+        .order = topic->order,
+        .multi_tag = topic->multi_tag,
+        .attributes = buf_slice(&topic->attributes),
+        .unique_window_s = (int32_t)topic->unique_window_s,
+    };
+}
+
 static void topic_row_of(const struct topic *topic, struct topic_row *row)
 {
     *row = (struct topic_row){
-        .config =
-            {
-                .name = name_slice(&topic->name),
-                .read_queue_count = topic->read_queue_count,
-                .write_queue_count = topic->write_queue_count,
-                .perm = topic->perm,
-                .sys_flag = topic->sys_flag,
-                .order = topic->order,
-                .multi_tag = topic->multi_tag,
-                .attributes = buf_slice(&topic->attributes),
-                .unique_window_s = (int32_t)topic->unique_window_s,
-            },
+        .config = topic_spec_of(topic),
         .changed_index = topic->changed_index,
         .queue_count = topic->queue_count,
     };

@@ -29,6 +29,8 @@
  *   A                                                   where the commit history begins
  *   A  number of the row                                row of the commit history
  *   B  group name                                       another broker group
+ *   I                                                   last sequence number of items
+ *   I  key of the item                                  item
  *
  * Ids are given in order of creation and never again, so what is left of a deleted topic cannot be
  * taken for its successor's. 8 bytes where nothing is said. */
@@ -63,6 +65,7 @@ enum key_family {
     KEY_ENDS = 'e',
     KEY_HISTORY = 'A',
     KEY_PEER = 'B',
+    KEY_ITEM = 'I',
 };
 
 enum { KEY_NAMES_MAX = 1 + 255 + 1 + 255, KEY_BYTES_MAX = KEY_NAMES_MAX + 1 + 4 + 8 };

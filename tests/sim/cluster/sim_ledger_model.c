@@ -524,6 +524,7 @@ static void apply_operation(struct ledger_group *group, const struct operation *
     case OPERATION_LOCK:
     case OPERATION_MODE_PUT:
     case OPERATION_USER_PUT:
+    case OPERATION_ITEM:
         return;
     case OPERATION_FEATURE_LEVEL:
         group->feature_level = operation->feature_level;

@@ -1,0 +1,397 @@
+/* A row of the store is: u64 sequence, u64 stamp, u8 present, value. The row of the family alone
+ * holds the last sequence number. */
+#include "broker/machine/metadata/machine_item.h"
+
+#include "broker/machine/machine_internal.h"
+#include "broker/machine/users.h"
+#include "common/remoting/names.h"
+
+#include <stdlib.h>
+
+enum { AT_STAMP = 8, AT_PRESENT = 16, AT_VALUE = 17, HEAD_SIZE = 8 };
+
+static_assert((int)ITEM_KEY_MAX < (int)KEY_BYTES_MAX, "a store key holds any item's key");
+static_assert((int)ITEM_VALUE_MAX >= (int)USER_RECORD_MAX, "an item holds any user");
+
+static struct key store_key(struct slice item)
+{
+    struct key key = key_family_first(KEY_ITEM);
+    memcpy(key.bytes + 1, item.data, item.size);
+    key.size = 1 + (uint32_t)item.size;
+    return key;
+}
+
+static bool is_maintained(struct slice key)
+{
+    return key.data[0] == ITEM_TOPIC || key.data[0] == ITEM_CONSUMER_GROUP ||
+           key.data[0] == ITEM_USER;
+}
+
+/* --- Reading ------------------------------------------------------------------------------ */
+
+struct item *machine_item_find(const struct machine *machine, struct slice key)
+{
+    struct map_node *node = map_find(&machine->items.items, key);
+    return node == NULL ? NULL : CONTAINER_OF(node, struct item, node);
+}
+
+struct item *machine_item_next(const struct machine *machine, enum item_class class, uint64_t after)
+{
+    return item_table_next(&machine->items, class, after);
+}
+
+static void put_topic(const struct topic *topic, struct buf *out)
+{
+    const struct topic_row row = {.config = topic_spec_of(topic)};
+    topic_row_encode(&row, out);
+}
+
+void machine_item_value(const struct machine *machine, const struct item *item, struct buf *out)
+{
+    struct slice name = slice_from(item->node.key, 1);
+    if (!item->present) {
+        return;
+    }
+    switch (item->node.key.data[0]) {
+    case ITEM_TOPIC:
+        put_topic(topic_find(machine, name), out);
+        break;
+    case ITEM_CONSUMER_GROUP:
+        group_row_encode(&machine_group_find(machine, name)->config, out);
+        break;
+    case ITEM_USER:
+        buf_put_slice(out, machine_user_find(machine, name)->record);
+        break;
+    default:
+        buf_put_slice(out, item->value);
+    }
+}
+
+/* --- Changing ----------------------------------------------------------------------------- */
+
+static void drop(struct machine *machine, struct item *item)
+{
+    struct key key = store_key(item->node.key);
+    kv_batch_delete(machine->deletes, key_slice(&key));
+    machine->dirty_size += key.size;
+    item_table_remove(&machine->items, item);
+}
+
+static void store(struct machine *machine, struct slice key, uint64_t stamp, bool present,
+                  struct slice value)
+{
+    struct item_table *table = &machine->items;
+    struct item *item = machine_item_find(machine, key);
+    enum item_class class = item_class_of(key);
+    if (item != NULL) {
+        item_table_remove(table, item);
+    }
+    item = item_table_add(table, key, ++table->sequence, present,
+                          is_maintained(key) ? (struct slice){0} : value);
+    item->stamp = stamp;
+    list_append(&table->dirty, &item->dirty);
+    machine->dirty_size += key.size + AT_VALUE + item->value.size;
+    if (table->orders[class].tombstones > ITEM_TOMBSTONES_MAX) {
+        drop(machine, item_table_oldest_tombstone(table, class));
+    }
+}
+
+/* Later than the item's, whatever clock gave that. */
+static uint64_t next_stamp(const struct item *item, uint64_t at_least)
+{
+    return item != NULL && item->stamp >= at_least ? item->stamp + 1 : at_least;
+}
+
+static uint64_t now_stamp(const struct machine *machine)
+{
+    return machine->meta.clock_ms + 2 * (uint64_t)STAMP_WEAK;
+}
+
+static void follow(struct machine *machine, enum item_kind kind, struct slice name, bool present,
+                   bool weak)
+{
+    if (name.size == 0 || name.size > NAME_MAX_SIZE ||
+        (kind == ITEM_TOPIC && !topic_has_item(name))) {
+        return;
+    }
+    struct item_key key = item_key(kind, name);
+    const struct item *item = machine_item_find(machine, item_key_slice(&key));
+    bool was_present = item != NULL && item->present;
+    // Deleting an unknown user counts, because another group may have it.
+    if ((weak && was_present) || (!present && item == NULL && kind != ITEM_USER)) {
+        return;
+    }
+    store(machine, item_key_slice(&key), next_stamp(item, weak ? STAMP_WEAK : now_stamp(machine)),
+          present, (struct slice){0});
+}
+
+void items_follow(struct machine *machine, const struct operation *operation,
+                  const struct operation_result *result)
+{
+    if (machine->feature_level < FEATURE_LEVEL_3 || result->status != STATUS_OK) {
+        return;
+    }
+    switch (operation->type) {
+    case OPERATION_TOPIC_PUT:
+        follow(machine, ITEM_TOPIC, operation->topic_put.config.name, true,
+               operation->topic_put.create_only);
+        break;
+    case OPERATION_TOPIC_DELETE:
+        follow(machine, ITEM_TOPIC, operation->topic_delete, false, false);
+        break;
+    case OPERATION_GROUP_PUT:
+    case OPERATION_GROUP_PUT_POLICY:
+        follow(machine, ITEM_CONSUMER_GROUP, operation->group_put.config.name, true,
+               operation->group_put.create_only);
+        break;
+    case OPERATION_GROUP_DELETE:
+        follow(machine, ITEM_CONSUMER_GROUP, operation->group_delete.name, false, false);
+        break;
+    case OPERATION_USER_PUT:
+        follow(machine, ITEM_USER, operation->user_put.name, operation->user_put.record.size > 0,
+               false);
+        break;
+    default:
+        break;
+    }
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+/* By name, because a table that was loaded is in another order than one that was built. */
+static void begin_kind(struct machine *machine, enum item_kind kind, const struct map *table)
+{
+    struct slice *names = mem_alloc((table->count + 1) * sizeof *names);
+    size_t count = 0;
+    MAP_FOREACH(node, table)
+    {
+        names[count++] = node->key;
+    }
+    qsort(names, count, sizeof *names, compare_names);
+    for (size_t i = 0; i < count; i++) {
+        follow(machine, kind, names[i], true, true);
+    }
+    free(names);
+}
+
+void items_begin(struct machine *machine)
+{
+    begin_kind(machine, ITEM_USER, &machine->users);
+    begin_kind(machine, ITEM_TOPIC, &machine->topics);
+    begin_kind(machine, ITEM_CONSUMER_GROUP, &machine->groups);
+}
+
+static enum status take_topic(struct machine *machine, struct slice name, struct slice value)
+{
+    struct operation_result result = {0};
+    struct topic_row row;
+    if (!topic_has_item(name)) {
+        return STATUS_TOPIC_INVALID;
+    }
+    if (value.size == 0) {
+        apply_topic_delete(machine, name, &result);
+        return STATUS_OK;
+    }
+    if (topic_row_decode(value, &row) != STATUS_OK || !slice_equals(row.config.name, name)) {
+        return STATUS_MALFORMED;
+    }
+    apply_topic_put(machine, &(struct operation_topic_put){.config = row.config}, &result);
+    return result.status;
+}
+
+static enum status take_consumer_group(struct machine *machine, struct slice name,
+                                       struct slice value)
+{
+    struct operation_result result = {0};
+    struct operation_group_put put = {0};
+    if (value.size == 0) {
+        struct operation *deletion = mem_zalloc(sizeof *deletion);
+        deletion->version = VERSION_SECOND;
+        deletion->group_delete.name = name;
+        apply_group_delete(machine, deletion, &result);
+        free(deletion);
+        return STATUS_OK;
+    }
+    if (group_row_decode(value, &put.config) != STATUS_OK || !slice_equals(put.config.name, name)) {
+        return STATUS_MALFORMED;
+    }
+    apply_group_put(machine, &put, &result);
+    return result.status;
+}
+
+static enum status take_user(struct machine *machine, struct slice name, struct slice value)
+{
+    struct operation_result result = {0};
+    const struct stored_user *user = machine_user_find(machine, name);
+    if (value.size > USER_RECORD_MAX || memchr(name.data, 0, name.size) != NULL) {
+        return STATUS_MALFORMED;
+    }
+    // A new revision would fail an edit that is under way, to no purpose.
+    if (user == NULL || !slice_equals(user->record, value)) {
+        apply_user_put(machine,
+                       &(struct operation_user_put){name, user == NULL ? 0 : user->revision, value},
+                       &result);
+    }
+    return result.status;
+}
+
+/* Brings the value into the table where it lives. */
+static enum status take_value(struct machine *machine, const struct operation_item *put,
+                              const struct item *item)
+{
+    const struct item_table *table = &machine->items;
+    struct slice name = slice_from(put->key, 1);
+    switch (put->key.data[0]) {
+    case ITEM_TOPIC:
+        return take_topic(machine, name, put->value);
+    case ITEM_CONSUMER_GROUP:
+        return take_consumer_group(machine, name, put->value);
+    case ITEM_USER:
+        return take_user(machine, name, put->value);
+    case ITEM_TOPOLOGY: // A full record must still be able to retire a group.
+    case ITEM_PUBLISHED:
+        return STATUS_OK;
+    default:
+        break;
+    }
+    bool grows = item == NULL || put->value.size > item->value.size;
+    bool full = table->items.count >= ITEMS_MAX || table->size + put->value.size > ITEMS_SIZE_MAX;
+    return grows && full ? STATUS_LIMIT : STATUS_OK;
+}
+
+/* Of two changes with one stamp, every log must keep the same: a deletion, else the greater value.
+ */
+static bool beats(const struct machine *machine, const struct operation_item *put,
+                  const struct item *item)
+{
+    if (item == NULL || put->stamp != item->stamp) {
+        return item == NULL || put->stamp > item->stamp;
+    }
+    struct buf held = {0};
+    machine_item_value(machine, item, &held);
+    bool wins =
+        held.size > 0 && (put->value.size == 0 || slice_compare(put->value, buf_slice(&held)) > 0);
+    buf_close(&held);
+    return wins;
+}
+
+void apply_item(struct machine *machine, const struct operation_item *put,
+                struct operation_result *result)
+{
+    struct item *item = machine_item_find(machine, put->key);
+    uint64_t stamp = put->stamp;
+    result->status = machine->feature_level < FEATURE_LEVEL_3 ? STATUS_NOT_SUPPORTED : STATUS_OK;
+    if (result->status != STATUS_OK) {
+        return;
+    }
+    switch (put->mode) {
+    case ITEM_WRITE:
+        stamp = next_stamp(item, now_stamp(machine));
+        break;
+    case ITEM_MERGE:
+        result->status = beats(machine, put, item) ? STATUS_OK : STATUS_STALE;
+        break;
+    case ITEM_SWAP:
+        result->status =
+            (item == NULL ? 0 : item->sequence) == put->stamp ? STATUS_OK : STATUS_STALE;
+        stamp = now_stamp(machine);
+        break;
+    case ITEM_SET:
+        break;
+    case ITEM_DROP:
+        if (item == NULL || item->sequence != put->stamp || is_maintained(put->key)) {
+            result->status = STATUS_STALE;
+        } else {
+            drop(machine, item);
+        }
+        return;
+    }
+    result->status = result->status == STATUS_OK ? take_value(machine, put, item) : result->status;
+    if (result->status == STATUS_OK) {
+        store(machine, put->key, stamp, put->value.size > 0, put->value);
+    }
+}
+
+/* --- The store ---------------------------------------------------------------------------- */
+
+static bool exists(const struct machine *machine, struct slice key)
+{
+    struct slice name = slice_from(key, 1);
+    switch (key.data[0]) {
+    case ITEM_TOPIC:
+        return topic_find(machine, name) != NULL;
+    case ITEM_CONSUMER_GROUP:
+        return machine_group_find(machine, name) != NULL;
+    default:
+        return machine_user_find(machine, name) != NULL;
+    }
+}
+
+enum status item_load(struct machine *machine, struct slice key, struct slice value)
+{
+    struct item_table *table = &machine->items;
+    key = slice_from(key, 1);
+    if (key.size == 0 && value.size == HEAD_SIZE) {
+        table->sequence = le64_get(value.data);
+        return STATUS_OK;
+    }
+    if (item_class_of(key) == ITEM_CLASSES || value.size < AT_VALUE) {
+        return STATUS_CORRUPT;
+    }
+    uint64_t sequence = le64_get(value.data);
+    bool present = value.data[AT_PRESENT] != 0;
+    if (sequence == 0 || sequence > table->sequence || (!present && value.size > AT_VALUE) ||
+        (is_maintained(key) && exists(machine, key) != present)) {
+        return STATUS_CORRUPT;
+    }
+    item_table_add(table, key, sequence, present, slice_from(value, AT_VALUE))->stamp =
+        le64_get(value.data + AT_STAMP);
+    return STATUS_OK;
+}
+
+static void put_head(const struct item *item, struct buf *out)
+{
+    buf_clear(out);
+    buf_put_le64(out, item->sequence);
+    buf_put_le64(out, item->stamp);
+    buf_put_u8(out, item->present);
+}
+
+void items_checkpoint(struct machine *machine, struct kv_batch *batch)
+{
+    struct buf row = {0};
+    struct key key;
+    for (struct list *node; (node = list_pop(&machine->items.dirty)) != NULL;) {
+        const struct item *item = CONTAINER_OF(node, struct item, dirty);
+        key = store_key(item->node.key);
+        put_head(item, &row);
+        buf_put_slice(&row, item->value);
+        kv_batch_put(batch, key_slice(&key), buf_slice(&row));
+    }
+    if (machine->items.sequence > 0) {
+        key = key_family_first(KEY_ITEM);
+        buf_clear(&row);
+        buf_put_le64(&row, machine->items.sequence);
+        kv_batch_put(batch, key_slice(&key), buf_slice(&row));
+    }
+    buf_close(&row);
+}
+
+/* The sequence number stands for the value, which may hold a secret. */
+uint64_t items_hash(const struct machine *machine)
+{
+    uint64_t hash = machine->items.sequence;
+    struct buf head = {0};
+    MAP_FOREACH(node, &machine->items.items)
+    {
+        const struct item *item = CONTAINER_OF(node, struct item, node);
+        put_head(item, &head);
+        buf_put_le64(&head, item->value.size);
+        hash += machine_item_hash(KEY_ITEM, node->key, buf_slice(&head));
+    }
+    buf_close(&head);
+    return hash;
+}
