@@ -68,8 +68,10 @@ struct topology_group {
     int32_t number; /* Selects its ports, and is never used again. */
     enum group_state state;
     struct node_set replicas; /* Nodes that run it. Empty: its leader has not reported yet. */
-    struct node_set left;     /* Nodes that must stop it and delete its data. */
-    uint8_t leader;           /* The preferred one; 0: none. */
+    /* Those of them that an operation chose. The others run it because they are configured to. */
+    struct node_set placed;
+    struct node_set left; /* Nodes that must stop it and delete its data. */
+    uint8_t leader;       /* The preferred one; 0: none. */
 };
 
 enum operation_kind {

@@ -83,6 +83,7 @@ static void put_group(struct json_writer *json, const struct topology_group *gro
     json_member_int(json, "number", group->number);
     put_word(json, "state", group_states[group->state]);
     put_set(json, "replicas", &group->replicas);
+    put_set(json, "placed", &group->placed);
     put_set(json, "left", &group->left);
     json_member_int(json, "preferredLeader", group->leader);
     json_end(json, '}');
@@ -247,6 +248,7 @@ static void get_group(struct reader *reader, const json_t *object)
     }
     group->state = (enum group_state)get_word(reader, object, "state", group_states);
     get_set(reader, json_object_get(object, "replicas"), &group->replicas);
+    get_set(reader, json_object_get(object, "placed"), &group->placed);
     get_set(reader, json_object_get(object, "left"), &group->left);
     group->leader = known_node(reader, json_get_i64(object, "preferredLeader", -1));
     reader->valid &= node_set_count(&group->replicas) <= MEMBERS_MAX;
