@@ -125,7 +125,11 @@ static void the_oldest_tombstone_makes_room(void **state)
     assert_int_equal(change(ITEM_WRITE, 0, "Skept", slice_text("1")), STATUS_OK);
     for (unsigned i = 0; i <= ITEM_TOMBSTONES_MAX; i++) {
         snprintf(key, sizeof key, "S%u", i);
-        assert_int_equal(change(ITEM_WRITE, 0, key, slice_text("")), STATUS_OK);
+        entry_put_item(&driver.entry,
+                       &(struct operation_item){ITEM_WRITE, 0, slice_text(key), {0}});
+        if (i % 1024 == 0) {
+            assert_int_equal(driver_apply(&driver).status, STATUS_OK);
+        }
     }
     driver_restart_unchanged(&driver);
     assert_null(find("S0"));
