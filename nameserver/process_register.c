@@ -8,6 +8,15 @@ static enum status read_identity(const struct command *command, struct registrat
 static enum status answer_registration(struct request *request,
                                        const struct registration *registration);
 
+static enum status read_changes(const struct command *command, struct registration *out)
+{
+    struct slice since;
+    out->changes_only = command_find(command, FIELD_CHANGES_SINCE, &since);
+    enum status status = command_i64(command, FIELD_CHANGES_SINCE, false, &out->since);
+    return status == STATUS_OK ? command_bool(command, FIELD_DELETED_TOPICS, &out->deleted)
+                               : status;
+}
+
 enum status nameserver_register_broker(struct request *request)
 {
     const struct command *command = request->command;
@@ -17,6 +26,9 @@ enum status nameserver_register_broker(struct request *request)
     int32_t crc = 0;
     int64_t lease_ms = 0;
     enum status status = read_identity(command, &registration);
+    if (status == STATUS_OK) {
+        status = read_changes(command, &registration);
+    }
     if (status == STATUS_OK) {
         status = command_i32(command, "bodyCrc32", false, &crc);
     }
@@ -68,6 +80,9 @@ enum status nameserver_register_broker(struct request *request)
     if (status == STATUS_STALE) {
         return STATUS_OK; // As RocketMQ does: a deposed leader is not told, and serves no one.
     }
+    if (status == STATUS_NOT_FOUND) {
+        return STATUS_OK; // Without FIELD_TAKES_CHANGES, which asks for all topics.
+    }
     if (status == STATUS_REFUSED) {
         buf_put_text(&nameserver->remark, "register broker failed");
     }
@@ -84,6 +99,9 @@ static enum status answer_registration(struct request *request,
         route_table_master(nameserver->routes, registration->broker, &address, &ha_address)) {
         command_add(request->response, "haServerAddr", ha_address);
         command_add(request->response, "masterAddr", address);
+    }
+    if (registration->id == 0 && slice_equals(registration->ha_address, registration->address)) {
+        command_add(request->response, FIELD_TAKES_CHANGES, slice_text("true")); // A raftmq leader.
     }
     if (config_boolean(nameserver->options.settings, "returnOrderTopicConfigToBroker")) {
         (void)kv_config_list(nameserver->kv, slice_text(NAMESPACE_ORDER_TOPIC), &nameserver->body);

@@ -141,6 +141,20 @@ enum status nameserver_delete_topic(struct request *request)
     return STATUS_OK;
 }
 
+enum status nameserver_delete_route(struct request *request)
+{
+    struct slice topic;
+    struct slice broker;
+    enum status status = command_text(request->command, "topic", NAME_MAX_SIZE, &topic);
+    if (status == STATUS_OK) {
+        status = command_text(request->command, "brokerName", NAME_MAX_SIZE, &broker);
+    }
+    if (status == STATUS_OK) {
+        route_table_delete_route(request->nameserver->routes, topic, broker);
+    }
+    return status;
+}
+
 enum status nameserver_register_topic(struct request *request)
 {
     struct slice topic;

@@ -113,6 +113,18 @@ enum status route_table_register(struct route_table *table, const struct registr
     return STATUS_OK;
 }
 
+/* Does the table hold what the changes refer to, and is it enough to merge them? */
+static bool continues(const struct route_table *table, const struct broker *broker,
+                      const struct registration *changes)
+{
+    const struct address *address = route_find_address(table, changes->address);
+    return address != NULL && address->broker == broker && address->id == 0 && changes->id == 0 &&
+           address->owner == changes->owner && !broker->pruned &&
+           address->version.state == changes->topics.version.state &&
+           address->version.counter == changes->since &&
+           !(changes->deleted && changes->drop_absent);
+}
+
 /* Refuse before anything is changed. */
 static enum status check(const struct route_table *table, const struct registration *registration)
 {
@@ -126,6 +138,9 @@ static enum status check(const struct route_table *table, const struct registrat
     if (broker != NULL && registration->id == 0 &&
         registration->topics.version.state < broker->term) {
         return STATUS_STALE;
+    }
+    if (registration->changes_only && !continues(table, broker, registration)) {
+        return STATUS_NOT_FOUND;
     }
     if (registration->topics.count == 1) {
         bool known = false;
@@ -147,7 +162,20 @@ static enum status check(const struct route_table *table, const struct registrat
     return check_room(table, registration);
 }
 
-/* Room for what it may add: counted generously, as if all its topics were new to the broker. */
+static struct entry *find_entry(const struct topic *topic, const struct broker *broker)
+{
+    if (topic != NULL) {
+        LIST_FOREACH(at, &topic->entries)
+        {
+            if (CONTAINER_OF(at, struct entry, in_topic)->broker == broker) {
+                return CONTAINER_OF(at, struct entry, in_topic);
+            }
+        }
+    }
+    return NULL;
+}
+
+/* Room for what it adds. A full table must not reject a broker that adds nothing. */
 static enum status check_room(const struct route_table *table,
                               const struct registration *registration)
 {
@@ -163,11 +191,15 @@ static enum status check_room(const struct route_table *table,
     if (registration->id != 0) {
         return STATUS_OK;
     }
+    size_t new_entries = registration->topics.count;
+    bool tight = table->entry_count + new_entries > ROUTE_ENTRIES_MAX;
     for (size_t i = 0; i < registration->topics.count; i++) {
-        new_topics += route_find_topic(table, registration->topics.topics[i].name) == NULL;
+        const struct topic *topic = route_find_topic(table, registration->topics.topics[i].name);
+        new_topics += topic == NULL;
+        new_entries -= tight && find_entry(topic, broker) != NULL;
     }
     bool room = table->topics.count + new_topics <= TOPICS_MAX &&
-                table->entry_count + registration->topics.count <= ROUTE_ENTRIES_MAX;
+                table->entry_count + new_entries <= ROUTE_ENTRIES_MAX;
     return room ? STATUS_OK : STATUS_LIMIT;
 }
 
@@ -270,9 +302,12 @@ static void drop_address(struct route_table *table, struct address *address)
 static void merge_topics(struct route_table *table, struct broker *broker,
                          const struct registration *registration, bool changed)
 {
-    LIST_FOREACH(at, &broker->entries)
-    {
-        CONTAINER_OF(at, struct entry, in_broker)->kept = false;
+    if (!registration->changes_only) {
+        broker->pruned = false;
+        LIST_FOREACH(at, &broker->entries)
+        {
+            CONTAINER_OF(at, struct entry, in_broker)->kept = false;
+        }
     }
     for (size_t i = 0; i < registration->topics.count; i++) {
         const struct topic_config *config = &registration->topics.topics[i];
@@ -290,7 +325,7 @@ static void merge_topics(struct route_table *table, struct broker *broker,
             table->generation++;
         }
     }
-    if (registration->drop_absent && changed) {
+    if (registration->drop_absent && changed && !registration->changes_only) {
         LIST_FOREACH(at, &broker->entries)
         {
             struct entry *entry = CONTAINER_OF(at, struct entry, in_broker);
@@ -502,8 +537,19 @@ void route_table_delete_topic(struct route_table *table, struct slice topic, str
         struct entry *entry = CONTAINER_OF(at, struct entry, in_topic);
         at = at->next; // The topic itself goes with its last entry.
         if (cluster.size == 0 || slice_equals(name_slice(&entry->broker->cluster), cluster)) {
+            entry->broker->pruned = true;
             drop_entry(table, entry);
         }
+    }
+}
+
+void route_table_delete_route(struct route_table *table, struct slice topic, struct slice broker)
+{
+    struct entry *entry =
+        find_entry(route_find_topic(table, topic), route_find_broker(table, broker));
+    if (entry != NULL) {
+        entry->broker->pruned = true;
+        drop_entry(table, entry);
     }
 }
 

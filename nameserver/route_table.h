@@ -19,7 +19,7 @@
 enum {
     BROKERS_MAX = 1024,
     ADDRESSES_PER_BROKER_MAX = 32,
-    ROUTE_ENTRIES_MAX = 1000000, /* Pairs of topic and broker. */
+    ROUTE_ENTRIES_MAX = 4000000, /* Pairs of topic and broker, 100 bytes each. */
     LEASE_DEFAULT_MS = 120 * 1000,
     LEASE_MAX_MS = 3600 * 1000,
     BROKER_MEMORY_MS = 600 * 1000,
@@ -50,6 +50,10 @@ struct registration {
     uint64_t owner;                /* The connection it came on, see route_table_disconnect(). */
     bool drop_absent; /* Topics of this broker that are not in `topics` go (id 0 only). */
     struct topic_table topics;
+    /* `topics` lists only those that changed since the version with this counter. */
+    bool changes_only;
+    int64_t since;
+    bool deleted; /* And others were deleted. */
 };
 
 /* Register a broker's address, or renew its lease. Copies.
@@ -62,6 +66,7 @@ struct registration {
  *   STATUS_STALE             id 0 is claimed with a lower stateVersion than was seen before
  *   STATUS_REFUSED           first registration of an id with exactly one topic: the whole table
  *                            must come first
+ *   STATUS_NOT_FOUND         changes that cannot be applied: the whole table must come
  *   STATUS_INVALID_ARGUMENT  a name or address that is empty, too long or has bad characters
  *   STATUS_LIMIT             one of the maxima above, or TOPICS_MAX */
 WARN_UNUSED enum status route_table_register(struct route_table *table,
@@ -97,6 +102,9 @@ size_t route_table_add_write(struct route_table *table, struct slice broker);
 
 /* Forget a topic, for the brokers of one cluster only if cluster is not empty. */
 void route_table_delete_topic(struct route_table *table, struct slice topic, struct slice cluster);
+
+/* Forget a topic for one broker. */
+void route_table_delete_route(struct route_table *table, struct slice topic, struct slice broker);
 
 /* Enter queues by hand (217); those of brokers without an address are passed over.
  * Errors: STATUS_INVALID_ARGUMENT, STATUS_LIMIT  nothing changed. */

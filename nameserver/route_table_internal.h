@@ -24,6 +24,7 @@ struct broker {
     size_t address_count;
     struct list entries;  /* Its topics. */
     int64_t term;         /* Highest stateVersion registered with id 0. */
+    bool pruned;          /* An operator has deleted an entry since its last whole registration. */
     uint64_t accepted_ms; /* Of the last accepted registration of a master. */
 };
 

@@ -398,7 +398,8 @@ void access_check_nameserver_change(struct broker *broker, struct request *reque
         question->body.size >= FRAME_PREFIX_SIZE &&
         frame_measure(question->body.data, &size) == STATUS_OK && size == question->body.size &&
         command_decode(question->body, &scratch, &change) == STATUS_OK) {
-        bool deletes_topic = change.code == REQUEST_DELETE_TOPIC_IN_NAMESRV;
+        bool deletes_topic = change.code == REQUEST_DELETE_TOPIC_IN_NAMESRV ||
+                             change.code == REQUEST_RAFTMQ_DELETE_ROUTE;
         unsigned on_cluster = change.code == REQUEST_GET_NAMESRV_CONFIG ? ACL_GET : ACL_UPDATE;
         request->command = &change;
         request->channel = &client;

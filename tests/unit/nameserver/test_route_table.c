@@ -440,10 +440,98 @@ static void queues_entered_by_hand_need_a_broker_with_an_address(void **state)
     route_table_free(table);
 }
 
+/* Topic U, as the one change from version `since` to the next. */
+static struct registration change_of(int64_t since)
+{
+    static const struct topic_config added = {.name = {(const uint8_t *)"U", 1}, .read_queues = 1};
+    struct registration changes = of("a", "10.0.0.1:1", 0, 1);
+    changes.topics.version.counter = since + 1;
+    changes.topics.count = 1;
+    changes.topics.topics = &added;
+    changes.changes_only = true;
+    changes.since = since;
+    changes.drop_absent = true;
+    return changes;
+}
+
+static void changes_are_merged_only_into_the_version_that_they_continue(void **state)
+{
+    (void)state;
+    struct route_table *table = route_table_new();
+    struct registration changes = change_of(1);
+    assert_int_equal(route_table_register(table, &changes, 0), STATUS_NOT_FOUND);
+    assert_int_equal(register_as(table, "a", "10.0.0.1:1", 0, 1, 0), STATUS_OK);
+    struct registration wrong[] = {change_of(2), changes, changes, changes};
+    wrong[1].owner++;
+    wrong[2].topics.version.state++;
+    wrong[3].deleted = true;
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        assert_int_equal(route_table_register(table, &wrong[i], 0), STATUS_NOT_FOUND);
+    }
+    assert_int_equal(route_table_register(table, &changes, 0), STATUS_OK);
+    assert_int_equal(route_table_topic_count(table), 3);
+    route_table_free(table);
+}
+
+static void a_route_that_was_deleted_by_hand_returns_with_all_topics(void **state)
+{
+    (void)state;
+    struct route_table *table = route_table_new();
+    const struct registration changes = change_of(1);
+    assert_int_equal(register_as(table, "b", "10.0.0.2:1", 0, 1, 0), STATUS_OK);
+    assert_int_equal(register_as(table, "a", "10.0.0.1:1", 0, 1, 0), STATUS_OK);
+    route_table_delete_route(table, S("T"), S("a"));
+    struct slice route;
+    assert_true(route_table_route(table, VIEW_DIRECT, S("T"), (struct slice){0}, &route));
+    assert_false(contains(route, "10.0.0.1"));
+    assert_int_equal(route_table_register(table, &changes, 0), STATUS_NOT_FOUND);
+    assert_int_equal(register_as(table, "a", "10.0.0.1:1", 0, 1, 0), STATUS_OK);
+    route_table_delete_topic(table, S("T"), (struct slice){0});
+    assert_int_equal(route_table_register(table, &changes, 0), STATUS_NOT_FOUND);
+    assert_int_equal(register_as(table, "a", "10.0.0.1:1", 0, 1, 0), STATUS_OK);
+    assert_int_equal(route_table_register(table, &changes, 0), STATUS_OK);
+    route_table_free(table);
+}
+
+static void the_largest_cluster_fits(void **state)
+{
+    (void)state;
+    enum { GROUPS = 128, NODES = 100, REPLICAS = 9, TOPICS = 20000 };
+    static_assert(GROUPS * TOPICS <= ROUTE_ENTRIES_MAX, "every topic on every broker group");
+    struct route_table *table = route_table_new();
+    for (int i = 0; i < GROUPS * REPLICAS; i++) {
+        char broker[32];
+        char address[32];
+        snprintf(broker, sizeof broker, "broker-%d", i / REPLICAS);
+        snprintf(address, sizeof address, "10.0.0.%d:%d", i % NODES + 1, 10000 + i / REPLICAS);
+        int64_t id = i % REPLICAS == 0 ? 0 : i % NODES + 1;
+        assert_int_equal(register_as(table, broker, address, id, 1, 0), STATUS_OK);
+    }
+    struct slice encoded;
+    struct body body = {0};
+    struct topic_route route;
+    assert_true(route_table_route(table, VIEW_DIRECT, S("T"), (struct slice){0}, &encoded));
+    assert_int_equal(topic_route_decode(encoded, &body, &route), STATUS_OK);
+    assert_int_equal(route.queue_count, GROUPS);
+    assert_int_equal(route.brokers[GROUPS - 1].address_count, REPLICAS);
+    body_close(&body);
+    struct buf clusters = {0};
+    struct cluster_info info;
+    route_table_clusters(table, VIEW_DIRECT, &clusters);
+    assert_int_equal(cluster_info_decode(buf_slice(&clusters), &body, &info), STATUS_OK);
+    assert_int_equal(info.broker_count, GROUPS);
+    body_close(&body);
+    buf_close(&clusters);
+    route_table_free(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_route_lists_brokers_by_name_and_addresses_by_id),
+        cmocka_unit_test(changes_are_merged_only_into_the_version_that_they_continue),
+        cmocka_unit_test(a_route_that_was_deleted_by_hand_returns_with_all_topics),
+        cmocka_unit_test(the_largest_cluster_fits),
         cmocka_unit_test(followers_bring_no_topics),
         cmocka_unit_test(a_newer_term_takes_over_at_once_and_the_deposed_is_refused),
         cmocka_unit_test(a_deposed_leader_cannot_win_a_lapsed_route_back),
