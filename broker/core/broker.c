@@ -5,6 +5,9 @@
 #include "broker/core/consume/processors.h"
 #include "broker/core/dispatch.h"
 #include "broker/core/manage/process_client.h"
+#include "broker/core/metadata/queue_drains.h"
+#include "broker/core/metadata/remains_requests.h"
+#include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/system_topics.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/stats/meters.h"
@@ -14,6 +17,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 enum {
     EXPIRE_PERIOD_MS = 10000, /* As ClientHousekeepingService. */
@@ -58,6 +62,9 @@ void broker_init(struct broker *broker, const struct settings *settings,
     commit_searches_init(&broker->commit_searches);
     settle_waits_init(&broker->settle_waits);
     route_waits_init(&broker->route_waits);
+    broker->route_changes = mem_zalloc(sizeof *broker->route_changes);
+    broker->queue_drains = queue_drains_new();
+    broker->remains_requests = remains_requests_new();
     scheduler_init(&broker->scheduler, broker);
     balancer_init(&broker->balancer, broker);
     retention_init(&broker->retention, broker);
@@ -81,6 +88,7 @@ void broker_close(struct broker *broker)
     proposer_close(&broker->proposer);
     pops_close(&broker->pops); // Those under way have ended with their operations.
     settle_waits_close(broker);
+    remains_requests_free(broker);
     twin_holders_free(broker->twin_holders);
     broker->twin_holders = NULL;
     channels_close(&broker->channels);
@@ -89,6 +97,10 @@ void broker_close(struct broker *broker)
     traffic_close(&broker->traffic);
     route_waits_close(&broker->route_waits);
     topic_changes_close(&broker->topic_changes);
+    queue_drains_free(broker->queue_drains);
+    broker->queue_drains = NULL;
+    free(broker->route_changes);
+    broker->route_changes = NULL;
     send_scratch_close(&broker->send_scratch);
     access_free(broker->access);
     broker->access = NULL;
@@ -245,6 +257,7 @@ void broker_on_state(struct broker *broker, const struct replica_state *state)
         timekeeper_on_leading(broker);
         queue_locks_extend(broker);
         system_topics_propose(broker);
+        queue_drains_on_leading(broker);
         relay_on_leading(broker->relay);
         proposer_turn(&broker->proposer);
     } else {
@@ -305,7 +318,8 @@ static void on_topic_changed(void *context, const struct topic *topic, bool dele
         pulls_on_topic_deleted(&broker->pulls, topic);
     }
     count_grown(broker); // It may be about to go.
-    broker->ports->register_soon(broker->ports->context);
+    queue_drains_on_topic_changed(broker, topic, deleted);
+    route_changes_note(broker, &topic->name, ROUTE_CHANGE_LOGGED);
 }
 
 /* --- Time --------------------------------------------------------------------------------- */
@@ -320,6 +334,7 @@ void broker_turn_end(struct broker *broker)
     pops_turn(&broker->pops);
     client_announce(broker);
     route_waits_turn(broker);
+    remains_requests_turn(broker);
     consumer_notices_turn(broker);
     relay_turn(broker->relay);
     proposer_turn(&broker->proposer);
@@ -364,6 +379,7 @@ void broker_tick(struct broker *broker)
     twin_holders_tick(broker->twin_holders);
     commit_searches_tick(broker);
     scheduler_tick(&broker->scheduler);
+    queue_drains_tick(broker);
     balancer_tick(&broker->balancer);
     retention_tick(&broker->retention);
     count_day(broker);

@@ -8,6 +8,7 @@
 #include "broker/core/consume/processors.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/metadata/processors.h"
+#include "broker/core/metadata/remains_requests.h"
 #include "broker/core/produce/processors.h"
 #include "broker/core/read/processors.h"
 #include "broker/core/replication/relay.h"
@@ -119,6 +120,7 @@ static const struct processor processors[] = {
     {REQUEST_RAFTMQ_TXN_LIST_HERE, PLACE_HERE, ACL_GET, ON_CLUSTER, process_txn_list},
     {REQUEST_RAFTMQ_TXN_FORGET, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_txn_forget},
     {REQUEST_RAFTMQ_DIAGNOSE, PLACE_HERE, ACL_GET, ON_CLUSTER, process_diagnose},
+    {REQUEST_RAFTMQ_REMAINS, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_remains},
     {REQUEST_RAFTMQ_AUTHORIZE, PLACE_HERE, ACL_GET, ON_QUESTION, process_authorize},
     {REQUEST_RAFTMQ_PUT_USER, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_change_user},
     {REQUEST_RAFTMQ_FORWARD_HELLO, PLACE_HERE, ACL_ALL, ON_NODE, process_forward_hello},

@@ -115,8 +115,8 @@ enum {
 #define FIELD_EXTERNAL_ADDRESS "raftmqExternalAddr"
 /* In the response to REGISTER_BROKER: the next one on this connection may list only changes. */
 #define FIELD_TAKES_CHANGES "raftmqTakesChanges"
-/* In such a REGISTER_BROKER: the counter of the DataVersion that it changes, and the deleted
- * topics, separated by commas. */
+/* In such a REGISTER_BROKER: the counter of the DataVersion that it changes, and "true" if topics
+ * were deleted since. */
 #define FIELD_CHANGES_SINCE "raftmqSince"
 #define FIELD_DELETED_TOPICS "raftmqDeleted"
 
@@ -124,8 +124,6 @@ enum {
 #define FIELD_CLOSE_TOPIC "raftmqClose"
 /* In the response to GET_TOPIC_CONFIG: the read queues of the route, with those that drain. */
 #define FIELD_ROUTED_QUEUES "raftmqRoutedQueues"
-/* In GET_SUBSCRIPTIONGROUP_CONFIG and its response, "true": do not create the group; it was not. */
-#define FIELD_NO_CREATE "raftmqNoCreate"
 
 /* On the console's requests, which come from a node's address: the IP address of the browser. */
 #define FIELD_ON_BEHALF "rmqOnBehalfOf"

@@ -6,7 +6,7 @@ bool pop_lacks_offsets(const struct broker *broker, const struct pop *pop)
 {
     const struct topic *topic = machine_topic_find(broker->machine, name_slice(&pop->topic));
     return topic != NULL && machine_offset_count(broker->machine, name_slice(&pop->group), topic) <
-                                (uint32_t)topic->read_queue_count;
+                                (uint32_t)topic_readable_count(topic);
 }
 
 bool pop_subscribe(struct broker *broker, const struct pop *pop, const struct waiter *waiter)
@@ -24,7 +24,8 @@ bool pop_subscribe(struct broker *broker, const struct pop *pop, const struct wa
     } missing[QUEUES_PER_TOPIC_MAX];
     size_t count = 0;
     const struct topic *topic = machine_topic_find(broker->machine, operation.topic);
-    for (int32_t id = 0; topic != NULL && id < topic->read_queue_count; id++) {
+    int32_t readable = topic == NULL ? 0 : topic_readable_count(topic);
+    for (int32_t id = 0; id < readable; id++) {
         int64_t offset;
         if (!machine_offset_find(broker->machine, operation.group, operation.topic, id, &offset)) {
             missing[count].queue_id = id;

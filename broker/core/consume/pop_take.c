@@ -241,7 +241,7 @@ static void sieve(struct broker *broker, struct taking *taking, const struct pop
 static bool choose_further(struct broker *broker, struct taking *taking, struct pop_choice *choice)
 {
     const struct topic *topic = topic_of(broker, taking);
-    uint32_t queues = topic == NULL ? 0 : (uint32_t)topic->read_queue_count;
+    uint32_t queues = topic == NULL ? 0 : (uint32_t)topic_readable_count(topic);
     struct pop rest = taking->pop;
     rest.messages_max -= taking->messages;
     rest.bytes_max -= (uint32_t)taking->bytes;

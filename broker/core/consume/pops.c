@@ -104,7 +104,7 @@ static bool choose(struct pops *pops, const struct pop *pop, uint32_t turn,
     struct slice name = name_slice(&pop->topic);
     const struct topic *topic = machine_topic_find(broker->machine, name);
     *full = false;
-    uint32_t queues = topic == NULL ? 0 : (uint32_t)topic->read_queue_count;
+    uint32_t queues = topic == NULL ? 0 : (uint32_t)topic_readable_count(topic);
     uint32_t first = pop->queue_id < 0 ? turn : (uint32_t)pop->queue_id;
     uint32_t looks = pop->queue_id < 0 || queues == 0 ? queues : 1;
     for (uint32_t i = 0; i < looks; i++) {

@@ -105,10 +105,10 @@ static enum status check_topic(struct broker *broker, struct request *request,
         return request_fail(request, STATUS_NO_PERMISSION, "topic %s is not readable",
                             topic->name.text);
     }
-    if (header->queue_id >= topic->read_queue_count) {
+    if (header->queue_id >= topic_readable_count(topic)) {
         return request_fail(request, STATUS_QUEUE_INVALID,
                             "queue id %d is not within the %d read queues of topic %s",
-                            header->queue_id, topic->read_queue_count, topic->name.text);
+                            header->queue_id, topic_readable_count(topic), topic->name.text);
     }
     return STATUS_OK;
 }

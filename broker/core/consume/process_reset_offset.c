@@ -70,7 +70,7 @@ static enum status targets(struct broker *broker, struct request *request,
                            const struct reset_header *header, const struct topic *topic,
                            struct reset_call *call)
 {
-    for (int32_t id = 0; id < topic->read_queue_count; id++) {
+    for (int32_t id = 0, count = topic_readable_count(topic); id < count; id++) {
         if (header->queue_id != QUEUE_ALL && header->queue_id != id) {
             continue;
         }
@@ -196,12 +196,12 @@ enum status process_reset_offset(struct broker *broker, struct request *request)
         return request_fail(request, STATUS_GROUP_UNKNOWN, "consumer group %.*s does not exist",
                             SLICE_ARGS(header.group));
     }
-    if (header.queue_id < QUEUE_ALL || header.queue_id >= topic->read_queue_count) {
+    if (header.queue_id < QUEUE_ALL || header.queue_id >= topic_readable_count(topic)) {
         return request_fail(request, STATUS_QUEUE_INVALID,
                             "queue id %d is not within the %d read queues of topic %s",
-                            header.queue_id, topic->read_queue_count, topic->name.text);
+                            header.queue_id, topic_readable_count(topic), topic->name.text);
     }
-    size_t count = (size_t)topic->read_queue_count;
+    size_t count = (size_t)topic_readable_count(topic);
     struct reset_call *call = mem_zalloc(sizeof *call + count * sizeof call->offsets[0]);
     several_begin(&call->several, &request->to, on_all_reset);
     call->topic = topic->name;

@@ -5,11 +5,13 @@
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/convert.h"
 #include "broker/core/metadata/processors.h"
+#include "broker/core/metadata/queue_drains.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/metadata/topic_changes.h"
 #include "broker/core/metadata/topic_tables.h"
 #include "broker/core/replication/several.h"
 #include "common/remoting/body_list.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -19,6 +21,12 @@ static bool is_reserved(const struct broker *broker, struct slice name)
 {
     return topic_is_system_of(name, name_slice(&broker->settings->cluster),
                               name_slice(&broker->group->name));
+}
+
+static bool asks_to_close(const struct request *request)
+{
+    bool close = false;
+    return command_bool(request->command, FIELD_CLOSE_TOPIC, &close) == STATUS_OK && close;
 }
 
 static enum status check_spec(const struct broker *broker, struct request *request,
@@ -48,7 +56,7 @@ static enum status check_spec(const struct broker *broker, struct request *reque
     bool queues = spec->read_queue_count >= 0 && spec->write_queue_count >= 0 &&
                   spec->read_queue_count <= QUEUES_PER_TOPIC_MAX &&
                   spec->write_queue_count <= QUEUES_PER_TOPIC_MAX &&
-                  spec->read_queue_count + spec->write_queue_count > 0;
+                  (spec->read_queue_count + spec->write_queue_count > 0 || asks_to_close(request));
     if (!queues || spec->perm < 0 || spec->perm > (PERM_READ | PERM_WRITE | PERM_INHERIT)) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "readQueueNums and writeQueueNums must be 0 to %d and not both 0, perm "
@@ -258,6 +266,7 @@ enum status process_get_topic(struct broker *broker, struct request *request)
     struct body body = {0};
     const struct topic_config config = topic_config_of(topic, &body);
     topic_config_encode(&config, &request->body);
+    request_add_i64(request, FIELD_ROUTED_QUEUES, queue_drains_routed(broker, topic));
     body_close(&body);
     return STATUS_OK;
 }

@@ -12,6 +12,11 @@ struct topic_tables {
 };
 
 void topic_tables_open(const struct broker *broker, struct topic_tables *tables);
+/* The same as routes show them: with brokerPermission and the queues that drain. */
+void topic_tables_open_routes(const struct broker *broker, struct topic_tables *tables);
+/* Only those of `names` that exist. */
+void topic_tables_open_some_routes(const struct broker *broker, const struct slice *names,
+                                   size_t count, struct topic_tables *tables);
 void topic_tables_close(struct topic_tables *tables);
 
 #endif

@@ -6,6 +6,7 @@
  */
 #include "broker/core/broker.h"
 #include "broker/core/metadata/auto_create.h"
+#include "broker/core/metadata/queue_drains.h"
 #include "broker/core/produce/processors.h"
 #include "broker/core/produce/recall_handle.h"
 #include "broker/core/produce/retry.h"
@@ -133,11 +134,14 @@ static enum status check_retry(struct broker *broker, struct request *request, s
 
 static enum status check_queue(struct broker *broker, struct request *request, struct send *send)
 {
-    const struct send_header *header = &send->header;
+    struct send_header *header = &send->header;
     const struct topic *topic = machine_topic_find(broker->machine, header->topic);
     int32_t read_count;
     int32_t write_count;
     if (topic != NULL) {
+        if (!request->channel->from_gateway) { // A gateway chooses anew, by the FIFO key.
+            header->queue_id = queue_drains_redirect(broker, topic, header->queue_id);
+        }
         read_count = topic->read_queue_count;
         write_count = topic->write_queue_count;
     } else {
@@ -156,6 +160,10 @@ static enum status check_queue(struct broker *broker, struct request *request, s
         write_count = send->created.write_queue_count;
     }
     int32_t count = read_count > write_count ? read_count : write_count;
+    if (count == 0) { // With this code, producers retry at another broker group.
+        return request_fail(request, STATUS_TOPIC_UNKNOWN, "topic %.*s is closed on %s",
+                            SLICE_ARGS(header->topic), broker->group->name.text);
+    }
     if (header->queue_id >= count) {
         return request_fail(request, STATUS_QUEUE_INVALID,
                             "queue id %d is not within the %d queues of topic %.*s",

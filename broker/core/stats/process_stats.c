@@ -49,8 +49,8 @@ enum status process_topic_stats(struct broker *broker, struct request *request)
                             SLICE_ARGS(name), broker->group->name.text);
     }
     // Also those that are only read, until they are empty.
-    int32_t queues = topic->write_queue_count > topic->read_queue_count ? topic->write_queue_count
-                                                                        : topic->read_queue_count;
+    int32_t readable = topic_readable_count(topic);
+    int32_t queues = topic->write_queue_count > readable ? topic->write_queue_count : readable;
     size_t count = queues > 0 ? (size_t)queues : 0;
     struct topic_stats_entry *entries = mem_alloc((count + 1) * sizeof *entries);
     struct rate_view put;
@@ -91,7 +91,7 @@ static void add_topic(struct consumed *consumed, const struct topic *topic)
     struct broker *broker = consumed->broker;
     struct slice name = name_slice(&topic->name);
     consumed->per_second += delivered_per_second(broker, consumed->group, name);
-    for (int32_t id = 0; id < topic->read_queue_count; id++) {
+    for (int32_t id = 0, count = topic_readable_count(topic); id < count; id++) {
         const struct queue *queue = machine_queue_find(broker->machine, name, id);
         if (queue == NULL) {
             continue;

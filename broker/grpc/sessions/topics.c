@@ -1,6 +1,7 @@
 #include "broker/grpc/sessions/topics.h"
 #include "common/remoting/body_route.h"
 #include "common/remoting/body_topic.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -53,6 +54,10 @@ static void on_config(void *context, enum status status, const struct command *r
         *shard = (struct shard){.state = SHARD_ABSENT};
     } else if (code == RESPONSE_SUCCESS &&
                topic_config_decode(response->body, &body, &config) == STATUS_OK) {
+        int32_t routed;
+        if (command_i32(response, FIELD_ROUTED_QUEUES, true, &routed) == STATUS_OK) {
+            config.read_queues = routed;
+        }
         *shard = (struct shard){
             .state = SHARD_PRESENT,
             .readable = usable(config.read_queues, config.perm & PERM_READ),

@@ -31,6 +31,7 @@ raftmq_unit_test(broker/core/consume/recreated_topic SOURCES ${POP_FIXTURE} LINK
 set(GATEWAY_WORLD ${HARNESS} ${CMAKE_CURRENT_LIST_DIR}/grpc/world.c
                   ${CMAKE_CURRENT_LIST_DIR}/grpc/actions.c)
 raftmq_unit_test(broker/grpc/receive SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
+raftmq_unit_test(broker/grpc/consumer_group SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/send SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/delivery_model SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/core/consume/reset_offset SOURCES ${HARNESS} LINK raftmq_core)
