@@ -1,7 +1,7 @@
 #include "broker/host/links/registrar.h"
 
 #include "broker/core/access/access.h"
-#include "broker/core/config/permission.h"
+#include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/topic_tables.h"
 #include "broker/host/links/name_guard.h"
 #include "common/net/rpc.h"
@@ -29,6 +29,13 @@ enum {
     BYTES_PER_PATIENCE_MS = 256,
 };
 
+/* The last registration of a leader that was sent over a connection. */
+struct told {
+    bool valid; /* The nameserver has all topics as of then, for all we know. */
+    struct data_version version;
+    uint64_t change; /* The number of the first route change that it lacks. */
+};
+
 /* One nameserver. */
 struct link {
     struct registrar *registrar;
@@ -39,6 +46,8 @@ struct link {
     size_t awaited;    /* Bytes of a large registration without a response; 0: none. */
     bool outdated;     /* A newer registration was held back. */
     bool admitted;     /* By the name guard. */
+    bool takes_changes;
+    struct told told;
 };
 
 /* A request of ours that a nameserver is to answer. */
@@ -55,8 +64,9 @@ struct registrar {
     size_t link_count;
     bool soon;
     uint64_t registered_ms;
-    uint64_t rest_ms; /* Until then, `soon` waits. */
-    bool too_large;   /* Said once. */
+    uint64_t rest_ms;   /* Until then, `soon` waits. */
+    bool too_large;     /* Said once. */
+    int32_t permission; /* The brokerPermission of the last registration. */
     struct rpc *rpc;
     struct name_guard guard;
     size_t ask_turn;
@@ -96,6 +106,7 @@ struct registrar *registrar_new(uv_loop_t *loop, struct broker *broker, struct t
     registrar->broker = broker;
     registrar->tls = tls;
     registrar->soon = true;
+    registrar->permission = broker->settings->permission;
     registrar->rpc = rpc_new(loop, CALLS_MAX);
     registrar->guard = (struct name_guard){.loop = loop,
                                            .broker = broker,
@@ -272,7 +283,7 @@ static void add_identity(const struct registrar *registrar, struct command *comm
                          uint64_t broker_id, struct buf *texts)
 {
     const struct broker *broker = registrar->broker;
-    buf_reserve(texts, 3 * HOST_TEXT_SIZE + 128);
+    buf_reserve(texts, 3 * HOST_TEXT_SIZE + 160);
     command_add(command, "brokerName", name_slice(&broker->group->name));
     add_address(command, "brokerAddr", broker->self->client_host, texts);
     command_add(command, "clusterName", name_slice(&broker->settings->cluster));
@@ -290,6 +301,10 @@ static void on_registered(void *context, enum status status, const struct comman
 {
     struct link *link = context;
     const struct log *log = link->registrar->broker->log;
+    struct slice field;
+    link->takes_changes =
+        status == STATUS_OK && command_find(response, FIELD_TAKES_CHANGES, &field);
+    link->told.valid = link->told.valid && link->takes_changes;
     if (status == STATUS_TIMED_OUT) {
         // One whose machine lost power does not say so, and TCP needs minutes to find out.
         conn_close(link->conn, STATUS_TIMED_OUT);
@@ -309,18 +324,116 @@ static void on_large_registered(void *context, enum status status, const struct 
     on_registered(link, status, response);
 }
 
-static void send_registration(struct link *link, struct command *request)
+/* A nameserver that could not apply the changes needs all topics now. */
+static void on_changes_registered(void *context, enum status status, const struct command *response)
 {
-    size_t large = request->body.size >= LARGE_SIZE ? request->body.size : 0;
+    struct link *link = context;
+    on_registered(link, status, response);
+    link->outdated |= status == STATUS_OK && !link->takes_changes;
+}
+
+/* A REGISTER_BROKER request with what it borrows. */
+struct registration {
+    struct command request;
+    struct buf body;
+    struct buf texts;
+    struct told told;
+};
+
+/* Closes `tables`. */
+static void registration_open(struct registrar *registrar, struct topic_tables *tables,
+                              struct registration *out)
+{
+    const struct broker *broker = registrar->broker;
+    struct command *request = &out->request;
+    encode_body(registrar, &tables->table, &out->body);
+    out->told = (struct told){.valid = broker_leads(broker) && !registrar->too_large,
+                              .version = tables->table.version,
+                              .change = broker->route_changes->next};
+    topic_tables_close(tables);
+    command_init_request(request, REQUEST_REGISTER_BROKER, 0);
+    add_identity(registrar, request, broker_id(broker, broker_leads(broker)), &out->texts);
+    command_add(request, "haServerAddr", request->fields[1].value);
+    command_add_i64(request, "heartbeatTimeoutMillis",
+                    (int64_t)broker->settings->register_period_ms * REGISTRATION_LEASE_PERIODS,
+                    &out->texts);
+    command_add(request, "enableActingMaster", slice_text("false"));
+    command_add(request, "compressed", slice_text("false"));
+    command_add(request, "bodyCrc32", slice_text("0"));
+    request->body = buf_slice(&out->body);
+}
+
+static void registration_close(struct registration *registration)
+{
+    buf_close(&registration->body);
+    buf_close(&registration->texts);
+}
+
+/* False if the nameserver needs all topics instead. */
+static bool send_changes(struct link *link)
+{
+    const struct broker *broker = link->registrar->broker;
+    struct slice names[ROUTE_CHANGES_KEPT];
+    size_t count;
+    if (!link->takes_changes || !link->told.valid || !broker_leads(broker) ||
+        link->told.version.state != (int64_t)broker->state.term ||
+        !route_changes_since(broker->route_changes, link->told.change, names, &count)) {
+        return false;
+    }
+    struct topic_tables tables;
+    struct registration changes = {0};
+    topic_tables_open_some_routes(broker, names, count, &tables);
+    bool deleted = tables.table.count < count;
+    registration_open(link->registrar, &tables, &changes);
+    command_add_i64(&changes.request, FIELD_CHANGES_SINCE, link->told.version.counter,
+                    &changes.texts);
+    command_add(&changes.request, FIELD_DELETED_TOPICS, slice_text(deleted ? "true" : "false"));
+    link->outdated = rpc_call(link->registrar->rpc, link->conn, &changes.request,
+                              SILENCE_MAX_MS + link->awaited / BYTES_PER_PATIENCE_MS,
+                              on_changes_registered, link) != STATUS_PENDING;
+    link->told = link->outdated ? link->told : changes.told;
+    registration_close(&changes);
+    return true;
+}
+
+/* `whole` is made for the first nameserver that needs it. */
+static void send_whole(struct link *link, struct registration *whole, uint64_t now)
+{
+    struct registrar *registrar = link->registrar;
+    if (whole->body.size == 0) {
+        struct topic_tables tables;
+        if (broker_leads(registrar->broker)) {
+            topic_tables_open_routes(registrar->broker, &tables);
+        } else { // Topics are the leader's to announce.
+            topic_tables_open_some_routes(registrar->broker, NULL, 0, &tables);
+        }
+        registration_open(registrar, &tables, whole);
+        registrar->rest_ms = now + whole->body.size / BYTES_PER_REST_MS;
+    }
+    size_t large = whole->body.size >= LARGE_SIZE ? whole->body.size : 0;
     link->outdated = large != 0 && link->awaited != 0;
     if (link->outdated) {
         return;
     }
     uint64_t timeout_ms = SILENCE_MAX_MS + (link->awaited + large) / BYTES_PER_PATIENCE_MS;
     link->outdated =
-        rpc_call(link->registrar->rpc, link->conn, request, timeout_ms,
+        rpc_call(registrar->rpc, link->conn, &whole->request, timeout_ms,
                  large != 0 ? on_large_registered : on_registered, link) != STATUS_PENDING;
     link->awaited += link->outdated ? 0 : large;
+    link->told = link->outdated ? link->told : whole->told;
+}
+
+/* brokerPermission is part of every topic's route. */
+static void follow_permission(struct registrar *registrar)
+{
+    struct broker *broker = registrar->broker;
+    if (registrar->permission != broker->settings->permission) {
+        registrar->permission = broker->settings->permission;
+        broker->route_changes->unlogged++;
+        for (size_t i = 0; i < registrar->link_count; i++) {
+            registrar->links[i].told.valid = false;
+        }
+    }
 }
 
 /* Register at all nameservers, or only at those that are disconnected or outdated. */
@@ -340,42 +453,20 @@ static void register_at(struct registrar *registrar, bool everywhere)
         registrar->registered_ms = now;
         registrar->was_leader = leads;
     }
-
-    struct topic_tables tables;
-    struct command request;
-    struct buf body = {0};
-    struct buf texts = {0};
-    topic_tables_open(broker, &tables);
-    if (!leads) {
-        tables.table.count = 0; // Topics are the leader's to announce.
-    }
-    for (size_t i = 0; i < tables.table.count; i++) {
-        tables.topics[i].perm = permission_in_route(broker->settings, tables.topics[i].perm);
-    }
-    encode_body(registrar, &tables.table, &body);
-    registrar->rest_ms = now + body.size / BYTES_PER_REST_MS;
-    topic_tables_close(&tables);
-    command_init_request(&request, REQUEST_REGISTER_BROKER, 0);
-    add_identity(registrar, &request, broker_id(broker, leads), &texts);
-    command_add(&request, "haServerAddr", request.fields[1].value);
-    command_add_i64(&request, "heartbeatTimeoutMillis",
-                    (int64_t)broker->settings->register_period_ms * REGISTRATION_LEASE_PERIODS,
-                    &texts);
-    command_add(&request, "enableActingMaster", slice_text("false"));
-    command_add(&request, "compressed", slice_text("false"));
-    command_add(&request, "bodyCrc32", slice_text("0"));
-    request.body = buf_slice(&body);
+    follow_permission(registrar);
+    struct registration whole = {0};
     for (size_t i = 0; i < registrar->link_count; i++) {
-        bool connected = registrar->links[i].conn != NULL;
-        struct conn *conn = connect_link(&registrar->links[i], now);
-        if (conn != NULL && !registrar->links[i].admitted) {
+        struct link *link = &registrar->links[i];
+        bool connected = link->conn != NULL;
+        struct conn *conn = connect_link(link, now);
+        if (conn != NULL && !link->admitted) {
             name_guard_poll(&registrar->guard, i, conn);
-        } else if (conn != NULL && (everywhere || !connected || registrar->links[i].outdated)) {
-            send_registration(&registrar->links[i], &request);
+        } else if (conn != NULL && (everywhere || !connected || link->outdated) &&
+                   !send_changes(link)) {
+            send_whole(link, &whole, now);
         }
     }
-    buf_close(&body);
-    buf_close(&texts);
+    registration_close(&whole);
 }
 
 static void unregister_all(struct registrar *registrar)
@@ -413,6 +504,8 @@ static void on_close(struct conn *conn, enum status why)
     struct registrar *registrar = link->registrar;
     link->conn = NULL;
     link->outdated = false;
+    link->takes_changes = false;
+    link->told.valid = false;
     rpc_on_close(registrar->rpc, conn, why);
     if (registrar->closing) {
         if (--registrar->open_count == 0) {

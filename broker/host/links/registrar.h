@@ -3,8 +3,9 @@
  *
  * The leader registers as id 0 with its topics, a follower under its member id. DataVersion's
  * stateVersion is the Raft term, so a nameserver ignores a deposed leader; a leader that hears of
- * no majority stops registering. Loop thread only. Source: BrokerOuterAPI.registerBrokerAll,
- * RouteInfoManager. */
+ * no majority stops registering. A raftmq nameserver gets all topics once for each connection and
+ * term, and then only those that changed. Loop thread only. Source:
+ * BrokerOuterAPI.registerBrokerAll, RouteInfoManager. */
 #ifndef BROKER_HOST_LINKS_REGISTRAR_H
 #define BROKER_HOST_LINKS_REGISTRAR_H
 

@@ -1,8 +1,10 @@
 /* The registrar against nameservers on loopback: what it says, to whom, and how often. */
 #include "tests/support/test.h"
 
+#include "broker/core/metadata/route_changes.h"
 #include "broker/host/links/registrar.h"
 #include "common/remoting/body_register.h"
+#include "common/remoting/extension.h"
 #include "tests/support/broker_expect.h"
 #include "tests/support/loop_peer.h"
 
@@ -16,6 +18,10 @@ struct seen {
     const char *listing; /* The addresses under our name. */
     bool mute;           /* Questions are not answered. */
     bool dead;           /* Nor are registrations. */
+    bool takes_changes;
+    bool forgot;        /* It cannot apply changes until it gets all topics. */
+    size_t topics_sent; /* In all registrations. */
+    int64_t counter;
 };
 
 static void on_command(struct loop_peer *peer, struct conn *conn, const struct command *command)
@@ -59,9 +65,20 @@ static void on_command(struct loop_peer *peer, struct conn *conn, const struct c
     seen->registrations++;
     seen->topic_count = table.count;
     seen->term = table.version.state;
+    bool changes = command_find(command, FIELD_CHANGES_SINCE, &value);
+    assert_true(!changes || (seen->takes_changes &&
+                             expect_field(command, FIELD_CHANGES_SINCE) == seen->counter));
+    seen->forgot = seen->forgot && changes;
+    seen->topics_sent += table.count;
+    seen->counter = table.version.counter;
     body_close(&body);
+    struct command response;
+    command_init_response(&response, command, 0);
+    if (seen->takes_changes && !seen->forgot) {
+        command_add(&response, FIELD_TAKES_CHANGES, slice_text("true"));
+    }
     if (!seen->dead) {
-        loop_peer_answer(conn, command, 0, NO_BODY);
+        conn_send_command(conn, &response);
     }
 }
 
@@ -294,6 +311,79 @@ static void a_former_address_beside_a_member_holds_nothing_back(void **state)
     }
 }
 
+static void create_topics(struct stage *stage, const char *prefix, int count)
+{
+    struct proposer *proposer = &harness_leader(stage->harness)->broker.proposer;
+    for (int i = 0; i < count; i++) {
+        char name[32];
+        struct buf *entry = NULL;
+        snprintf(name, sizeof name, "%s-%d", prefix, i);
+        assert_int_equal(proposer_begin(proposer, 256, &entry), STATUS_OK);
+        entry_put_topic_put(entry,
+                            &(struct operation_topic_put){
+                                .config = {.name = slice_text(name), .read_queue_count = 1}});
+        proposer_add(proposer, &(struct waiter){0});
+        harness_commit(stage->harness);
+    }
+    registrar_soon(stage->registrar);
+}
+
+/* How many topics the nameserver is sent during that time. */
+static size_t topics_sent_in(struct stage *stage, uint64_t ms)
+{
+    stage->seen.topics_sent = 0;
+    pass(stage, ms);
+    return stage->seen.topics_sent;
+}
+
+static size_t all_topics(struct stage *stage)
+{
+    return machine_topics(harness_leader(stage->harness)->machine)->count;
+}
+
+static void a_registration_costs_what_changed(void **state)
+{
+    (void)state;
+    struct stage stage;
+    stage_open(&stage);
+    stage.seen.takes_changes = true;
+    create_topics(&stage, "old", 100);
+    assert_int_equal(topics_sent_in(&stage, 1000), all_topics(&stage));
+    create_topics(&stage, "new", 20);
+    assert_int_equal(topics_sent_in(&stage, 1000), 20);
+    int registrations = stage.seen.registrations;
+    assert_int_equal(topics_sent_in(&stage, 11000), 0);
+    assert_int_equal(stage.seen.registrations, registrations + 1); // It renews the lease.
+    stage_close(&stage);
+}
+
+static void all_topics_are_sent_whenever_changes_are_not_enough(void **state)
+{
+    (void)state;
+    struct stage stage;
+    stage_open(&stage);
+    pass(&stage, 1000);
+    stage.seen.takes_changes = true; // Until its response, it counts as one that takes none.
+    create_topics(&stage, "unknown", 1);
+    assert_int_equal(topics_sent_in(&stage, 1000), all_topics(&stage));
+    stage.seen.forgot = true;
+    create_topics(&stage, "forgotten", 1);
+    assert_int_equal(topics_sent_in(&stage, 1000), 1 + all_topics(&stage));
+    loop_peer_drop(&stage.nameserver);
+    assert_int_equal(topics_sent_in(&stage, 2000), all_topics(&stage));
+    harness_leader(stage.harness)->broker.state.term++;
+    registrar_soon(stage.registrar);
+    assert_int_equal(topics_sent_in(&stage, 1000), all_topics(&stage));
+    int64_t counter = stage.seen.counter;
+    harness_leader(stage.harness)->settings.permission = 4;
+    registrar_soon(stage.registrar);
+    assert_int_equal(topics_sent_in(&stage, 1000), all_topics(&stage));
+    assert_true(stage.seen.counter > counter);
+    create_topics(&stage, "many", ROUTE_CHANGES_KEPT + 1);
+    assert_int_equal(topics_sent_in(&stage, 2000), all_topics(&stage));
+    stage_close(&stage);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -301,6 +391,8 @@ int main(void)
         cmocka_unit_test(an_unreachable_nameserver_costs_the_others_nothing),
         cmocka_unit_test(a_dead_address_under_our_name_holds_us_back_until_it_is_dropped),
         cmocka_unit_test(a_former_address_beside_a_member_holds_nothing_back),
+        cmocka_unit_test(a_registration_costs_what_changed),
+        cmocka_unit_test(all_topics_are_sent_whenever_changes_are_not_enough),
         cmocka_unit_test(one_that_comes_back_hears_of_us_at_once),
         cmocka_unit_test(one_that_does_not_answer_gets_a_new_connection),
         cmocka_unit_test(a_leader_without_a_majority_says_nothing),
