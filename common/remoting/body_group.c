@@ -223,3 +223,15 @@ enum status group_config_list_decode(struct slice text, struct body *body, struc
     }
     return STATUS_OK;
 }
+
+bool group_config_is_default(const struct group_config *config)
+{
+    const struct group_config usual = group_config_default(config->name);
+    struct buf texts[2] = {0};
+    group_config_encode(config, &texts[0]);
+    group_config_encode(&usual, &texts[1]);
+    bool equal = slice_equals(buf_slice(&texts[0]), buf_slice(&texts[1]));
+    buf_close(&texts[0]);
+    buf_close(&texts[1]);
+    return equal;
+}

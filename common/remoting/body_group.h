@@ -25,6 +25,8 @@ struct group_config {
 
 /* Java's defaults for a group of that name (borrowed). */
 struct group_config group_config_default(struct slice name);
+/* Is it what a broker creates on first use? Then nobody has chosen these settings. */
+bool group_config_is_default(const struct group_config *config);
 
 /* Defaults stand for absent members. Errors: STATUS_MALFORMED  no object or no name. */
 WARN_UNUSED enum status group_config_decode(struct slice text, struct body *body,

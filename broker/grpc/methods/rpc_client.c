@@ -2,6 +2,7 @@
  * SDKs reopen a broken stream late or never. */
 #include "broker/grpc/deliveries/leases.h"
 #include "broker/grpc/methods/methods.h"
+#include "broker/grpc/sessions/consumer_group.h"
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/upstream.h"
 
@@ -121,7 +122,7 @@ void rpc_telemetry(struct call *call)
     } else if (settings->subscription == NULL) {
         CALL_FAIL(call, UNRECOGNIZED_CLIENT_TYPE, "the settings neither publish nor subscribe");
     } else if (require_group(call, settings->subscription->group)) {
-        upstream_load_group(call, settings->subscription->group, configure_consumer);
+        consumer_group_load_subscribed(call, settings->subscription, configure_consumer);
     }
 }
 

@@ -6,6 +6,7 @@
 #include "broker/grpc/deliveries/leases.h"
 #include "broker/grpc/methods/handover.h"
 #include "broker/grpc/methods/methods.h"
+#include "broker/grpc/sessions/consumer_group.h"
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/sessions/watch.h"
@@ -355,6 +356,6 @@ void rpc_receive(struct call *call)
     } else if (request->batch_size <= 0) {
         CALL_FAIL(call, BAD_REQUEST, "the batch size must be positive");
     } else {
-        upstream_load_group(call, request->group, on_group_loaded);
+        consumer_group_load(call, request->group, request->message_queue->topic, on_group_loaded);
     }
 }

@@ -1,6 +1,7 @@
 /* QueryRoute and QueryAssignment. Any node serves any group, so every queue gets the endpoints that
  * the client itself was configured with. They are right behind any NAT or load balancer. */
 #include "broker/grpc/methods/methods.h"
+#include "broker/grpc/sessions/consumer_group.h"
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/sessions/upstream.h"
@@ -127,7 +128,7 @@ static void reply_assignment(struct call *call)
 static void load_group(struct call *call)
 {
     const Pb__QueryAssignmentRequest *request = call->request;
-    upstream_load_group(call, request->group, reply_assignment);
+    consumer_group_load(call, request->group, request->topic, reply_assignment);
 }
 
 void rpc_query_assignment(struct call *call)

@@ -13,6 +13,7 @@ struct cached_group {
     bool fifo;
     int32_t retries_max;
     struct retry_policy retry_policy;
+    uint64_t holders; /* A digest of the broker groups that it came from. */
     uint64_t expires_ms;
 };
 

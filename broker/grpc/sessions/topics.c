@@ -181,6 +181,9 @@ struct topic_view *topics_require_since(struct call *call, struct slice name, en
     bool exists = find_shard(view, SHARD_PRESENT) != NULL;
     bool satisfied =
         exists && view->refreshed_ms >= since_ms && (need != TOPIC_COMPLETE || complete);
+    if (!exists && fresh && need == TOPIC_ASKED) {
+        return view;
+    }
     if (!exists && fresh && unknown == NULL) {
         CALL_FAIL(call, TOPIC_NOT_FOUND, "topic %s does not exist", view->name.text);
         return NULL;
@@ -189,7 +192,7 @@ struct topic_view *topics_require_since(struct call *call, struct slice name, en
     if (view->pending == 0 && now - view->asked_ms >= (satisfied ? REFRESH_AFTER_MS : pause_ms)) {
         refresh(view);
     }
-    bool routed = need == TOPIC_CACHED || follow_route(view, since_ms);
+    bool routed = need <= TOPIC_CACHED || follow_route(view, since_ms);
     if (satisfied && (routed || call_remaining_ms(call) <= ROUTE_WAIT_MS)) {
         return view;
     }

@@ -35,6 +35,7 @@ struct topic_view {
 };
 
 enum topic_need {
+    TOPIC_ASKED,    /* CACHED, or the groups were asked after the call began and none has it. */
     TOPIC_CACHED,   /* Some group has the topic. */
     TOPIC_ROUTED,   /* And its route is recent, unless the nameserver is slow. */
     TOPIC_FRESH,    /* ROUTED, and the groups were asked after the call began. */

@@ -1,11 +1,10 @@
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/sessions/session.h"
-#include "common/remoting/body_group.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 #include "common/remoting/signature.h"
 
-enum { RETRY_PAUSE_MS = 50, GROUP_MAX_AGE_MS = 5000, SLOW_MS = 1000 };
+enum { RETRY_PAUSE_MS = 50, SLOW_MS = 1000 };
 
 struct question {
     const char *actions;
@@ -35,8 +34,15 @@ static void on_response(void *context, enum status status, const struct command 
 void upstream_ask(struct call *call, struct target *target, struct draft *draft,
                   call_response_step *step)
 {
+    upstream_ask_within(call, target, draft, UINT64_MAX, step);
+}
+
+void upstream_ask_within(struct call *call, struct target *target, struct draft *draft,
+                         uint64_t timeout_ms, call_response_step *step)
+{
     ASSERT(call->state == CALL_RUNNING);
     uint64_t remaining_ms = call_remaining_ms(call);
+    remaining_ms = remaining_ms < timeout_ms ? remaining_ms : timeout_ms;
     call->target = target;
     call->on_response = step;
     if (remaining_ms == 0) {
@@ -154,51 +160,4 @@ void upstream_authorize(struct call *call, const char *actions, const Pb__Resour
     }
     set_question(call, (struct question){actions, proto_name(topic), proto_name(group)}, then);
     ask_permission(call);
-}
-
-static void ask_group(struct call *call);
-
-static void on_group(struct call *call, const struct command *response)
-{
-    struct body body = {0};
-    struct group_config config;
-    if (!succeeded(call, response, ask_group)) {
-        return;
-    }
-    if (group_config_decode(response->body, &body, &config) != STATUS_OK) {
-        CALL_FAIL(call, INTERNAL_SERVER_ERROR, "the consumer group's configuration is malformed");
-        return;
-    }
-    struct cached_group *group = &call->session->group;
-    *group = (struct cached_group){
-        .fifo = config.consume_orderly,
-        .retries_max = config.retry_times_max,
-        .expires_ms = gateway_now(call->gateway) + GROUP_MAX_AGE_MS,
-    };
-    if (retry_policy_valid(&config.retry_policy)) {
-        group->retry_policy = config.retry_policy;
-    }
-    (void)name_set(&group->name, call->question->group);
-    body_close(&body);
-    call->then(call);
-}
-
-static void ask_group(struct call *call)
-{
-    struct draft draft;
-    draft_init(&draft, REQUEST_GET_SUBSCRIPTIONGROUP_CONFIG);
-    draft_text(&draft, "group", call->question->group);
-    upstream_ask(call, catalog_any(&call->gateway->catalog), &draft, on_group);
-}
-
-void upstream_load_group(struct call *call, const Pb__Resource *group, call_step *then)
-{
-    const struct cached_group *cached = &call->session->group;
-    if (gateway_now(call->gateway) < cached->expires_ms &&
-        slice_equals(name_slice(&cached->name), proto_name(group))) {
-        then(call);
-        return;
-    }
-    set_question(call, (struct question){.group = proto_name(group)}, then);
-    ask_group(call);
 }

@@ -11,6 +11,9 @@ enum { UPSTREAM_NOT_SENT = -1, UPSTREAM_LOST = -2, UPSTREAM_TIMED_OUT = -3 };
 /* `step` always gets a response, also if the call was cancelled meanwhile. */
 void upstream_ask(struct call *call, struct target *target, struct draft *draft,
                   call_response_step *step);
+/* The same, but it waits no longer than timeout_ms. */
+void upstream_ask_within(struct call *call, struct target *target, struct draft *draft,
+                         uint64_t timeout_ms, call_response_step *step);
 
 /* The group could not serve the request, which may or may not have taken effect. */
 bool upstream_unavailable(const struct command *response);
@@ -24,8 +27,5 @@ Pb__Status *upstream_status(struct call *call, const struct command *response);
  * may be NULL; otherwise fail the call. Without actions, only check the signature. */
 void upstream_authorize(struct call *call, const char *actions, const Pb__Resource *topic,
                         const Pb__Resource *group, call_step *then);
-
-/* Run `then` with session->group set to this consumer group's configuration, or fail the call. */
-void upstream_load_group(struct call *call, const Pb__Resource *group, call_step *then);
 
 #endif

@@ -98,6 +98,7 @@ struct call {
     call_response_step *on_response;
     call_step *then;
     struct question *question;
+    struct group_load *group_load; /* Of consumer_group.c. */
 };
 
 /* Events of the stream. */

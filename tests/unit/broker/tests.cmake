@@ -46,6 +46,7 @@ raftmq_unit_test(broker/core/manage/admin_requests SOURCES ${HARNESS} LINK raftm
 raftmq_unit_test(broker/core/parts SOURCES ${HARNESS} ${CMAKE_SOURCE_DIR}/tests/support/golden.c
                  LINK raftmq_core)
 raftmq_unit_test(broker/core/metadata/retention SOURCES ${HARNESS} LINK raftmq_core)
+raftmq_unit_test(broker/core/metadata/queue_drains SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/metadata/relocation SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/read/store_reads SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/filter/sql_filter LINK raftmq_filter)

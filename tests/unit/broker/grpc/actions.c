@@ -47,16 +47,21 @@ void delete_topic_in(size_t group, const char *topic)
     commit_operation(group);
 }
 
-void put_consumer_group(const char *name, int retries, bool fifo)
+void put_consumer_group_in(size_t group, const char *name, int retries, bool fifo)
 {
     const struct operation_group_put put = {.config = {.name = slice_text(name),
                                                        .consume_enable = true,
                                                        .consume_orderly = fifo,
                                                        .retry_queue_count = 1,
                                                        .retry_max_times = retries}};
+    entry_put_group_put(begin_operation(group), &put);
+    commit_operation(group);
+}
+
+void put_consumer_group(const char *name, int retries, bool fifo)
+{
     for (size_t i = 0; i < world.group_count; i++) {
-        entry_put_group_put(begin_operation(i), &put);
-        commit_operation(i);
+        put_consumer_group_in(i, name, retries, fifo);
     }
 }
 

@@ -10,6 +10,7 @@ enum { BATCH_MAX = 32, INVISIBLE_MS = 10000 };
 void put_topic_in(size_t group, const char *topic, int queues, int perm);
 void put_topic(const char *topic, int queues);
 void delete_topic_in(size_t group, const char *topic);
+void put_consumer_group_in(size_t group, const char *name, int retries, bool fifo);
 void put_consumer_group(const char *name, int retries, bool fifo);
 
 /* A remoting send. Returns the queue offset. */

@@ -1,0 +1,19 @@
+/* A consumer group's settings, from the broker groups that hold the topics that it consumes.
+ *
+ * Those may differ, because a broker group creates a consumer group with defaults on first use. The
+ * group is FIFO if any of them says so, and its retry settings are those of the first, by name,
+ * where an operator has chosen any. Gateway thread. */
+#ifndef BROKER_GRPC_SESSIONS_CONSUMER_GROUP_H
+#define BROKER_GRPC_SESSIONS_CONSUMER_GROUP_H
+
+#include "broker/grpc/transport/call.h"
+
+/* Run `then` with session->group set, or fail the call. The names must live as long as the call's
+ * request. */
+void consumer_group_load(struct call *call, const Pb__Resource *group, const Pb__Resource *topic,
+                         call_step *then);
+/* The same for all topics of a subscription. */
+void consumer_group_load_subscribed(struct call *call, const Pb__Subscription *subscription,
+                                    call_step *then);
+
+#endif
