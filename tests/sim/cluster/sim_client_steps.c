@@ -231,6 +231,30 @@ static void change_window(struct sim_client *client)
     }
 }
 
+/* Whatever is in the removed queues, or fires or commits into them, must still reach consumers
+ * that follow the route. Ordering keys would move, so their topic keeps its queues. */
+static void resize(struct sim_client *client)
+{
+    static const char *const topics[] = {"plain", "later", "bank"};
+    char address[32];
+    char queues[12];
+    struct raftmq_response *response;
+    struct raftmq_error error;
+    const char *broker = sim_group_name((size_t)sim_draw(SIM_LOAD, client->plan->groups));
+    sim_client_some_replica(client, broker, address, sizeof address);
+    snprintf(queues, sizeof queues, "%" PRIu64, 1 + sim_draw(SIM_LOAD, client->plan->queues));
+    const struct raftmq_property fields[] = {
+        {"topic", topics[sim_draw(SIM_LOAD, 3)]},
+        {"readQueueNums", queues},
+        {"writeQueueNums", queues},
+    };
+    if (raftmq_invoke(client->raftmq, address, REQUEST_UPDATE_AND_CREATE_TOPIC, fields,
+                      sizeof fields / sizeof fields[0], NULL, 0, 0, &response,
+                      &error) == RAFTMQ_OK) {
+        raftmq_response_free(response);
+    }
+}
+
 void sim_client_send_plain(struct sim_client *client)
 {
     if (client->plan->orderly_consumers > 0 && sim_one_in(SIM_LOAD, 3)) {
@@ -239,6 +263,9 @@ void sim_client_send_plain(struct sim_client *client)
     }
     if (client->plan->recognises && sim_one_in(SIM_LOAD, 8)) {
         change_window(client);
+    }
+    if (client->plan->resizes && sim_one_in(SIM_LOAD, 24)) {
+        resize(client);
     }
     if (sim_one_in(SIM_LOAD, 6)) {
         send_later(client);

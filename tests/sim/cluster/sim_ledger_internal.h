@@ -9,6 +9,8 @@ void ledger_model_apply(struct ledger_group *group, const struct ledger_entry *e
 void ledger_model_close(struct ledger_group *group);
 
 bool ledger_queue_exists(const struct ledger_group *group, struct slice topic, int32_t queue_id);
+/* A removed queue takes no message, but is still consumed. */
+bool ledger_queue_existed(const struct ledger_group *group, struct slice topic, int32_t queue_id);
 /* A message becomes visible. Copies item. */
 void ledger_append(struct ledger_group *group, struct slice topic, int32_t queue_id,
                    const struct ledger_item *item);

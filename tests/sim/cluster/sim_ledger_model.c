@@ -17,6 +17,7 @@ struct topic {
     struct map_node by_name;
     struct name name;
     int32_t queues;
+    int32_t queues_ever;
     uint32_t window_s; /* In which a UNIQ_KEY is recognised. */
 };
 
@@ -67,6 +68,12 @@ bool ledger_queue_exists(const struct ledger_group *group, struct slice topic, i
 {
     const struct topic *known = topic_find(group, topic);
     return known != NULL && queue_id >= 0 && queue_id < known->queues;
+}
+
+bool ledger_queue_existed(const struct ledger_group *group, struct slice topic, int32_t queue_id)
+{
+    const struct topic *known = topic_find(group, topic);
+    return known != NULL && queue_id >= 0 && queue_id < known->queues_ever;
 }
 
 uint32_t ledger_window(const struct ledger_group *group, struct slice topic)
@@ -369,6 +376,7 @@ static void apply_topic_put(struct ledger_group *group, const struct operation_t
         ledger_topic_created(group, put->config.name);
     }
     topic->queues = most;
+    topic->queues_ever = most > topic->queues_ever ? most : topic->queues_ever;
     topic->window_s = (uint32_t)put->config.unique_window_s;
 }
 

@@ -138,7 +138,7 @@ static void deliver(struct ledger_group *group, const struct operation_pop *pop,
 void ledger_apply_pop(struct ledger_group *group, const struct operation_pop *pop)
 {
     const struct ledger_queue *queue = ledger_queue_find(group, pop->topic, pop->queue_id);
-    if (!ledger_queue_exists(group, pop->topic, pop->queue_id) ||
+    if (!ledger_queue_existed(group, pop->topic, pop->queue_id) ||
         ledger_offset_find(group, pop->group, pop->topic, pop->queue_id) != pop->from ||
         !fits(group, pop, queue)) {
         ledger_counts()->vain_pops++;

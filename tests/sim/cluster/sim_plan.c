@@ -147,6 +147,7 @@ void sim_plan_draw(struct sim_plan *plan, uint64_t chaos_ms, bool glacial)
     if (plan->fault_every_us / SIM_MS % 5 == 2) {
         plan->slave_read_lag = plan->think_us % 2 == 0 ? 1 : 16 * 1024;
     }
+    plan->resizes = plan->fault_every_us / SIM_MS % 7 < 2;
     plan->poppers = plan->fault_every_us / SIM_MS % 4 == 1 ? 2 : 0; // Nor here.
     plan->trouble_us = between(100, 4000) * (uint64_t)SIM_MS;
     plan->relapse_of = likely(40) ? between(1, 6) : 0;

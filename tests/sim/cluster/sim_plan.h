@@ -67,6 +67,7 @@ struct sim_plan {
     uint32_t orderly_consumers;
     bool by_sql;             /* They subscribe by SQL92. */
     bool recognises;         /* Topics get and lose windows in which a UNIQ_KEY is recognised. */
+    bool resizes;            /* Topics lose queues and get them back. */
     bool by_route;           /* Each group has its own settings, which name no other. */
     bool stores_twins;       /* Transfers often leave a twin in another group. */
     uint32_t poppers;        /* 0 in most seeds. */
