@@ -1,0 +1,279 @@
+#include "admin/cluster/topic_places.h"
+
+#include "admin/cluster/group_copies.h"
+#include "common/base/name.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/names.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { ROUTE_POLLS = 60, ROUTE_POLL_US = 50 * 1000 };
+
+/* RocketMQ 4.9 tells only the configurations of all topics together. */
+static enum cli_exit config_in_table(struct cli *cli, const struct broker_data *group,
+                                     struct slice topic, struct body *body,
+                                     struct topic_config *config, bool *found)
+{
+    struct command request;
+    struct cli_reply reply = {0};
+    struct topic_table table;
+    command_init_request(&request, REQUEST_GET_ALL_TOPIC_CONFIG, 1);
+    enum cli_exit code = ask_leader(cli, group, &request, &reply);
+    if (code == CLI_OK && topic_table_decode(reply.command.body, body, &table) != STATUS_OK) {
+        code = cli_nonsense(cli, group->name);
+    }
+    for (size_t i = 0; code == CLI_OK && !*found && i < table.count; i++) {
+        *found = slice_equals(table.topics[i].name, topic);
+        *config = *found ? table.topics[i] : *config;
+    }
+    cli_reply_close(&reply);
+    return code;
+}
+
+enum cli_exit topic_place_read(struct cli *cli, const char *topic, struct topic_place *place)
+{
+    const struct broker_data *broker = place->broker;
+    struct command request;
+    struct cli_reply reply = {0};
+    struct slice routed;
+    bool found = false;
+    body_close(&place->body);
+    *place = (struct topic_place){.broker = broker};
+    command_init_request(&request, REQUEST_GET_TOPIC_CONFIG, 1);
+    command_add(&request, "topic", slice_text(topic));
+    enum cli_exit code = call_leader(cli, broker, &request, &reply);
+    if (code == CLI_OK && reply.command.code == RESPONSE_REQUEST_CODE_NOT_SUPPORTED) {
+        code =
+            config_in_table(cli, broker, slice_text(topic), &place->body, &place->config, &found);
+    } else if (code == CLI_OK && reply.command.code == RESPONSE_SUCCESS) {
+        found = topic_config_decode(reply.command.body, &place->body, &place->config) == STATUS_OK;
+        place->drains = command_find(&reply.command, FIELD_ROUTED_QUEUES, &routed);
+        code = found ? CLI_OK : cli_nonsense(cli, broker->name);
+    } else if (code == CLI_OK && reply.command.code != RESPONSE_TOPIC_NOT_EXIST) {
+        code = cli_refused(cli, broker->name, &reply.command);
+    }
+    place->config.name = slice_text(topic);
+    place->state = code != CLI_OK ? PLACE_UNKNOWN : found ? PLACE_PRESENT : PLACE_ABSENT;
+    cli_reply_close(&reply);
+    return code;
+}
+
+enum cli_exit topic_places_open(struct cli *cli, const char *topic, const char *broker,
+                                struct topic_places *places)
+{
+    *places = (struct topic_places){.topic = topic};
+    if (!topic_name_valid(slice_text(topic))) {
+        return cli_fail(
+            cli, CLI_USAGE,
+            "\"%s\" is no valid topic name: it has 1 to %d characters of A-Z a-z 0-9 _ - %% |",
+            topic, TOPIC_NAME_MAX);
+    }
+    enum cli_exit code = brokers_find(cli, &places->brokers);
+    if (code != CLI_OK) {
+        return code;
+    }
+    places->count = places->brokers.info.broker_count;
+    places->places = mem_zalloc(places->count * sizeof *places->places);
+    for (size_t i = 0; i < places->count; i++) {
+        places->places[i].broker = &places->brokers.info.brokers[i];
+    }
+    return broker_check(cli, &places->brokers, broker);
+}
+
+void topic_places_close(struct topic_places *places)
+{
+    for (size_t i = 0; i < places->count; i++) {
+        body_close(&places->places[i].body);
+    }
+    free(places->places);
+    brokers_close(&places->brokers);
+}
+
+void topic_places_survey(struct cli *cli, struct topic_places *places)
+{
+    struct cli quiet = *cli;
+    quiet.err = NULL;
+    for (size_t i = 0; i < places->count; i++) {
+        if (places->places[i].state == PLACE_UNKNOWN) {
+            (void)topic_place_read(&quiet, places->topic, &places->places[i]);
+        }
+    }
+}
+
+struct topic_place *topic_places_find(const struct topic_places *places, const char *broker)
+{
+    for (size_t i = 0; i < places->count; i++) {
+        if (slice_equals_text(places->places[i].broker->name, broker)) {
+            return &places->places[i];
+        }
+    }
+    return NULL;
+}
+
+/* Its queues as a nameserver lists them; false if it does not. */
+static bool routed_at(struct cli *cli, const char *topic, const struct broker_data *broker,
+                      int32_t *perm)
+{
+    struct cli quiet = *cli;
+    struct route route;
+    bool found = false;
+    quiet.err = NULL;
+    bool known = route_find(&quiet, topic, &route) == CLI_OK;
+    for (size_t i = 0; known && !found && i < route.route.queue_count; i++) {
+        found = slice_equals(route.route.queues[i].broker, broker->name);
+        *perm = route.route.queues[i].perm;
+    }
+    route_close(&route);
+    return found;
+}
+
+/* A place that takes writes shows best what the topic is meant to be. */
+static int rank_of(const struct topic_place *place)
+{
+    if (place->state != PLACE_PRESENT || topic_place_closed(place)) {
+        return 0;
+    }
+    return place->config.write_queues > 0 && (place->config.perm & PERM_WRITE) != 0 ? 2 : 1;
+}
+
+enum cli_exit topic_places_model(struct cli *cli, const struct topic_places *places,
+                                 const struct topic_place **model)
+{
+    int32_t perm;
+    *model = NULL;
+    for (size_t i = 0; i < places->count; i++) {
+        if (rank_of(&places->places[i]) > (*model == NULL ? 0 : rank_of(*model))) {
+            *model = &places->places[i];
+        }
+    }
+    for (size_t i = 0; *model == NULL && i < places->count; i++) {
+        struct topic_place *place = &places->places[i];
+        if (place->state == PLACE_UNKNOWN && routed_at(cli, places->topic, place->broker, &perm)) {
+            enum cli_exit code = topic_place_read(cli, places->topic, place);
+            if (code != CLI_OK) {
+                return code;
+            }
+            *model = rank_of(place) > 0 ? place : NULL;
+        }
+    }
+    return CLI_OK;
+}
+
+struct slice topic_attribute(const struct topic_config *config, const char *name)
+{
+    for (size_t i = 0; i < config->attribute_count; i++) {
+        if (slice_equals_text(config->attributes[i].name, name)) {
+            return config->attributes[i].value;
+        }
+    }
+    return (struct slice){0};
+}
+
+bool topic_may_have_keys(const struct topic_config *config)
+{
+    struct slice type = topic_attribute(config, "message.type");
+    return config->order ||
+           !(slice_equals_text(type, "NORMAL") || slice_equals_text(type, "DELAY") ||
+             slice_equals_text(type, "TRANSACTION"));
+}
+
+enum cli_exit topic_write(struct cli *cli, const struct broker_data *broker,
+                          const struct topic_config *config, const char *changes)
+{
+    struct command request;
+    struct cli_reply reply = {0};
+    struct buf scratch = {0};
+    buf_reserve(&scratch, 128);
+    command_init_request(&request, REQUEST_UPDATE_AND_CREATE_TOPIC, 1);
+    command_add(&request, "topic", config->name);
+    command_add(&request, "defaultTopic", slice_text(TOPIC_DEFAULT));
+    command_add_i64(&request, "readQueueNums", config->read_queues, &scratch);
+    command_add_i64(&request, "writeQueueNums", config->write_queues, &scratch);
+    command_add_i64(&request, "perm", config->perm, &scratch);
+    command_add(&request, "topicFilterType",
+                slice_text(config->multi_tag ? "MULTI_TAG" : "SINGLE_TAG"));
+    command_add_i64(&request, "topicSysFlag", config->sys_flag, &scratch);
+    command_add(&request, "order", slice_text(config->order ? "true" : "false"));
+    if (changes != NULL) { // Those that it does not name stay by themselves.
+        command_add(&request, "attributes", slice_text(changes));
+    }
+    if (config->read_queues == 0 && config->write_queues == 0) {
+        command_add(&request, FIELD_CLOSE_TOPIC, slice_text("true"));
+    }
+    enum cli_exit code = ask_leader(cli, broker, &request, &reply);
+    cli_reply_close(&reply);
+    buf_close(&scratch);
+    return code;
+}
+
+enum cli_exit topic_copy(struct cli *cli, const struct topic_places *places,
+                         const struct broker_data *target, const struct topic_config *config,
+                         const char *changes)
+{
+    struct group_copies copies;
+    struct buf attributes = {0};
+    for (size_t i = 0; i < config->attribute_count; i++) {
+        buf_printf(&attributes, "%s+%.*s=%.*s", i == 0 ? "" : ",",
+                   SLICE_ARGS(config->attributes[i].name), SLICE_ARGS(config->attributes[i].value));
+    }
+    if (changes != NULL && changes[0] != 0) {
+        buf_printf(&attributes, "%s%s", attributes.size == 0 ? "" : ",", changes);
+    }
+    // Consumer groups first: a consumer that finds the topic would create its group with defaults.
+    enum cli_exit code = CLI_OK;
+    group_copies_init(&copies, places->topic);
+    for (size_t i = 0; code == CLI_OK && i < places->count; i++) {
+        const struct topic_place *place = &places->places[i];
+        if (place->state == PLACE_PRESENT && place->broker != target) {
+            code = group_copies_read(cli, &copies, place->broker);
+        }
+    }
+    code = code == CLI_OK ? group_copies_write_groups(cli, &copies, target) : code;
+    if (code == CLI_OK) {
+        code = topic_write(cli, target, config, attributes.size > 0 ? buf_text(&attributes) : NULL);
+    }
+    code = code == CLI_OK ? group_copies_write_modes(cli, &copies, target) : code;
+    group_copies_close(&copies);
+    buf_close(&attributes);
+    return code;
+}
+
+/* Apache's and released nameservers cannot drop one broker group from a route, and go on listing
+ * what it registered last. Clients ignore an entry without permissions. */
+static enum cli_exit bar_in_routes(struct cli *cli, const struct topic_place *place,
+                                   const char *topic)
+{
+    struct topic_config barred = place->config;
+    int32_t perm = 0;
+    barred.perm = 0;
+    enum cli_exit code = topic_write(cli, place->broker, &barred, NULL);
+    for (int i = 0; code == CLI_OK && i < ROUTE_POLLS &&
+                    routed_at(cli, topic, place->broker, &perm) && perm != 0;
+         i++) {
+        usleep(ROUTE_POLL_US);
+    }
+    return code;
+}
+
+enum cli_exit topic_delete_at(struct cli *cli, const struct topic_place *place)
+{
+    struct command request;
+    struct cli_reply reply = {0};
+    struct name topic;
+    bool fits = name_set(&topic, place->config.name);
+    ASSERT(fits && place->state == PLACE_PRESENT);
+    enum cli_exit code = bar_in_routes(cli, place, topic.text);
+    command_init_request(&request, REQUEST_DELETE_TOPIC_IN_BROKER, 1);
+    command_add(&request, "topic", place->config.name);
+    code = code == CLI_OK ? ask_leader(cli, place->broker, &request, &reply) : code;
+    cli_reply_close(&reply);
+    if (code == CLI_OK) {
+        command_init_request(&request, REQUEST_RAFTMQ_DELETE_ROUTE, 1);
+        command_add(&request, "topic", place->config.name);
+        command_add(&request, "brokerName", place->broker->name);
+        (void)call_all_nameservers(cli, &request);
+    }
+    return code;
+}

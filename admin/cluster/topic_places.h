@@ -1,0 +1,74 @@
+/* Where a topic is, and putting it on a broker group or taking it off one.
+ * Functions that return an enum cli_exit have reported any failure. */
+#ifndef ADMIN_CLUSTER_TOPIC_PLACES_H
+#define ADMIN_CLUSTER_TOPIC_PLACES_H
+
+#include "admin/cluster/brokers.h"
+#include "common/remoting/body_topic.h"
+
+enum place_state { PLACE_UNKNOWN, PLACE_ABSENT, PLACE_PRESENT };
+
+/* A topic in one broker group. */
+struct topic_place {
+    const struct broker_data *broker;
+    enum place_state state;
+    struct topic_config config; /* If present; borrows from body. */
+    bool drains;                /* The broker group keeps removed queues readable. */
+    struct body body;
+};
+
+/* Ask place->broker anew. The topic's name must outlive the place. */
+enum cli_exit topic_place_read(struct cli *cli, const char *topic, struct topic_place *place);
+
+/* It has no queues there, because it is being withdrawn. */
+static inline bool topic_place_closed(const struct topic_place *place)
+{
+    return place->state == PLACE_PRESENT && place->config.read_queues == 0 &&
+           place->config.write_queues == 0;
+}
+
+struct topic_places {
+    const char *topic;
+    struct brokers brokers;
+    size_t count;
+    struct topic_place *places; /* One for each broker group, by name. */
+};
+
+/* List the broker groups, none of them asked yet, and check `broker` (NULL: none is named). Always
+ * end with topic_places_close(). */
+enum cli_exit topic_places_open(struct cli *cli, const char *topic, const char *broker,
+                                struct topic_places *places);
+void topic_places_close(struct topic_places *places);
+/* Ask those that are unknown, without reporting: one that fails stays unknown. */
+void topic_places_survey(struct cli *cli, struct topic_places *places);
+/* NULL if there is no such broker group. */
+struct topic_place *topic_places_find(const struct topic_places *places, const char *broker);
+
+/* After a survey: the place whose configuration a further broker group gets, NULL if the topic is
+ * new. Fails if the route has the topic only on broker groups that did not respond. */
+enum cli_exit topic_places_model(struct cli *cli, const struct topic_places *places,
+                                 const struct topic_place **model);
+
+#define KEYS_MOVE                                                                                  \
+    "ordering keys of %s move to other queues, so a key's new messages can overtake its unread "   \
+    "ones"
+
+/* May producers choose this topic's queues by an ordering key? */
+bool topic_may_have_keys(const struct topic_config *config);
+/* Empty if it is not set. */
+struct slice topic_attribute(const struct topic_config *config, const char *name);
+
+/* Write all of `config` but its attributes, and make those `changes` (NULL: none) to them. */
+enum cli_exit topic_write(struct cli *cli, const struct broker_data *broker,
+                          const struct topic_config *config, const char *changes);
+
+/* Put the topic on a further broker group, with the attributes of `config` and then `changes`.
+ * Its consumer groups' settings and request modes come along from the other places. */
+enum cli_exit topic_copy(struct cli *cli, const struct topic_places *places,
+                         const struct broker_data *target, const struct topic_config *config,
+                         const char *changes);
+
+/* Delete the topic in one broker group and take that group out of its route. */
+enum cli_exit topic_delete_at(struct cli *cli, const struct topic_place *place);
+
+#endif
