@@ -1,6 +1,7 @@
 /* raftmq topic: create, list, describe, delete. */
 #include "admin/cluster/brokers.h"
 #include "admin/cluster/replica_status.h"
+#include "admin/cluster/topic_places.h"
 #include "admin/format/output.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/body_topic.h"
@@ -39,6 +40,16 @@ static const struct cli_flag create_flags[] = {
     {0},
 };
 
+struct delete_options {
+    const char *broker;
+};
+
+static const struct cli_flag delete_flags[] = {
+    {'b', "broker", CLI_TEXT, "BROKER", "only in this broker group",
+     offsetof(struct delete_options, broker), 0, 0},
+    {0},
+};
+
 struct list_options {
     bool all;
 };
@@ -59,50 +70,6 @@ static const struct column queue_columns[] = {{"BROKER", "broker"},     {"QUEUE"
 
 /* --- Create and change -------------------------------------------------------------------- */
 
-/* RocketMQ 4.9 tells only the configurations of all topics together. */
-static enum cli_exit config_in_table(struct cli *cli, const struct broker_data *group,
-                                     struct slice topic, struct body *body,
-                                     struct topic_config *config, bool *found)
-{
-    struct command request;
-    struct cli_reply reply = {0};
-    struct topic_table table;
-    command_init_request(&request, REQUEST_GET_ALL_TOPIC_CONFIG, 1);
-    enum cli_exit code = ask_leader(cli, group, &request, &reply);
-    if (code == CLI_OK && topic_table_decode(reply.command.body, body, &table) != STATUS_OK) {
-        code = cli_nonsense(cli, group->name);
-    }
-    for (size_t i = 0; code == CLI_OK && !*found && i < table.count; i++) {
-        *found = slice_equals(table.topics[i].name, topic);
-        *config = *found ? table.topics[i] : *config;
-    }
-    cli_reply_close(&reply);
-    return code;
-}
-
-/* Whether a group has the topic, and how: *config, which borrows from body, stays if it has not. */
-static enum cli_exit config_find(struct cli *cli, const struct broker_data *group,
-                                 struct slice topic, struct body *body, struct topic_config *config,
-                                 bool *found)
-{
-    struct command request;
-    struct cli_reply reply = {0};
-    *found = false;
-    command_init_request(&request, REQUEST_GET_TOPIC_CONFIG, 1);
-    command_add(&request, "topic", topic);
-    enum cli_exit code = call_leader(cli, group, &request, &reply);
-    if (code == CLI_OK && reply.command.code == RESPONSE_REQUEST_CODE_NOT_SUPPORTED) {
-        code = config_in_table(cli, group, topic, body, config, found);
-    } else if (code == CLI_OK && reply.command.code == RESPONSE_SUCCESS) {
-        *found = topic_config_decode(reply.command.body, body, config) == STATUS_OK;
-        code = *found ? CLI_OK : cli_nonsense(cli, group->name);
-    } else if (code == CLI_OK && reply.command.code != RESPONSE_TOPIC_NOT_EXIST) {
-        code = cli_refused(cli, group->name, &reply.command);
-    }
-    cli_reply_close(&reply);
-    return code;
-}
-
 static void config_change(struct topic_config *config, const struct create_options *options)
 {
     if (options->queues != NOT_GIVEN) {
@@ -115,46 +82,28 @@ static void config_change(struct topic_config *config, const struct create_optio
     config->order = (config->order || options->order) && !options->no_order;
 }
 
-static enum cli_exit config_put(struct cli *cli, const struct broker_data *group,
-                                const struct topic_config *config, const char *attributes)
-{
-    struct command request;
-    struct cli_reply reply = {0};
-    struct buf scratch = {0};
-    buf_reserve(&scratch, 128);
-    command_init_request(&request, REQUEST_UPDATE_AND_CREATE_TOPIC, 1);
-    command_add(&request, "topic", config->name);
-    command_add(&request, "defaultTopic", slice_text(TOPIC_DEFAULT));
-    command_add_i64(&request, "readQueueNums", config->read_queues, &scratch);
-    command_add_i64(&request, "writeQueueNums", config->write_queues, &scratch);
-    command_add_i64(&request, "perm", config->perm, &scratch);
-    command_add(&request, "topicFilterType",
-                slice_text(config->multi_tag ? "MULTI_TAG" : "SINGLE_TAG"));
-    command_add_i64(&request, "topicSysFlag", config->sys_flag, &scratch);
-    command_add(&request, "order", slice_text(config->order ? "true" : "false"));
-    if (attributes != NULL) { // Those that it does not name stay by themselves.
-        command_add(&request, "attributes", slice_text(attributes));
-    }
-    enum cli_exit code = ask_leader(cli, group, &request, &reply);
-    cli_reply_close(&reply);
-    buf_close(&scratch);
-    return code;
-}
-
-/* Their messages are not lost, but consumers do not see them any more. */
-static void tell_hidden_queues(struct cli *cli, const struct broker_data *group, const char *topic,
-                               int32_t before, int32_t now)
+/* A broker group of an earlier release hides their messages from consumers. */
+static void tell_removed_queues(struct cli *cli, const struct topic_place *place, int32_t now)
 {
     char queues[64];
+    struct slice broker = place->broker->name;
+    struct slice topic = place->config.name;
+    int32_t before = place->config.read_queues;
     if (before - now == 1) {
         snprintf(queues, sizeof queues, "queue %d", now);
     } else {
         snprintf(queues, sizeof queues, "queues %d to %d", now, before - 1);
     }
-    fprintf(cli->err,
-            "raftmq: %.*s: %s of %s can no longer be read; if there are unread messages, "
-            "`raftmq topic create %s -b %.*s -q %d` shows them again\n",
-            SLICE_ARGS(group->name), queues, topic, topic, SLICE_ARGS(group->name), before);
+    if (place->drains) {
+        cli_fail(cli, CLI_OK, "%.*s: %s of %.*s will stay readable until drained",
+                 SLICE_ARGS(broker), queues, SLICE_ARGS(topic));
+    } else {
+        cli_fail(cli, CLI_OK,
+                 "%.*s: %s of %.*s can no longer be read; if there are unread messages, "
+                 "`raftmq topic create %.*s -b %.*s -q %d` shows them again",
+                 SLICE_ARGS(broker), queues, SLICE_ARGS(topic), SLICE_ARGS(topic),
+                 SLICE_ARGS(broker), before);
+    }
 }
 
 /* Tell of each group of which nothing is up, and what is to be done there later. */
@@ -176,61 +125,115 @@ static enum cli_exit tell_missing(struct cli *cli, const struct brokers *brokers
     return code;
 }
 
-/* Create the topic at one group, or change there what the options name. */
-static enum cli_exit create_at(struct cli *cli, const struct broker_data *group, const char *topic,
+/* `model` is the topic as it is elsewhere; NULL if it is new. */
+static enum cli_exit create_at(struct cli *cli, const struct topic_places *places,
+                               const struct topic_place *place, const struct topic_place *model,
                                const struct create_options *options)
 {
-    struct body body = {0};
     struct topic_config config = {
+        .name = slice_text(places->topic),
         .read_queues = QUEUES_DEFAULT,
         .write_queues = QUEUES_DEFAULT,
         .perm = PERM_READ | PERM_WRITE,
     };
-    bool exists;
-    enum cli_exit code = config_find(cli, group, slice_text(topic), &body, &config, &exists);
-    if (code == CLI_OK) {
-        int32_t before = exists ? config.read_queues : 0;
-        config_change(&config, options);
-        config.name = slice_text(topic);
-        code = config_put(cli, group, &config, options->attributes);
-        if (code == CLI_OK && config.read_queues < before) {
-            tell_hidden_queues(cli, group, topic, before, config.read_queues);
-        }
+    bool exists = place->state == PLACE_PRESENT && !topic_place_closed(place);
+    if (exists || model != NULL) {
+        config = exists ? place->config : model->config;
     }
-    body_close(&body);
+    config_change(&config, options);
+    if (!exists && model != NULL) {
+        return topic_copy(cli, places, place->broker, &config, options->attributes);
+    }
+    enum cli_exit code = topic_write(cli, place->broker, &config, options->attributes);
+    if (code == CLI_OK && exists && config.read_queues < place->config.read_queues) {
+        tell_removed_queues(cli, place, config.read_queues);
+    }
     return code;
+}
+
+/* Without --broker, a topic that exists stays where it is. */
+static bool is_written(const struct topic_place *place, const struct topic_place *model,
+                       const struct create_options *options)
+{
+    if (options->broker != NULL || model == NULL) {
+        return broker_chosen(place->broker, options->broker);
+    }
+    return place->state != PLACE_ABSENT && !topic_place_closed(place);
+}
+
+static void tell_effects(struct cli *cli, const struct topic_places *places,
+                         const struct topic_place *model, const struct create_options *options)
+{
+    bool moves = false;
+    size_t others = 0;
+    for (size_t i = 0; i < places->count; i++) {
+        const struct topic_place *place = &places->places[i];
+        bool joins = place->state == PLACE_ABSENT || topic_place_closed(place);
+        bool resized = place->state == PLACE_PRESENT && options->queues != NOT_GIVEN &&
+                       options->queues != place->config.write_queues;
+        moves |= is_written(place, model, options) && (joins || resized);
+        others += options->broker == NULL && joins;
+    }
+    if (moves && topic_may_have_keys(&model->config)) {
+        cli_fail(cli, CLI_OK, KEYS_MOVE, places->topic);
+    }
+    if (others > 0) {
+        cli_fail(cli, CLI_OK, "%s stays on %zu of %zu broker groups%s", places->topic,
+                 places->count - others, places->count,
+                 cli_hint(cli, "; `raftmq topic expand` puts it on more"));
+    }
+}
+
+static enum cli_exit create_in(struct cli *cli, struct topic_places *places,
+                               const struct create_options *options)
+{
+    struct topic_place *named =
+        options->broker == NULL ? NULL : topic_places_find(places, options->broker);
+    enum cli_exit worst = named == NULL ? CLI_OK : topic_place_read(cli, places->topic, named);
+    const struct topic_place *model = named;
+    if (worst == CLI_OK &&
+        (named == NULL || named->state == PLACE_ABSENT || topic_place_closed(named))) {
+        topic_places_survey(cli, places);
+        worst = topic_places_model(cli, places, &model);
+    }
+    if (worst != CLI_OK) {
+        return worst;
+    }
+    if (model != NULL) {
+        tell_effects(cli, places, model, options);
+    }
+    for (size_t i = 0; i < places->count; i++) {
+        struct topic_place *place = &places->places[i];
+        enum cli_exit code = CLI_OK;
+        if (is_written(place, model, options) && place->state == PLACE_UNKNOWN) {
+            code = topic_place_read(cli, places->topic, place); // This time it says why not.
+        }
+        if (code == CLI_OK && is_written(place, model, options)) {
+            code = create_at(cli, places, place, model, options);
+        }
+        worst = code != CLI_OK ? code : worst;
+    }
+    if (named == NULL) {
+        enum cli_exit missing = tell_missing(
+            cli, &places->brokers,
+            model == NULL ? "create the topic again with -b when the group is back"
+                          : "if it has the topic, repeat the command when the group is back");
+        worst = missing != CLI_OK ? missing : worst;
+    }
+    return worst;
 }
 
 static enum cli_exit run_create(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct create_options *options = opaque;
-    if (!topic_name_valid(slice_text(arguments[0]))) {
-        return cli_fail(
-            cli, CLI_USAGE,
-            "\"%s\" is no valid topic name: it has 1 to %d characters of A-Z a-z 0-9 _ - "
-            "%% |",
-            arguments[0], TOPIC_NAME_MAX);
-    }
     if (options->order && options->no_order) {
         return cli_fail(cli, CLI_USAGE, "only one of --order and --no-order can be");
     }
-    struct brokers brokers;
-    enum cli_exit worst = brokers_find(cli, &brokers);
-    size_t count = worst == CLI_OK ? brokers.info.broker_count : 0;
-    worst = worst == CLI_OK ? broker_check(cli, &brokers, options->broker) : worst;
-    for (size_t i = 0; i < count; i++) {
-        if (broker_chosen(&brokers.info.brokers[i], options->broker)) {
-            enum cli_exit code = create_at(cli, &brokers.info.brokers[i], arguments[0], options);
-            worst = code != CLI_OK ? code : worst;
-        }
-    }
-    if (count > 0 && options->broker == NULL) {
-        enum cli_exit missing =
-            tell_missing(cli, &brokers, "create the topic again when the group is back");
-        worst = missing != CLI_OK ? missing : worst;
-    }
-    brokers_close(&brokers);
-    return worst;
+    struct topic_places places;
+    enum cli_exit code = topic_places_open(cli, arguments[0], options->broker, &places);
+    code = code == CLI_OK ? create_in(cli, &places, options) : code;
+    topic_places_close(&places);
+    return code;
 }
 
 /* --- Delete, list, describe --------------------------------------------------------------- */
@@ -249,9 +252,29 @@ static enum cli_exit call_leaders(struct cli *cli, const struct brokers *brokers
     return worst;
 }
 
-static enum cli_exit run_delete(struct cli *cli, const void *options, char **arguments)
+static enum cli_exit delete_at(struct cli *cli, const char *topic, const char *broker)
 {
-    (void)options;
+    struct topic_places places;
+    enum cli_exit code = topic_places_open(cli, topic, broker, &places);
+    struct topic_place *place = topic_places_find(&places, broker);
+    code = code == CLI_OK ? topic_place_read(cli, topic, place) : code;
+    if (code == CLI_OK && place->state == PLACE_ABSENT) {
+        code = cli_fail(cli, CLI_NOT_FOUND, "%s has no topic %s", broker, topic);
+    }
+    if (code == CLI_OK && place->config.write_queues > 0 && topic_may_have_keys(&place->config)) {
+        cli_fail(cli, CLI_OK, KEYS_MOVE, topic);
+    }
+    code = code == CLI_OK ? topic_delete_at(cli, place) : code;
+    topic_places_close(&places);
+    return code;
+}
+
+static enum cli_exit run_delete(struct cli *cli, const void *opaque, char **arguments)
+{
+    const struct delete_options *options = opaque;
+    if (options->broker != NULL) {
+        return delete_at(cli, arguments[0], options->broker);
+    }
     struct brokers brokers;
     struct route route;
     enum cli_exit code = route_find(cli, arguments[0], &route);
@@ -361,6 +384,21 @@ static enum cli_exit describe_group(struct cli *cli, const char *topic,
     return code;
 }
 
+/* Has `topic delete --broker` left this entry in a nameserver that cannot drop it? */
+static bool is_leftover(struct cli *cli, const char *topic, const struct route *route,
+                        const struct broker_data *group)
+{
+    struct topic_place place = {.broker = group};
+    for (size_t i = 0; i < route->route.queue_count; i++) {
+        const struct queue_data *queues = &route->route.queues[i];
+        if (queues->perm == 0 && slice_equals(queues->broker, group->name)) {
+            (void)topic_place_read(cli, topic, &place);
+        }
+    }
+    body_close(&place.body);
+    return place.state == PLACE_ABSENT;
+}
+
 static enum cli_exit run_describe(struct cli *cli, const void *options, char **arguments)
 {
     (void)options;
@@ -368,7 +406,9 @@ static enum cli_exit run_describe(struct cli *cli, const void *options, char **a
     enum cli_exit code = route_find(cli, arguments[0], &route);
     json_t *rows = json_array();
     for (size_t i = 0; code == CLI_OK && i < route.route.broker_count; i++) {
-        code = describe_group(cli, arguments[0], &route.route.brokers[i], rows);
+        if (!is_leftover(cli, arguments[0], &route, &route.route.brokers[i])) {
+            code = describe_group(cli, arguments[0], &route.route.brokers[i], rows);
+        }
     }
     route_close(&route);
     if (code != CLI_OK) {
@@ -386,9 +426,11 @@ const struct cli_command topic_commands[] = {
         .verb = "create",
         .arguments = "TOPIC",
         .summary = "Create or update a topic",
-        .notes = "For an existing topic, only the given options change. Reducing the queue count\n"
-                 "makes the highest-numbered queues unreadable, even if they hold unread\n"
-                 "messages; restoring the count brings them back.\n",
+        .notes =
+            "A new topic is created on every broker group. An existing topic stays where it is,\n"
+            "and only the given options change. --broker puts it on a further broker group, with\n"
+            "its settings and those of its consumer groups. Removed queues stay readable until\n"
+            "they are drained.\n",
         .flags = create_flags,
         .defaults = &create_defaults,
         .options_size = sizeof create_defaults,
@@ -419,6 +461,10 @@ const struct cli_command topic_commands[] = {
         .verb = "delete",
         .arguments = "TOPIC",
         .summary = "Delete a topic with all its messages",
+        .notes =
+            "`raftmq topic withdraw` takes a topic off a broker group without losing messages.\n",
+        .flags = delete_flags,
+        .options_size = sizeof(struct delete_options),
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_delete,

@@ -71,7 +71,9 @@ static void of_a_topic_that_exists_only_what_is_given_is_changed(void **state)
         snprintf(line, sizeof line, "topic create orders %s -n @", cases[i / 2].flags);
         assert_int_equal(run(line), CLI_OK);
         assert_topic(cases[i / 2].said);
-        assert_string_equal(errors, "");
+        bool resized = strcmp(cases[i / 2].flags, "-q 16") == 0;
+        assert_true(resized ? strstr(errors, "ordering keys of orders move") != NULL
+                            : errors[0] == 0);
     }
 }
 
