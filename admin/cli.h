@@ -105,6 +105,7 @@ static inline const char *cli_hint(const struct cli *cli, const char *hint)
 /* The command tables; each has one noun and is ended by a row without a verb. */
 extern const struct cli_command cluster_commands[];
 extern const struct cli_command topic_commands[];
+extern const struct cli_command topic_place_commands[];
 extern const struct cli_command group_commands[];
 extern const struct cli_command leader_commands[];
 extern const struct cli_command node_commands[];
