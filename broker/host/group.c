@@ -210,6 +210,20 @@ static void on_transferred(void *context, enum status status)
     }
 }
 
+/* By the log's membership: `raftmq node add` changes no configuration file. */
+static bool has_other_voter(struct group_host *host)
+{
+    struct replica_view view;
+    replica_host_view(host->replica, &view);
+    for (size_t i = 0; i < view.member_count; i++) {
+        if (view.members[i].role == REPLICA_MEMBER_VOTER &&
+            view.members[i].id != host->settings->node_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_stop(uv_async_t *async)
 {
     struct group_host *host = async->data;
@@ -219,7 +233,7 @@ static void on_stop(uv_async_t *async)
     }
     stopping_move(&host->stopping, TRANSFERRING);
     host->stop_deadline_ms = clock_monotonic_ms(clock_system()) + TRANSFER_WAIT_MS;
-    bool hand_over = broker_leads(&host->broker) && host->group->member_count > 1;
+    bool hand_over = broker_leads(&host->broker) && has_other_voter(host);
     log_info(&host->log, "stopping", "hand_over=%s", hand_over ? "true" : "false");
     if (hand_over) {
         group_transfer(host, 0, on_transferred, host);

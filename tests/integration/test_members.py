@@ -44,6 +44,18 @@ class Members(unittest.TestCase):
                 wait_for("more load", lambda: len(load.sent) > before + 100)
             self.check_load(cluster, load)
 
+    def test_a_single_node_that_was_grown_hands_over_when_it_stops(self):
+        with Cluster(nodes=1, groups=1) as cluster:
+            cluster.wait_ready()
+            for _ in range(2):
+                node = cluster.add_node()
+                wait_for("it to be heard of", lambda node=node: cluster.status(node, "broker-a"))
+                cluster.cli_when_well("node", "add", str(node))
+            self.assertEqual(cluster.wait_leader("broker-a"), 1)
+            self.assertEqual(cluster.stop(1), 0)
+            self.assertIn("hand_over=true", cluster.log(1))
+            cluster.wait_leader("broker-a", other_than=1)
+
     def test_who_waits_to_be_added_is_not_told_that_it_was_removed(self):
         with Cluster(groups=1) as cluster:
             cluster.wait_ready()
