@@ -500,6 +500,21 @@ enum status config_load_environment(struct config *config, char *const *environm
     return status;
 }
 
+enum status config_fall_back(struct config *config, const char *name, char *const *environment,
+                             const char *variable)
+{
+    size_t size = strlen(variable);
+    for (; !config_is_set(config, name) && *environment != NULL; environment++) {
+        if (strncmp(*environment, variable, size) == 0 && (*environment)[size] == '=') {
+            struct slice value = config_trim(slice_text(*environment + size + 1));
+            return value.size == 0
+                       ? STATUS_OK
+                       : assign(config, variable, &config->keys[index_of(config, name)], value);
+        }
+    }
+    return STATUS_OK;
+}
+
 void config_reload(struct config *config, const struct config *fresh, const char *reloadable)
 {
     ASSERT(config->keys == fresh->keys);

@@ -65,6 +65,11 @@ WARN_UNUSED enum status config_set(struct config *config, const char *assignment
  * Errors: STATUS_INVALID_ARGUMENT  logged. */
 WARN_UNUSED enum status config_load_environment(struct config *config, char *const *environment);
 
+/* Set a key that no source has set from a variable of another name, if that is not empty.
+ * Errors: STATUS_INVALID_ARGUMENT  logged. */
+WARN_UNUSED enum status config_fall_back(struct config *config, const char *name,
+                                         char *const *environment, const char *variable);
+
 /* Set a key to a value computed from the key `source`, whose origin it takes.
  * Errors: STATUS_INVALID_ARGUMENT  logged. */
 WARN_UNUSED enum status config_derive(struct config *config, const char *name, const char *value,

@@ -30,6 +30,8 @@ struct admit {
     size_t exchange_count;
     unsigned rounds;
     unsigned complained;
+    uint64_t rejecter; /* A member whose last response showed that our configurations differ. */
+    enum hello_answer rejection;
     uint64_t others_told_ms; /* When a line last said that members differ; 0: never. */
 };
 
@@ -150,6 +152,42 @@ static void answer(struct exchange *exchange, const struct hello *hello)
 
 /* ---- Both ---- */
 
+static void tell_rejection(const struct admit *admit)
+{
+    const struct replica_admit_options *options = admit->options;
+    const char *key = "members";
+    const char *origin = options->members_origin;
+    if (admit->rejection == HELLO_OTHER_CLUSTER) {
+        key = "brokerClusterName";
+        origin = options->cluster_origin;
+    } else if (admit->rejection == HELLO_OTHER_GROUP) {
+        key = "brokerName or `groups`";
+        origin = options->group_origin;
+    }
+    log_error(options->log, "another member rejects this node",
+              "member=%" PRIu64 " cluster=%.*s group=%.*s: %s; give all members the same %s, "
+              "which this node takes from %s",
+              admit->rejecter, SLICE_ARGS(options->cluster), SLICE_ARGS(options->group),
+              hello_answer_text(admit->rejection), key, origin != NULL ? origin : "its settings");
+}
+
+/* Said at once for the first such member, and then whenever the wait is reported. */
+static void note_rejection(struct admit *admit, uint64_t member, enum hello_answer answer)
+{
+    bool differs = answer == HELLO_OTHER_CLUSTER || answer == HELLO_OTHER_GROUP ||
+                   answer == HELLO_OTHER_RECEIVER || answer == HELLO_OTHER_MEMBERS;
+    if (differs && (admit->rejecter == 0 || admit->rejecter == member)) {
+        bool first = admit->rejecter == 0;
+        admit->rejecter = member;
+        admit->rejection = answer;
+        if (first) {
+            tell_rejection(admit);
+        }
+    } else if (admit->rejecter == member) {
+        admit->rejecter = 0;
+    }
+}
+
 static void take(struct exchange *exchange)
 {
     struct slice bytes = slice_of(exchange->in, exchange->in_size);
@@ -166,6 +204,7 @@ static void take(struct exchange *exchange)
         struct probe probe;
         status = probe_decode(bytes, &probe);
         if (status == STATUS_OK) {
+            note_rejection(exchange->admit, exchange->asked, probe.answer);
             admission_answer(exchange->admit->admission, exchange->asked, &probe);
             admission_decide(exchange->admit->admission, &exchange->admit->decision);
             finish(exchange);
@@ -271,7 +310,9 @@ static void complain(struct admit *admit)
     if (++admit->complained % COMPLAIN_ROUNDS != 0) {
         return;
     }
-    if (admit->options->set_aside) {
+    if (admit->rejecter != 0) {
+        tell_rejection(admit);
+    } else if (admit->options->set_aside) {
         log_warn(admit->options->log, "waiting for the other members before a resync",
                  "member=%" PRIu64
                  " has not responded; if no member has intact data, keep damaged/ "

@@ -15,6 +15,10 @@ struct replica_admit_options {
     struct node_tls *tls; /* NULL: there is no cluster key. */
     struct slice cluster;
     struct slice group;
+    /* Where these two and the members are configured, for the log. May be NULL. */
+    const char *cluster_origin;
+    const char *group_origin;
+    const char *members_origin;
     uint64_t id;
     const struct replica_member *members; /* With ourselves. */
     size_t member_count;

@@ -68,6 +68,33 @@ class Files(unittest.TestCase):
                 self.assertIn(cause, done.stderr)
                 self.assertFalse((self.directory / "data").exists())
 
+    def test_namesrv_addr_is_read_unless_a_setting_names_nameservers(self):
+        for text, variables, expected in [
+            ("", {"NAMESRV_ADDR": "ns1:9876;ns2:9876"}, "ns1:9876;ns2:9876"),
+            ("", {"NAMESRV_ADDR": ""}, "127.0.0.1:9876"),
+            ("namesrvAddr=file:1\n", {"NAMESRV_ADDR": "ns1:9876"}, "file:1"),
+            ("", {"RAFTMQ_NAMESRV_ADDR": "ours:1", "NAMESRV_ADDR": "ns1:9876"}, "ours:1"),
+        ]:
+            done = self.read(text, "--print-config", **variables)
+            self.assertEqual(settings_of(done.stdout)["namesrvAddr"], expected)
+        done = self.read("", "--check-config", NAMESRV_ADDR="ns1")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("NAMESRV_ADDR", done.stderr)
+
+    def test_a_loopback_broker_ip_says_how_to_bind_other_interfaces(self):
+        for address in ("127.0.0.1", "localhost", "::1"):
+            said = self.read(f"\nbrokerIP1={address}\n", "--check-config").stderr
+            self.assertRegex(said, r"b.conf:2.*bindAddress=0\.0\.0\.0")
+        for text in ("brokerIP1=10.0.0.1\n", "brokerIP1=127.0.0.1\nbindAddress=0.0.0.0\n"):
+            self.assertNotIn("loopback", self.read(text, "--check-config").stderr)
+
+    def test_a_broker_name_that_differs_from_the_dledger_group_is_pointed_out(self):
+        text = f"dLegerGroup=RaftNode00\nbrokerName=%s\ndLegerSelfId=n0\n{PEERS}"
+        done = self.read(text % "RaftNode01", "--check-config")
+        self.assertEqual(done.returncode, 0)
+        self.assertRegex(done.stderr, "b.conf:2.*brokerName=RaftNode00")
+        self.assertEqual(self.read(text % "RaftNode00", "--check-config").stderr, "")
+
     def test_tuning_keys_typos_and_comments_are_told_apart(self):
         done = self.read("flushDiskType=ASYNC_FLUSH\nhaListenPort=1\nbrokerNmae=x\n"
                          "storePathRootDir=d # data\n", "--check-config")
@@ -121,11 +148,13 @@ class FileCluster(Cluster):
 
 
 class DledgerCluster(Cluster):
+    names = "brokerClusterName = RaftCluster\nbrokerName=RaftNode00\n"
+
     def node_arguments(self, node):
         peers = ";".join(f"n{n - 1}-127.0.0.1:{port + 1}" for n, port in self.node_ports.items())
         path = Path(self.directory, f"broker-n{node - 1}.conf")
         path.write_text(
-            f"brokerClusterName = RaftCluster\nbrokerName=RaftNode00\n"
+            f"{self.names.format(node - 1)}"
             f"listenPort={self.node_ports[node]}\n"
             f"namesrvAddr=localhost:{self.nameserver_ports[0]}\n"
             f"storePathRootDir={self.directory}/rmqstore/node0{node}\nenableDLegerCommitLog=true\n"
@@ -155,6 +184,19 @@ class Running(unittest.TestCase):
             cluster.start(1)
             cluster.wait_ready()
             self.assertNotIn("ignored", cluster.log(1))
+
+    def test_dledger_files_with_different_names_say_which_line_to_change(self):
+        for names, key, line in [
+            ("brokerClusterName=C\nbrokerName=RaftNode0{}\n", "brokerName", 2),
+            ("brokerClusterName=C{}\nbrokerName=RaftNode00\n", "brokerClusterName", 1),
+        ]:
+            cluster = DledgerCluster(groups=["RaftNode00"])
+            cluster.names = names
+            with cluster:
+                for node in cluster.nodes:
+                    advice = rf"rejects this node.*same {key}.*broker-n{node - 1}\.conf:{line}"
+                    wait_for(advice, lambda cluster=cluster, node=node, advice=advice:
+                             re.search(advice, cluster.log(node)))
 
     def test_large_messages_wait_for_the_feature_level(self):
         settings = {"maxMessageSize": "8MiB", "featureLevelMax": 1}

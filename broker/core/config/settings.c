@@ -51,7 +51,7 @@ static const struct config_key keys[] = {
     {"brokerPermission", CONFIG_INTEGER, "6", 0, 7,
      "What clients may do on this node: 6 send and consume, 4 only consume, 2 only send."},
     {"namesrvAddr", CONFIG_TEXT, "127.0.0.1:9876", 0, 0,
-     "Nameservers as HOST:PORT, separated by semicolons."},
+     "Nameservers as HOST:PORT, separated by semicolons. If unset, $NAMESRV_ADDR is read."},
     {"storePathRootDir", CONFIG_TEXT, "/var/lib/raftmq", 0, 0, "Data directory of this node."},
     {"maxMessageSize", CONFIG_BYTES, LIMITS_PICK("4194304", "8192"), 1024, MESSAGE_BODY_MAX,
      "Largest message body. More than 4 MiB needs feature level 2."},
@@ -367,6 +367,10 @@ enum status settings_read(struct settings *settings, const struct settings_sourc
     }
     for (size_t i = 0; status == STATUS_OK && i < sources->override_count; i++) {
         status = config_set(settings->config, sources->overrides[i]);
+    }
+    if (status == STATUS_OK && sources->environment != NULL) {
+        status =
+            config_fall_back(settings->config, "namesrvAddr", sources->environment, "NAMESRV_ADDR");
     }
     if (status == STATUS_OK) {
         status = tls_keys_load_file(settings->config);

@@ -138,8 +138,9 @@ static enum status reject_mode(const struct config *config, const char *key)
 }
 
 /* Apply listenPort, brokerIP1 and bindAddress to *client, which holds the default host. */
-static enum status translate_client(struct config *config, struct host *client)
+static enum status translate_client(const struct translation *t, struct host *client)
 {
+    struct config *config = t->config;
     int64_t port;
     if (!decimal_parse(slice_text(config_text(config, "listenPort")), &port) || port < 1 ||
         port >= UINT16_MAX) {
@@ -155,6 +156,12 @@ static enum status translate_client(struct config *config, struct host *client)
         return derive_unless_set(config, "listenAddress", config_text(config, "bindAddress"),
                                  "bindAddress");
     }
+    if (has(config, "brokerIP1") && host_is_loopback(*client) && !has(config, "listenAddress")) {
+        log_warn(t->log, "clients can connect only through loopback",
+                 "at=%s: to accept other connections, such as a container's published port, add "
+                 "bindAddress=0.0.0.0",
+                 config_origin(config, "brokerIP1"));
+    }
     // RocketMQ listens everywhere, and brokerIP1 is often a NAT address that no interface has.
     return host_is_loopback(*client)
                ? STATUS_OK
@@ -165,7 +172,7 @@ static enum status translate_single(const struct translation *t)
 {
     struct host client = {.address = 0x7F000001};
     const char *source = has(t->config, "brokerIP1") ? "brokerIP1" : "listenPort";
-    enum status status = translate_client(t->config, &client);
+    enum status status = translate_client(t, &client);
     if (status != STATUS_OK || !has(t->config, source)) {
         return status;
     }
@@ -222,8 +229,21 @@ static const struct peer *find_self(const struct config *config, const struct pe
     return NULL;
 }
 
-static enum status translate_dledger(struct config *config)
+/* DLedger replicates by dLegerGroup and lets each peer register under a name of its own. */
+static void check_shared_name(const struct translation *t)
 {
+    const char *name = config_text(t->config, "groups");
+    const char *group = config_text(t->config, "dLegerGroup");
+    if (has(t->config, "dLegerGroup") && strcmp(name, group) != 0 && !has_data(t)) {
+        log_warn(t->log, "all dLegerPeers need the same broker name",
+                 "at=%s name=%s: if the other files have other names, write brokerName=%s in all",
+                 config_origin(t->config, "groups"), name, group);
+    }
+}
+
+static enum status translate_dledger(const struct translation *t)
+{
+    struct config *config = t->config;
     struct peer peers[MEMBERS_MAX];
     size_t count = parse_peers(slice_text(config_text(config, "dLegerPeers")), peers);
     if (count == 0) {
@@ -241,7 +261,7 @@ static enum status translate_dledger(struct config *config)
     char text[HOST_TEXT_SIZE];
     struct buf nodes = {0};
     struct host client = self->host;
-    enum status status = translate_client(config, &client);
+    enum status status = translate_client(t, &client);
     for (size_t i = 0; i < count; i++) {
         // The file does not give the other nodes' client addresses; their hellos do.
         buf_printf(&nodes, "%s%" PRId64 "@%s/", i == 0 ? "" : ";", peers[i].id,
@@ -297,7 +317,8 @@ enum status settings_translate_rocketmq(struct settings *settings, bool (*exists
     }
     if (uses_dledger(&t)) {
         settings->style = SETTINGS_DLEDGER;
-        return translate_dledger(t.config);
+        check_shared_name(&t);
+        return translate_dledger(&t);
     }
     const char *mode = unsupported_mode(t.config);
     if (mode != NULL && !has_data(&t)) {

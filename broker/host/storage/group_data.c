@@ -3,6 +3,7 @@
 #include "broker/host/storage/group_data_internal.h"
 #include "broker/host/storage/store_image.h"
 #include "broker/host/storage/tree.h"
+#include "common/base/config.h"
 #include "common/base/random.h"
 #include "raft-glue/net/replica_admit.h"
 #include "raft-glue/replica_repair.h"
@@ -238,6 +239,9 @@ static enum status admit(struct group_data *data, const struct directory *direct
         .log = data->log,
         .cluster = name_slice(&data->settings->cluster),
         .group = name_slice(&data->group->name),
+        .cluster_origin = config_origin(data->settings->config, "brokerClusterName"),
+        .group_origin = config_origin(data->settings->config, "groups"),
+        .members_origin = config_origin(data->settings->config, "nodes"),
         .id = data->settings->node_id,
         .members = members,
         .member_count = list_members(data, members),
