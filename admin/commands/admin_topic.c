@@ -217,7 +217,7 @@ static enum cli_exit create_in(struct cli *cli, struct topic_places *places,
         enum cli_exit missing = tell_missing(
             cli, &places->brokers,
             model == NULL ? "create the topic again with -b when the group is back"
-                          : "if it has the topic, repeat the command when the group is back");
+                          : "if it has the topic, create the topic again when the group is back");
         worst = missing != CLI_OK ? missing : worst;
     }
     return worst;

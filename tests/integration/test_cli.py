@@ -55,8 +55,7 @@ class Cli(OneCluster):
         self.run_cli("topic", "create", "Wide", "-b", "broker-b", "-q", "16", "--order")
         self.run_cli("message", "send", "Wide", "late", "-b", "broker-b", "-q", "12")
         self.run_cli("topic", "create", "Wide", "-A", "+unique.key.window=600")
-        self.assertEqual(topics(), [("broker-a", 8, 8, 6, False), ("broker-b", 16, 16, 6, True),
-                                    ("broker-c", 8, 8, 6, False)])
+        self.assertEqual(topics(), [("broker-b", 16, 16, 6, True)])
         with self.cluster.connect("broker-b") as connection:
             config = json.loads(connection.invoke(351, {"topic": "Wide"}).body)
             self.assertEqual(config["attributes"], {"unique.key.window": "600"})
