@@ -305,7 +305,7 @@ void topic_delete_begin(struct machine *machine, struct topic *topic);
 void topic_delete_end(struct machine *machine, struct topic *topic);
 struct topic *topic_find(const struct machine *machine, struct slice name);
 /* Borrows from the topic. */
-struct topic_spec topic_spec_of(const struct topic *topic);
+struct topic_spec topic_current_spec(const struct topic *topic);
 /* The caller calls transactions_topic_created() next. */
 struct topic *topic_create(struct machine *machine, const struct topic_spec *config);
 /* NULL if there is none. */

@@ -42,7 +42,7 @@ struct item *machine_item_next(const struct machine *machine, enum item_class cl
 
 static void put_topic(const struct topic *topic, struct buf *out)
 {
-    const struct topic_row row = {.config = topic_spec_of(topic)};
+    const struct topic_row row = {.config = topic_current_spec(topic)};
     topic_row_encode(&row, out);
 }
 

@@ -243,7 +243,7 @@ struct topic *topic_by_id(const struct machine *machine, uint64_t id)
     return node == NULL ? NULL : CONTAINER_OF(node, struct topic, by_id);
 }
 
-struct topic_spec topic_spec_of(const struct topic *topic)
+struct topic_spec topic_current_spec(const struct topic *topic)
 {
     return (struct topic_spec){
         .name = name_slice(&topic->name),
@@ -261,7 +261,7 @@ struct topic_spec topic_spec_of(const struct topic *topic)
 static void topic_row_of(const struct topic *topic, struct topic_row *row)
 {
     *row = (struct topic_row){
-        .config = topic_spec_of(topic),
+        .config = topic_current_spec(topic),
         .changed_index = topic->changed_index,
         .queue_count = topic->queue_count,
     };
