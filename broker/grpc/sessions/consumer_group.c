@@ -98,11 +98,10 @@ static void on_config(struct call *call, const struct command *response)
         return;
     }
     load->partial |= unavailable;
-    if (call_cancelled(call)) {
-        call_reply_status(call, upstream_status(call, response));
-    } else if (has_next(load)) {
+    bool wanted = !call_cancelled(call);
+    if (wanted && has_next(load)) {
         call_wait(call, NULL, 0, ask_next);
-    } else if (load->found) {
+    } else if (wanted && load->found) {
         finish(call);
     } else if (!upstream_retry(call, response, find_holders)) {
         call_reply_status(call, upstream_status(call, response));
