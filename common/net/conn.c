@@ -14,11 +14,10 @@
 #include <signal.h>
 #include <stdlib.h>
 
-enum { CONNECT_TIMEOUT_MS = 3000 };
+enum { CONNECT_TIMEOUT_MS = 3000, BUDGET_CHECK_MS = 250 };
 
 static struct conn *conn_new(uv_loop_t *loop, const struct conn_options *options);
 static void start(struct conn *conn);
-static void arm_idle(struct conn *conn);
 static void on_timer(uv_timer_t *timer);
 static void on_connected(uv_connect_t *request, int result);
 static void on_handle_closed(uv_handle_t *handle);
@@ -34,6 +33,7 @@ enum status conn_accept(uv_stream_t *listener, const struct conn_options *option
     }
     conn->peer = socket_peer(&conn->tcp);
     conn->accepted = true;
+    conn_share_enter(conn, options->share);
     start(conn);
     conn_gate_enter(conn, options->gate);
     *out = conn;
@@ -114,7 +114,7 @@ static void start(struct conn *conn)
         limit_unheard(conn);
     }
     uv_timer_stop(&conn->timer);
-    arm_idle(conn);
+    conn_arm_timer(conn);
     if (!conn->accepted && conn->tls != NULL) {
         conn->session = tls_session_new(conn->tls, conn->active_ms);
         tls_session_expect(conn->session, conn->peer);
@@ -125,29 +125,47 @@ static void start(struct conn *conn)
     }
 }
 
-static void arm_idle(struct conn *conn)
+void conn_arm_timer(struct conn *conn)
 {
-    if (conn->idle_timeout_ms > 0) {
-        uint64_t quiet_ms = uv_now(conn->tcp.loop) - conn->active_ms;
-        uv_timer_start(&conn->timer, on_timer, conn->idle_timeout_ms - quiet_ms, 0);
+    uint64_t now = uv_now(conn->tcp.loop);
+    uint64_t due_ms =
+        conn->idle_timeout_ms > 0 ? conn->active_ms + conn->idle_timeout_ms : UINT64_MAX;
+    // On a grid, so that arming it again and again does not put the check off.
+    uint64_t check_ms = now - now % BUDGET_CHECK_MS + BUDGET_CHECK_MS;
+    if (conn_holds_budget(conn) && check_ms < due_ms) {
+        due_ms = check_ms;
+    }
+    if (conn->input == CONN_AWAITS_LOGIN && conn->login_ms < due_ms) {
+        due_ms = conn->login_ms;
+    }
+    if (due_ms != UINT64_MAX && !conn->closing) {
+        uv_timer_start(&conn->timer, on_timer, due_ms > now ? due_ms - now : 0, 0);
     }
 }
 
 static void on_timer(uv_timer_t *timer)
 {
     struct conn *conn = timer->data;
+    uint64_t now = uv_now(conn->tcp.loop);
     if (!conn->open) {
         conn_close(conn, STATUS_CONNECT_FAILED);
-    } else if (uv_now(conn->tcp.loop) - conn->active_ms >= conn->idle_timeout_ms) {
-        conn_close(conn, STATUS_TIMED_OUT);
-    } else {
-        if (conn->in.size == 0) {
-            buf_close(&conn->in); // A quiet connection should cost little.
-            buf_close(&conn->encrypted);
-            buf_close(&conn->scratch);
-        }
-        arm_idle(conn);
+        return;
     }
+    if (conn->idle_timeout_ms > 0 && now - conn->active_ms >= conn->idle_timeout_ms) {
+        conn_close(conn, STATUS_TIMED_OUT);
+        return;
+    }
+    if (conn->in.size == 0 && conn->encrypted.size == 0) {
+        buf_close(&conn->in); // A quiet connection should cost little.
+        buf_close(&conn->encrypted);
+        buf_close(&conn->scratch);
+    }
+    if (conn->input == CONN_AWAITS_LOGIN && now >= conn->login_ms) {
+        conn->input = CONN_FLOWING;
+    }
+    conn_check_budget(conn);
+    conn_resume_input(conn);
+    conn_arm_timer(conn);
 }
 
 static void on_connected(uv_connect_t *request, int result)
@@ -177,6 +195,7 @@ void conn_close(struct conn *conn, enum status why)
     conn->closing = true;
     conn->why = why;
     conn_admit(conn);
+    conn_share_leave(conn);
     dial_cancel(&conn->dial);
     uv_close((uv_handle_t *)&conn->tcp, on_handle_closed);
     uv_close((uv_handle_t *)&conn->timer, on_handle_closed);

@@ -20,6 +20,7 @@ enum {
 };
 
 struct conn;
+struct conn_share;
 struct tls;
 
 /* Let writes to a broken connection fail instead of ending the process, in the calling thread only.
@@ -44,11 +45,14 @@ struct conn_gate {
     size_t count;
     struct list waiting;
     struct list large; /* Those with large buffers. */
+    uint64_t log_due_ms;
 };
 
 void conn_gate_init(struct conn_gate *gate, size_t count_max);
 /* Close those that have waited for timeout_ms. */
 void conn_gate_expire(struct conn_gate *gate, uint64_t timeout_ms);
+/* Put an accepted connection under a gate's bounds, in place of any others. NULL does nothing. */
+void conn_gate_enter(struct conn *conn, struct conn_gate *gate);
 /* Lift the bounds from a connection. Harmless when repeated. */
 void conn_admit(struct conn *conn);
 
@@ -67,8 +71,9 @@ struct conn_options {
     /* Borrowed until on_close; NULL: nothing is encrypted. A connection that we make begins with
      * TLS; one that we accept is encrypted if its peer begins so. */
     struct tls *tls;
-    bool tls_only;          /* Refuse what we accept unless it is encrypted. */
-    struct conn_gate *gate; /* Of an accepted connection until conn_admit(); may be NULL. */
+    bool tls_only;            /* Refuse what we accept unless it is encrypted. */
+    struct conn_gate *gate;   /* Of an accepted connection until conn_admit(); may be NULL. */
+    struct conn_share *share; /* Of an accepted connection (conn_share.h); may be NULL. */
     /* For another protocol: gets all input, unframed, instead of on_command. May be NULL. */
     void (*on_bytes)(struct conn *conn, struct slice bytes);
 };

@@ -11,16 +11,30 @@ void conn_gate_init(struct conn_gate *gate, size_t count_max)
     list_init(&gate->large);
 }
 
+static void close_oldest(struct conn_gate *gate)
+{
+    enum { LOG_PERIOD_MS = 10000 };
+    struct conn *oldest = CONTAINER_OF(gate->waiting.next, struct conn, in_gate);
+    uint64_t now = uv_now(oldest->tcp.loop);
+    if (now >= gate->log_due_ms) {
+        gate->log_due_ms = now + LOG_PERIOD_MS;
+        log_warn(oldest->log, "too many connections wait to be admitted, closing the oldest",
+                 CONN_PEER_FORMAT " limit=%zu", CONN_PEER_ARGS(oldest), gate->count_max);
+    }
+    conn_close(oldest, STATUS_LIMIT);
+}
+
 void conn_gate_enter(struct conn *conn, struct conn_gate *gate)
 {
-    if (gate == NULL || conn->closing) {
+    if (gate == NULL || gate == conn->gate || conn->closing) {
         return;
     }
+    conn_admit(conn);
     conn->gate = gate;
     conn->accepted_ms = uv_now(conn->tcp.loop);
     list_append(&gate->waiting, &conn->in_gate);
     if (++gate->count > gate->count_max) {
-        conn_close(CONTAINER_OF(gate->waiting.next, struct conn, in_gate), STATUS_LIMIT);
+        close_oldest(gate);
     }
 }
 

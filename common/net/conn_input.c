@@ -5,6 +5,7 @@ enum {
     READ_SIZE_MIN = 16 * 1024,  /* Of the read buffer to begin with, */
     READ_SIZE_MAX = 256 * 1024, /* and the size it grows to when reads fill it. */
     TLS_CLIENT_HELLO = 0x16,
+    TLS_RECORD_MAX = 16 * 1024,
 };
 
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out);
@@ -16,11 +17,19 @@ static void dispatch(struct conn *conn);
 static bool next_frame(struct conn *conn, struct slice *frame);
 static void settle_input(struct conn *conn);
 
+static void resize(struct buf *buf, size_t capacity)
+{
+    ASSERT(capacity >= buf->size);
+    buf->data = mem_realloc(buf->data, capacity);
+    buf->capacity = capacity;
+}
+
 /* A server stops while its peer does not take what it answers. Who connected goes on: what it is
  * sent it has asked for, and were both to stop, neither would ever go on. */
 static bool listens(const struct conn *conn)
 {
-    return !conn->accepted || conn_out_size(conn) <= CONN_OUT_PAUSE;
+    return !conn->accepted || (conn->input == CONN_FLOWING && !conn_output_crowded(conn) &&
+                               conn_out_size(conn) <= CONN_OUT_PAUSE);
 }
 
 void conn_update_reading(struct conn *conn)
@@ -69,7 +78,8 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
     bool filled = (size_t)size == buffer->len;
     to->size += (size_t)size;
     receive(conn);
-    if (filled && to->size == 0 && to->capacity > 0 && to->capacity < READ_SIZE_MAX) {
+    size_t size_max = conn_may_keep_buffers(conn) ? READ_SIZE_MAX : CONN_SMALL_SIZE;
+    if (filled && to->size == 0 && to->capacity > 0 && to->capacity * 2 <= size_max) {
         buf_reserve(to, to->capacity * 2); // Busy: more frames with each read.
     }
 }
@@ -121,6 +131,11 @@ static bool begin(struct conn *conn)
 static bool decrypt(struct conn *conn)
 {
     char why[TLS_WHY_SIZE];
+    // Exactly, with a record that was begun earlier: doubling would exceed what a frame reserved.
+    size_t needed = conn->in.size + conn->encrypted.size + TLS_RECORD_MAX;
+    if (conn->in.size > CONN_SMALL_SIZE && needed > conn->in.capacity) {
+        resize(&conn->in, needed);
+    }
     enum status status =
         tls_session_receive(conn->session, buf_slice(&conn->encrypted), &conn->in, why);
     buf_clear(&conn->encrypted);
@@ -143,22 +158,28 @@ static void dispatch(struct conn *conn)
         return;
     }
     conn->dispatching = true;
-    if (conn->on_bytes != NULL && conn->in.size > 0) {
+    if (conn->on_bytes != NULL && conn->in.size > 0 && conn->input == CONN_FLOWING &&
+        conn_turn_begin(conn)) {
         conn->in_start = conn->in.size;
         conn->active_ms = uv_now(conn->tcp.loop);
         conn->on_bytes(conn, buf_slice(&conn->in));
+        conn_turn_end(conn);
     }
     struct slice frame;
-    while (!conn->closing && listens(conn) && next_frame(conn, &frame)) {
+    while (conn->on_bytes == NULL && !conn->closing && listens(conn) && next_frame(conn, &frame) &&
+           conn_login_allowed(conn) && conn_turn_begin(conn)) {
         struct command command;
         buf_clear(&conn->scratch);
         if (command_decode(frame, &conn->scratch, &command) != STATUS_OK) {
             conn_close(conn, STATUS_MALFORMED);
+            conn_turn_end(conn);
             break;
         }
         conn->in_start += frame.size;
         conn->active_ms = uv_now(conn->tcp.loop);
         conn->events->on_command(conn, &command, frame);
+        conn_turn_end(conn);
+        conn_input_release(conn);
     }
     conn->dispatching = false;
     if (!conn->closing) {
@@ -185,22 +206,40 @@ static bool next_frame(struct conn *conn, struct slice *frame)
     return available >= frame_size;
 }
 
-/* Move what is left to the front and make the buffer fit it: room for the rest of the frame that
- * has begun, whose size is checked, and not much more. */
+/* Make room for more of the frame that has begun. Memory follows the bytes that have arrived, not
+ * the size that the peer announces. */
+static void grow_input(struct conn *conn, size_t frame_size)
+{
+    struct buf *in = &conn->in;
+    bool large = frame_size > CONN_SMALL_SIZE && in->size >= CONN_SMALL_SIZE / 2;
+    if (conn->input != CONN_FLOWING || (large && !conn_input_reserve(conn, frame_size))) {
+        return;
+    }
+    if (frame_size > in->capacity && in->capacity - in->size < READ_SIZE_MIN) {
+        size_t doubled = 2 * in->size > CONN_SMALL_SIZE ? 2 * in->size : CONN_SMALL_SIZE;
+        resize(in, frame_size < doubled ? frame_size : doubled);
+    }
+}
+
+/* Move what is left to the front and make the buffer fit it. */
 static void settle_input(struct conn *conn)
 {
-    buf_consume(&conn->in, conn->in_start);
+    struct buf *in = &conn->in;
+    bool consumed = conn->in_start > 0;
+    buf_consume(in, conn->in_start);
     conn->in_start = 0;
-    if (conn->in.size == 0 && conn->in.capacity > READ_SIZE_MAX) {
-        buf_close(&conn->in);
+    size_t kept_max = conn_may_keep_buffers(conn) ? READ_SIZE_MAX : CONN_SMALL_SIZE;
+    if (in->capacity > kept_max && in->size == 0) {
+        buf_close(in);
+    } else if (consumed && in->capacity > kept_max && in->size < kept_max) {
+        resize(in, kept_max);
     }
     if (conn->scratch.capacity > READ_SIZE_MIN) {
         buf_close(&conn->scratch);
     }
     size_t frame_size;
-    if (conn->in.size >= FRAME_PREFIX_SIZE &&
-        frame_measure(conn->in.data, &frame_size) == STATUS_OK && frame_size > conn->in.capacity) {
-        conn->in.data = mem_realloc(conn->in.data, frame_size);
-        conn->in.capacity = frame_size;
+    if (conn->on_bytes == NULL && in->size >= FRAME_PREFIX_SIZE &&
+        frame_measure(in->data, &frame_size) == STATUS_OK && frame_size > in->size) {
+        grow_input(conn, frame_size);
     }
 }

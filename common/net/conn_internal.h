@@ -5,9 +5,22 @@
 #define COMMON_NET_CONN_INTERNAL_H
 
 #include "common/net/conn.h"
+#include "common/net/conn_share.h"
 #include "common/net/tls.h"
 
 enum { CONN_HANDLE_COUNT = 3 };
+
+/* What input waits for. Every wait begins and ends in CONN_FLOWING. */
+enum conn_input { CONN_FLOWING, CONN_AWAITS_TURN, CONN_AWAITS_MEMORY, CONN_AWAITS_LOGIN };
+
+/* A connection's use of its loop's time. */
+struct conn_turn {
+    struct conn_turns *turns; /* During a request. */
+    uint64_t began_ns;
+    uint64_t iteration;
+    uint64_t spent_ns;  /* In that iteration. */
+    uint64_t served_ns; /* In virtual time. */
+};
 
 struct conn {
     uv_tcp_t tcp;
@@ -38,6 +51,18 @@ struct conn {
     struct list in_gate;
     struct list in_large;
     uint64_t accepted_ms;
+    struct conn_share *share; /* NULL: it has none, or is closing. */
+    enum conn_input input;
+    struct heap_node in_line; /* For a turn or for memory. */
+    struct conn_turn turn;
+    size_t reserved; /* Of the input budget, for the first frame in `in`. */
+    uint64_t reserved_ms;
+    size_t output_held; /* Of the output budget. */
+    uint64_t wrote_ms;  /* When the write under way began. */
+    uint64_t login_ms;  /* The end of CONN_AWAITS_LOGIN. */
+    uint32_t origin;
+    bool failed_login;
+    bool trusted;
     enum status why;
     int handles_open;
     bool accepted;
@@ -56,9 +81,39 @@ struct conn {
 #define CONN_PEER_FORMAT "peer=%s"
 #define CONN_PEER_ARGS(conn) host_text((conn)->peer, (char[HOST_TEXT_SIZE]){0})
 
-void conn_gate_enter(struct conn *conn, struct conn_gate *gate);
 /* After its buffers grew. May close this or other connections. */
 void conn_gate_charge(struct conn *conn);
+
+void conn_share_enter(struct conn *conn, struct conn_share *share);
+void conn_share_leave(struct conn *conn);
+/* Before a request. False: it has to wait, and input resumes by itself. */
+bool conn_login_allowed(struct conn *conn);
+
+struct conn_turns *conn_turns_open(uv_loop_t *loop);
+void conn_turns_close(struct conn_turns *turns);
+/* Bracket a request. False: it has to wait, and input resumes by itself. */
+bool conn_turn_begin(struct conn *conn);
+void conn_turn_end(struct conn *conn);
+void conn_turn_cancel(struct conn *conn);
+
+/* For a frame beyond CONN_SMALL_SIZE. False: it has to wait, and input resumes by itself. */
+bool conn_input_reserve(struct conn *conn, size_t frame_size);
+/* Also ends a wait for memory. Harmless without either. */
+void conn_input_release(struct conn *conn);
+/* After the amount of waiting output has changed. */
+void conn_output_count(struct conn *conn);
+/* It holds some of an output budget that is running out. */
+bool conn_output_crowded(const struct conn *conn);
+/* Whether empty buffers may exceed CONN_SMALL_SIZE, which is faster for a few busy peers. */
+bool conn_may_keep_buffers(const struct conn *conn);
+/* While true, conn_check_budget() is due now and then. That may close the connection. */
+bool conn_holds_budget(const struct conn *conn);
+void conn_check_budget(struct conn *conn);
+
+/* After a deadline was added. */
+void conn_arm_timer(struct conn *conn);
+/* conn_resume_input() in the next loop iteration. */
+void conn_resume_later(struct conn *conn);
 
 /* Read, or not, as the state of the connection wants it. */
 void conn_update_reading(struct conn *conn);

@@ -41,9 +41,17 @@ void conn_flush_later(struct conn *conn)
         conn_close(conn, STATUS_OVERLOADED);
         return;
     }
+    conn_output_count(conn);
     if (conn->open && !conn->wrote) {
-        uv_idle_start(&conn->flusher, on_turn);
+        conn_resume_later(conn);
+    } else if (conn->output_held > 0) {
+        conn_arm_timer(conn);
     }
+}
+
+void conn_resume_later(struct conn *conn)
+{
+    uv_idle_start(&conn->flusher, on_turn);
 }
 
 size_t conn_out_size(const struct conn *conn)
@@ -57,13 +65,14 @@ static void on_turn(uv_idle_t *handle)
     struct conn *conn = handle->data;
     uv_idle_stop(&conn->flusher);
     flush(conn);
+    conn_output_count(conn);
     conn_resume_input(conn);
 }
 
-static void empty(struct buf *buf)
+static void empty(const struct conn *conn, struct buf *buf)
 {
     buf_clear(buf);
-    if (buf->capacity > OUT_KEEP_MAX) {
+    if (buf->capacity > (conn_may_keep_buffers(conn) ? OUT_KEEP_MAX : CONN_SMALL_SIZE)) {
         buf_close(buf);
     }
 }
@@ -75,7 +84,7 @@ static struct buf *ready(struct conn *conn)
         return &conn->out;
     }
     if (conn->out.size > 0 && tls_session_send(conn->session, buf_slice(&conn->out))) {
-        empty(&conn->out);
+        empty(conn, &conn->out);
     }
     return tls_session_out(conn->session);
 }
@@ -98,7 +107,7 @@ static void flush(struct conn *conn)
     }
     size_t done = written < 0 ? 0 : (size_t)written;
     if (done == out->size) {
-        empty(out);
+        empty(conn, out);
         return;
     }
     buf_close(&conn->in_write);
@@ -108,6 +117,9 @@ static void flush(struct conn *conn)
     uv_buf_t rest =
         uv_buf_init((char *)conn->in_write.data + done, (unsigned)(conn->in_write.size - done));
     conn->wrote = true;
+    conn->wrote_ms = conn->active_ms;
+    conn_output_count(conn);
+    conn_arm_timer(conn);
     if (uv_write(&conn->writing, (uv_stream_t *)&conn->tcp, &rest, 1, on_written) != 0) {
         conn->wrote = false;
         conn_lost(conn, STATUS_CONNECTION_LOST);
@@ -128,6 +140,7 @@ static void on_written(uv_write_t *request, int result)
         return;
     }
     flush(conn);
+    conn_output_count(conn);
     conn_resume_input(conn);
 }
 

@@ -1,0 +1,85 @@
+#include "common/net/conn_internal.h"
+
+enum { LOGIN_BURST = 256, LOGIN_INTERVAL_MS = 50 };
+
+void conn_share_init(struct conn_share *share, size_t memory)
+{
+    size_t half = (memory > CONN_SHARE_MEMORY_MIN ? memory : CONN_SHARE_MEMORY_MIN) / 2;
+    *share = (struct conn_share){
+        .input_max = half,
+        .output_max = half,
+        .logins = {.burst = LOGIN_BURST, .interval_ms = LOGIN_INTERVAL_MS},
+    };
+}
+
+void conn_share_enter(struct conn *conn, struct conn_share *share)
+{
+    if (share == NULL) {
+        return;
+    }
+    conn->share = share;
+    conn->origin = conn->peer.address;
+    if (share->count++ == 0) {
+        share->turns = conn_turns_open(conn->tcp.loop);
+    }
+}
+
+void conn_share_leave(struct conn *conn)
+{
+    struct conn_share *share = conn->share;
+    if (share == NULL) {
+        return;
+    }
+    ASSERT(conn->closing);
+    conn_turn_cancel(conn);
+    conn_input_release(conn);
+    conn_output_count(conn);
+    conn->share = NULL;
+    if (--share->count == 0) {
+        ASSERT(share->input_reserved == 0 && share->output_held == 0);
+        conn_turns_close(share->turns);
+        share->turns = NULL;
+        heap_close(&share->input_waiting);
+        share->input_waiting = (struct heap){0};
+    }
+}
+
+void conn_set_trusted(struct conn *conn, bool trusted)
+{
+    conn->trusted = trusted;
+}
+
+void conn_set_origin(struct conn *conn, uint32_t address)
+{
+    conn->origin = address;
+}
+
+static struct slice origin_of(const struct conn *conn)
+{
+    return slice_of(&conn->origin, sizeof conn->origin);
+}
+
+void conn_note_failed_login(struct conn *conn)
+{
+    if (conn->share != NULL) {
+        conn->failed_login = true;
+        login_throttle_fail(&conn->share->logins, origin_of(conn), uv_now(conn->tcp.loop));
+    }
+}
+
+bool conn_login_allowed(struct conn *conn)
+{
+    // The wait comes before the check: a delayed rejection would give the result away by silence.
+    bool unproven = conn->failed_login || conn->gate != NULL;
+    if (conn->share == NULL || conn->trusted || !unproven) {
+        return true;
+    }
+    uint64_t now = uv_now(conn->tcp.loop);
+    uint64_t delay_ms = login_throttle_delay_ms(&conn->share->logins, origin_of(conn), now);
+    if (delay_ms > 0) {
+        conn->input = CONN_AWAITS_LOGIN;
+        conn->login_ms = now + delay_ms;
+        conn_arm_timer(conn);
+    }
+    return delay_ms == 0;
+}

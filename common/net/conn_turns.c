@@ -1,0 +1,120 @@
+/* Start-time fair queueing of a loop's time (Goyal, Vin and Cheng). A request is charged what it
+ * took, so every kind of request is covered without an estimate of its cost. */
+#include "common/base/limits.h"
+#include "common/net/conn_internal.h"
+
+#include <stdlib.h>
+
+enum {
+    /* Requests get this much of a loop iteration, plus the last one that began. */
+    ITERATION_NS = 4 * 1000 * 1000,
+    QUANTUM_NS = 1000 * 1000, /* The same for one connection. */
+    /* The simulator's clock stands still while code runs. */
+    REQUEST_MIN_NS = LIMITS_PICK(1, 100 * 1000),
+    TRUSTED_WEIGHT = 16,
+};
+
+struct conn_turns {
+    uv_idle_t next; /* Active from the first request of an iteration until one without any. */
+    struct heap waiting;
+    uint64_t sequence;
+    uint64_t iteration;
+    uint64_t spent_ns;   /* In this iteration. */
+    uint64_t virtual_ns; /* No connection counts as served less, so idleness earns no credit. */
+    uint64_t highest_ns;
+};
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static void on_iteration(uv_idle_t *idle)
+{
+    struct conn_turns *turns = idle->data;
+    uint64_t end = turns->sequence;
+    turns->iteration++;
+    turns->spent_ns = 0;
+    if (turns->waiting.count == 0) {
+        turns->virtual_ns = turns->highest_ns;
+        uv_idle_stop(idle);
+    }
+    struct heap_node *first;
+    while (turns->spent_ns < ITERATION_NS && (first = heap_first(&turns->waiting)) != NULL &&
+           first->tie < end) {
+        struct conn *conn = CONTAINER_OF(first, struct conn, in_line);
+        ASSERT(conn->input == CONN_AWAITS_TURN);
+        turns->virtual_ns = larger(turns->virtual_ns, first->due);
+        conn_turn_cancel(conn);
+        conn_resume_input(conn);
+    }
+}
+
+struct conn_turns *conn_turns_open(uv_loop_t *loop)
+{
+    struct conn_turns *turns = mem_zalloc(sizeof *turns);
+    ASSERT(uv_idle_init(loop, &turns->next) == 0);
+    turns->next.data = turns;
+    return turns;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct conn_turns *turns = handle->data;
+    heap_close(&turns->waiting);
+    free(turns);
+}
+
+void conn_turns_close(struct conn_turns *turns)
+{
+    ASSERT(turns->waiting.count == 0);
+    uv_close((uv_handle_t *)&turns->next, on_closed);
+}
+
+void conn_turn_cancel(struct conn *conn)
+{
+    if (conn->input == CONN_AWAITS_TURN) {
+        heap_remove(&conn->share->turns->waiting, &conn->in_line);
+        conn->input = CONN_FLOWING;
+    }
+}
+
+bool conn_turn_begin(struct conn *conn)
+{
+    if (conn->share == NULL) {
+        return true;
+    }
+    struct conn_turns *turns = conn->share->turns;
+    ASSERT(conn->input == CONN_FLOWING);
+    uv_idle_start(&turns->next, on_iteration);
+    if (conn->turn.iteration != turns->iteration) {
+        conn->turn.iteration = turns->iteration;
+        conn->turn.spent_ns = 0;
+    }
+    conn->turn.served_ns = larger(conn->turn.served_ns, turns->virtual_ns);
+    uint64_t quantum_ns = conn->trusted ? ITERATION_NS : QUANTUM_NS;
+    if (turns->spent_ns >= ITERATION_NS || conn->turn.spent_ns >= quantum_ns) {
+        conn->input = CONN_AWAITS_TURN;
+        heap_put(&turns->waiting, &conn->in_line, conn->turn.served_ns, turns->sequence++);
+        return false;
+    }
+    conn->turn.turns = turns;
+    conn->turn.began_ns = uv_hrtime();
+    return true;
+}
+
+void conn_turn_end(struct conn *conn)
+{
+    // Also if the request has closed the connection: the loop frees neither within this call.
+    struct conn_turns *turns = conn->turn.turns;
+    if (turns == NULL) {
+        return;
+    }
+    uint64_t began_ns = conn->turn.began_ns;
+    uint64_t took_ns = larger(uv_hrtime(), began_ns + REQUEST_MIN_NS) - began_ns;
+    conn->turn.turns = NULL;
+    conn->turn.spent_ns += took_ns;
+    conn->turn.served_ns += conn->trusted ? took_ns / TRUSTED_WEIGHT : took_ns;
+    turns->spent_ns += took_ns;
+    turns->highest_ns = larger(turns->highest_ns, conn->turn.served_ns);
+}

@@ -1,0 +1,185 @@
+/* What the connections of a loop share: time, memory and logins. Over loopback sockets. */
+#include "tests/support/test.h"
+
+#include "common/net/conn_share.h"
+#include "common/net/listener.h"
+
+#include <netinet/in.h>
+#include <unistd.h>
+
+enum { LOOPBACK = 0x7F000001, CLIENTS_MAX = 32, MIB = 1024 * 1024, DEADLINE_MS = 60000 };
+enum { LIGHT = 1, HEAVY, LARGE_RESPONSE, WRONG_SECRET }; /* Request codes. */
+
+static struct server {
+    uv_loop_t loop;
+    struct listener listener;
+    struct conn_share share;
+    int sockets[CLIENTS_MAX];
+    size_t socket_count;
+    size_t open;
+    size_t served[WRONG_SECRET + 1];
+    size_t heavy_before_light;
+    size_t rejected;
+} server;
+
+static void respond_with_much(struct conn *conn)
+{
+    enum { SIZE = 15 * MIB };
+    if (conn_out_affordable(conn, SIZE)) {
+        memset(buf_extend(conn_out(conn), SIZE), 0, SIZE);
+        conn_flush_later(conn);
+    } else {
+        server.rejected++;
+    }
+}
+
+static void on_command(struct conn *conn, const struct command *command, struct slice frame)
+{
+    (void)frame;
+    server.served[command->code]++;
+    if (command->code == LIGHT) {
+        server.heavy_before_light = server.served[HEAVY];
+    } else if (command->code == HEAVY) {
+        usleep(5000); // More than an iteration's budget; a slow machine only makes it more so.
+    } else if (command->code == LARGE_RESPONSE) {
+        respond_with_much(conn);
+    } else {
+        conn_note_failed_login(conn);
+    }
+}
+
+static void on_close(struct conn *conn, enum status why)
+{
+    (void)conn;
+    (void)why;
+    server.open--;
+}
+
+static void on_pending(struct listener *listener)
+{
+    static const struct conn_events events = {on_command, on_close};
+    const struct conn_options options = {.events = &events, .share = &server.share};
+    struct conn *conn;
+    assert_int_equal(conn_accept((uv_stream_t *)&listener->tcp, &options, &conn), STATUS_OK);
+    server.open++;
+}
+
+#define RUN_UNTIL(condition)                                                                       \
+    for (uint64_t end_ms = uv_now(&server.loop) + DEADLINE_MS; !(condition); usleep(200)) {        \
+        assert_true(uv_now(&server.loop) < end_ms);                                                \
+        uv_run(&server.loop, UV_RUN_NOWAIT);                                                       \
+    }
+
+static int dial(void)
+{
+    const struct sockaddr_in address = {.sin_family = AF_INET,
+                                        .sin_port = htons((uint16_t)server.listener.port),
+                                        .sin_addr.s_addr = htonl(LOOPBACK)};
+    int client = server.sockets[server.socket_count++] = socket(AF_INET, SOCK_STREAM, 0);
+    size_t open = server.open;
+    assert_int_equal(connect(client, (const struct sockaddr *)&address, sizeof address), 0);
+    RUN_UNTIL(server.open > open);
+    return client;
+}
+
+static void put(int client, int32_t code, size_t count)
+{
+    struct command request;
+    struct buf frames = {0};
+    command_init_request(&request, code, 1);
+    request.serialize_type = SERIALIZE_BINARY;
+    for (size_t i = 0; i < count; i++) {
+        command_encode(&request, &frames);
+    }
+    assert_int_equal(write(client, frames.data, frames.size), frames.size);
+    buf_close(&frames);
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    server = (struct server){0};
+    uv_loop_init(&server.loop);
+    conn_share_init(&server.share, (size_t)128 * MIB);
+    assert_int_equal(listener_open(&server.listener, &server.loop,
+                                   (struct host){.address = LOOPBACK}, on_pending, NULL),
+                     STATUS_OK);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < server.socket_count; i++) {
+        close(server.sockets[i]);
+    }
+    listener_close(&server.listener);
+    uv_run(&server.loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&server.loop), 0);
+    return 0;
+}
+
+static void an_iteration_is_bounded_and_a_light_connection_goes_first(void **state)
+{
+    (void)state;
+    enum { FLOODS = 8, EACH = 6 };
+    int light = dial();
+    for (int i = 0; i < FLOODS; i++) {
+        dial();
+    }
+    for (int i = 1; i <= FLOODS; i++) {
+        put(server.sockets[i], HEAVY, EACH);
+    }
+    while (server.served[HEAVY] < FLOODS + 1) {
+        size_t before = server.served[HEAVY];
+        uv_run(&server.loop, UV_RUN_ONCE);
+        assert_in_range(server.served[HEAVY] - before, 0, 1);
+    }
+    size_t before = server.served[HEAVY];
+    put(light, LIGHT, 1);
+    RUN_UNTIL(server.served[HEAVY] == (size_t)FLOODS * EACH);
+    assert_int_equal(server.served[LIGHT], 1);
+    assert_in_range(server.heavy_before_light - before, 0, 3);
+}
+
+static void unread_output_has_a_budget_that_is_taken_back(void **state)
+{
+    (void)state;
+    enum { READERS = 12 };
+    for (int i = 0; i < READERS; i++) {
+        put(dial(), LARGE_RESPONSE, 1);
+        RUN_UNTIL(server.served[LARGE_RESPONSE] > (size_t)i);
+    }
+    assert_in_range(server.rejected, READERS / 2, READERS - 3);
+    RUN_UNTIL(server.open < READERS);
+    size_t rejected = server.rejected;
+    put(dial(), LARGE_RESPONSE, 1);
+    RUN_UNTIL(server.served[LARGE_RESPONSE] > READERS);
+    assert_int_equal(server.rejected, rejected);
+}
+
+static void failed_logins_are_checked_slowly_and_others_go_on(void **state)
+{
+    (void)state;
+    uint32_t attempts = server.share.logins.burst + 10;
+    int user = dial();
+    int guesser = dial();
+    uint64_t began_ms = uv_now(&server.loop);
+    put(guesser, WRONG_SECRET, attempts);
+    RUN_UNTIL(server.served[WRONG_SECRET] == attempts);
+    assert_true(uv_now(&server.loop) - began_ms >= 10 * (uint64_t)server.share.logins.interval_ms);
+    put(user, LIGHT, 1);
+    RUN_UNTIL(server.served[LIGHT] == 1);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(an_iteration_is_bounded_and_a_light_connection_goes_first),
+        TEST(unread_output_has_a_budget_that_is_taken_back),
+        TEST(failed_logins_are_checked_slowly_and_others_go_on),
+    };
+    conn_block_sigpipe();
+    return cmocka_run_group_tests_name("conn_share", tests, NULL, NULL);
+}
