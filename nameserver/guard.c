@@ -8,7 +8,12 @@
 
 #include <stdlib.h>
 
-enum { CHANGES_MAX = 64, CHANGE_SIZE_MAX = 128 * 1024, VERDICT_TIMEOUT_MS = 2000 };
+enum {
+    CHANGES_MAX = 64,
+    CHANGES_PER_CONNECTION_MAX = 16,
+    CHANGE_SIZE_MAX = 128 * 1024,
+    VERDICT_TIMEOUT_MS = 2000
+};
 
 struct change {
     struct list link;
@@ -21,6 +26,10 @@ static void respond(struct connection *connection, const struct command *command
     struct command response;
     nameserver_answer(connection->nameserver, command, conn_id(connection->conn), connection->view,
                       &response);
+    if (!conn_out_affordable(connection->conn, response.body.size)) {
+        command_init_response(&response, command, 0);
+        response_set_status(&response, STATUS_OVERLOADED, (struct slice){0});
+    }
     if (!command_is_oneway(command)) {
         conn_send_command(connection->conn, &response);
     }
@@ -51,6 +60,7 @@ static void conclude(struct connection *client, const struct command *command,
         deny(client, command, STATUS_NO_LEADER,
              slice_text("no broker is available to check the credentials; try again"));
     } else if (verdict->code != RESPONSE_SUCCESS) {
+        conn_note_failed_login(client->conn);
         deny(client, command, STATUS_DENIED, verdict->remark);
     } else {
         command_find(verdict, "user", &user);
@@ -106,6 +116,16 @@ static void ask_broker(struct connection *client, struct slice frame)
     }
 }
 
+static size_t pending_changes(const struct connection *connection)
+{
+    size_t count = 0;
+    LIST_FOREACH(at, &connection->changes)
+    {
+        count++;
+    }
+    return count;
+}
+
 void nameserver_serve(struct connection *connection, const struct command *command,
                       struct slice frame)
 {
@@ -120,6 +140,7 @@ void nameserver_serve(struct connection *connection, const struct command *comma
     enum nameserver_access access = nameserver_access_of(command->code);
     if (node) {
         conn_admit(connection->conn);
+        conn_set_trusted(connection->conn, true);
     }
     // A gRPC gateway has the cluster key too, but only reads routes and cannot check credentials.
     if (node && access == ACCESS_NODE) {
@@ -134,6 +155,9 @@ void nameserver_serve(struct connection *connection, const struct command *comma
     } else if (frame.size > CHANGE_SIZE_MAX) {
         deny(connection, command, STATUS_INVALID_ARGUMENT,
              slice_text("the request is larger than 128 KiB"));
+    } else if (pending_changes(connection) >= CHANGES_PER_CONNECTION_MAX) {
+        deny(connection, command, STATUS_OVERLOADED,
+             slice_text("too many requests of this connection await a check; try again"));
     } else {
         ask_broker(connection, frame);
     }

@@ -34,6 +34,7 @@ enum status nameserver_new(const struct nameserver_options *options, struct name
     nameserver->options = *options;
     list_init(&nameserver->connections);
     list_init(&nameserver->brokers);
+    conn_share_init(&nameserver->share, (size_t)4 * CONN_SHARE_MEMORY_MIN);
     conn_gate_init(&nameserver->gate, (size_t)config_integer(options->settings, "connectionsMax"));
     enum status status = listen_host(options, &host) ? STATUS_OK : STATUS_INVALID_ARGUMENT;
     if (status == STATUS_OK) {
@@ -142,6 +143,7 @@ static void on_pending(struct listener *listener)
         .tls = nameserver->tls,
         .tls_only = nameserver->tls_only,
         .gate = nameserver->key_required ? &nameserver->gate : NULL,
+        .share = &nameserver->share,
     };
     list_init(&connection->changes);
     connection->nameserver = nameserver;

@@ -2,6 +2,7 @@
 #ifndef NAMESERVER_NAMESERVER_INTERNAL_H
 #define NAMESERVER_NAMESERVER_INTERNAL_H
 
+#include "common/net/conn_share.h"
 #include "common/net/listener.h"
 #include "common/net/rpc.h"
 #include "common/remoting/audit.h"
@@ -29,6 +30,7 @@ struct nameserver {
     bool tls_only;
     bool key_required;
     struct conn_gate gate;
+    struct conn_share share;
     struct list brokers; /* struct connection of a registrar; the last was heard last. */
     struct rpc *rpc;     /* NULL until first used. */
     struct audit_limit denials;
