@@ -77,7 +77,10 @@ enum retry {
       "that delivery is over: it was acknowledged, or the message is visible again or gone")       \
     X(TRANSACTION_IN_DOUBT, 44, 1, RETRY_NEVER,                                                    \
       "another broker group may have delivered this transaction")                                  \
-    X(DENIED, 62, 16, RETRY_NEVER, "access denied")
+    X(DENIED, 62, 16, RETRY_NEVER, "access denied")                                                \
+    X(BODY_TOO_LARGE, 63, 29, RETRY_NEVER, "the body is too large or too deeply nested")           \
+    X(NO_PLACE, 64, 14, RETRY_ELSEWHERE,                                                           \
+      "this replica has too many connections; the remaining places are reserved")
 
 enum status {
 #define STATUS_ENUM(name, number, response, retry, text) STATUS_##name = number,

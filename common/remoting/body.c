@@ -13,11 +13,32 @@ void body_close(struct body *body)
     *body = (struct body){0};
 }
 
+static _Thread_local struct body_scope *current_scope;
+
+void body_scope_begin(struct body_scope *scope, struct slice text)
+{
+    *scope = (struct body_scope){.text = text, .outer = current_scope};
+    current_scope = scope;
+}
+
+void body_scope_end(struct body_scope *scope)
+{
+    ASSERT(current_scope == scope);
+    current_scope = scope->outer;
+    json_decref(scope->json);
+}
+
 enum status body_parse(struct slice text, size_t size_max, struct body *body, json_t **root)
 {
     *body = (struct body){0};
     if (text.size == 0 || text.size > size_max) {
         return STATUS_MALFORMED;
+    }
+    struct body_scope *scope = current_scope;
+    bool scoped = scope != NULL && scope->text.data == text.data && scope->text.size == text.size;
+    if (scoped && scope->json != NULL) {
+        body->json = *root = json_incref(scope->json);
+        return STATUS_OK;
     }
     json_t *tree = json_loadb((const char *)text.data, text.size, JSON_ALLOW_NUL, NULL);
     if (tree == NULL) {
@@ -30,6 +51,9 @@ enum status body_parse(struct slice text, size_t size_max, struct body *body, js
     if (!json_is_object(tree)) {
         json_decref(tree);
         return STATUS_MALFORMED;
+    }
+    if (scoped) {
+        scope->json = json_incref(tree);
     }
     body->json = tree;
     *root = tree;

@@ -19,6 +19,17 @@ struct body {
 
 void body_close(struct body *body);
 
+/* Between its begin and end, this thread parses `text` only once, however often it is decoded.
+ * Borrows the text. Scopes may nest. */
+struct body_scope {
+    struct slice text;
+    void *json;
+    struct body_scope *outer;
+};
+
+void body_scope_begin(struct body_scope *scope, struct slice text);
+void body_scope_end(struct body_scope *scope);
+
 enum {
     /* A heartbeat or any other body of a client; the tables of tools and brokers may fill a frame.
      */

@@ -47,6 +47,11 @@ enum resource_rule {
     ON_GROUP_LIST,
 };
 
+static inline bool rule_reads_body(enum resource_rule rule)
+{
+    return rule >= ON_HEARTBEAT;
+}
+
 enum principal_kind {
     PRINCIPAL_ANONYMOUS,
     PRINCIPAL_GUEST,  /* Has sent requests that need no signature. */

@@ -1,0 +1,25 @@
+#include "broker/core/channel/request_bounds.h"
+
+#include "common/remoting/body.h"
+#include "common/remoting/json_shape.h"
+
+enum status request_check_bounds(struct request *request, enum resource_rule rule)
+{
+    struct slice body = request->command->body;
+    // Cluster requests without a JSON body have none at all.
+    if (!rule_reads_body(rule) && rule != ON_CLUSTER) {
+        return STATUS_OK;
+    }
+    if (body.size > CLIENT_BODY_SIZE_MAX) {
+        return request_fail(request, STATUS_BODY_TOO_LARGE,
+                            "the body has %zu bytes; the limit is %d", body.size,
+                            CLIENT_BODY_SIZE_MAX);
+    }
+    struct json_shape shape = json_shape_of(body);
+    if (shape.values > REQUEST_VALUES_MAX || shape.depth > REQUEST_DEPTH_MAX) {
+        return request_fail(request, STATUS_BODY_TOO_LARGE,
+                            "the body has %zu JSON values in %zu levels; the limits are %d and %d",
+                            shape.values, shape.depth, REQUEST_VALUES_MAX, REQUEST_DEPTH_MAX);
+    }
+    return STATUS_OK;
+}

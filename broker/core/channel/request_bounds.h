@@ -1,0 +1,16 @@
+/* Bounds on the JSON body of a request. A group's loop decodes it, and must be back well within an
+ * election timeout. Loop thread only. */
+#ifndef BROKER_CORE_CHANNEL_REQUEST_BOUNDS_H
+#define BROKER_CORE_CHANNEL_REQUEST_BOUNDS_H
+
+#include "broker/core/channel/request.h"
+
+enum { REQUEST_VALUES_MAX = 65536, REQUEST_DEPTH_MAX = 32 };
+
+/* Topics or consumer groups in one list, and the queues that it may create. */
+enum { REQUEST_ITEMS_MAX = 8192, REQUEST_QUEUES_MAX = 16 * REQUEST_ITEMS_MAX };
+
+/* Errors: STATUS_BODY_TOO_LARGE, with a remark. */
+WARN_UNUSED enum status request_check_bounds(struct request *request, enum resource_rule rule);
+
+#endif

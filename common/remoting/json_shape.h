@@ -1,0 +1,15 @@
+/* Measures JSON text, strict or of the dialect, before a parser builds its tree: one pass without
+ * memory. Pure; any thread. */
+#ifndef COMMON_REMOTING_JSON_SHAPE_H
+#define COMMON_REMOTING_JSON_SHAPE_H
+
+#include "common/base/buf.h"
+
+struct json_shape {
+    size_t values; /* At least as many as a parser would create, also for text that it rejects. */
+    size_t depth;  /* Of nested objects and arrays. */
+};
+
+struct json_shape json_shape_of(struct slice text);
+
+#endif
