@@ -219,6 +219,11 @@ static bool transport_congested(void *transport)
            conn_out_size(transport) > CONGESTED_SIZE;
 }
 
+static bool transport_affords(void *transport, size_t size)
+{
+    return transport == NULL || conn_out_affordable(transport, size);
+}
+
 void group_ports_init(struct group_host *host)
 {
     host->ports = (struct broker_ports){
@@ -244,6 +249,6 @@ void group_ports_init(struct group_host *host)
         .ask_peer = port_ask_peer,
         .ask_broker = port_ask_broker,
         .turn_again = port_turn_again,
-        .transport = {transport_out, transport_flush, transport_congested},
+        .transport = {transport_out, transport_flush, transport_congested, transport_affords},
     };
 }

@@ -367,7 +367,7 @@ static void replica_open(struct harness *harness, size_t id)
         .ask_peer = port_ask_peer,
         .ask_broker = port_ask_peer,
         .turn_again = port_turn_again,
-        .transport = {transport_out, transport_flush, transport_congested},
+        .transport = {transport_out, transport_flush, transport_congested, NULL},
     };
     broker_init(&replica->broker, &replica->settings, &replica->group, &replica->ports,
                 &replica->log, (struct random){id});

@@ -34,6 +34,8 @@ void channels_close(struct channels *channels)
     map_close(&channels->by_client);
     map_close(&channels->producers);
     map_close(&channels->consumers);
+    ASSERT(channels->users.count == 0);
+    map_close(&channels->users);
 }
 
 struct channel *channels_open(struct channels *channels, void *transport, struct host host)
@@ -87,6 +89,14 @@ struct channel *channels_find(const struct channels *channels, uint64_t id)
     return node == NULL ? NULL : CONTAINER_OF(node, struct channel, node);
 }
 
+struct holder *channel_holder(struct channels *channels, struct channel *channel)
+{
+    if (channel->holder == NULL) {
+        channel->holder = holder_new(&channels->users, name_slice(&channel->principal.user));
+    }
+    return channel->holder;
+}
+
 static void unname(struct channels *channels, struct channel *channel)
 {
     if (channel->named) {
@@ -125,12 +135,18 @@ void channels_drop(struct channels *channels, struct channel *channel, channels_
         struct channel *remote = CONTAINER_OF(channel->remotes.next, struct channel, behind);
         channels_drop(channels, remote, changed, context);
     }
+    channels_leave_all(channels, channel, changed, context);
+    channel_free(channels, channel);
+}
+
+void channels_leave_all(struct channels *channels, struct channel *channel,
+                        channels_changed_cb *changed, void *context)
+{
     while (!list_empty(&channel->memberships)) {
         struct membership *membership =
             CONTAINER_OF(channel->memberships.next, struct membership, in_channel);
         membership_end(channels, membership, changed, context);
     }
-    channel_free(channels, channel);
 }
 
 static void channel_free(struct channels *channels, struct channel *channel)
@@ -139,6 +155,8 @@ static void channel_free(struct channels *channels, struct channel *channel)
     ASSERT(list_empty(&channel->held) && list_empty(&channel->held_pops));
     ASSERT(list_empty(&channel->left_pulls));
     list_remove(&channel->full);
+    list_remove(&channel->in_stalled);
+    holder_release(channel->holder);
     if (channel->via != NULL) {
         map_remove(&channels->remotes, &channel->remote_node);
         list_remove(&channel->behind);
@@ -187,12 +205,13 @@ static struct membership *membership_find(const struct channel *channel,
     return NULL;
 }
 
-static struct client_group *group_get(struct channels *channels, enum member_kind kind,
-                                      struct slice name)
+static struct client_group *group_get(struct channels *channels, const struct holder *holder,
+                                      enum member_kind kind, struct slice name)
 {
     struct client_group *group = channels_group(channels, kind, name);
     struct map *map = groups_of(channels, kind);
-    if (group != NULL || map->count >= CLIENT_GROUPS_MAX) {
+    if (group != NULL ||
+        !holder_may_take(holder, SHARE_MEMBERSHIPS, map->count + 1, CLIENT_GROUPS_MAX)) {
         return group;
     }
     group = mem_zalloc(sizeof *group);
@@ -211,7 +230,8 @@ enum status channels_join(struct channels *channels, struct channel *channel, en
                           struct slice group_name, struct slice client_id, uint64_t now_ms,
                           struct client_group **out, bool *joined)
 {
-    struct client_group *group = group_get(channels, kind, group_name);
+    struct holder *holder = channel_holder(channels, channel);
+    struct client_group *group = group_get(channels, holder, kind, group_name);
     if (group == NULL) {
         return STATUS_LIMIT;
     }
@@ -219,7 +239,8 @@ enum status channels_join(struct channels *channels, struct channel *channel, en
     *joined = membership == NULL;
     if (membership == NULL) {
         if (channel->membership_count >= MEMBERSHIPS_PER_CHANNEL_MAX ||
-            channels->membership_count >= MEMBERSHIPS_MAX) {
+            !holder_may_take(holder, SHARE_MEMBERSHIPS, channels->membership_count + 1,
+                             MEMBERSHIPS_MAX)) {
             if (group->member_count == 0) {
                 group_free(channels, group);
             }
@@ -233,6 +254,7 @@ enum status channels_join(struct channels *channels, struct channel *channel, en
         group->member_count++;
         channel->membership_count++;
         channels->membership_count++;
+        holder_take(holder, SHARE_MEMBERSHIPS, 1);
     }
     if (!name_set(&membership->client_id, client_id)) {
         membership->client_id = (struct name){0};
@@ -263,7 +285,10 @@ static void membership_end(struct channels *channels, struct membership *members
     }
     list_remove(&membership->in_group);
     list_remove(&membership->in_channel);
-    membership->channel->membership_count--;
+    holder_return(membership->channel->holder, SHARE_MEMBERSHIPS, 1);
+    if (--membership->channel->membership_count == 0) {
+        buf_close(&membership->channel->heartbeat); // Or the next leader would be told it again.
+    }
     channels->membership_count--;
     free(membership);
     group->member_count--;
@@ -296,6 +321,8 @@ static void subscription_free(struct channels *channels, struct client_group *gr
                               struct subscription *subscription)
 {
     channels->subscriptions_size -= subscription_size(buf_slice(&subscription->expression));
+    holder_return(subscription->holder, SHARE_SUBSCRIPTION_BYTES,
+                  subscription_size(buf_slice(&subscription->expression)));
     map_remove(&group->subscriptions, &subscription->node);
     message_filter_release(subscription->filter);
     buf_close(&subscription->expression);
@@ -328,13 +355,14 @@ void channels_expire(struct channels *channels, uint64_t before_ms, channels_cha
 
 /* `known` is what there is for the topic; NULL. */
 static bool subscription_fits(const struct channels *channels, const struct subscription *known,
-                              struct slice expression)
+                              const struct holder *holder, struct slice expression)
 {
     // One that does not grow always does: no stranger keeps a consumer from its next version.
     size_t held = known == NULL ? 0 : subscription_size(buf_slice(&known->expression));
     size_t wanted = subscription_size(expression);
     return wanted <= held ||
-           channels->subscriptions_size + (wanted - held) <= SUBSCRIPTIONS_SIZE_MAX;
+           holder_may_take(holder, SHARE_SUBSCRIPTION_BYTES,
+                           channels->subscriptions_size + (wanted - held), SUBSCRIPTIONS_SIZE_MAX);
 }
 
 static struct subscription *subscription_new(struct channels *channels, struct client_group *group,
@@ -352,8 +380,12 @@ static struct subscription *subscription_new(struct channels *channels, struct c
 }
 
 static void keep_expression(struct channels *channels, struct subscription *subscription,
-                            struct slice expression)
+                            struct holder *holder, struct slice expression)
 {
+    holder_take(holder, SHARE_SUBSCRIPTION_BYTES, subscription_size(expression));
+    holder_return(subscription->holder, SHARE_SUBSCRIPTION_BYTES,
+                  subscription_size(buf_slice(&subscription->expression)));
+    subscription->holder = holder;
     channels->subscriptions_size -= subscription->expression.size;
     channels->subscriptions_size += expression.size;
     buf_close(&subscription->expression); // A long one before it must not go on taking its room.
@@ -370,7 +402,7 @@ static bool subscription_set(struct channels *channels, struct client_group *gro
     }
     bool too_long = offer->expression.size > EXPRESSION_SIZE_MAX; // And so not valid.
     struct slice expression = too_long ? slice_of(NULL, 0) : offer->expression;
-    if (!subscription_fits(channels, known, expression)) {
+    if (!subscription_fits(channels, known, offer->holder, expression)) {
         return false; // A later heartbeat may find room.
     }
     struct message_filter *filter;
@@ -390,7 +422,7 @@ static bool subscription_set(struct channels *channels, struct client_group *gro
     known->trouble = trouble;
     known->tags = expression_is_tags(offer->expression_type);
     known->version = offer->version;
-    keep_expression(channels, known, expression);
+    keep_expression(channels, known, offer->holder, expression);
     return is_new;
 }
 
@@ -441,7 +473,7 @@ static void *transport_of(const struct channel *channel)
 
 bool channel_writable(const struct channels *channels, const struct channel *channel)
 {
-    return !channels->transport->congested(transport_of(channel));
+    return !channel->stalled && !channels->transport->congested(transport_of(channel));
 }
 
 bool client_group_reachable(const struct client_group *group, const struct channels *channels)

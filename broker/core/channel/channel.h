@@ -10,6 +10,7 @@
 
 #include "broker/core/channel/access_rule.h"
 #include "broker/core/channel/message_filter.h"
+#include "broker/core/channel/shares.h"
 #include "common/base/map.h"
 #include "common/base/name.h"
 #include "common/base/status.h"
@@ -34,6 +35,24 @@ struct transport_ports {
     void (*flush)(void *transport);
     /* Is so much waiting that nothing unasked should be added? */
     bool (*congested)(void *transport);
+    /* Is there memory for a response of this size? NULL: always. */
+    bool (*affords)(void *transport, size_t size);
+};
+
+/* How a connection counts against maxConnections. */
+enum channel_place {
+    CHANNEL_ORDINARY,
+    CHANNEL_UNPLACED, /* It came when there was no place; its first request decides. */
+    CHANNEL_OF_NODE,
+    CHANNEL_OF_ADMINISTRATOR,
+    CHANNEL_TURNED_AWAY, /* The host is to close it. */
+};
+
+/* What a channel has proposed beyond the proposer's limits, in one period. */
+struct overdraft {
+    uint64_t period;
+    uint32_t operations;
+    size_t bytes;
 };
 
 struct channel {
@@ -54,6 +73,13 @@ struct channel {
     bool has_cluster_key;
     bool from_gateway;          /* A gRPC client is behind it, so its cluster key does not count. */
     struct principal principal; /* Of its last authenticated request. */
+    struct holder *holder;      /* NULL until channel_holder(). */
+    struct overdraft overdraft;
+    enum channel_place place;
+    uint64_t failed_logins;
+    size_t promised;        /* Bytes of responses that are being prepared; see response_room.h. */
+    bool stalled;           /* Of a remote one: its replica says that the client does not read. */
+    struct list in_stalled; /* In the relay's list of those that the leader was told of. */
     int32_t language;
     int32_t version;
     struct list memberships;
@@ -88,6 +114,7 @@ struct subscription {
     int64_t version;
     bool tags;                     /* expressionType TAG, else SQL92 or one that is not known. */
     struct buf expression;         /* subString; empty if it is longer than EXPRESSION_SIZE_MAX. */
+    struct holder *holder;         /* Of the channel that last set it; may be NULL. */
     struct message_filter *filter; /* NULL: the expression is not valid, */
     struct sql_trouble trouble;    /* for this reason. */
 };
@@ -98,6 +125,7 @@ struct subscription_offer {
     struct slice expression_type;
     struct slice expression;
     int64_t version;
+    struct holder *holder; /* May be NULL. */
 };
 
 struct client_group {
@@ -127,6 +155,8 @@ struct channels {
     struct message_filters filters; /* Of subscriptions and of pulls. */
     size_t subscriptions_size;      /* Bytes of all, with their expressions. */
     size_t membership_count;
+    struct map users; /* struct holder */
+    size_t promised;  /* By all channels. */
     uint64_t next_id;
 };
 
@@ -144,6 +174,9 @@ struct channel *channels_open_remote(struct channels *channels, struct channel *
 struct channel *channels_find_remote(const struct channels *channels, const struct channel *via,
                                      uint64_t via_id);
 struct channel *channels_find(const struct channels *channels, uint64_t id);
+
+/* What it holds of shared resources. That counts for the user of its first such request. */
+struct holder *channel_holder(struct channels *channels, struct channel *channel);
 
 /* A producer has said who it is. Of several connections that say the same, the newest is found, but
  * one of our own before one behind another replica. */
@@ -168,6 +201,10 @@ WARN_UNUSED enum status channels_join(struct channels *channels, struct channel 
 /* Leave; true if it was a member. The group is freed when empty. */
 bool channels_leave(struct channels *channels, struct channel *channel, enum member_kind kind,
                     struct slice group, channels_changed_cb *changed, void *context);
+
+/* Leave all groups. */
+void channels_leave_all(struct channels *channels, struct channel *channel,
+                        channels_changed_cb *changed, void *context);
 
 /* Remove memberships not renewed since `before_ms`. */
 void channels_expire(struct channels *channels, uint64_t before_ms, channels_changed_cb *changed,

@@ -12,6 +12,7 @@ struct client_call {
     int32_t opaque;
     uint64_t connection; /* Channel id of the connection it went over. */
     uint64_t since_ms;
+    struct holder *holder; /* Of the client that is asked. */
     client_answered *done;
     void *context;
 };
@@ -29,6 +30,7 @@ static void end(struct client_calls *calls, struct client_call *call, enum statu
     void *context = call->context;
     map_remove(&calls->by_opaque, &call->node);
     list_remove(&call->waiting);
+    holder_return(call->holder, SHARE_CLIENT_CALLS, 1);
     free(call);
     done(calls->broker, context, status, answer);
 }
@@ -51,7 +53,9 @@ enum status client_call(struct client_calls *calls, struct channel *channel,
                         struct command *request, client_answered *done, void *context)
 {
     struct broker *broker = calls->broker;
-    if (calls->by_opaque.count >= CLIENT_CALLS_MAX ||
+    struct holder *holder = channel_holder(&broker->channels, channel);
+    if (!holder_may_take(holder, SHARE_CLIENT_CALLS, calls->by_opaque.count + 1,
+                         CLIENT_CALLS_MAX) ||
         !channel_writable(&broker->channels, channel)) {
         return STATUS_OVERLOADED;
     }
@@ -64,6 +68,8 @@ enum status client_call(struct client_calls *calls, struct channel *channel,
     call->opaque = request->opaque;
     call->connection = connection_of(channel)->id;
     call->since_ms = clock_monotonic_ms(broker->ports->clock);
+    call->holder = holder;
+    holder_take(holder, SHARE_CLIENT_CALLS, 1);
     call->done = done;
     call->context = context;
     map_put(&calls->by_opaque, &call->node, slice_of(&call->opaque, sizeof call->opaque));

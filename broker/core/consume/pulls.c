@@ -33,6 +33,7 @@ struct parked {
     struct list at_channel;
     struct list left; /* In left_pulls of its connection's channel. */
     struct heap_node timer;
+    struct holder *holder;
     uint32_t round; /* The queue's, when it was looked at. */
 };
 
@@ -90,22 +91,27 @@ void pulls_close(struct pulls *pulls)
     map_close(&pulls->queues);
 }
 
-static bool may_park(const struct pulls *pulls, const struct pull *pull)
-{
-    return pull->suspend && pulls->count < pulls->broker->settings->held_pulls_max &&
-           !pulls->broker->stopping;
-}
-
 static struct channel *channel_of(const struct pulls *pulls, const struct pull *pull)
 {
     return channels_find(&pulls->broker->channels, pull->to.channel_id);
+}
+
+static bool may_park(const struct pulls *pulls, const struct pull *pull)
+{
+    struct broker *broker = pulls->broker;
+    struct channel *channel = channel_of(pulls, pull);
+    return pull->suspend && !broker->stopping &&
+           holder_may_take(channel == NULL ? NULL : channel_holder(&broker->channels, channel),
+                           SHARE_PULLS, pulls->count + 1, broker->settings->held_pulls_max);
 }
 
 /* It has waited, and its connection cannot take what would have to be read for it. */
 static bool is_stuck(const struct pulls *pulls, const struct pull *pull)
 {
     const struct channel *channel = pull->parked ? channel_of(pulls, pull) : NULL;
-    return channel != NULL && !channel_writable(&pulls->broker->channels, channel);
+    // By the carrier, whose draining wakes it: a stalled client behind it is rejected instead.
+    return channel != NULL && !channel_writable(&pulls->broker->channels,
+                                                channel->via != NULL ? channel->via : channel);
 }
 
 static bool attempt_pull(struct broker *broker, void *context)
@@ -394,6 +400,8 @@ static void park(struct pulls *pulls, struct pull *pull)
     list_append(&channel->held, &parked->at_channel);
     heap_put(&pulls->due, &parked->timer, pull->deadline_ms, pulls->next_tie++);
     pulls->count++;
+    parked->holder = channel_holder(&pulls->broker->channels, channel);
+    holder_take(parked->holder, SHARE_PULLS, 1);
     pulls->broker->counters.pulls_held += pull->parked ? 0 : 1;
     parked->pull.parked = true;
 }
@@ -408,6 +416,7 @@ static struct pull unpark(struct pulls *pulls, struct parked *parked)
     list_remove(&parked->left);
     heap_remove(&pulls->due, &parked->timer);
     pulls->count--;
+    holder_return(parked->holder, SHARE_PULLS, 1);
     if (list_empty(&queue->parked)) {
         list_remove(&queue->woken);
         map_remove(&pulls->queues, &queue->node);

@@ -66,7 +66,8 @@ void client_announce(struct broker *broker)
     broker->announcer.announcing = false;
 }
 
-static void join_producers(struct broker *broker, struct channel *channel,
+/* False if a limit kept it out of a group. */
+static bool join_producers(struct broker *broker, struct channel *channel,
                            const struct heartbeat *heartbeat, uint64_t now)
 {
     for (size_t i = 0; i < heartbeat->producer_count; i++) {
@@ -79,22 +80,21 @@ static void join_producers(struct broker *broker, struct channel *channel,
             channels_join(&broker->channels, channel, MEMBER_PRODUCER, heartbeat->producers[i],
                           heartbeat->client_id, now, &group, &joined);
         if (status != STATUS_OK) {
-            log_warn(broker->log, "too many client groups, heartbeat not taken in full",
-                     "producer_group=%.*s", SLICE_ARGS(heartbeat->producers[i]));
-            return;
+            return false;
         }
     }
+    return true;
 }
 
-/* Sets *new_topic if the retry topic of the group is yet to be created. */
-static void join_consumer(struct broker *broker, struct channel *channel,
+/* The same. Sets *new_topic if the retry topic of the group is yet to be created. */
+static bool join_consumer(struct broker *broker, struct channel *channel,
                           const struct heartbeat *heartbeat, const struct consumer_data *data,
                           uint64_t now, struct name *new_topic)
 {
     struct group_spec fallback;
     const struct group_spec *spec = auto_create_group(broker, data->group, &fallback);
     if (spec == NULL) {
-        return; // As RocketMQ: the entry is skipped, pulls say 26.
+        return true; // As RocketMQ: the entry is skipped, pulls say 26.
     }
     auto_create_retry_topic(broker, spec);
     struct name retry;
@@ -106,9 +106,7 @@ static void join_consumer(struct broker *broker, struct channel *channel,
     bool joined;
     if (channels_join(&broker->channels, channel, MEMBER_CONSUMER, data->group,
                       heartbeat->client_id, now, &group, &joined) != STATUS_OK) {
-        log_warn(broker->log, "too many client groups, heartbeat not taken in full",
-                 "consumer_group=%.*s", SLICE_ARGS(data->group));
-        return;
+        return false;
     }
     group->consume_type = data->consume_type;
     group->message_model = data->message_model;
@@ -123,6 +121,7 @@ static void join_consumer(struct broker *broker, struct channel *channel,
                 .expression_type = subscription->expression_type,
                 .expression = subscription->expression,
                 .version = subscription->version,
+                .holder = channel->holder,
             };
         }
         if (client_group_subscribe(&broker->channels, group, offers, data->subscription_count) &&
@@ -134,6 +133,7 @@ static void join_consumer(struct broker *broker, struct channel *channel,
     if (joined && spec->notify_changes) {
         consumer_notices_members(broker, group);
     }
+    return true;
 }
 
 enum status process_heartbeat(struct broker *broker, struct request *request)
@@ -163,12 +163,19 @@ enum status process_heartbeat(struct broker *broker, struct request *request)
     if (heartbeat.producer_count > 0) {
         channels_name(&broker->channels, channel, heartbeat.client_id);
     }
-    join_producers(broker, channel, &heartbeat, now);
+    bool joined = join_producers(broker, channel, &heartbeat, now);
     struct name new_topic = {0};
     for (size_t i = 0; i < heartbeat.consumer_count; i++) {
-        join_consumer(broker, channel, &heartbeat, &heartbeat.consumers[i], now, &new_topic);
+        joined &=
+            join_consumer(broker, channel, &heartbeat, &heartbeat.consumers[i], now, &new_topic);
     }
     body_close(&body);
+    if (!joined) {
+        return request_fail(request, STATUS_LIMIT,
+                            "the client has not joined all its groups: this connection has %zu "
+                            "memberships, and the broker group has no capacity for more of them",
+                            channel->membership_count);
+    }
     return new_topic.size > 0 && channel->via == NULL
                ? route_waits_add(broker, &request->to, &new_topic)
                : STATUS_OK;
