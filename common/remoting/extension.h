@@ -57,6 +57,8 @@ enum {
     /* From a gRPC gateway to any replica; ext rmqHost. From now on the connection is that client's,
      * and has no rights of a node. */
     REQUEST_RAFTMQ_GATEWAY_HELLO = 7154,
+    /* Oneway, ext channel, on true|false: that client does not read; send it no more messages. */
+    REQUEST_RAFTMQ_CHANNEL_STALLED = 7159,
 };
 
 /* Node-only: between broker groups, on the client port of any replica

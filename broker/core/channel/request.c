@@ -1,7 +1,9 @@
 #include "broker/core/channel/request.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/channel/response_room.h"
 #include "broker/core/config/settings_addresses.h"
+#include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 
@@ -56,6 +58,12 @@ void broker_reply(struct broker *broker, const struct reply_to *to, struct comma
     if (response->body.size > FRAME_SIZE_MAX - HEADER_SIZE_MAX) {
         // A larger frame would break the connection, and with it all that share it.
         broker_reply_status(broker, to, STATUS_INTERNAL, "the response is larger than a frame");
+        return;
+    }
+    // A pop has had its room promised, and its messages are taken already.
+    if (to->code != REQUEST_POP_MESSAGE &&
+        !response_fits(&broker->channels, channel, response->body.size)) {
+        broker_reply_status(broker, to, STATUS_OVERLOADED, NULL);
         return;
     }
     command_encode(response, out);

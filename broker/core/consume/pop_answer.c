@@ -1,5 +1,6 @@
 #include "broker/core/consume/pop_answer.h"
 
+#include "broker/core/channel/response_room.h"
 #include "broker/core/consume/pop_release.h"
 #include "broker/core/stats/delivered.h"
 #include "common/remoting/codes.h"
@@ -19,6 +20,7 @@ struct pop_reading {
     uint64_t invisible_ms;
     bool ordered;
     struct pop_batch batch;
+    struct promise promise;
 };
 
 static const char *remark_of(int32_t code)
@@ -199,6 +201,7 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     struct pop_reading *reading = context;
     struct buf body = {0};
     size_t at = 0;
+    response_promise_end(&broker->channels, &reading->promise);
     if (status != STATUS_OK) {
         // They stay invisible, so that an unreadable message does not block the others.
         release_all(broker, reading, reading->invisible_ms);
@@ -248,8 +251,11 @@ void pop_answer(struct broker *broker, const struct pop *pop, const struct pop_b
     reading->ordered = pop->attempt != POP_UNORDERED;
     reading->invisible_ms = pop_ms > 0 ? pop->invisible_ms : 0;
     reading->batch = *batch;
+    size_t size = 0;
     for (uint32_t i = 0; i < batch->count; i++) {
         refs[i] = batch->messages[i].ref;
+        size += refs[i].entry.size;
     }
+    reading->promise = response_promise(&broker->channels, pop->to.channel_id, size);
     read_messages(broker, refs, batch->count, on_read, reading);
 }

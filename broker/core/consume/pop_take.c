@@ -1,5 +1,6 @@
 #include "broker/core/consume/pop_take.h"
 
+#include "broker/core/channel/response_room.h"
 #include "broker/core/consume/pop_answer.h"
 #include "broker/core/consume/pop_dead_letter.h"
 
@@ -34,6 +35,7 @@ struct taking {
     uint32_t messages;
     uint64_t bytes;
     int64_t passed;
+    struct promise promise;
     /* Of apply. */
     uint32_t undecided;
     enum status failure; /* The first one. */
@@ -79,6 +81,7 @@ static void end(struct broker *broker, struct taking *taking, enum take_outcome 
     while (taking->part_count > 0) {
         drop_last_part(taking);
     }
+    response_promise_end(&broker->channels, &taking->promise);
     taking->done(broker, &taking->pop, outcome);
     free(taking);
 }
@@ -144,6 +147,12 @@ static void propose(struct broker *broker, struct taking *taking)
         end(broker, taking, TAKE_NOTHING);
         return;
     }
+    // Reading for a filter takes time, in which others may have used the room.
+    if (!response_has_room(&broker->channels, pop->to.channel_id, taking->bytes)) {
+        end(broker, taking, TAKE_OVERTAKEN);
+        return;
+    }
+    taking->promise = response_promise(&broker->channels, pop->to.channel_id, taking->bytes);
     size_t size = POP_SIZE_ABOUT + (size_t)pop->group.size + pop->topic.size;
     enum status status = proposer_begin(&broker->proposer, taking->part_count * size, &entry);
     if (status != STATUS_OK) {

@@ -2,6 +2,7 @@
 
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
+#include "broker/core/channel/response_room.h"
 #include "broker/core/consume/pop_answer.h"
 #include "broker/core/consume/pop_subscribe.h"
 #include "broker/core/consume/pop_take.h"
@@ -14,6 +15,8 @@ enum {
     /* So often a pop that does not wait moves its group past what it does not want; the next one
      * goes on there. */
     MOVES_MAX = 16,
+    /* A pop that would not wait for messages waits so long for room to send them. */
+    ROOM_WAIT_MS = 1000,
 };
 
 /* A topic at which pops are parked. */
@@ -45,6 +48,7 @@ struct parked_pop {
     struct list at_topic;
     struct list at_channel;
     struct heap_node timer;
+    struct holder *holder;
 };
 
 /* A pop that is to look once more. */
@@ -126,18 +130,37 @@ static bool choose(struct pops *pops, const struct pop *pop, uint32_t turn,
     return false;
 }
 
+static bool has_place(const struct pops *pops, const struct pop *pop)
+{
+    struct broker *broker = pops->broker;
+    struct channel *channel = channels_find(&broker->channels, pop->to.channel_id);
+    return holder_may_take(channel == NULL ? NULL : channel_holder(&broker->channels, channel),
+                           SHARE_POPS, pops->count + 1, broker->settings->held_pulls_max);
+}
+
+static bool has_room(const struct pops *pops, const struct pop *pop,
+                     const struct pop_choice *choice)
+{
+    size_t size = choice->found == POP_SIEVE ? pop->bytes_max : 0;
+    for (uint32_t i = 0; choice->found == POP_TAKE && i < choice->count; i++) {
+        size += choice->messages[i].ref.entry.size;
+    }
+    return pop->purpose == POP_TO_TELL ||
+           response_has_room(&pops->broker->channels, pop->to.channel_id, size);
+}
+
 static bool may_park(const struct pops *pops, const struct pop *pop)
 {
     const struct broker *broker = pops->broker;
     return pop->deadline_ms > clock_monotonic_ms(broker->ports->clock) && broker_leads(broker) &&
-           pops->count < broker->settings->held_pulls_max && !broker->stopping;
+           has_place(pops, pop) && !broker->stopping;
 }
 
 static void answer_none(struct pops *pops, struct pop *pop)
 {
     int32_t code = RESPONSE_PULL_NOT_FOUND;
     if (pop->deadline_ms > clock_monotonic_ms(pops->broker->ports->clock) &&
-        pops->count >= pops->broker->settings->held_pulls_max) {
+        !has_place(pops, pop)) {
         code = RESPONSE_POLLING_FULL;
     } else if (pop->deadline_ms > 0) {
         code = RESPONSE_POLLING_TIMEOUT;
@@ -175,6 +198,19 @@ static void serve_choice(struct pops *pops, struct pop *pop, const struct pop_ch
     message_filter_release(pop->filter);
 }
 
+/* There is something for it that its connection cannot take yet. Takes the pop. */
+static void wait_for_room(struct pops *pops, struct pop *pop)
+{
+    if (pop->deadline_ms == 0) {
+        pop->deadline_ms = clock_monotonic_ms(pops->broker->ports->clock) + ROOM_WAIT_MS;
+    }
+    if (may_park(pops, pop)) {
+        park(pops, pop, true);
+    } else {
+        answer_none(pops, pop);
+    }
+}
+
 struct pop_attempt {
     struct pop pop;
     uint32_t turn; /* Kept, so that it comes back to the queue whose index was loaded. */
@@ -192,7 +228,11 @@ static bool attempt_pop(struct broker *broker, void *context)
     } else if (pop->subscribes && subscribe(broker, pop)) {
         return true;
     } else if (choose(pops, pop, attempt->turn, &choice, &full)) {
-        serve_choice(pops, pop, &choice);
+        if (has_room(pops, pop, &choice)) {
+            serve_choice(pops, pop, &choice);
+        } else {
+            wait_for_room(pops, pop);
+        }
     } else if (store_missed(broker)) {
         return false;
     } else if (machine_index_status(broker->machine) != STATUS_OK) {
@@ -331,6 +371,8 @@ static void park(struct pops *pops, struct pop *pop, bool again)
     list_append(&channel->held_pops, &parked->at_channel);
     heap_put(&pops->due, &parked->timer, pop->deadline_ms, pops->next_tie++);
     pops->count++;
+    parked->holder = channel_holder(&pops->broker->channels, channel);
+    holder_take(parked->holder, SHARE_POPS, 1);
 }
 
 /* Unlink and free. Gives the pop back. */
@@ -342,6 +384,7 @@ static struct pop unpark(struct pops *pops, struct parked_pop *parked)
     list_remove(&parked->at_channel);
     heap_remove(&pops->due, &parked->timer);
     pops->count--;
+    holder_return(parked->holder, SHARE_POPS, 1);
     group_leave(topic, parked->group);
     if (list_empty(&topic->parked)) {
         list_remove(&topic->woken);
@@ -405,6 +448,10 @@ static void look_again(struct pops *pops, struct parked_topic *topic)
         if (!store_probe_end(pops->broker, &probe)) {
             struct pop cold = unpark(pops, parked);
             serve_from(pops, &cold, turn);
+            continue;
+        }
+        if (chosen && !has_room(pops, &parked->pop, &choice)) {
+            topic->again = true;
             continue;
         }
         if (chosen) {

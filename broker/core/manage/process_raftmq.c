@@ -129,3 +129,19 @@ enum status process_channel_closed(struct broker *broker, struct request *reques
     }
     return STATUS_PENDING;
 }
+
+enum status process_channel_stalled(struct broker *broker, struct request *request)
+{
+    int64_t via_id = 0;
+    bool on = false;
+    if (command_i64(request->command, "channel", true, &via_id) != STATUS_OK ||
+        command_bool(request->command, "on", &on) != STATUS_OK) {
+        return STATUS_FIELD_MISSING;
+    }
+    struct channel *remote =
+        channels_find_remote(&broker->channels, request->channel, (uint64_t)via_id);
+    if (remote != NULL) {
+        remote->stalled = on;
+    }
+    return STATUS_OK;
+}

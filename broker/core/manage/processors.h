@@ -26,6 +26,7 @@ enum status process_transfer(struct broker *broker, struct request *request);
 enum status process_forward_hello(struct broker *broker, struct request *request);
 enum status process_gateway_hello(struct broker *broker, struct request *request);
 enum status process_channel_closed(struct broker *broker, struct request *request);
+enum status process_channel_stalled(struct broker *broker, struct request *request);
 /* process_member.c: extension.h */
 enum status process_member(struct broker *broker, struct request *request);
 enum status process_drain(struct broker *broker, struct request *request);

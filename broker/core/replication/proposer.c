@@ -50,13 +50,40 @@ static bool closed_by_age(const struct proposer *proposer, const struct batch *b
                                         broker->settings->hold_ms / WAIT_DIVISOR;
 }
 
+/* Beyond the limits lies a reserve for channels that ask for little, so that a flood is rejected
+ * and not its neighbours. Counting only here keeps the cost off the usual path. */
+static bool overdraw(struct proposer *proposer, size_t size)
+{
+    enum { PERIOD_MS = 50, SMALL = 1024 };
+    struct channel *channel = proposer->requester;
+    const struct broker *broker = proposer->broker;
+    uint32_t operations_max = broker->settings->inflight_max;
+    if (channel == NULL || proposer->operation_count >= operations_max + operations_max / 4 ||
+        proposer->ready_size + size > PROPOSER_READY_MAX + PROPOSER_READY_MAX / 4) {
+        return false;
+    }
+    struct overdraft *overdraft = &channel->overdraft;
+    uint64_t period = clock_monotonic_ms(broker->ports->clock) / PERIOD_MS;
+    if (overdraft->period != period) {
+        *overdraft = (struct overdraft){.period = period};
+    }
+    if (overdraft->operations >= operations_max / SMALL ||
+        overdraft->bytes + size > PROPOSER_READY_MAX / SMALL) {
+        return false;
+    }
+    overdraft->operations++;
+    overdraft->bytes += size;
+    return true;
+}
+
 enum status proposer_begin(struct proposer *proposer, size_t size, struct buf **entry)
 {
     if (broker_leads(proposer->broker) && proposer->broker->log_full) {
         return STATUS_DISK_FULL;
     }
-    if (proposer->operation_count >= proposer->broker->settings->inflight_max ||
-        proposer->ready_size + size > PROPOSER_READY_MAX) {
+    bool full = proposer->operation_count >= proposer->broker->settings->inflight_max ||
+                proposer->ready_size + size > PROPOSER_READY_MAX;
+    if (full && !overdraw(proposer, size)) {
         return STATUS_OVERLOADED;
     }
     struct batch *batch = list_empty(&proposer->ready)

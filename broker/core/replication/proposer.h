@@ -52,10 +52,11 @@ struct batch {
 
 struct proposer {
     struct broker *broker;
-    struct list ready;     /* Closed or open batches not yet handed on, oldest first. */
-    struct list proposed;  /* With the replica. */
-    struct list forwarded; /* With the leader. */
-    struct list spare;     /* For reuse. */
+    struct channel *requester; /* Of the request that is being processed; or NULL. */
+    struct list ready;         /* Closed or open batches not yet handed on, oldest first. */
+    struct list proposed;      /* With the replica. */
+    struct list forwarded;     /* With the leader. */
+    struct list spare;         /* For reuse. */
     uint32_t spare_count;
     uint64_t opened;          /* So many batches were. */
     uint32_t operation_count; /* Waiting, in all batches. */

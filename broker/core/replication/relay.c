@@ -2,6 +2,7 @@
 
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
+#include "broker/core/channel/response_room.h"
 #include "broker/core/dispatch.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -26,6 +27,7 @@ struct relayed {
     bool leaving; /* A copy that no later one repeats: a client left a group. */
     struct reply_to to;
     struct host host;
+    struct holder *holder;
     struct buf principal; /* Empty without access control. */
     uint64_t since_ms;
     struct buf frame; /* The client's own: while it is held, and if there is room, once sent. */
@@ -36,6 +38,7 @@ struct relay {
     struct map by_opaque;
     struct list held;
     struct list sent;
+    struct list stalled; /* struct channel.in_stalled */
     size_t count;
     uint64_t taken;    /* So many requests were. */
     size_t kept_bytes; /* In frames. */
@@ -62,6 +65,7 @@ struct relay *relay_new(struct broker *broker)
     relay->broker = broker;
     list_init(&relay->held);
     list_init(&relay->sent);
+    list_init(&relay->stalled);
     return relay;
 }
 
@@ -75,6 +79,8 @@ void relay_free(struct relay *relay)
     }
     while (!list_empty(&relay->sent)) {
         end(relay, CONTAINER_OF(relay->sent.next, struct relayed, link), STATUS_UNKNOWN_OUTCOME);
+    }
+    while (list_pop(&relay->stalled) != NULL) {
     }
     map_close(&relay->by_opaque);
     free(relay);
@@ -90,11 +96,15 @@ static void keep_frame(struct relay *relay, struct relayed *relayed, const struc
 {
     command_encode(request, &relayed->frame);
     relay->kept_bytes += relayed->frame.size;
+    holder_take(relayed->holder, SHARE_RELAYED_BYTES, relayed->frame.size);
 }
 
 static void forget_frame(struct relay *relay, struct relayed *relayed)
 {
     relay->kept_bytes -= relayed->frame.size;
+    if (relayed->frame.size > 0) {
+        holder_return(relayed->holder, SHARE_RELAYED_BYTES, relayed->frame.size);
+    }
     buf_close(&relayed->frame);
 }
 
@@ -112,6 +122,7 @@ static void relayed_free(struct relay *relay, struct relayed *relayed)
     forget_frame(relay, relayed);
     list_remove(&relayed->link);
     buf_close(&relayed->principal);
+    holder_return(relayed->holder, SHARE_RELAYED, 1);
     free(relayed);
     relay->count--;
 }
@@ -154,19 +165,23 @@ enum status relay_request(struct relay *relay, const struct request *request, en
         return STATUS_INVALID_ARGUMENT;
     }
     bool mute = takes_refusal_for_none(request->command);
-    if (relay->count >= RELAY_WAITING_MAX) {
+    struct holder *holder = channel_holder(&broker->channels, request->channel);
+    if (!holder_may_take(holder, SHARE_RELAYED, relay->count + 1, RELAY_WAITING_MAX)) {
         return mute ? STATUS_PENDING : STATUS_OVERLOADED;
     }
     // What waits goes first: a client's requests stay in their order.
     bool copy_only = kind != RELAY_REQUEST;
     bool in_line = kind != RELAY_ANNOUNCEMENT && !list_empty(&relay->held);
     bool hold = leader_out(relay) == NULL || in_line;
-    bool room = relay->kept_bytes < RELAY_KEPT_BYTES_MAX;
+    bool room =
+        holder_may_take(holder, SHARE_RELAYED_BYTES, relay->kept_bytes + 1, RELAY_KEPT_BYTES_MAX);
     if (hold && !room) {
         return mute ? STATUS_PENDING : STATUS_OVERLOADED;
     }
     struct relayed *relayed = mem_zalloc(sizeof *relayed);
     relayed->to = request->to;
+    relayed->holder = holder;
+    holder_take(holder, SHARE_RELAYED, 1);
     relayed->copy_only = copy_only;
     relayed->mute = mute;
     relayed->number = ++relay->taken;
@@ -289,6 +304,51 @@ static bool took_nothing(const struct command *answer)
     return response_status(answer) == STATUS_NOT_LEADER;
 }
 
+/* Tells the leader whether to hold back messages for a client. A leader before release 0.3 ignores
+ * it. The field is not FIELD_FORWARD_CHANNEL, which would make it the client's own request. */
+static void tell_stalled(struct relay *relay, const struct channel *channel, bool stalled)
+{
+    struct broker *broker = relay->broker;
+    struct buf *out =
+        broker_leads(broker) ? NULL : broker->ports->leader_out(broker->ports->context);
+    if (out == NULL) {
+        return; // The next connection begins without stalled clients.
+    }
+    char number[24];
+    struct command request;
+    snprintf(number, sizeof number, "%" PRIu64, channel->id);
+    command_init_request(&request, REQUEST_RAFTMQ_CHANNEL_STALLED, next_opaque(relay));
+    request.flag = COMMAND_FLAG_ONEWAY;
+    command_add(&request, "channel", slice_text(number));
+    command_add(&request, "on", slice_text(stalled ? "true" : "false"));
+    command_encode(&request, out);
+    broker->ports->leader_flush(broker->ports->context);
+}
+
+static void note_stalled(struct relay *relay, struct channel *channel)
+{
+    if (channel != NULL && !list_linked(&channel->in_stalled) &&
+        !channel_writable(&relay->broker->channels, channel)) {
+        list_append(&relay->stalled, &channel->in_stalled);
+        tell_stalled(relay, channel, true);
+    }
+}
+
+/* Without a connection they wait: the leader may be the same again, and still hold them back. */
+static void resume_stalled(struct relay *relay)
+{
+    const struct broker_ports *ports = relay->broker->ports;
+    LIST_FOREACH(at, &relay->stalled)
+    {
+        struct channel *channel = CONTAINER_OF(at, struct channel, in_stalled);
+        if (channel_writable(&relay->broker->channels, channel) &&
+            ports->leader_out(ports->context) != NULL) {
+            list_remove(at);
+            tell_stalled(relay, channel, false);
+        }
+    }
+}
+
 bool relay_on_answer(struct relay *relay, const struct command *answer)
 {
     struct map_node *node =
@@ -307,6 +367,7 @@ bool relay_on_answer(struct relay *relay, const struct command *answer)
         copy.opaque = relayed->to.opaque;
         copy.serialize_type = (enum serialize_type)relayed->to.serialize_type;
         broker_reply(relay->broker, &relayed->to, &copy);
+        note_stalled(relay, channel_of(relay, relayed));
     }
     relayed_free(relay, relayed);
     return true;
@@ -328,12 +389,13 @@ static void on_client_answered(struct broker *broker, void *context, enum status
     if (out != NULL) {
         const struct reply_to to = {.code = call->code, .opaque = call->opaque};
         struct command copy;
-        if (answer != NULL) {
+        if (answer != NULL && response_fits_link(out, answer->body.size)) {
             copy = *answer;
             copy.opaque = call->opaque;
         } else {
             reply_init(&copy, &to, 0);
-            response_set_status(&copy, status, (struct slice){0});
+            response_set_status(&copy, answer == NULL ? status : STATUS_OVERLOADED,
+                                (struct slice){0});
         }
         command_encode(&copy, out);
         broker->ports->leader_flush(broker->ports->context);
@@ -416,6 +478,8 @@ bool relay_missed_leaving(const struct relay *relay)
 void relay_on_leader_connected(struct relay *relay)
 {
     relay->missed_leaving = false;
+    while (list_pop(&relay->stalled) != NULL) { // The leader knows them anew.
+    }
     relay_turn(relay);
 }
 
@@ -434,6 +498,7 @@ void relay_turn(struct relay *relay)
         relay_on_leading(relay); // What a former leader refused after we took over is ours.
         return;
     }
+    resume_stalled(relay);
     LIST_FOREACH(at, &relay->held)
     {
         struct relayed *relayed = CONTAINER_OF(at, struct relayed, link);
