@@ -332,6 +332,7 @@ void broker_turn_end(struct broker *broker)
     key_searches_turn(&broker->key_searches);
     pulls_turn(&broker->pulls);
     pops_turn(&broker->pops);
+    access_evict_revoked(broker);
     client_announce(broker);
     route_waits_turn(broker);
     remains_requests_turn(broker);

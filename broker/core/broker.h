@@ -111,7 +111,8 @@ struct broker_ports {
 struct broker_counters {
     uint64_t requests;
     uint64_t requests_refused;
-    uint64_t denials; /* By access control. */
+    uint64_t denials;   /* By access control. */
+    uint64_t evictions; /* Channels whose user was revoked. */
     uint64_t messages_in;
     uint64_t bytes_in;
     uint64_t messages_out;

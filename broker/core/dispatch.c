@@ -4,6 +4,7 @@
 #include "broker/core/access/processors.h"
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
+#include "broker/core/channel/request_bounds.h"
 #include "broker/core/config/permission.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/manage/processors.h"
@@ -14,6 +15,7 @@
 #include "broker/core/replication/relay.h"
 #include "broker/core/stats/processors.h"
 #include "broker/core/txn/processors.h"
+#include "common/remoting/body.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
@@ -128,6 +130,7 @@ static const struct processor processors[] = {
     {REQUEST_RAFTMQ_PROPOSE, PLACE_HERE, ACL_ALL, ON_NODE, proposer_process_forwarded},
     {REQUEST_RAFTMQ_SPARE, PLACE_HERE, ACL_ALL, ON_NODE, process_spare},
     {REQUEST_RAFTMQ_GATEWAY_HELLO, PLACE_HERE, ACL_ALL, ON_NODE, process_gateway_hello},
+    {REQUEST_RAFTMQ_CHANNEL_STALLED, PLACE_HERE, ACL_ALL, ON_NODE, process_channel_stalled},
     {REQUEST_RAFTMQ_TXN_CLAIM, PLACE_LEADER, ACL_ALL, ON_NODE, process_txn_claim},
     {REQUEST_RAFTMQ_TXN_CLOCK, PLACE_LEADER, ACL_ALL, ON_NODE, process_txn_clock},
     {REQUEST_POP_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_pop},
@@ -139,6 +142,12 @@ static const struct processor processors[] = {
     {REQUEST_POLLING_INFO, PLACE_LEADER, ACL_READ, ON_TOPIC_GROUP, process_polling_info},
     {REQUEST_BATCH_ACK_MESSAGE, PLACE_HERE, ACL_SUB, ON_BATCH_ACK, process_batch_ack},
 };
+
+const struct processor *dispatch_table(size_t *count)
+{
+    *count = sizeof processors / sizeof processors[0];
+    return processors;
+}
 
 static int compare_code(const void *key, const void *row)
 {
@@ -213,6 +222,65 @@ static enum status process(struct broker *broker, const struct processor *proces
     return status;
 }
 
+/* Of a connection beyond maxConnections, by a request that has passed access control. */
+static enum channel_place reserved_place(const struct broker *broker, const struct channel *channel,
+                                         const struct processor *processor)
+{
+    if (channel->from_gateway || processor->code == REQUEST_RAFTMQ_GATEWAY_HELLO) {
+        return CHANNEL_TURNED_AWAY;
+    }
+    if (channel->has_cluster_key || channel->member_id != 0 || processor->resource == ON_NODE) {
+        return CHANNEL_OF_NODE;
+    }
+    // Without users, only the request tells an operator's tool from an application.
+    bool administers = broker->settings->security.authentication
+                           ? access_is_administrator(broker, &channel->principal)
+                           : (processor->actions & (ACL_PUB | ACL_SUB)) == 0 ||
+                                 channel->place == CHANNEL_OF_ADMINISTRATOR;
+    return administers ? CHANNEL_OF_ADMINISTRATOR : CHANNEL_TURNED_AWAY;
+}
+
+/* The checks that every request passes before its processor sees it. */
+static enum status admit(struct broker *broker, const struct processor *processor,
+                         struct request *request, bool repeat)
+{
+    struct channel *channel = request->channel;
+    enum status status = request_check_bounds(request, processor->resource);
+    if (status == STATUS_OK) {
+        status = access_check(broker, request, processor->actions, processor->resource, repeat);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (channel->place != CHANNEL_ORDINARY) {
+        channel->place = reserved_place(broker, channel, processor);
+    }
+    if (channel->place == CHANNEL_TURNED_AWAY) {
+        return STATUS_NO_PLACE;
+    }
+    return permission_allows(broker->settings, request->command->code)
+               ? STATUS_OK
+               : request_fail(request, STATUS_NO_PERMISSION,
+                              "brokerPermission=%d does not allow this request",
+                              broker->settings->permission);
+}
+
+static enum status admit_and_process(struct broker *broker, const struct processor *processor,
+                                     struct request *request, bool repeat)
+{
+    struct body_scope scope; // Access control and the processor both decode the body.
+    struct channel *outer = broker->proposer.requester;
+    body_scope_begin(&scope, request->command->body);
+    broker->proposer.requester = request->channel;
+    enum status status = admit(broker, processor, request, repeat);
+    if (status == STATUS_OK) {
+        status = process(broker, processor, request);
+    }
+    broker->proposer.requester = outer;
+    body_scope_end(&scope);
+    return status;
+}
+
 /* A request, which is processed again if it needs index entries from the store. */
 struct dispatch {
     const struct command *command;
@@ -252,15 +320,8 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
         status = request_fail(&request, STATUS_NOT_SUPPORTED,
                               "request code %d (%s) is not supported by raftmq %s", command->code,
                               request_code_name(command->code), RAFTMQ_VERSION);
-    } else if (access_check(broker, &request, processor->actions, processor->resource,
-                            dispatch->copy != NULL) != STATUS_OK) {
-        status = STATUS_DENIED;
-    } else if (!permission_allows(broker->settings, command->code)) {
-        status = request_fail(&request, STATUS_NO_PERMISSION,
-                              "brokerPermission=%d does not allow this request",
-                              broker->settings->permission);
     } else {
-        status = process(broker, processor, &request);
+        status = admit_and_process(broker, processor, &request, dispatch->copy != NULL);
     }
     if (status != STATUS_PENDING && machine_index_status(broker->machine) != STATUS_OK) {
         status = store_missed(broker) ? STATUS_PENDING : machine_index_status(broker->machine);

@@ -21,6 +21,9 @@ struct processor {
     enum status (*process)(struct broker *broker, struct request *request);
 };
 
+/* Every request that a broker serves. */
+const struct processor *dispatch_table(size_t *count);
+
 /* Process a request of a client (not a response). */
 void dispatch_request(struct broker *broker, struct channel *channel,
                       const struct command *command);

@@ -13,6 +13,7 @@ enum {
     GROUP_MIN = GROUP_FIXED + STORE_FILES_MIN + LOG_READERS_MIN,
     GROUP_MAX = 400,
     CLIENTS_MIN = 32,
+    RESERVE_MAX = 4096,
 };
 
 static struct descriptor_budget budget = {STORE_FILES_MAX, LOG_READERS_MAX, UINT64_MAX, true};
@@ -47,13 +48,28 @@ const struct descriptor_budget *descriptor_budget(void)
     return &budget;
 }
 
-bool descriptor_take_client(void)
+uint64_t descriptor_reserve(void)
 {
-    if (atomic_fetch_add(&clients, 1) < budget.clients) {
+    return clamp(budget.clients / 8, 1, RESERVE_MAX);
+}
+
+static bool take(uint64_t limit)
+{
+    if (atomic_fetch_add(&clients, 1) < limit) {
         return true;
     }
     descriptor_return_client();
     return false;
+}
+
+bool descriptor_take_client(void)
+{
+    return take(budget.clients - descriptor_reserve());
+}
+
+bool descriptor_take_reserved(void)
+{
+    return take(budget.clients);
 }
 
 void descriptor_return_client(void)

@@ -21,6 +21,10 @@ const struct descriptor_budget *descriptor_budget(void);
 
 /* Counts a client connection; false if the budget is used up. */
 bool descriptor_take_client(void);
+/* The same, but it may use the last descriptor_reserve() of the budget, which are kept for nodes
+ * and administrators. */
+bool descriptor_take_reserved(void);
+uint64_t descriptor_reserve(void);
 void descriptor_return_client(void);
 
 #endif

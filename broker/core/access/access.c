@@ -28,6 +28,9 @@ struct access {
     struct map decoded;
     struct arena arena;
     uint64_t users_version;
+    /* What access_evict_revoked() has seen. */
+    uint64_t checked_version;
+    bool plain_changed;
 };
 
 struct access *access_new(const struct settings *settings)
@@ -63,7 +66,9 @@ void access_free(struct access *access)
 void access_set_plain_acl(struct access *access, const struct plain_acl *acl)
 {
     static const struct plain_acl none;
-    access->plain = acl == NULL ? &none : acl;
+    acl = acl == NULL ? &none : acl;
+    access->plain_changed |= access->plain != acl;
+    access->plain = acl;
 }
 
 /* --- Users -------------------------------------------------------------------------------- */
@@ -124,6 +129,32 @@ bool access_is_super(const struct broker *broker, const struct principal *princi
 {
     const struct acl_user *user = user_of(broker, principal);
     return user != NULL && user->super;
+}
+
+static bool is_revoked(const struct broker *broker, const struct principal *principal)
+{
+    return broker->settings->security.authentication && principal->kind == PRINCIPAL_USER &&
+           user_of(broker, principal) == NULL;
+}
+
+void access_evict_revoked(struct broker *broker)
+{
+    struct access *access = broker->access;
+    uint64_t version = machine_users_version(broker->machine);
+    if (access->checked_version == version && !access->plain_changed) {
+        return;
+    }
+    access->checked_version = version;
+    access->plain_changed = false;
+    MAP_FOREACH(node, &broker->channels.by_id)
+    {
+        struct channel *channel = CONTAINER_OF(node, struct channel, node);
+        if (is_revoked(broker, &channel->principal)) {
+            channels_leave_all(&broker->channels, channel, consumer_notices_members, broker);
+            channel->principal.kind = PRINCIPAL_ANONYMOUS;
+            broker->counters.evictions++;
+        }
+    }
 }
 
 /* --- Authentication ----------------------------------------------------------------------- */
@@ -201,6 +232,7 @@ static enum status authenticate(struct broker *broker, struct request *request)
     if (principal->kind == PRINCIPAL_EXEMPT || (guest && principal->kind == PRINCIPAL_ANONYMOUS)) {
         *principal = (struct principal){.kind = PRINCIPAL_GUEST, .address = address};
     }
+    request->channel->failed_logins += name.size > 0 && !guest;
     return guest ? STATUS_OK
                  : request_fail(request, STATUS_DENIED, REMARK_DENIED ": %s",
                                 name.size == 0 ? "the request is not signed; configure credentials"
@@ -306,8 +338,12 @@ static enum status check_client(struct broker *broker, struct request *request, 
     if ((actions != 0 && resources_visit(request->command, rule, &check.visitor)) || !enabled) {
         return STATUS_OK;
     }
-    return request->remark[0] != '\0'
-               ? STATUS_DENIED
+    if (request->remark[0] != '\0') {
+        return STATUS_DENIED;
+    }
+    return rule_reads_body(rule)
+               ? request_fail(request, STATUS_MALFORMED,
+                              "the body is not the JSON object that this request needs")
                : request_fail(request, STATUS_DENIED,
                               REMARK_DENIED ": the resources of the request cannot be decoded");
 }
@@ -323,16 +359,19 @@ enum status access_check(struct broker *broker, struct request *request, unsigne
     if (channel->via != NULL) {
         ASSERT(channel->via->has_cluster_key);
         adopt_relayed(command, channel);
-        return STATUS_OK;
+        // A follower that has yet to apply a revocation must not bring the client back.
+        return command->code == REQUEST_HEART_BEAT && is_revoked(broker, &channel->principal)
+                   ? request_fail(request, STATUS_DENIED, REMARK_DENIED ": the user was revoked")
+                   : STATUS_OK;
     }
     struct buf detail = {0};
     bool audited = !repeat && (actions & (ACL_PUB | ACL_SUB | ACL_GET | ACL_LIST)) == 0;
     enum status status = check_client(broker, request, actions, rule, audited ? &detail : NULL);
-    if (status != STATUS_OK) {
+    if (status == STATUS_DENIED) {
         struct slice claimed = {0};
         command_find(command, FIELD_ACCESS_KEY, &claimed);
         record_denial(broker, claimed, channel->host, command->code, request->remark);
-    } else if (audited) {
+    } else if (status == STATUS_OK && audited) {
         if (rule == ON_CLUSTER) {
             user_record_summarize(command->body, &detail);
         }
@@ -341,6 +380,12 @@ enum status access_check(struct broker *broker, struct request *request, unsigne
     }
     buf_close(&detail);
     return status;
+}
+
+bool access_is_administrator(const struct broker *broker, const struct principal *principal)
+{
+    struct need need = need_of(broker, ACL_GET | ACL_UPDATE, RESOURCE_CLUSTER, (struct slice){0});
+    return allows(broker, principal, REQUEST_RAFTMQ_DRAIN, need);
 }
 
 bool access_allows_topic(const struct broker *broker, const struct principal *principal,

@@ -19,7 +19,8 @@ void access_free(struct access *access);
 void access_set_plain_acl(struct access *access, const struct plain_acl *acl);
 
 /* Check a request against its rule, set its channel's principal, and write the audit line unless
- * the request is a `repeat`. Errors: STATUS_DENIED, with a remark. */
+ * the request is a `repeat`. Errors, with a remark: STATUS_DENIED; STATUS_MALFORMED if the body
+ * that names its resources cannot be decoded. */
 WARN_UNUSED enum status access_check(struct broker *broker, struct request *request,
                                      unsigned actions, enum resource_rule rule, bool repeat);
 
@@ -45,6 +46,13 @@ void access_check_nameserver_change(struct broker *broker, struct request *reque
 /* Valid until the next apply or reload; NULL if there is none. */
 const struct acl_user *access_find_user(const struct broker *broker, struct slice name);
 bool access_is_super(const struct broker *broker, const struct principal *principal);
+
+/* It has Get or Update on the cluster. */
+bool access_is_administrator(const struct broker *broker, const struct principal *principal);
+
+/* Each loop iteration. The channels of a user who was deleted or disabled, or has a new secret,
+ * leave their groups and become anonymous. */
+void access_evict_revoked(struct broker *broker);
 
 /* Append the value of FIELD_FORWARD_USER. */
 void principal_encode(const struct principal *principal, struct buf *out);

@@ -22,3 +22,12 @@ struct memory_share memory_budget_share(uint64_t budget, uint64_t available, siz
         .checkpoint = part,
     };
 }
+
+size_t memory_budget_connections(uint64_t budget, uint64_t available)
+{
+    const uint64_t usual = (uint64_t)768 * 1024 * 1024;
+    if (budget != 0) {
+        return budget;
+    }
+    return available == 0 || available / 8 > usual ? usual : available / 8;
+}

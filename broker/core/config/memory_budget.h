@@ -17,4 +17,7 @@ struct memory_share {
 /* A budget of 0 is derived from `available`, the memory that the process may use (0: unknown). */
 struct memory_share memory_budget_share(uint64_t budget, uint64_t available, size_t groups);
 
+/* For the buffers of client connections. A budget of 0 is derived in the same way. */
+size_t memory_budget_connections(uint64_t budget, uint64_t available);
+
 #endif

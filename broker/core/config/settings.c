@@ -114,6 +114,9 @@ static const struct config_key keys[] = {
     {"memoryBudget", CONFIG_BYTES, "0", 0, 1024LL * 1024 * MIB,
      "Memory for the caches and write buffers of all broker groups. 0: a quarter of the host's or "
      "cgroup's memory, at most 96 MiB per group."},
+    {"connectionMemory", CONFIG_BYTES, "0", 0, 1024LL * 1024 * MIB,
+     "Memory for unfinished requests and unread responses, of all broker groups; each gets at "
+     "least 64 MiB. 0: an eighth of the host's or cgroup's memory, at most 768 MiB."},
     {"storeCacheSize", CONFIG_BYTES, "8388608", MIB, 64LL * 1024 * MIB,
      "RocksDB block cache per broker group. Follows memoryBudget unless set."},
     {"checkpointSize", CONFIG_BYTES, "8388608", 64 * 1024, 1024 * MIB,
@@ -453,6 +456,9 @@ void settings_tune_replica(const struct settings *settings, size_t hosted,
         group->metadata ? MEMORY_SHARE_MIN : (uint64_t)config_integer(config, "memoryBudget");
     struct memory_share share = memory_budget_share(budget, settings->memory_size,
                                                     group->metadata || hosted == 0 ? 1 : hosted);
+    size_t connections = memory_budget_connections(
+        (uint64_t)config_integer(config, "connectionMemory"), settings->memory_size);
+    group->connection_memory = group->metadata || hosted == 0 ? 0 : connections / hosted;
     group->log_cache_size = share.log_cache;
     group->store_cache_size = config_is_set(config, "storeCacheSize") && !group->metadata
                                   ? (size_t)config_integer(config, "storeCacheSize")

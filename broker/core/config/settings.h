@@ -36,9 +36,10 @@ struct group_settings {
     /* Set by settings_tune_replica(). */
     uint32_t election_timeout_ms;
     uint32_t heartbeat_interval_ms;
-    size_t log_cache_size;   /* Bytes of the newest log entries in memory. */
-    size_t store_cache_size; /* Bytes of RocksDB block cache. */
-    size_t checkpoint_size;  /* Bytes of change that start a checkpoint. */
+    size_t log_cache_size;    /* Bytes of the newest log entries in memory. */
+    size_t connection_memory; /* Bytes; the host raises it to its minimum. */
+    size_t store_cache_size;  /* Bytes of RocksDB block cache. */
+    size_t checkpoint_size;   /* Bytes of change that start a checkpoint. */
 };
 
 /* An entry of `groups`, with or without a replica on this node. Its index is its number. */

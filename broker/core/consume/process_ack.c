@@ -16,6 +16,9 @@
 
 enum { SIZE_ABOUT = 96, DELIVERY_SIZE_ABOUT = 24 };
 
+/* Each entry comes from one pop. Apply looks every offset up, on every replica. */
+enum { BATCH_OFFSETS_MAX = BATCH_ACKS_MAX * POP_OFFSETS_MAX };
+
 /* What both single requests name. Borrows from the command. */
 struct named {
     struct slice group;
@@ -175,6 +178,17 @@ static enum status propose_batch(struct broker *broker, struct several *several,
     return ack.count > 0 && status == STATUS_PENDING ? propose_some(broker, several, &ack) : status;
 }
 
+static size_t count_offsets(const struct batch_ack_request *acks)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < acks->count; i++) {
+        for (size_t k = 0; k < acks->acks[i].bits.size; k++) {
+            count += (size_t)__builtin_popcount(acks->acks[i].bits.data[k]);
+        }
+    }
+    return count;
+}
+
 enum status process_batch_ack(struct broker *broker, struct request *request)
 {
     struct body body = {0};
@@ -185,6 +199,9 @@ enum status process_batch_ack(struct broker *broker, struct request *request)
     }
     if (acks.count == 0) {
         status = request_fail(request, STATUS_DELIVERY_OVER, "nothing is acknowledged");
+    } else if (count_offsets(&acks) > BATCH_OFFSETS_MAX) {
+        status = request_fail(request, STATUS_BODY_TOO_LARGE,
+                              "a batch acknowledges at most %d messages", BATCH_OFFSETS_MAX);
     } else if (!slice_equals(acks.broker, name_slice(&broker->group->name))) {
         status = request_fail(request, STATUS_INVALID_ARGUMENT,
                               "what is acknowledged was popped at another broker");

@@ -37,6 +37,7 @@ void group_access_tick(struct group_host *host, uint64_t now)
         conn_gate_expire(&access->gate, (uint64_t)config_integer(host->settings->config,
                                                                  "authenticationTimeoutMs"));
     }
+    group_clients_tick(host);
     if (access->files == NULL) {
         return;
     }

@@ -4,25 +4,104 @@
 
 #include <stdlib.h>
 
-enum { IDLE_TIMEOUT_MS = 120000, REJECTION_LOG_PERIOD_MS = 10000 };
+enum {
+    IDLE_TIMEOUT_MS = 120000,
+    REJECTION_LOG_PERIOD_MS = 10000,
+    UNPLACED_TIMEOUT_MS = 3000,
+    RESERVED_MAX = 64, /* Of each kind. */
+};
 
 struct client_conn {
     struct list link; /* In host->clients. */
     struct group_host *host;
     struct conn *conn;
     struct channel *channel;
+    bool reserved; /* It counts in reserved_count. */
 };
+
+static void log_full(struct group_host *host)
+{
+    struct group_clients *clients = &host->clients;
+    bool descriptors = clients->count - clients->reserved_count < host->settings->connections_max;
+    clients->rejected += descriptors;
+    if (uv_now(&host->loop) < clients->rejection_log_due_ms) {
+        return;
+    }
+    clients->rejection_log_due_ms = uv_now(&host->loop) + REJECTION_LOG_PERIOD_MS;
+    if (descriptors) {
+        log_warn(&host->log,
+                 "rejecting client connections: storage needs the remaining file descriptors",
+                 "node_limit=%llu rejected=%llu; raise RLIMIT_NOFILE (LimitNOFILE in systemd)",
+                 (unsigned long long)descriptor_budget()->clients,
+                 (unsigned long long)clients->rejected);
+    } else {
+        log_warn(&host->log, "too many connections, admitting only nodes and administrators",
+                 "limit=%u; raise maxConnections or look for a client that does not close",
+                 host->settings->connections_max);
+    }
+}
+
+/* After a request: apply the bounds of the place that the connection has now. */
+static void place(struct client_conn *client)
+{
+    struct group_clients *clients = &client->host->clients;
+    const struct channel *channel = client->channel;
+    switch (channel->place) {
+    case CHANNEL_ORDINARY:
+        if (channel->has_cluster_key || channel->principal.kind != PRINCIPAL_ANONYMOUS) {
+            conn_admit(client->conn);
+        }
+        break;
+    case CHANNEL_OF_NODE:
+        if (channel->has_cluster_key) {
+            conn_admit(client->conn);
+        } else {
+            conn_gate_enter(client->conn, &clients->nodes);
+        }
+        break;
+    case CHANNEL_OF_ADMINISTRATOR:
+        conn_gate_enter(client->conn, &clients->administrators);
+        break;
+    case CHANNEL_UNPLACED:
+    case CHANNEL_TURNED_AWAY:
+        conn_close(client->conn, STATUS_LIMIT);
+        break;
+    }
+}
 
 static void on_conn_command(struct conn *conn, const struct command *command, struct slice frame)
 {
     struct client_conn *client = conn_context(conn);
     (void)frame;
     struct channel *channel = client->channel;
+    uint64_t failed_logins = channel->failed_logins;
     channel->has_cluster_key =
         channel->has_cluster_key || (!channel->from_gateway && conn_has_cluster_key(conn));
     broker_on_command(&client->host->broker, channel, command);
-    if (channel->has_cluster_key || channel->principal.kind != PRINCIPAL_ANONYMOUS) {
-        conn_admit(conn);
+    conn_set_trusted(conn, channel->has_cluster_key || channel->member_id != 0);
+    conn_set_origin(conn, channel->host.address);
+    if (channel->failed_logins != failed_logins) {
+        conn_note_failed_login(conn);
+    }
+    place(client);
+}
+
+void group_clients_tick(struct group_host *host)
+{
+    struct group_clients *clients = &host->clients;
+    conn_gate_expire(&clients->unplaced, UNPLACED_TIMEOUT_MS);
+    if (clients->evictions == host->broker.counters.evictions) {
+        return;
+    }
+    // The connections of a revoked user must authenticate again, or give up their places.
+    clients->evictions = host->broker.counters.evictions;
+    LIST_FOREACH(at, &clients->connections)
+    {
+        struct client_conn *client = CONTAINER_OF(at, struct client_conn, link);
+        const struct principal *principal = &client->channel->principal;
+        if (principal->kind == PRINCIPAL_ANONYMOUS && principal->user.size > 0) {
+            conn_gate_enter(client->conn, &host->access.gate);
+        }
     }
 }
 
@@ -41,6 +120,7 @@ static void on_conn_close(struct conn *conn, enum status why)
     struct group_host *host = client->host;
     (void)why;
     host->clients.count--;
+    host->clients.reserved_count -= client->reserved;
     descriptor_return_client();
     broker_channel_close(&host->broker, client->channel);
     list_remove(&client->link);
@@ -60,22 +140,21 @@ static void reject(struct group_host *host, struct listener *listener)
     uv_tcp_init(&host->loop, tcp);
     uv_accept((uv_stream_t *)&listener->tcp, (uv_stream_t *)tcp);
     uv_close((uv_handle_t *)tcp, on_rejected);
-    host->clients.rejected++;
-    if (uv_now(&host->loop) >= host->clients.rejection_log_due_ms) {
-        host->clients.rejection_log_due_ms = uv_now(&host->loop) + REJECTION_LOG_PERIOD_MS;
-        log_warn(&host->log,
-                 "rejecting client connections: storage needs the remaining file descriptors",
-                 "node_limit=%llu rejected=%llu; raise RLIMIT_NOFILE (LimitNOFILE in systemd)",
-                 (unsigned long long)descriptor_budget()->clients,
-                 (unsigned long long)host->clients.rejected);
-    }
 }
 
 void group_on_pending(struct listener *listener)
 {
     static const struct conn_events events = {on_conn_command, on_conn_close};
     struct group_host *host = listener->context;
-    if (!descriptor_take_client()) {
+    struct group_clients *clients = &host->clients;
+    bool ordinary = clients->count - clients->reserved_count < host->settings->connections_max &&
+                    descriptor_take_client();
+    struct conn_gate *gate = host->settings->security.authentication ? &host->access.gate : NULL;
+    if (!ordinary) {
+        log_full(host);
+        gate = &clients->unplaced;
+    }
+    if (!ordinary && !descriptor_take_reserved()) {
         reject(host, listener);
         return;
     }
@@ -89,7 +168,8 @@ void group_on_pending(struct listener *listener)
         .reset_on_death = true,
         .tls = host->tls.accepted,
         .tls_only = host->tls.only,
-        .gate = host->settings->security.authentication ? &host->access.gate : NULL,
+        .gate = gate,
+        .share = &clients->share,
     };
     client->host = host;
     if (conn_accept((uv_stream_t *)&listener->tcp, &options, &conn) != STATUS_OK) {
@@ -101,18 +181,32 @@ void group_on_pending(struct listener *listener)
     client->channel = broker_channel_open(&host->broker, conn, conn_peer(conn));
     client->conn = conn;
     list_append(&host->clients.connections, &client->link);
-    if (host->clients.count > host->settings->connections_max) {
-        log_warn(&host->log, "too many connections, closing the newest",
-                 "limit=%u; raise maxConnections or look for a client that does not close",
-                 host->settings->connections_max);
-        conn_close(conn, STATUS_LIMIT);
+    if (!ordinary) {
+        client->reserved = true;
+        client->channel->place = CHANNEL_UNPLACED;
+        clients->reserved_count++;
     }
+}
+
+/* Silent connections get only a part of the reserved descriptors, so they cannot use them up. */
+static void init_places(struct group_host *host)
+{
+    struct group_clients *clients = &host->clients;
+    size_t groups = host->settings->group_count > 0 ? host->settings->group_count : 1;
+    uint64_t unplaced = descriptor_reserve() / 2 / groups;
+    conn_gate_init(&clients->unplaced,
+                   unplaced < 2 ? 2 : (unplaced > RESERVED_MAX ? RESERVED_MAX : unplaced));
+    conn_gate_init(&clients->administrators, RESERVED_MAX);
+    conn_gate_init(&clients->nodes, RESERVED_MAX);
+    conn_share_init(&clients->share, host->group->connection_memory);
+    clients->evictions = 0;
 }
 
 enum status group_clients_open(struct group_host *host)
 {
     struct host address = host->group->client_bind;
     list_init(&host->clients.connections);
+    init_places(host);
     enum status status =
         listener_open(&host->clients.listener, &host->loop, address, group_on_pending, host);
     if (status != STATUS_OK) {
