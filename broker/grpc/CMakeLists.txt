@@ -18,3 +18,12 @@ list(FILTER GATEWAY_SOURCES EXCLUDE REGEX "/service\\.c$")
 raftmq_library(raftmq_gateway SOURCES ${GATEWAY_SOURCES}
                LINK raftmq_grpc_schema raftmq_core)
 raftmq_library(raftmq_grpc SOURCES service.c LINK raftmq_gateway raftmq_host)
+
+# Distributions have backported this limit, so the version does not tell.
+include(CheckLibraryExists)
+check_library_exists(nghttp2 nghttp2_option_set_stream_reset_rate_limit
+                     "${GRPC_LIBRARIES_LIBRARY_DIRS}" RAFTMQ_HAS_RESET_RATE_LIMIT)
+if(RAFTMQ_HAS_RESET_RATE_LIMIT)
+  set_source_files_properties(transport/http2.c PROPERTIES
+                              COMPILE_DEFINITIONS RAFTMQ_HAS_RESET_RATE_LIMIT)
+endif()

@@ -24,6 +24,9 @@ void gateway_init(struct gateway *gateway, const struct gateway_ports *ports,
     list_init(&gateway->connections);
     list_init(&gateway->unflushed);
     list_init(&gateway->leases);
+    list_init(&gateway->grants);
+    list_init(&gateway->jobs_waiting);
+    list_init(&gateway->jobs_running);
     catalog_init(&gateway->catalog, ports, settings);
 }
 
@@ -63,6 +66,7 @@ uint64_t gateway_turn(struct gateway *gateway)
         gateway->sweep_ms = now + SWEEP_PERIOD_MS;
         sweep(gateway);
     }
+    gateway->unpack_left = ITERATION_UNPACK_MAX;
     calls_run_due(gateway);
     LIST_FOREACH(at, &gateway->unflushed)
     {
@@ -103,6 +107,7 @@ void gateway_disconnect(struct gateway *gateway)
 void gateway_close(struct gateway *gateway)
 {
     ASSERT(gateway->state == GATEWAY_CLOSING && list_empty(&gateway->connections));
+    ASSERT(list_empty(&gateway->jobs_running) && list_empty(&gateway->jobs_waiting));
     ASSERT(gateway->held == 0 && gateway->session_count == 0 && gateway->lease_count == 0);
     topics_expire(gateway);
     ASSERT(gateway->topics.count == 0);

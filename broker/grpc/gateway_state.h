@@ -35,6 +35,8 @@ enum gateway_state {
     GATEWAY_CLOSING,
 };
 
+enum { ITERATION_UNPACK_MAX = 2 * 1024 * 1024 };
+
 struct gateway {
     const struct gateway_ports *ports;
     const struct gateway_handlers *handlers;
@@ -47,11 +49,16 @@ struct gateway {
     struct heap timers;    /* Of calls. */
     uint64_t timer_sequence;
     struct list leases; /* By time of renewal. */
+    struct list grants; /* The rights that leases rest on, by time of the next check. */
     size_t lease_count;
     size_t session_count;
     size_t held;           /* Bytes held by all calls and sessions, */
     size_t held_anonymous; /* and by connections that have not authenticated. */
     size_t running_calls;  /* Except Telemetry streams, which never end. */
+    struct list jobs_waiting;
+    struct list jobs_running;
+    size_t unpack_left;        /* Bytes that this loop iteration may still decompress itself. */
+    uint64_t violation_log_ms; /* When the next such line may be written. */
     uint64_t sweep_ms;
     enum gateway_state state;
     uint64_t state_end_ms; /* Of ANNOUNCING and FINISHING. */

@@ -5,9 +5,11 @@
 
 #include "broker/grpc/stats.h"
 #include "common/base/clock.h"
+#include "common/base/log.h"
 #include "common/remoting/command.h"
 #include "common/remoting/message.h"
 
+struct job;
 struct link;
 
 /* As rpc_cb: the response is NULL unless the status is STATUS_OK. */
@@ -16,7 +18,8 @@ typedef void link_cb(void *context, enum status status, const struct command *re
 struct gateway_ports {
     void *context;
     const struct clock *clock;
-    struct gateway_stats *stats; /* May be NULL. */
+    struct gateway_stats *stats; /* May be NULL, */
+    const struct log *log;       /* and so may this. */
 
     /* Client connections, by the transport given to http2_open(). */
     void (*write)(void *transport, struct slice bytes);
@@ -31,6 +34,9 @@ struct gateway_ports {
                     void *context);
     /* Pending requests fail later; the link gets no more events. */
     void (*hang_up)(void *remote);
+
+    /* Call job->run() in another thread, and later job_finished() in this one. */
+    void (*run_job)(void *context, struct job *job);
 };
 
 #endif

@@ -1,10 +1,12 @@
 #include "broker/grpc/service.h"
 #include "broker/grpc/gateway.h"
 #include "broker/grpc/transport/http2.h"
+#include "broker/grpc/transport/jobs.h"
 #include "broker/host/links/group_tls.h"
 #include "common/base/config.h"
 #include "common/base/descriptors.h"
 #include "common/net/conn.h"
+#include "common/net/conn_share.h"
 #include "common/net/listener.h"
 #include "common/net/remote.h"
 #include "common/net/tls.h"
@@ -18,7 +20,6 @@ enum {
     REQUESTS_MAX = 512 * 1024,
     IDLE_TIMEOUT_MS = 120000, /* SDKs send a heartbeat at least every 30 seconds. */
     UNHEARD_TIMEOUT_MS = 30000,
-    ANONYMOUS_MAX = 256,
     ANONYMOUS_TIMEOUT_MS = 30000,
     REJECTION_LOG_PERIOD_MS = 10000,
 };
@@ -36,6 +37,7 @@ struct grpc_service {
     uv_async_t stop;
     struct listener listener;
     struct conn_gate gate;
+    struct conn_share share;
     struct rpc *rpc;
     size_t connection_count;
     size_t remote_count;
@@ -156,6 +158,33 @@ static void port_hang_up(void *remote)
     remote_close(outbound->remote, on_remote_closed, outbound);
 }
 
+struct work {
+    uv_work_t request;
+    struct grpc_service *service;
+    struct job *job;
+};
+
+static void on_work(uv_work_t *request)
+{
+    struct job *job = CONTAINER_OF(request, struct work, request)->job;
+    job->run(job);
+}
+
+static void after_work(uv_work_t *request, int status)
+{
+    struct work *work = CONTAINER_OF(request, struct work, request);
+    ASSERT(status == 0); // Work is never canceled.
+    job_finished(&work->service->gateway, work->job);
+    free(work);
+}
+
+static void port_run_job(void *context, struct job *job)
+{
+    struct work *work = mem_alloc(sizeof *work);
+    *work = (struct work){.service = context, .job = job};
+    ASSERT(uv_queue_work(&work->service->loop, &work->request, on_work, after_work) == 0);
+}
+
 static void on_bytes(struct conn *conn, struct slice bytes)
 {
     http2_receive(conn_context(conn), bytes);
@@ -186,6 +215,7 @@ static void on_pending(struct listener *listener)
         .tls = service->tls.accepted,
         .tls_only = service->tls.only,
         .gate = settings->security.authentication ? &service->gate : NULL,
+        .share = &service->share,
     };
     struct conn *conn;
     if (conn_accept((uv_stream_t *)&listener->tcp, &options, &conn) != STATUS_OK) {
@@ -216,7 +246,8 @@ static void on_turn(uv_prepare_t *turn)
     conn_gate_expire(&service->gate, ANONYMOUS_TIMEOUT_MS);
     uv_timer_start(&service->wakeup, on_wakeup, gateway_turn(&service->gateway), 0);
     if (service->gateway.state == GATEWAY_CLOSING &&
-        service->connection_count + service->remote_count == 0) {
+        service->connection_count + service->remote_count == 0 &&
+        list_empty(&service->gateway.jobs_running)) {
         rpc_close(service->rpc);
         uv_close((uv_handle_t *)&service->turn, NULL);
         uv_close((uv_handle_t *)&service->wakeup, NULL);
@@ -255,11 +286,16 @@ static void start_gateway(struct grpc_service *service, const struct settings *s
         .dial = port_dial,
         .request = port_request,
         .hang_up = port_hang_up,
+        .run_job = port_run_job,
+        .log = &service->log,
     };
     if (service->tls.accepted != NULL) {
         tls_offer_http2(service->tls.accepted);
     }
-    conn_gate_init(&service->gate, ANONYMOUS_MAX);
+    size_t anonymous = (size_t)config_integer(settings->config, "maxUnauthenticatedConnections");
+    size_t half = (settings->connections_max + 1) / 2;
+    conn_gate_init(&service->gate, anonymous < half ? anonymous : half);
+    conn_share_init(&service->share, SIZE_MAX); // Only for turns: budget.h bounds the memory.
     service->rpc = rpc_new(&service->loop, REQUESTS_MAX);
     gateway_init(&service->gateway, &service->ports, settings, random_system());
     ASSERT(uv_timer_init(&service->loop, &service->wakeup) == 0);

@@ -1,10 +1,14 @@
 #include "broker/grpc/deliveries/leases.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
+#include "common/remoting/signature.h"
 
 #include <stdlib.h>
 
 enum {
     RENEW_PERIOD_MS = 10000, /* So a lease survives one failed renewal. */
     RENEW_TIMEOUT_MS = 5000,
+    GRANT_PERIOD_MS = 1000,
     LEASE_AGE_MAX_MS = 3 * 3600 * 1000,
     SESSION_LEASES_MAX = 16384,
     GATEWAY_LEASES_MAX = 262144,
@@ -16,7 +20,22 @@ struct lease_key {
     uint64_t pop_ms;
 };
 
+/* A client's right to a topic and consumer group in one broker group. Renewals are sent with the
+ * node's own rights, so it is checked separately for as long as it has leases. */
+struct grant {
+    struct map_node node;
+    struct list in_gateway;
+    struct list leases;
+    struct leases *owner; /* NULL: it has ended during a check. */
+    bool checking;
+    uint64_t check_ms;
+    struct lease_holder holder;
+    struct arena arena; /* The key and the holder's texts. */
+};
+
 struct lease {
+    struct grant *grant; /* NULL without access control. */
+    struct list in_grant;
     struct map_node node;
     struct lease_key key;
     struct list in_gateway;
@@ -47,7 +66,63 @@ static void schedule(struct gateway *gateway, struct lease *lease)
     list_append(&gateway->leases, &lease->in_gateway);
 }
 
-void lease_begin(struct leases *leases, const struct receipt *receipt)
+static void schedule_check(struct gateway *gateway, struct grant *grant)
+{
+    grant->check_ms = gateway_now(gateway) + GRANT_PERIOD_MS;
+    list_remove(&grant->in_gateway);
+    list_append(&gateway->grants, &grant->in_gateway);
+}
+
+/* The key has the user but not the signature, which changes with every call. */
+static struct grant *grant_get(struct leases *leases, const struct receipt *receipt,
+                               const struct lease_holder *holder)
+{
+    struct buf key = {0};
+    struct command signed_as;
+    command_init_request(&signed_as, 0, 0);
+    command_add_grpc_credential(&signed_as, holder->authorization, holder->date_time);
+    buf_printf(&key, "%zu %.*s %.*s ", (size_t)receipt->target->index, SLICE_ARGS(receipt->group),
+               SLICE_ARGS(receipt->topic));
+    buf_put_slice(&key, field_text(&signed_as, FIELD_ACCESS_KEY));
+    struct map_node *node = map_find(&leases->grants, buf_slice(&key));
+    struct grant *grant = node != NULL ? CONTAINER_OF(node, struct grant, node) : NULL;
+    if (grant == NULL) {
+        grant = mem_zalloc(sizeof *grant);
+        grant->owner = leases;
+        grant->holder =
+            (struct lease_holder){holder->link, arena_copy(&grant->arena, holder->authorization),
+                                  arena_copy(&grant->arena, holder->date_time)};
+        list_init(&grant->leases);
+        map_put(&leases->grants, &grant->node, arena_copy(&grant->arena, buf_slice(&key)));
+        schedule_check(leases->gateway, grant);
+    }
+    buf_close(&key);
+    return grant;
+}
+
+static void grant_free(struct grant *grant)
+{
+    arena_close(&grant->arena);
+    free(grant);
+}
+
+static void grant_leave(struct lease *lease)
+{
+    struct grant *grant = lease->grant;
+    list_remove(&lease->in_grant);
+    if (grant == NULL || !list_empty(&grant->leases)) {
+        return;
+    }
+    map_remove(&grant->owner->grants, &grant->node);
+    list_remove(&grant->in_gateway);
+    grant->owner = NULL;
+    if (!grant->checking) {
+        grant_free(grant);
+    }
+}
+
+void lease_begin(struct leases *leases, const struct receipt *receipt,
+                 const struct lease_holder *holder)
 {
     struct slice group = receipt->group;
     struct slice topic = receipt->topic;
@@ -63,12 +138,17 @@ void lease_begin(struct leases *leases, const struct receipt *receipt)
     map_put(&leases->held, &lease->node, slice_of(&lease->key, sizeof lease->key));
     leases->gateway->lease_count++;
     schedule(leases->gateway, lease);
+    if (leases->gateway->settings->security.authentication) {
+        lease->grant = grant_get(leases, receipt, holder);
+        list_append(&lease->grant->leases, &lease->in_grant);
+    }
 }
 
 static void end(struct lease *lease)
 {
     map_remove(&lease->owner->held, &lease->node);
     list_remove(&lease->in_gateway);
+    grant_leave(lease);
     lease->owner->gateway->lease_count--;
     lease->owner = NULL;
     if (!lease->renewing) {
@@ -125,9 +205,50 @@ static void renew(struct lease *lease)
     arena_close(&arena);
 }
 
+static void on_checked(void *context, enum status status, const struct command *response)
+{
+    struct grant *grant = context;
+    bool denied = status == STATUS_OK && response_status(response) == STATUS_DENIED;
+    while (denied && grant->owner != NULL) {
+        struct lease *lease = CONTAINER_OF(grant->leases.next, struct lease, in_grant);
+        receipt_return(&lease->receipt);
+        end(lease);
+    }
+    grant->checking = false;
+    if (grant->owner == NULL) {
+        grant_free(grant);
+    }
+}
+
+static void check_grants(struct gateway *gateway, uint64_t now)
+{
+    LIST_FOREACH(at, &gateway->grants)
+    {
+        struct grant *grant = CONTAINER_OF(at, struct grant, in_gateway);
+        if (grant->check_ms > now) {
+            return;
+        }
+        schedule_check(gateway, grant);
+        if (grant->checking) {
+            continue;
+        }
+        const struct lease *lease = CONTAINER_OF(grant->leases.next, struct lease, in_grant);
+        struct draft draft;
+        draft_init(&draft, REQUEST_RAFTMQ_AUTHORIZE);
+        draft_text(&draft, "action", slice_text("Sub"));
+        draft_text(&draft, "topic", lease->receipt.topic);
+        draft_text(&draft, "consumerGroup", lease->receipt.group);
+        command_add_grpc_credential(&draft.command, grant->holder.authorization,
+                                    grant->holder.date_time);
+        grant->checking = true;
+        link_request(grant->holder.link, &draft, RENEW_TIMEOUT_MS, on_checked, grant);
+    }
+}
+
 void leases_renew(struct gateway *gateway)
 {
     uint64_t now = gateway_now(gateway);
+    check_grants(gateway, now);
     LIST_FOREACH(at, &gateway->leases)
     {
         struct lease *lease = CONTAINER_OF(at, struct lease, in_gateway);

@@ -8,17 +8,26 @@
 
 enum { LEASE_INVISIBLE_MS = 30000 };
 
-/* Those of one client. Its owner sets the gateway, and closes the map after leases_drop(). */
+/* Those of one client. Its owner sets the gateway, and closes the maps after leases_drop(). */
 struct leases {
     struct gateway *gateway;
     struct map held;
+    struct map grants;
+};
+
+/* How to ask whether the client may still consume. Borrows the link until leases_drop(). */
+struct lease_holder {
+    struct link *link;
+    struct slice authorization;
+    struct slice date_time;
 };
 
 /* Whether the client must acknowledge messages before it gets more. */
 bool leases_full(const struct leases *leases);
 
-/* Copies. */
-void lease_begin(struct leases *leases, const struct receipt *receipt);
+/* Copies. The message is returned as soon as the holder has lost its right to it. */
+void lease_begin(struct leases *leases, const struct receipt *receipt,
+                 const struct lease_holder *holder);
 /* Harmless if there is no such lease. */
 void lease_end(struct leases *leases, const struct receipt *receipt);
 

@@ -248,21 +248,31 @@ static Pb__Digest *digest_of(struct arena *arena, struct slice body)
     return digest;
 }
 
-static void set_body(struct arena *arena, const struct message *stored, Pb__Message *message)
+static bool set_body(struct arena *arena, const struct message *stored, size_t *unpack_left,
+                     Pb__Message *message)
 {
     Pb__SystemProperties *system = message->system_properties;
     message->body = proto_bytes(stored->body);
     system->body_encoding = PB__ENCODING__IDENTITY;
     if ((stored->sys_flag & SYS_FLAG_COMPRESSED) != 0) {
         struct buf body = {0};
-        if (unpack_append(stored->sys_flag, stored->body, UNPACKED_SIZE_MAX, &body) == STATUS_OK) {
+        size_t size_max = *unpack_left < UNPACKED_SIZE_MAX ? *unpack_left : UNPACKED_SIZE_MAX;
+        enum status status = unpack_append(stored->sys_flag, stored->body, size_max, &body);
+        if (status == STATUS_OK) {
             message->body = proto_bytes(arena_copy(arena, buf_slice(&body)));
         } else {
             system->body_encoding = PB__ENCODING__GZIP; // Never pass it off as the content.
         }
+        // A failure may come at the very end, and then only the buffer shows the work.
+        size_t spent = status == STATUS_OK ? body.size : body.capacity;
+        *unpack_left -= spent < size_max ? spent : size_max;
         buf_close(&body);
+        if (status == STATUS_LIMIT && size_max < UNPACKED_SIZE_MAX) {
+            return false;
+        }
     }
     system->body_digest = digest_of(arena, proto_slice(message->body));
+    return true;
 }
 
 static size_t count_pieces(struct slice text, uint8_t separator)
@@ -338,7 +348,8 @@ static void set_topic(struct arena *arena, const struct message *stored, Pb__Mes
     }
 }
 
-Pb__Message *translate_from_stored(struct arena *arena, const struct message *stored)
+Pb__Message *translate_from_stored(struct arena *arena, const struct message *stored,
+                                   size_t *unpack_left)
 {
     Pb__Message *message = PROTO_NEW(arena, message);
     Pb__SystemProperties *system = PROTO_NEW(arena, system_properties);
@@ -369,6 +380,5 @@ Pb__Message *translate_from_stored(struct arena *arena, const struct message *st
     int32_t earlier = stored->reconsume_times > 0 ? stored->reconsume_times : 0;
     system->delivery_attempt = earlier < INT32_MAX ? earlier + 1 : INT32_MAX;
     set_topic(arena, stored, message);
-    set_body(arena, stored, message);
-    return message;
+    return set_body(arena, stored, unpack_left, message) ? message : NULL;
 }

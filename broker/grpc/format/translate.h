@@ -21,7 +21,9 @@ Pb__Status *translate_to_stored(struct arena *arena, const Pb__Message *message,
 /* The type that a message's fields give it. */
 Pb__MessageType translate_type(const Pb__SystemProperties *system);
 
-/* With the body decompressed. Borrows from `stored`. */
-Pb__Message *translate_from_stored(struct arena *arena, const struct message *stored);
+/* With the body decompressed, which reduces *unpack_left. NULL if that is less than both the
+ * content and UNPACKED_SIZE_MAX. Borrows from `stored`. */
+Pb__Message *translate_from_stored(struct arena *arena, const struct message *stored,
+                                   size_t *unpack_left);
 
 #endif

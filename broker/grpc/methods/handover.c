@@ -2,6 +2,7 @@
 #include "broker/grpc/format/translate.h"
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/transport/budget.h"
+#include "broker/grpc/transport/jobs.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 
@@ -61,7 +62,7 @@ static struct parcel *parcel_new(struct call *call)
     return parcel;
 }
 
-static void write_message(struct call *call, struct parcel *parcel, const struct message *stored,
+static void write_message(struct call *call, struct parcel *parcel, Pb__Message *message,
                           const struct receipt *receipt)
 {
     const Pb__ReceiveMessageRequest *request = call->request;
@@ -72,7 +73,7 @@ static void write_message(struct call *call, struct parcel *parcel, const struct
         call_write(call, &frame->base);
         frame->status = NULL;
     }
-    frame->message = translate_from_stored(&arena, stored);
+    frame->message = message;
     frame->message->topic->resource_namespace = request->message_queue->topic->resource_namespace;
     Pb__SystemProperties *system = frame->message->system_properties;
     system->receipt_handle = proto_bytes(receipt_format(receipt, &arena));
@@ -81,7 +82,9 @@ static void write_message(struct call *call, struct parcel *parcel, const struct
     arena_close(&arena);
     parcel->receipts[parcel->count++] = *receipt;
     if (request->auto_renew) {
-        lease_begin(&call->session->leases, receipt);
+        const struct lease_holder holder = {&session_link(call->session, call->target)->link,
+                                            call->authorization, call->date_time};
+        lease_begin(&call->session->leases, receipt, &holder);
     }
 }
 
@@ -104,42 +107,90 @@ static void adapt_batch_limit(struct call *call, const struct parcel *parcel, bo
     }
 }
 
-bool handover(struct call *call, const struct command *response, bool from_retry_topic,
-              bool abandoned)
+/* A pop's messages on their way into a response. */
+struct unpacking {
+    struct job job;
+    struct call *call;
+    handover_abandoned *abandoned;
+    call_step *released;
+    struct pop_handle handle; /* What all have in common. */
+    struct slice topic;
+    bool from_retry_topic;
+    struct slice stored;
+    struct slice untranslated; /* The end of `stored`. */
+    struct arena arena;
+    size_t size; /* Of the bodies so far, with what failed to decompress. */
+    uint32_t count;
+    Pb__Message *messages[RECEIVE_BATCH_MAX];
+};
+
+/* Any thread. False if the next message needs more than *unpack_left. */
+static bool translate_some(struct unpacking *unpacking, size_t *unpack_left)
 {
-    struct parcel *parcel = parcel_new(call);
-    struct receipt receipt = {
-        .target = call->target,
-        .group = name_slice(&parcel->group),
-        .topic = name_slice(&parcel->topic),
-        .handle.pop_ms = (uint64_t)field_number(response, "popTime"),
-        .handle.invisible_ms = (uint64_t)field_number(response, "invisibleTime"),
-        .handle.revive_queue = (int32_t)field_number(response, "reviveQid"),
-        .handle.kind = from_retry_topic ? POP_KIND_RETRY : POP_KIND_TOPIC,
-        .handle.broker = name_slice(&call->target->name),
-    };
+    struct message stored;
+    struct slice origin;
+    size_t size;
+    while (unpacking->count < RECEIVE_BATCH_MAX && unpacking->size <= RESPONSE_SIZE_MAX &&
+           message_decode(unpacking->untranslated, &stored, &size) == STATUS_OK) {
+        if (!unpacking->from_retry_topic || !is_foreign(&stored, unpacking->topic, &origin)) {
+            size_t before = *unpack_left;
+            Pb__Message *message = translate_from_stored(&unpacking->arena, &stored, unpack_left);
+            if (message == NULL) {
+                return false;
+            }
+            size_t spent = before - *unpack_left;
+            unpacking->size += spent > message->body.len ? spent : message->body.len;
+            unpacking->messages[unpacking->count++] = message;
+        }
+        unpacking->untranslated = slice_from(unpacking->untranslated, size);
+    }
+    return true;
+}
+
+/* Writes or releases each message. True if some did not fit. */
+static bool fill_parcel(const struct unpacking *unpacking, struct parcel *parcel)
+{
+    struct call *call = unpacking->call;
+    struct receipt receipt = {.target = call->target,
+                              .group = name_slice(&parcel->group),
+                              .topic = name_slice(&parcel->topic),
+                              .handle = unpacking->handle};
+    bool abandoned = unpacking->abandoned(call);
     bool overflowed = false;
     struct message stored;
     size_t size;
-    for (struct slice rest = response->body; message_decode(rest, &stored, &size) == STATUS_OK;
+    for (struct slice rest = unpacking->stored; message_decode(rest, &stored, &size) == STATUS_OK;
          rest = slice_from(rest, size)) {
         struct slice origin;
         receipt.handle.queue_id = stored.queue_id;
         receipt.handle.offset = receipt.handle.offset_first = stored.queue_offset;
         receipt.position = stored.physical_offset;
-        if (from_retry_topic && is_foreign(&stored, receipt.topic, &origin)) {
+        if (unpacking->from_retry_topic && is_foreign(&stored, receipt.topic, &origin)) {
             receipt_set_aside(&receipt, origin);
-        } else if (abandoned || overflowed || call->out.size > RESPONSE_SIZE_MAX ||
-                   parcel->count == RECEIVE_BATCH_MAX || !budget_allows(call->connection, 0)) {
+        } else if (abandoned || overflowed || parcel->count == unpacking->count ||
+                   !budget_allows(call->connection, 0)) {
             overflowed = true;
             receipt_release(&receipt);
         } else {
-            write_message(call, parcel, &stored, &receipt);
+            write_message(call, parcel, unpacking->messages[parcel->count], &receipt);
         }
     }
+    return overflowed;
+}
+
+static void deliver(struct job *job)
+{
+    struct unpacking *unpacking = CONTAINER_OF(job, struct unpacking, job);
+    struct call *call = unpacking->call;
+    call_step *released = unpacking->released;
+    struct parcel *parcel = parcel_new(call);
+    bool overflowed = fill_parcel(unpacking, parcel);
+    arena_close(&unpacking->arena);
+    free(unpacking);
     if (parcel->count == 0) {
         settle(&parcel->cargo, CALL_SENT_NOTHING);
-        return false;
+        released(call);
+        return;
     }
     adapt_batch_limit(call, parcel, overflowed);
     ASSERT(call->cargo == NULL);
@@ -148,5 +199,43 @@ bool handover(struct call *call, const struct command *response, bool from_retry
     frame->delivery_timestamp =
         proto_time(&call->arena, (int64_t)clock_wall_ms(call->gateway->ports->clock));
     call_reply(call, &frame->base);
-    return true;
+}
+
+static void translate_all(struct job *job)
+{
+    size_t unlimited = SIZE_MAX;
+    ASSERT(translate_some(CONTAINER_OF(job, struct unpacking, job), &unlimited));
+}
+
+void handover(struct call *call, const struct command *response, bool from_retry_topic,
+              handover_abandoned *abandoned, call_step *released)
+{
+    const Pb__ReceiveMessageRequest *request = call->request;
+    struct unpacking *unpacking = mem_alloc(sizeof *unpacking);
+    *unpacking = (struct unpacking){
+        .job = {.run = translate_all, .done = deliver},
+        .call = call,
+        .abandoned = abandoned,
+        .released = released,
+        .handle.pop_ms = (uint64_t)field_number(response, "popTime"),
+        .handle.invisible_ms = (uint64_t)field_number(response, "invisibleTime"),
+        .handle.revive_queue = (int32_t)field_number(response, "reviveQid"),
+        .handle.kind = from_retry_topic ? POP_KIND_RETRY : POP_KIND_TOPIC,
+        .handle.broker = name_slice(&call->target->name),
+        .topic = proto_name(request->message_queue->topic),
+        .from_retry_topic = from_retry_topic,
+        .stored = response->body,
+        .untranslated = response->body,
+    };
+    if (abandoned(call) || translate_some(unpacking, &call->gateway->unpack_left)) {
+        deliver(&unpacking->job);
+        return;
+    }
+    // What was translated borrows from the response, so the job begins anew with a copy.
+    arena_close(&unpacking->arena);
+    unpacking->count = 0;
+    unpacking->size = 0;
+    unpacking->stored = unpacking->untranslated = arena_copy(&unpacking->arena, response->body);
+    call_hold(call, response->body.size);
+    job_submit(call->gateway, call->connection, &unpacking->job);
 }

@@ -7,10 +7,13 @@
 
 enum { RECEIVE_BATCH_MAX = 32 };
 
+/* Whether the client no longer wants messages. */
+typedef bool handover_abandoned(const struct call *call);
+
 /* `response` is call->target's successful response to a pop, of the group's retry topic or else of
- * the topic that the request names. True if the call has been finished with messages. False if all
- * were released, and the step goes on. */
-bool handover(struct call *call, const struct command *response, bool from_retry_topic,
-              bool abandoned);
+ * the topic that the request names. Passes the call on: it finishes with messages, or `released`
+ * runs because none of them was for this client. */
+void handover(struct call *call, const struct command *response, bool from_retry_topic,
+              handover_abandoned *abandoned, call_step *released);
 
 #endif

@@ -73,15 +73,9 @@ static struct source *source_of(const struct call *call, const struct target *ta
     return session_source(call->session, receiving->group, receiving->topic, target);
 }
 
-static void on_messages(struct call *call, const struct command *response)
+static void on_released(struct call *call)
 {
     struct receiving *receiving = call->work;
-    if (receiving->from_retry_topic) {
-        source_of(call, call->target)->retry_topic_due_ms = 0;
-    }
-    if (handover(call, response, receiving->from_retry_topic, abandoned(call))) {
-        return;
-    }
     receiving->reached = true;
     if (!receiving->from_retry_topic) {
         receiving->visited++;
@@ -92,6 +86,15 @@ static void on_messages(struct call *call, const struct command *response)
             gateway_now(call->gateway) + RETRY_TOPIC_PERIOD_MS;
     }
     call_wait(call, NULL, 0, pop_next);
+}
+
+static void on_messages(struct call *call, const struct command *response)
+{
+    const struct receiving *receiving = call->work;
+    if (receiving->from_retry_topic) {
+        source_of(call, call->target)->retry_topic_due_ms = 0;
+    }
+    handover(call, response, receiving->from_retry_topic, abandoned, on_released);
 }
 
 static void on_popped(struct call *call, const struct command *response)

@@ -7,6 +7,7 @@
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/sessions/upstream.h"
+#include "broker/grpc/transport/jobs.h"
 #include "common/remoting/send_header.h"
 
 enum { CHOICES_MAX = 4 /* Of a queue, for one request. */ };
@@ -16,6 +17,7 @@ struct outgoing {
     struct slice properties;
     struct slice body;
     int32_t sys_flag;
+    Pb__Status *body_error; /* NULL if body and sys_flag are set. */
     struct target *target;
     int32_t queue_id;
 };
@@ -25,7 +27,8 @@ struct sending {
     size_t count;
     struct outgoing *messages;
     Pb__SendMessageResponse *response;
-    size_t unpacked_left; /* See translate_body(). */
+    struct call *call;
+    struct job unpacking;
     /* The last rejection that may be due to the gateway's choice of a queue. */
     Pb__Status *rejection;
     uint64_t rejected_ms;
@@ -165,7 +168,6 @@ static Pb__Status *choose(struct call *call, struct topic_view *view, struct out
 /* NULL if the message can be sent. */
 static Pb__Status *prepare(struct call *call, struct topic_view *view, struct outgoing *outgoing)
 {
-    struct sending *sending = call->work;
     const Pb__Message *message = outgoing->message;
     struct arena *arena = &call->arena;
     uint32_t body_max = call->gateway->settings->message_body_max;
@@ -184,9 +186,7 @@ static Pb__Status *prepare(struct call *call, struct topic_view *view, struct ou
     if (error != NULL) {
         return error;
     }
-    error = translate_body(arena, message, &sending->unpacked_left, &outgoing->body,
-                           &outgoing->sys_flag);
-    error = error != NULL ? error : choose(call, view, outgoing);
+    error = outgoing->body_error != NULL ? outgoing->body_error : choose(call, view, outgoing);
     if (error != NULL) {
         return error;
     }
@@ -230,6 +230,54 @@ static void choose_again(struct call *call)
     }
 }
 
+/* Any thread. Stops at the first error, and returns false if that is a lack of *unpack_left. */
+static bool translate_bodies(struct sending *sending, size_t *unpack_left)
+{
+    for (size_t i = 0; i < sending->count; i++) {
+        struct outgoing *outgoing = &sending->messages[i];
+        if (outgoing->message->system_properties == NULL) {
+            break; // prepare() rejects it.
+        }
+        outgoing->body_error = translate_body(&sending->call->arena, outgoing->message, unpack_left,
+                                              &outgoing->body, &outgoing->sys_flag);
+        if (outgoing->body_error != NULL) {
+            *unpack_left = 0; // How far it got is not known.
+            return outgoing->body_error->code != PB__CODE__MESSAGE_BODY_TOO_LARGE;
+        }
+    }
+    return true;
+}
+
+static void translate_all(struct job *job)
+{
+    size_t unpack_left = UNPACKED_SIZE_MAX;
+    translate_bodies(CONTAINER_OF(job, struct sending, unpacking), &unpack_left);
+}
+
+static void begin_sending(struct call *call)
+{
+    struct sending *sending = call->work;
+    struct topic_view *view = topics_require(call, proto_name(sending->messages[0].message->topic),
+                                             need_of(call->request), begin_sending);
+    if (view == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < sending->count; i++) {
+        Pb__Status *error = prepare(call, view, &sending->messages[i]);
+        if (error != NULL) {
+            call_reply_status(call, error);
+            return;
+        }
+    }
+    send_next(call);
+}
+
+static void on_translated(struct job *job)
+{
+    // Not at once: the call may have been cancelled, which call_wait() sees.
+    call_wait(CONTAINER_OF(job, struct sending, unpacking)->call, NULL, 0, begin_sending);
+}
+
 void rpc_send_message(struct call *call)
 {
     const Pb__SendMessageRequest *request = call->request;
@@ -238,30 +286,25 @@ void rpc_send_message(struct call *call)
         CALL_FAIL(call, BAD_REQUEST, "a request must have 1 to %d messages", CALL_ENTRIES_MAX);
         return;
     }
-    const Pb__Resource *topic = request->messages[0]->topic;
-    struct topic_view *view =
-        require_topic(call, topic)
-            ? topics_require(call, proto_name(topic), need_of(request), rpc_send_message)
-            : NULL;
-    if (view == NULL) {
+    if (!require_topic(call, request->messages[0]->topic)) {
         return;
     }
     struct sending *sending = arena_alloc(&call->arena, sizeof *sending);
     call->work = sending;
+    sending->call = call;
+    sending->unpacking = (struct job){.run = translate_all, .done = on_translated};
     sending->count = count;
-    sending->unpacked_left = UNPACKED_SIZE_MAX;
     sending->messages = arena_array(&call->arena, count, sizeof *sending->messages);
     sending->response = PROTO_NEW(&call->arena, send_message_response);
     sending->response->entries = arena_array(&call->arena, count, sizeof(Pb__SendResultEntry *));
     for (size_t i = 0; i < count; i++) {
         sending->messages[i].message = request->messages[i];
-        Pb__Status *error = prepare(call, view, &sending->messages[i]);
-        if (error != NULL) {
-            call_reply_status(call, error);
-            return;
-        }
     }
-    send_next(call);
+    if (translate_bodies(sending, &call->gateway->unpack_left)) {
+        begin_sending(call);
+    } else {
+        job_submit(call->gateway, call->connection, &sending->unpacking);
+    }
 }
 
 static void on_recalled(struct call *call, const struct command *response)

@@ -5,6 +5,9 @@
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/transport/budget.h"
+#include "broker/grpc/transport/jobs.h"
+
+#include <stdlib.h>
 
 static void on_ended(struct call *call, const struct command *response)
 {
@@ -61,29 +64,78 @@ void rpc_end_transaction(struct call *call)
     upstream_ask(call, target, &draft, on_ended);
 }
 
+/* A check on its way to a producer. */
+struct orphan {
+    struct job job;
+    struct session *session;
+    struct transaction_token token;
+    struct arena arena;
+    struct message half;
+    Pb__Message *message;
+};
+
+static void translate_orphan(struct job *job)
+{
+    struct orphan *orphan = CONTAINER_OF(job, struct orphan, job);
+    size_t unlimited = SIZE_MAX;
+    orphan->message = translate_from_stored(&orphan->arena, &orphan->half, &unlimited);
+}
+
+static bool can_recover(const struct session *session)
+{
+    return session->telemetry != NULL && session->connection != NULL &&
+           !budget_congested(session->connection);
+}
+
+static void send_orphan(struct job *job)
+{
+    struct orphan *orphan = CONTAINER_OF(job, struct orphan, job);
+    struct arena *arena = &orphan->arena;
+    if (can_recover(orphan->session)) {
+        Pb__OrphanedTransaction *transaction = PROTO_NEW(arena, orphaned_transaction);
+        struct slice id = proto_slice(orphan->message->system_properties->message_id);
+        transaction->message = orphan->message;
+        transaction->transaction_id =
+            proto_bytes(transaction_token_format(&orphan->token, id, arena));
+        Pb__TelemetryCommand *command = PROTO_NEW(arena, telemetry_command);
+        command->status = proto_ok(arena);
+        command->recover_orphaned_transaction_command = transaction;
+        call_write(orphan->session->telemetry, &command->base);
+    }
+    orphan->session->orphan_bytes -= orphan->half.body.size;
+    session_release(orphan->session);
+    arena_close(arena);
+    free(orphan);
+}
+
 void recover_orphaned_transaction(struct session *session, struct target *target,
                                   const struct command *check)
 {
+    enum { WAITING_BYTES_MAX = 8 * 1024 * 1024 };
     struct message half;
     size_t size;
-    if (session->telemetry == NULL || budget_congested(session->connection) ||
+    if (!can_recover(session) || session->orphan_bytes > WAITING_BYTES_MAX ||
         message_decode(check->body, &half, &size) != STATUS_OK) {
         return; // The broker checks again.
     }
-    const struct transaction_token token = {
-        .broker = name_slice(&target->name),
-        .position = field_number(check, "commitLogOffset"),
-        .half_offset = field_number(check, "tranStateTableOffset"),
-        .from_check = true,
+    struct orphan *orphan = mem_alloc(sizeof *orphan);
+    *orphan = (struct orphan){
+        .job = {.run = translate_orphan, .done = send_orphan},
+        .session = session,
+        .token.broker = name_slice(&target->name),
+        .token.position = field_number(check, "commitLogOffset"),
+        .token.half_offset = field_number(check, "tranStateTableOffset"),
+        .token.from_check = true,
+        .half = half,
     };
-    struct arena arena = {0};
-    Pb__OrphanedTransaction *orphan = PROTO_NEW(&arena, orphaned_transaction);
-    orphan->message = translate_from_stored(&arena, &half);
-    struct slice id = proto_slice(orphan->message->system_properties->message_id);
-    orphan->transaction_id = proto_bytes(transaction_token_format(&token, id, &arena));
-    Pb__TelemetryCommand *command = PROTO_NEW(&arena, telemetry_command);
-    command->status = proto_ok(&arena);
-    command->recover_orphaned_transaction_command = orphan;
-    call_write(session->telemetry, &command->base);
-    arena_close(&arena);
+    session->references++;
+    session->orphan_bytes += half.body.size;
+    orphan->message = translate_from_stored(&orphan->arena, &half, &session->gateway->unpack_left);
+    if (orphan->message != NULL) {
+        send_orphan(&orphan->job);
+        return;
+    }
+    struct slice copy = arena_copy(&orphan->arena, check->body);
+    ASSERT(message_decode(copy, &orphan->half, &size) == STATUS_OK);
+    job_submit(session->gateway, session->connection, &orphan->job);
 }

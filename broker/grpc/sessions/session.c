@@ -90,6 +90,7 @@ void session_release(struct session *session)
     map_close(&session->sources);
     map_close(&session->published);
     map_close(&session->leases.held);
+    map_close(&session->leases.grants);
     map_close(&session->watches);
     buf_close(&session->consumer_heartbeat);
     session->gateway->session_count--;

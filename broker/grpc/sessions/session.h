@@ -51,7 +51,8 @@ struct session {
     struct leases leases;
     struct map watches;
     struct map sources;
-    uint64_t await_ms; /* How long its receives wait, by its Settings; 0: unknown. */
+    size_t orphan_bytes; /* Of half messages that wait to be decompressed. */
+    uint64_t await_ms;   /* How long its receives wait, by its Settings; 0: unknown. */
 };
 
 /* Set call->session; false if there are too many. The client id must be valid. */

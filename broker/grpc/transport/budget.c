@@ -3,6 +3,8 @@
 enum {
     GATEWAY_HELD_MAX = 1024 * 1024 * 1024,
     CONNECTION_HELD_MAX = 128 * 1024 * 1024,
+    /* The last quarter of the gateway's budget is for connections that hold less than this. */
+    MODEST_HELD_MAX = 16 * 1024 * 1024,
     ANONYMOUS_HELD_MAX = 64 * 1024 * 1024,
     /* Always enough to authenticate, whatever other anonymous connections hold. */
     ANONYMOUS_HELD_MIN = 64 * 1024,
@@ -15,8 +17,8 @@ bool budget_allows(const struct connection *connection, size_t size)
         gateway->held_anonymous + size > ANONYMOUS_HELD_MAX) {
         return false;
     }
-    return connection->held + size <= CONNECTION_HELD_MAX &&
-           gateway->held + size <= GATEWAY_HELD_MAX;
+    size_t limit = connection->held < MODEST_HELD_MAX ? GATEWAY_HELD_MAX : GATEWAY_HELD_MAX / 4 * 3;
+    return connection->held + size <= CONNECTION_HELD_MAX && gateway->held + size <= limit;
 }
 
 bool budget_congested(const struct connection *connection)

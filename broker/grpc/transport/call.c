@@ -21,6 +21,12 @@ static void recharge(struct call *call)
                       call->out.capacity);
 }
 
+void call_hold(struct call *call, size_t size)
+{
+    call->request_size += size;
+    recharge(call);
+}
+
 static void stop_timer(struct call *call)
 {
     heap_remove(&call->gateway->timers, &call->timer);
@@ -131,6 +137,8 @@ void call_on_header(struct call *call, struct slice name, struct slice value)
     call->header_size += name.size + value.size + HEADER_OVERHEAD;
     if (slice_equals_text(name, ":path")) {
         call->method = call->gateway->handlers->find_method(value);
+    } else if (slice_equals_text(name, ":method")) {
+        call->is_post = slice_equals_text(value, "POST");
     } else if (slice_equals_text(name, "content-type")) {
         call->is_grpc = slice_equals_text(value, "application/grpc") ||
                         slice_equals_text(value, "application/grpc+proto");
@@ -169,6 +177,8 @@ void call_on_headers_end(struct call *call)
     recharge(call);
     if (call->header_size > CALL_HEADERS_MAX) {
         finish(call, GRPC_RESOURCE_EXHAUSTED, "the metadata is larger than 16 KiB");
+    } else if (!call->is_post) {
+        finish(call, GRPC_INTERNAL, "the HTTP method must be POST");
     } else if (!call->is_grpc) {
         finish(call, GRPC_INTERNAL, "the content type must be application/grpc");
     } else if (call->method == NULL) {

@@ -1,8 +1,8 @@
 /* One gRPC call: its metadata, message framing, timer and lifetime. Gateway thread.
  *
  * A method runs as a chain of steps. Each step ends by passing the call on exactly once: to
- * call_wait(), call_read_next(), a function of upstream.h, or one that finishes it. The call may be
- * freed by then, so the step must not touch it afterwards. */
+ * call_wait(), call_read_next(), a function of upstream.h, a job of jobs.h, or one that finishes
+ * it. The call may be freed by then, so the step must not touch it afterwards. */
 #ifndef BROKER_GRPC_TRANSPORT_CALL_H
 #define BROKER_GRPC_TRANSPORT_CALL_H
 
@@ -69,6 +69,7 @@ struct call {
     struct slice authorization;
     struct slice date_time;
     size_t header_size;
+    bool is_post;
     bool is_grpc;
     uint64_t timeout_ms;
     uint64_t started_ms;
@@ -87,8 +88,8 @@ struct call {
 
     struct arena arena; /* The request, the method's state and the response. */
     void *request;
-    size_t request_size;
-    void *work; /* The method's state. */
+    size_t request_size; /* With call_hold(). */
+    void *work;          /* The method's state. */
 
     struct heap_node timer;
     struct list in_queue;
@@ -120,6 +121,9 @@ static inline bool call_cancelled(const struct call *call)
 
 /* Until the deadline; 0 if the call is cancelled. */
 uint64_t call_remaining_ms(const struct call *call);
+
+/* Count bytes that a step has put into the arena against the connection's budget. */
+void call_hold(struct call *call, size_t size);
 
 /* Queue a message of the response. Copies. */
 void call_write(struct call *call, const ProtobufCMessage *message);

@@ -12,6 +12,10 @@ enum {
     CONNECTION_WINDOW = 8 * 1024 * 1024,
     UNWRITTEN_MAX = 256 * 1024,
     QUEUED_FRAMES_MAX = 4 * STREAMS_MAX,
+    /* A client may cancel all its streams at once, and again every second. */
+    RESETS_BURST = 4 * STREAMS_MAX,
+    RESETS_PER_SECOND = STREAMS_MAX,
+    LOG_PERIOD_MS = 1000,
 };
 
 static call_step respond, reset;
@@ -28,6 +32,17 @@ static void fail(struct connection *connection)
 {
     connection->failed = true;
     connection->gateway->ports->disconnect(connection->transport);
+}
+
+static void log_violation(const struct connection *connection, const char *reason)
+{
+    struct gateway *gateway = connection->gateway;
+    char peer[HOST_TEXT_SIZE];
+    if (gateway->ports->log != NULL && gateway_now(gateway) >= gateway->violation_log_ms) {
+        gateway->violation_log_ms = gateway_now(gateway) + LOG_PERIOD_MS;
+        log_warn(gateway->ports->log, "closing a gRPC connection", "peer=%s reason=\"%s\"",
+                 host_text(connection->peer, peer), reason);
+    }
 }
 
 static bool opens_stream(const nghttp2_frame *frame)
@@ -95,7 +110,12 @@ static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *co
 /* After an early response, tell the client to stop sending (RFC 9113, section 8.1). */
 static int on_frame_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
 {
-    (void)context;
+    if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.error_code != NGHTTP2_NO_ERROR) {
+        // nghttp2 reports its limit on cancellations as an internal error.
+        log_violation(context, frame->goaway.error_code == NGHTTP2_INTERNAL_ERROR
+                                   ? "too many cancelled streams"
+                                   : nghttp2_http2_strerror(frame->goaway.error_code));
+    }
     if (ends_stream(frame) &&
         nghttp2_session_get_stream_remote_close(http2, frame->hd.stream_id) == 0) {
         return nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
@@ -138,6 +158,9 @@ struct connection *http2_open(struct gateway *gateway, void *transport, struct h
     ASSERT(nghttp2_session_callbacks_new(&callbacks) == 0);
     ASSERT(nghttp2_option_new(&options) == 0);
     nghttp2_option_set_no_closed_streams(options, 1);
+#ifdef RAFTMQ_HAS_RESET_RATE_LIMIT
+    nghttp2_option_set_stream_reset_rate_limit(options, RESETS_BURST, RESETS_PER_SECOND);
+#endif
     nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
@@ -157,9 +180,14 @@ struct connection *http2_open(struct gateway *gateway, void *transport, struct h
 
 void http2_receive(struct connection *connection, struct slice bytes)
 {
-    if (connection->failed ||
-        nghttp2_session_mem_recv(connection->http2, bytes.data, bytes.size) < 0 ||
+    if (connection->failed) {
+        return;
+    }
+    ssize_t result = nghttp2_session_mem_recv(connection->http2, bytes.data, bytes.size);
+    if (result < 0 ||
         nghttp2_session_get_outbound_queue_size(connection->http2) > QUEUED_FRAMES_MAX) {
+        log_violation(connection, result < 0 ? nghttp2_strerror((int)result)
+                                             : "the client does not read its responses");
         fail(connection);
         return;
     }
@@ -254,11 +282,14 @@ static void respond(struct call *call)
         nghttp2_session_resume_data(connection->http2, call->stream_id); // Harmless unless paused.
         return;
     }
-    const nghttp2_nv headers[] = {header(":status", call->is_grpc ? "200" : "415"),
-                                  header("content-type", "application/grpc")};
+    const char *status = !call->is_post ? "405" : (call->is_grpc ? "200" : "415");
+    const nghttp2_nv headers[] = {header(":status", status),
+                                  header("content-type", "application/grpc"),
+                                  header("allow", "POST")};
     const nghttp2_data_provider body = {.source.ptr = call, .read_callback = read_output};
     call->responding = true;
-    if (nghttp2_submit_response(connection->http2, call->stream_id, headers, 2, &body) != 0) {
+    if (nghttp2_submit_response(connection->http2, call->stream_id, headers, call->is_post ? 2 : 3,
+                                &body) != 0) {
         reset(call);
     }
 }

@@ -351,6 +351,24 @@ class Rpcs(unittest.TestCase):
         self.assertEqual(self.two.receive(20)[0].system_properties.delivery_attempt, 2)
 
     @long_only
+    def test_a_deleted_users_message_is_returned(self):
+        self.cluster.add_user("leaving", "Sub", f"Topic:{self.topic}", f"Group:{self.topic}")
+        leaving = self.client(1, "leaving")
+        self.assertEqual(leaving.receive(0), [])
+        self.one.send()
+        self.assertEqual(len(leaving.receive(auto_renew=True)), 1)
+        self.cluster.cli("user", "delete", "leaving")
+        # Sooner than the 30 seconds for which it was received.
+        self.assertEqual(len(self.two.receive(20)), 1)
+
+    def test_400_clients_may_connect_at_once(self):
+        clients = [Http2(self.cluster.endpoints(1), self.one) for _ in range(400)]
+        for client in clients:
+            self.addCleanup(client.socket.close)
+        for client in clients:
+            client.start("Heartbeat", service_pb2.HeartbeatRequest())
+        self.assertEqual({client.status() for client in clients}, {pb.OK})
+
     def test_auto_renew_keeps_the_first_handle(self):
         self.one.send()
         (message,) = self.one.receive(auto_renew=True)

@@ -1,6 +1,7 @@
 #include "tests/unit/broker/grpc/world.h"
 
 #include "broker/grpc/transport/http2.h"
+#include "broker/grpc/transport/jobs.h"
 #include "common/remoting/body_route.h"
 
 #include <stdio.h>
@@ -119,6 +120,23 @@ static void port_hang_up(void *handle)
     ((struct remote *)handle)->link = NULL;
 }
 
+static void port_run_job(void *context, struct job *job)
+{
+    (void)context;
+    (void)job; // run_jobs() finds it.
+    moved = true;
+}
+
+static void run_jobs(void)
+{
+    while (!world.jobs_blocked && !list_empty(&world.gateway.jobs_running)) {
+        struct job *job = CONTAINER_OF(world.gateway.jobs_running.next, struct job, link);
+        job->run(job);
+        job_finished(&world.gateway, job);
+        moved = true;
+    }
+}
+
 static void complete(struct pending *pending, enum status status, const struct command *response)
 {
     moved = true;
@@ -195,6 +213,7 @@ static void serve_remotes(bool closed_only)
 void world_turn(void)
 {
     moved = gateway_turn(&world.gateway) == 0 || moved;
+    run_jobs();
     serve_remotes(true);
     for (size_t i = 0; i < world.group_count; i++) {
         harness_commit(world.groups[i]);
@@ -331,7 +350,7 @@ struct stream *stream_open(struct client *client, const char *method,
     stream->client = client;
     stream->id = 2 * client->stream_count++ + 1;
     list_append(&client->streams, &stream->in_client);
-    put_header(&bytes, ":method", "POST");
+    put_header(&bytes, ":method", client->http_method == NULL ? "POST" : client->http_method);
     put_header(&bytes, ":scheme", "http");
     put_header(&bytes, ":authority", "mq");
     snprintf(text, sizeof text, "/apache.rocketmq.v2.MessagingService/%s", method);
@@ -424,7 +443,8 @@ void world_open(size_t group_count, uint32_t feature_level, uint64_t seed)
                                          .disconnect = port_disconnect,
                                          .dial = port_dial,
                                          .request = port_request,
-                                         .hang_up = port_hang_up};
+                                         .hang_up = port_hang_up,
+                                         .run_job = port_run_job};
     gateway_init(&world.gateway, &world.ports, &world.settings, (struct random){seed});
     world_settle();
 }

@@ -28,7 +28,8 @@ struct client {
     struct list streams;
     struct buf input;
     uint32_t stream_count;
-    bool stalled; /* It reads nothing, so the gateway cannot write. */
+    const char *http_method; /* NULL: POST. */
+    bool stalled;            /* It reads nothing, so the gateway cannot write. */
 };
 
 struct world {
@@ -36,6 +37,7 @@ struct world {
     struct harness *groups[WORLD_GROUPS_MAX]; /* broker-a, broker-b, ... */
     bool wiped[WORLD_GROUPS_MAX];             /* The nameserver lists it as read-only. */
     bool nameserver_hung;
+    bool jobs_blocked; /* Other threads make no progress. */
     /* A broker's response that a closed connection did not deliver. May be NULL. */
     void (*on_lost)(size_t group, const struct command *response);
     struct arena arena; /* For whatever a test builds or decodes. */
