@@ -6,6 +6,7 @@
 #include <openssl/ssl.h>
 
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
+#define NODE_SUITE "TLS_AES_128_GCM_SHA256"
 
 enum { FILE_SIZE_MAX = 16 * 1024, IDENTITY_SIZE = 16, HEX_SIZE = 2 * CLUSTER_KEY_SIZE };
 
@@ -101,6 +102,30 @@ static int find_key(SSL *ssl, const uint8_t *identity, size_t size, SSL_SESSION 
     return 1;
 }
 
+/* Whether the first identity of a pre_shared_key extension (RFC 8446, 4.2.11) has the size of ours.
+ * An unknown key counts, so that its holder is told of the key and not of the suite. */
+static bool offers_cluster_key(struct slice extension)
+{
+    enum { LIST_LENGTH_SIZE = 2 };
+    return extension.size >= LIST_LENGTH_SIZE + 2 &&
+           be16_get(extension.data + LIST_LENGTH_SIZE) == IDENTITY_SIZE;
+}
+
+/* openssl.cnf may exclude the suite that nodes use. It still binds every client that offers no
+ * cluster key. */
+static int on_client_hello(SSL *ssl, int *alert, void *context)
+{
+    const uint8_t *extension;
+    size_t size;
+    (void)alert;
+    (void)context;
+    if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_psk, &extension, &size) == 1 &&
+        offers_cluster_key(slice_of(extension, size))) {
+        ASSERT(SSL_set_ciphersuites(ssl, NODE_SUITE) == 1);
+    }
+    return SSL_CLIENT_HELLO_SUCCESS;
+}
+
 static int reject_certificate(X509_STORE_CTX *store, void *context)
 {
     (void)context;
@@ -116,10 +141,11 @@ void cluster_keys_install(SSL_CTX *context, struct cluster_keys *keys, bool serv
         // OpenSSL needs this to accept a key on a port that asks other peers for certificates.
         ASSERT(SSL_CTX_set_session_id_context(context, name, sizeof name) == 1);
         SSL_CTX_set_psk_find_session_callback(context, find_key);
+        SSL_CTX_set_client_hello_cb(context, on_client_hello, NULL);
         return;
     }
     ASSERT(SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1);
-    ASSERT(SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256") == 1);
+    ASSERT(SSL_CTX_set_ciphersuites(context, NODE_SUITE) == 1);
     SSL_CTX_set_psk_use_session_callback(context, offer_key);
     // A server without the key falls back to a certificate, which proves nothing here.
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
