@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { LINE_MAX_SIZE = 1024 };
+enum { LINE_MAX_SIZE = 4096 /* A pipe takes this much in one piece. */ };
 
 static const char *const level_names[] = {"DEBUG", "INFO", "WARN", "ERROR", "SILENT"};
 

@@ -5,7 +5,11 @@
 
 #include <inttypes.h>
 
-enum { DENIAL_PERIOD_MS = 1000, DENIALS_PER_PERIOD = 10, VALUE_MAX = 128, DETAIL_MAX = 512 };
+enum { DENIAL_PERIOD_MS = 1000, DENIALS_PER_PERIOD = 10 };
+
+/* Bytes of a value. A line with every field at its longest stays below the log's 4096, so no field
+ * can push another out. A name fits whole, with a prefix such as "User:". */
+enum { WORD_MAX = 32, TEXT_MAX = 128, NAME_TEXT_MAX = 264, DETAIL_MAX = 3 * NAME_TEXT_MAX };
 
 static const char *name_of(int32_t code)
 {
@@ -42,7 +46,7 @@ static void put_quoted(struct buf *line, const char *name, struct slice value, s
 
 static void put_head(struct buf *line, struct slice user, struct host from, int32_t code)
 {
-    put_quoted(line, "user", user, VALUE_MAX);
+    put_quoted(line, "user", user, NAME_TEXT_MAX);
     buf_put_text(line, "from=");
     host_format(from, line);
     buf_printf(line, " request=%s code=%d ", name_of(code), code);
@@ -60,11 +64,31 @@ static void finish(const struct log *log, enum log_level level, const char *phra
 void audit_change(const struct log *log, struct slice user, struct host from,
                   const struct command *request, struct slice detail)
 {
-    static const char *const targets[] = {
-        FIELD_ON_BEHALF, "action",       "position",   "transactionId", "memberId",
-        "target",        "on",           "lastIndex",  "username",      "subject",
-        "resource",      "topic",        "perm",       "queueId",       "timestamp",
-        "offset",        "commitOffset", "brokerName", "namespace",     "key"};
+    static const struct {
+        const char *name;
+        size_t size_max;
+    } targets[] = {
+        {FIELD_ON_BEHALF, TEXT_MAX / 2},
+        {"action", WORD_MAX},
+        {"position", WORD_MAX},
+        {"transactionId", TEXT_MAX},
+        {"memberId", WORD_MAX},
+        {"target", WORD_MAX},
+        {"on", WORD_MAX},
+        {"lastIndex", WORD_MAX},
+        {"username", NAME_TEXT_MAX},
+        {"subject", NAME_TEXT_MAX},
+        {"resource", NAME_TEXT_MAX},
+        {"topic", NAME_TEXT_MAX},
+        {"perm", WORD_MAX},
+        {"queueId", WORD_MAX},
+        {"timestamp", WORD_MAX},
+        {"offset", WORD_MAX},
+        {"commitOffset", WORD_MAX},
+        {"brokerName", TEXT_MAX},
+        {"namespace", TEXT_MAX},
+        {"key", TEXT_MAX},
+    };
     struct buf line = {0};
     struct slice value;
     put_head(&line, user, from, request->code);
@@ -72,8 +96,8 @@ void audit_change(const struct log *log, struct slice user, struct host from,
         put_quoted(&line, "object", detail, DETAIL_MAX);
     }
     for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
-        if (command_find(request, targets[i], &value)) {
-            put_quoted(&line, targets[i], value, VALUE_MAX);
+        if (command_find(request, targets[i].name, &value)) {
+            put_quoted(&line, targets[i].name, value, targets[i].size_max);
         }
     }
     finish(log, LOG_INFO, "audit: change", &line);
