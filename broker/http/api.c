@@ -19,6 +19,9 @@ enum {
     STATUS_TIMEOUT_MS = 1000, /* The overview must stay live while a host is silent. */
     PARAMETER_MAX = 1024,
     MESSAGES_SIZE = 900,
+    /* Attempts count until they succeed, so this exceeds the requests that can be under way. */
+    LOGIN_BURST = WAITING_MAX + 2 * API_RUNNING_MAX,
+    LOGIN_INTERVAL_MS = 5000,
 };
 
 /* One request to the API. */
@@ -28,6 +31,7 @@ struct exchange {
     struct http_response *response;
     json_t *parameters;
     struct login login;
+    struct buf attempt; /* Its source in api->logins; empty unless it brought a password. */
     struct cli cli;
     char messages[MESSAGES_SIZE + 1]; /* What the command wrote for a person. */
 };
@@ -46,11 +50,14 @@ void api_init(struct api *api, const struct settings *settings, const struct log
     snprintf(api->cookie, sizeof api->cookie, "raftmq_session_%u", (unsigned)settings->node_id);
     sem_init(&api->running, 0, API_RUNNING_MAX);
     sessions_init(&api->sessions);
+    pthread_mutex_init(&api->logins_lock, NULL);
+    api->logins = (struct login_throttle){.burst = LOGIN_BURST, .interval_ms = LOGIN_INTERVAL_MS};
 }
 
 void api_close(struct api *api)
 {
     sessions_close(&api->sessions);
+    pthread_mutex_destroy(&api->logins_lock);
     sem_destroy(&api->running);
     buf_close(&api->nameservers);
 }
@@ -216,15 +223,49 @@ static bool takes_passwords(const struct exchange *exchange)
     return exchange->request->tls || guard_trusts(exchange->api->settings, exchange->request);
 }
 
+static bool begin_attempt(struct exchange *exchange)
+{
+    struct api *api = exchange->api;
+    uint64_t now = clock_monotonic_ms(clock_system());
+    buf_printf(&exchange->attempt, "%s %s", exchange->request->peer, exchange->login.user.text);
+    pthread_mutex_lock(&api->logins_lock);
+    uint64_t delay_ms = login_throttle_delay_ms(&api->logins, buf_slice(&exchange->attempt), now);
+    if (delay_ms == 0) {
+        login_throttle_fail(&api->logins, buf_slice(&exchange->attempt), now);
+    }
+    pthread_mutex_unlock(&api->logins_lock);
+    if (delay_ms == 0) {
+        return true;
+    }
+    buf_close(&exchange->attempt);
+    exchange->response->retry_after_s = (uint32_t)((delay_ms + 999) / 1000);
+    return http_fail(exchange->response, HTTP_TOO_MANY_REQUESTS,
+                     "too many failed logins; try again in %u s",
+                     exchange->response->retry_after_s);
+}
+
+static void end_attempt(struct exchange *exchange)
+{
+    struct api *api = exchange->api;
+    if (exchange->attempt.size > 0 && exchange->response->code != HTTP_UNAUTHORIZED) {
+        pthread_mutex_lock(&api->logins_lock);
+        login_throttle_refund(&api->logins, buf_slice(&exchange->attempt));
+        pthread_mutex_unlock(&api->logins_lock);
+    }
+    buf_close(&exchange->attempt);
+}
+
 static bool take_credentials(struct exchange *exchange, struct slice user, struct slice password)
 {
     if (!takes_passwords(exchange)) {
         return http_fail(exchange->response, HTTP_FORBIDDEN,
                          "logging in from another host needs HTTPS; set httpTlsCertPath");
     }
-    return (user.size > 0 && password.size > 0 && name_set(&exchange->login.user, user) &&
-            name_set(&exchange->login.password, password)) ||
-           http_fail(exchange->response, HTTP_UNAUTHORIZED, "wrong user name or password");
+    bool possible = user.size > 0 && password.size > 0 && name_set(&exchange->login.user, user) &&
+                    name_set(&exchange->login.password, password);
+    return possible
+               ? begin_attempt(exchange)
+               : http_fail(exchange->response, HTTP_UNAUTHORIZED, "wrong user name or password");
 }
 
 static bool resume_session(struct exchange *exchange)
@@ -397,6 +438,7 @@ void api_serve(struct api *api, const struct http_request *request, struct http_
     struct exchange exchange = {
         .api = api, .request = request, .response = response, .parameters = json_object()};
     route(&exchange, request->path + strlen(API_PREFIX));
+    end_attempt(&exchange);
     if (exchange.cli.client != NULL) {
         raftmq_client_close(exchange.cli.client);
         fclose(exchange.cli.err);

@@ -5,8 +5,10 @@
 
 #include "broker/core/config/settings.h"
 #include "broker/http/sessions.h"
+#include "common/base/login_throttle.h"
 #include "common/http/server.h"
 
+#include <pthread.h>
 #include <semaphore.h>
 
 #define API_PREFIX "/api/v1/"
@@ -21,6 +23,8 @@ struct api {
     sem_t running;
     _Atomic unsigned waiting;
     struct sessions sessions;
+    pthread_mutex_t logins_lock;
+    struct login_throttle logins; /* By address and user. */
 };
 
 /* Borrows settings and log for life. */

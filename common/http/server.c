@@ -17,7 +17,9 @@
 enum {
     BACKLOG = 128,
     CROWD = HTTP_CONNECTIONS_MAX / 2,
-    CONNECTION_MEMORY = 32 * 1024, /* Bounds the request line and the headers. */
+    HEADERS_MAX = 32 * 1024, /* With the request line. */
+    /* Far more, because the library needs room for the response that says so. */
+    CONNECTION_MEMORY = 512 * 1024,
     PEM_MAX = 256 * 1024,
 };
 
@@ -118,8 +120,21 @@ static enum MHD_Result add_parameter(void *context, enum MHD_ValueKind kind, con
     return MHD_YES;
 }
 
+/* A browser would cover the console's login form with its own dialog for Basic. */
+static const char *challenge_of(struct MHD_Connection *connection)
+{
+    bool browser =
+        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Sec-Fetch-Site") != NULL ||
+        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Referer") != NULL;
+    return browser ? "Cookie realm=\"raftmq\"" : "Basic realm=\"raftmq\", charset=\"UTF-8\"";
+}
+
 static enum MHD_Result respond(struct MHD_Connection *connection, struct http_response *response)
 {
+    char retry_after[DECIMAL_SIZE_MAX + 1] = {0};
+    if (response->retry_after_s > 0) {
+        decimal_format(response->retry_after_s, retry_after);
+    }
     const char *const headers[][2] = {
         {"Content-Type", response->type},
         {"Cache-Control", "no-store"},
@@ -131,6 +146,8 @@ static enum MHD_Result respond(struct MHD_Connection *connection, struct http_re
         {"Referrer-Policy", "same-origin"},
         {"X-Content-Type-Options", "nosniff"},
         {"Set-Cookie", response->cookie},
+        {"Retry-After", retry_after},
+        {"WWW-Authenticate", response->code == HTTP_UNAUTHORIZED ? challenge_of(connection) : ""},
     };
     struct MHD_Response *reply = MHD_create_response_from_buffer(
         response->body.size, response->body.data, MHD_RESPMEM_MUST_FREE);
@@ -152,6 +169,11 @@ static bool acceptable(const struct http_request *request, const char *method,
 {
     const char *length = http_header(request, "Content-Length");
     int64_t size = 0;
+    if (MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)
+            ->header_size > HEADERS_MAX) {
+        return http_fail(response, HTTP_HEADERS_TOO_LARGE, "the headers exceed %d bytes",
+                         HEADERS_MAX);
+    }
     if (!request->post && strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0) {
         return http_fail(response, HTTP_METHOD_NOT_ALLOWED, "use GET, HEAD or POST");
     }

@@ -20,6 +20,8 @@ enum http_code {
     HTTP_TOO_LARGE = 413,
     HTTP_UNSUPPORTED_TYPE = 415,
     HTTP_MISDIRECTED = 421,
+    HTTP_TOO_MANY_REQUESTS = 429,
+    HTTP_HEADERS_TOO_LARGE = 431,
     HTTP_UNAVAILABLE = 503,
 };
 
@@ -46,7 +48,8 @@ struct http_response {
     enum http_code code;
     const char *type; /* Static. */
     struct buf body;
-    char cookie[192]; /* Set-Cookie, unless empty. */
+    uint32_t retry_after_s; /* Retry-After, unless 0. */
+    char cookie[192];       /* Set-Cookie, unless empty. */
 };
 
 /* Called by many threads at once. */

@@ -236,6 +236,26 @@ class AccessControl(unittest.TestCase):
         self.assertIn("HttpOnly; SameSite=Strict", response.getheader("Set-Cookie"))
         return {"Cookie": response.getheader("Set-Cookie").split(";")[0]}
 
+    def test_a_401_has_a_challenge_that_opens_no_dialog_in_the_console(self):
+        for headers, scheme in (({}, "Basic "), ({"Sec-Fetch-Site": "same-origin"}, "Cookie ")):
+            response = self.cluster.http(1, "/api/v1/topic/list", headers=headers)
+            self.assertEqual(response.status, 401)
+            self.assertTrue(response.getheader("WWW-Authenticate").startswith(scheme))
+
+    def test_oversized_headers_get_431(self):
+        for headers in ({"X": "x" * 33_000}, {"X": "x" * 200_000}, {"Cookie": "a=" + "x" * 99_000},
+                        {f"X{i}": "x" * 500 for i in range(90)}):
+            self.assertEqual(self.cluster.http(1, "/healthz", headers=headers).status, 431)
+
+    def test_failed_logins_are_slowed_down(self):
+        def attempt():
+            response = self.cluster.http(1, "/api/v1/topic/list", headers=basic("guessed", "wrong"))
+            self.assertIn(response.status, (401, 429))
+            return response.getheader("Retry-After")
+
+        self.assertLessEqual(int(wait_for("a 429", attempt)), 5)
+        self.cluster.get("cluster/status", 200, basic("admin"))
+
     def test_the_api_needs_valid_credentials_even_on_loopback(self):
         for headers in ({}, basic("admin", "wrong"), basic("nobody"),
                         {"Cookie": "raftmq_session_1=" + "0" * 64}):
