@@ -4,6 +4,7 @@
 #include "client/include/raftmq.h"
 #include "common/base/decimal.h"
 #include "common/base/utf8.h"
+#include "common/remoting/credentials_file.h"
 
 #include <getopt.h>
 #include <stdarg.h>

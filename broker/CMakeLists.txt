@@ -8,7 +8,6 @@ file(GLOB FILTER_SOURCES CONFIGURE_DEPENDS filter/*.c)
 raftmq_library(raftmq_filter SOURCES ${FILTER_SOURCES} LINK raftmq_remoting raftmq_base)
 
 # core: requests, channels, checks. Pure too: everything of the world is a port.
-pkg_check_modules(YAML REQUIRED IMPORTED_TARGET GLOBAL yaml-0.1)
 file(GLOB_RECURSE CORE_SOURCES CONFIGURE_DEPENDS core/*.c)
 raftmq_library(raftmq_core SOURCES ${CORE_SOURCES}
                LINK raftmq_filter raftmq_machine raftmq_remoting raftmq_base PkgConfig::YAML)

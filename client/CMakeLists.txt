@@ -4,7 +4,7 @@ raftmq_library(raftmq_client SOURCES ${CLIENT_SOURCES}
 
 # libraftmq.a for applications: the client and all of ours that it stands on as one object, in which
 # nothing but the public functions can be seen. To be linked with libuv, jansson, libdeflate, zlib,
-# lz4, zstd, ssl, crypto and pthreads.
+# lz4, zstd, libyaml, ssl, crypto and pthreads.
 set(LIBRAFTMQ ${CMAKE_BINARY_DIR}/lib/libraftmq.a)
 add_custom_command(
   OUTPUT ${LIBRAFTMQ}
@@ -27,7 +27,8 @@ set_target_properties(raftmq_shared PROPERTIES OUTPUT_NAME raftmq VERSION ${PROJ
                       SOVERSION 0 LINKER_LANGUAGE C LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 add_dependencies(libraftmq raftmq_shared)
 
-set(LIBRAFTMQ_STATIC_LIBRARIES -luv -ljansson -ldeflate -lz -llz4 -lzstd -lssl -lcrypto -pthread)
+set(LIBRAFTMQ_STATIC_LIBRARIES -luv -ljansson -ldeflate -lz -llz4 -lzstd -lyaml -lssl -lcrypto
+                               -pthread)
 list(JOIN LIBRAFTMQ_STATIC_LIBRARIES " " LIBRAFTMQ_STATIC_FLAGS)
 configure_file(${CMAKE_SOURCE_DIR}/cmake/raftmq.pc.in raftmq.pc @ONLY)
 configure_file(${CMAKE_SOURCE_DIR}/cmake/raftmq-config.cmake.in raftmq-config.cmake @ONLY)

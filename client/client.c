@@ -4,6 +4,7 @@
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/net/resolver.h"
+#include "common/remoting/credentials_file.h"
 
 #include <arpa/inet.h>
 #include <inttypes.h>

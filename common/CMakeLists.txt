@@ -9,7 +9,7 @@ raftmq_library(raftmq_base SOURCES ${BASE_SOURCES} LINK raftmq_crc Threads::Thre
 file(GLOB REMOTING_SOURCES CONFIGURE_DEPENDS remoting/*.c)
 raftmq_library(raftmq_remoting SOURCES ${REMOTING_SOURCES}
                LINK raftmq_base PkgConfig::JANSSON PkgConfig::DEFLATE ZLIB::ZLIB PkgConfig::LZ4
-                    PkgConfig::ZSTD OpenSSL::Crypto)
+                    PkgConfig::ZSTD PkgConfig::YAML OpenSSL::Crypto)
 
 # dial: the part of net that Raft links use too.
 raftmq_library(raftmq_dial SOURCES net/dial.c net/listen_socket.c net/resolver.c

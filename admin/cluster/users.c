@@ -2,6 +2,7 @@
 
 #include "admin/format/output.h"
 #include "common/base/config_syntax.h"
+#include "common/base/json_string.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/codes.h"
 
@@ -39,7 +40,10 @@ enum cli_exit credentials_write(struct cli *cli, const char *path, const char *u
 {
     struct buf text = {0};
     // Valid as YAML too, so that it can serve as mqadmin's tools.yml.
-    buf_printf(&text, "accessKey: \"%s\"\nsecretKey: \"%s\"", user, secret);
+    buf_put_text(&text, "accessKey: ");
+    json_put_string(&text, slice_text(user));
+    buf_put_text(&text, "\nsecretKey: ");
+    json_put_string(&text, slice_text(secret));
     enum cli_exit code = secret_write(cli, path, buf_text(&text));
     buf_close(&text);
     return code;

@@ -3,6 +3,7 @@
 #include "admin/format/output.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/credentials_file.h"
 #include "common/remoting/extension.h"
 
 #include <unistd.h>
@@ -27,7 +28,10 @@ static enum cli_exit add_secret(struct cli *cli, const char *path, const char *n
         }
     }
     const char *error = credentials_read(&credentials, path);
-    if (error == NULL && strcmp(credentials.access_key.text, name) != 0) {
+    if (error != NULL) {
+        return cli_fail(cli, CLI_USAGE, "%s", error);
+    }
+    if (strcmp(credentials.access_key.text, name) != 0) {
         error = "its accessKey names another user";
     }
     if (error == NULL &&

@@ -43,7 +43,8 @@ class Settings(unittest.TestCase):
             "clusterKeyMode=require": "needs clusterKeyPath",
             "clusterKeyPath=conf": "64 hexadecimal digits",
             "clusterKeyPath=hunter22": "does not exist",
-            "adminCredentialsPath=conf\naccessKey=a\nsecretKey=hunter22 # old": "no comment",
+            "adminCredentialsPath=conf\naccessKey=a\nsecretKey=\u00a0hunter22":
+                "conf: line 3: a no-break space",
             "tls.ciphers=X": "unknown configuration key",
             "tls.config.file=/absent": "cannot read",
             "tls.client.authServer=true": "needs tls.enable",
@@ -137,7 +138,7 @@ class Unauthenticated(unittest.TestCase):
             user.invoke("RAFTMQ_STATUS")
             silent = self.strangers(cluster, 20, b"")
             wait_for("the newest 8", lambda: silent() == 8)
-            large = self.strangers(cluster, 8, struct.pack(">II", 15 << 20, 10))
+            large = self.strangers(cluster, 8, struct.pack(">II", 15 << 20, 10) + bytes(14 << 20))
             wait_for("64 MiB of frames", lambda: large() == 4)
             user.invoke("RAFTMQ_STATUS")
             self.assertIsNotNone(cluster.status(1, "broker-a"))

@@ -3,6 +3,7 @@
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/remoting/names.h"
+#include "common/remoting/yaml_nesting.h"
 
 #include <yaml.h>
 
@@ -17,6 +18,7 @@ struct parser {
     struct plain_acl *acl;
     yaml_document_t document;
     char *why;
+    unsigned merge_depth;
 };
 
 static bool fail(struct parser *parser, const yaml_node_t *node, const char *cause)
@@ -61,25 +63,35 @@ struct member {
     yaml_node_type_t type;
 };
 
-/* A misspelled or repeated key could drop a DENY, so both are errors. */
-static bool read_mapping(struct parser *parser, const yaml_node_t *node,
-                         const struct member *members, size_t count, const yaml_node_t **values)
+static bool is_merge_key(const yaml_node_t *key)
 {
-    if (node->type != YAML_MAPPING_NODE) {
-        return fail(parser, node, "expected `key: value` lines");
-    }
+    return slice_equals_text(text_of(key), "<<") &&
+           key->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
+}
+
+/* A misspelled or repeated key could drop a DENY, so both are errors. Values that are set already
+ * stay. Sets *merge to the value of `<<`. */
+static bool read_pairs(struct parser *parser, const yaml_node_t *node, const struct member *members,
+                       size_t count, const yaml_node_t **values, const yaml_node_t **merge)
+{
+    uint32_t seen = 0;
     for (yaml_node_pair_t *pair = node->data.mapping.pairs.start;
          pair < node->data.mapping.pairs.top; pair++) {
         const yaml_node_t *key = yaml_document_get_node(&parser->document, pair->key);
         const yaml_node_t *value = yaml_document_get_node(&parser->document, pair->value);
+        if (is_merge_key(key) && *merge == NULL) {
+            *merge = value;
+            continue;
+        }
         size_t i = 0;
         while (i < count && !slice_equals_text(text_of(key), members[i].name)) {
             i++;
         }
-        if (i == count || values[i] != NULL) {
-            return fail(parser, key,
-                        i == count ? "unknown key; check spelling and indentation"
-                                   : "repeated key");
+        if (i == count && !is_merge_key(key)) {
+            return fail(parser, key, "unknown key; check spelling and indentation");
+        }
+        if (i == count || (seen >> i & 1) != 0) {
+            return fail(parser, key, "repeated key");
         }
         if (value->type != members[i].type &&
             (value->type != YAML_SCALAR_NODE || text_of(value).size > 0)) {
@@ -87,9 +99,37 @@ static bool read_mapping(struct parser *parser, const yaml_node_t *node,
                         members[i].type == YAML_SEQUENCE_NODE ? "expected a list"
                                                               : "expected one value");
         }
-        values[i] = value;
+        seen |= 1U << i;
+        values[i] = values[i] == NULL ? value : values[i];
     }
     return true;
+}
+
+/* A mapping's own keys win over merged ones, and an earlier merged mapping over a later one. */
+// NOLINTNEXTLINE(misc-no-recursion): parser->merge_depth bounds it.
+static bool read_mapping(struct parser *parser, const yaml_node_t *node,
+                         const struct member *members, size_t count, const yaml_node_t **values)
+{
+    const yaml_node_t *merge = NULL;
+    if (node->type != YAML_MAPPING_NODE) {
+        return fail(parser, node, "expected `key: value` lines");
+    }
+    bool valid = read_pairs(parser, node, members, count, values, &merge);
+    if (!valid || merge == NULL) {
+        return valid;
+    }
+    if (parser->merge_depth == YAML_NESTING_MAX) {
+        return fail(parser, node, "merge keys are nested too deeply, or form a cycle");
+    }
+    bool several = merge->type == YAML_SEQUENCE_NODE;
+    parser->merge_depth++;
+    for (size_t i = 0; valid && i < (several ? length_of(merge) : 1); i++) {
+        valid = count_items(parser, node, 1) &&
+                read_mapping(parser, several ? item_of(parser, merge, i) : merge, members, count,
+                             values);
+    }
+    parser->merge_depth--;
+    return valid;
 }
 
 /* --- Addresses ---------------------------------------------------------------------------- */
@@ -295,6 +335,12 @@ bool plain_acl_add(struct plain_acl *acl, struct slice text, char why[PLAIN_ACL_
     bool valid = true;
     if (text.size == 0) {
         return true;
+    }
+    size_t line = yaml_line_nested_too_deeply(text);
+    if (line != 0) {
+        snprintf(why, PLAIN_ACL_WHY_SIZE, "line %zu: nested more than %d levels deep", line,
+                 YAML_NESTING_MAX);
+        return false;
     }
     ASSERT(yaml_parser_initialize(&yaml) == 1);
     yaml_parser_set_input_string(&yaml, text.data, text.size);

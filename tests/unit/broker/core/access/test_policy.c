@@ -94,12 +94,46 @@ static void plain_accounts_keep_their_meaning(void **state)
     plain_acl_free(acl);
 }
 
+static bool plain_is_rejected(struct slice text, const char *cause)
+{
+    char why[PLAIN_ACL_WHY_SIZE];
+    struct plain_acl *acl = mem_zalloc(sizeof *acl);
+    bool rejected = !plain_acl_add(acl, text, why) && strstr(why, cause) != NULL;
+    plain_acl_free(acl);
+    return rejected;
+}
+
+static void plain_accounts_merge_and_nest_within_bounds(void **state)
+{
+    (void)state;
+    static const char text[] =
+        "accounts:\n"
+        "- &a {accessKey: a, secretKey: 12345678, topicPerms: [x=PUB]}\n"
+        "- &b {accessKey: b, secretKey: 87654321, defaultTopicPerm: SUB, topicPerms: [x=DENY]}\n"
+        "- {<<: [*a, *b], accessKey: c}\n";
+    char why[PLAIN_ACL_WHY_SIZE];
+    struct plain_acl *acl = mem_zalloc(sizeof *acl);
+    assert_true(plain_acl_add(acl, slice_text(text), why));
+    const struct acl_user *user =
+        CONTAINER_OF(map_find(&acl->accounts, slice_text("c")), struct acl_user, node);
+    assert_string_equal(user->secret.text, "12345678");
+    assert_true(may(user, FAR, ACL_PUB, "x") && may(user, FAR, ACL_SUB, "other"));
+    plain_acl_free(acl);
+    assert_true(plain_is_rejected(slice_text("accounts:\n- &a {<<: *a}"), "cycle"));
+    assert_true(plain_is_rejected(slice_text("accounts:\n- {<<: {typo: 1}}"), "unknown key"));
+    struct buf deep = {0};
+    memset(buf_extend(&deep, 100000), '[', 100000);
+    assert_true(plain_is_rejected(buf_slice(&deep), "line 1: nested more than"));
+    buf_close(&deep);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_most_specific_entry_decides),
         cmocka_unit_test(an_entry_that_could_never_match_is_rejected),
         cmocka_unit_test(plain_accounts_keep_their_meaning),
+        cmocka_unit_test(plain_accounts_merge_and_nest_within_bounds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
