@@ -229,8 +229,9 @@ static void memberships_have_a_bound_together_and_find_room_later(void **state)
                                    slice_text("c"), 1, &group, &joined) == STATUS_OK;
         }
     }
-    assert_int_equal(taken, MEMBERSHIPS_MAX);
-    assert_int_equal(all[CHANNELS - 1]->membership_count, 0);
+    enum { RESERVE = MEMBERSHIPS_MAX / 1024 }; // What a small connection gets beyond the limit.
+    assert_int_equal(taken, MEMBERSHIPS_MAX + RESERVE);
+    assert_int_equal(all[CHANNELS - 1]->membership_count, RESERVE);
     channels_drop(&channels, all[0], NULL, NULL);
     join(&channels, all[CHANNELS - 1], "late", 2);
     channels_close(&channels);
