@@ -2,17 +2,21 @@
 
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
 
-enum cli_exit group_table_read(struct cli *cli, const struct broker_data *broker, struct body *body,
-                               struct group_table *table)
+enum cli_exit group_table_read(struct cli *cli, const struct broker_data *broker, struct slice only,
+                               struct body *body, struct group_table *table)
 {
     struct command request;
     struct cli_reply reply = {0};
     *table = (struct group_table){0};
     command_init_request(&request, REQUEST_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, 1);
+    if (only.size > 0) {
+        command_add(&request, FIELD_ONLY_GROUP, only);
+    }
     enum cli_exit code = ask_leader(cli, broker, &request, &reply);
     if (code == CLI_OK && group_table_decode(reply.command.body, body, table) != STATUS_OK) {
         *table = (struct group_table){0};
@@ -90,7 +94,7 @@ enum cli_exit group_copies_read(struct cli *cli, struct group_copies *copies,
     struct group_table table;
     json_t *consumers = NULL;
     json_t *modes = NULL;
-    enum cli_exit code = group_table_read(cli, holder, &body, &table);
+    enum cli_exit code = group_table_read(cli, holder, (struct slice){0}, &body, &table);
     if (code == CLI_OK) {
         code = ask_json(cli, holder, REQUEST_QUERY_TOPIC_CONSUME_BY_WHO, copies->topic, &consumers);
     }
@@ -141,7 +145,7 @@ enum cli_exit group_copies_write_groups(struct cli *cli, const struct group_copi
     struct body body = {0};
     struct buf text = {0};
     struct group_table table;
-    enum cli_exit code = group_table_read(cli, target, &body, &table);
+    enum cli_exit code = group_table_read(cli, target, (struct slice){0}, &body, &table);
     const char *group;
     json_t *settings;
     json_object_foreach(copies->groups, group, settings)

@@ -9,9 +9,10 @@
 #include <jansson.h>
 
 /* All consumer groups of a broker group. `table` borrows from `body`, which the caller closes. A
- * request for one group would create it. */
-enum cli_exit group_table_read(struct cli *cli, const struct broker_data *broker, struct body *body,
-                               struct group_table *table);
+ * request for one group would create it. Unless `only` is empty, the broker may leave the others
+ * out, and then asks for a right on that group instead of one on the cluster. */
+enum cli_exit group_table_read(struct cli *cli, const struct broker_data *broker, struct slice only,
+                               struct body *body, struct group_table *table);
 /* NULL if it is not there. */
 const struct group_config *group_table_find(const struct group_table *table, struct slice name);
 

@@ -92,6 +92,26 @@ static enum cli_exit count_queue(struct cli *cli, const struct letter_queue *que
     return code;
 }
 
+/* A user who may not read the messages gets their number by offsets, and no age. */
+static enum cli_exit count_as_allowed(struct cli *cli, const struct letter_queue *queue,
+                                      struct letter_count *count)
+{
+    struct cli quiet = *cli;
+    struct letter_count counted = *count;
+    quiet.err = NULL;
+    quiet.denied = false;
+    if (count_queue(&quiet, queue, &counted) == CLI_OK) {
+        *count = counted;
+        return CLI_OK;
+    }
+    if (!quiet.denied) {
+        return count_queue(cli, queue, count); // Again, to report the failure.
+    }
+    count->letters += queue->next - queue->mark;
+    count->exact = false;
+    return CLI_OK;
+}
+
 static enum cli_exit count_group(struct cli *cli, const struct brokers *brokers, const char *group,
                                  const char *broker, json_t *rows)
 {
@@ -99,9 +119,12 @@ static enum cli_exit count_group(struct cli *cli, const struct brokers *brokers,
     struct letter_count count = {.exact = true};
     enum cli_exit code = letter_queues_find(cli, brokers, group, broker, &queues);
     for (size_t i = 0; code == CLI_OK && i < queues.count; i++) {
-        code = count_queue(cli, &queues.queues[i], &count);
+        code = count_as_allowed(cli, &queues.queues[i], &count);
     }
-    if (code == CLI_OK && count.letters > 0) {
+    if (code == CLI_OK && count.letters > 0 && count.oldest_ms == 0) {
+        json_array_append_new(rows, json_pack("{s:s, s:I, s:b}", "group", group, "letters",
+                                              (json_int_t)count.letters, "exact", false));
+    } else if (code == CLI_OK && count.letters > 0) {
         json_int_t age_ms = (json_int_t)clock_wall_ms(clock_system()) - count.oldest_ms;
         json_array_append_new(rows,
                               json_pack("{s:s, s:I, s:b, s:I, s:I, s:o}", "group", group, "letters",

@@ -88,7 +88,7 @@ static enum cli_exit edit_on(struct edit *edit, const struct broker_data *broker
 {
     struct body body = {0};
     struct group_table table;
-    enum cli_exit code = group_table_read(edit->cli, broker, &body, &table);
+    enum cli_exit code = group_table_read(edit->cli, broker, edit->name, &body, &table);
     if (code == CLI_OK) {
         code = edit->apply(edit, broker, group_table_find(&table, edit->name));
     }
@@ -139,7 +139,7 @@ static void survey(struct edit *edit, const struct brokers *brokers, struct body
     for (size_t i = 0; i < brokers->info.broker_count; i++) {
         struct body body = {0};
         struct group_table table;
-        (void)group_table_read(&quiet, &brokers->info.brokers[i], &body, &table);
+        (void)group_table_read(&quiet, &brokers->info.brokers[i], edit->name, &body, &table);
         const struct group_config *found = group_table_find(&table, edit->name);
         edit->exists |= found != NULL;
         if (found != NULL && edit->options->broker == NULL) {

@@ -101,6 +101,9 @@ enum {
     REQUEST_RAFTMQ_HOLDER_NOTICE = 7177,
 };
 
+/* Of GET_ALL_SUBSCRIPTIONGROUP_CONFIG: list only this consumer group, without creating it. */
+#define FIELD_ONLY_GROUP "rmqOnlyGroup"
+
 /* Of forwarded commands: the forwarder's number of the client's connection, and its ip:port. */
 #define FIELD_FORWARD_CHANNEL "rmqChannel"
 #define FIELD_FORWARD_HOST "rmqHost"

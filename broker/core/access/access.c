@@ -303,13 +303,48 @@ struct check {
     struct buf *detail; /* For the audit line; NULL if there is none. */
 };
 
+/* A right to change something includes the reads that a tool needs for that change. */
+static bool is_implied(const struct broker *broker, const struct request *request, struct need need)
+{
+    const struct command *command = request->command;
+    const struct principal *principal = &request->channel->principal;
+    struct need other = need_of(broker, ACL_UPDATE, RESOURCE_CLUSTER, (struct slice){0});
+    struct slice name = {0};
+    if (need.type == RESOURCE_CLUSTER && allows(broker, principal, command->code, other)) {
+        return true; // Its holder could grant itself the rest.
+    }
+    switch (command->code) {
+    case REQUEST_GET_TOPIC_CONFIG:
+        other = (struct need){ACL_CREATE | ACL_DELETE, need.type, need.name};
+        break;
+    case REQUEST_GET_ALL_SUBSCRIPTIONGROUP_CONFIG:
+        if (!command_find(command, FIELD_ONLY_GROUP, &name)) {
+            return false;
+        }
+        other = (struct need){ACL_CREATE | ACL_DELETE, RESOURCE_GROUP, name};
+        break;
+    case REQUEST_GET_TOPIC_STATS_INFO:
+    case REQUEST_QUERY_CONSUMER_OFFSET:
+        // To list dead-letter queues. GET_BROKER_CONSUME_STATS shows offsets with the same right.
+        if (!command_find(command, "topic", &name) || !topic_is_dead_letter(name)) {
+            return false;
+        }
+        other.actions = ACL_GET;
+        break;
+    default:
+        return false;
+    }
+    return allows(broker, principal, command->code, other);
+}
+
 static bool check_resource(struct resource_visitor *visitor, enum resource_type type,
                            struct slice name)
 {
     struct check *check = CONTAINER_OF(visitor, struct check, visitor);
     struct request *request = check->request;
     struct need need = need_of(check->broker, visitor->actions, type, name);
-    if (!allows(check->broker, &request->channel->principal, request->command->code, need)) {
+    if (!allows(check->broker, &request->channel->principal, request->command->code, need) &&
+        !is_implied(check->broker, request, need)) {
         describe_denial(need, request->remark, sizeof request->remark);
         return false;
     }

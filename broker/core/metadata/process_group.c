@@ -5,6 +5,7 @@
 #include "broker/core/metadata/convert.h"
 #include "broker/core/metadata/processors.h"
 #include "broker/machine/feature.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -117,10 +118,14 @@ enum status process_all_groups(struct broker *broker, struct request *request)
                     .counter = (int64_t)version.counter},
         .groups = configs,
     };
+    struct slice only;
+    bool all = !command_find(request->command, FIELD_ONLY_GROUP, &only);
     MAP_FOREACH(node, groups)
     {
         const struct group *group = CONTAINER_OF(node, struct group, node);
-        configs[table.count++] = group_config_of(&group->config);
+        if (all || slice_equals(group->config.name, only)) {
+            configs[table.count++] = group_config_of(&group->config);
+        }
     }
     group_table_encode(&table, &request->body);
     free(configs);

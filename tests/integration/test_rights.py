@@ -1,0 +1,126 @@
+"""Every CLI command works with exactly the right that docs/security.md names for it."""
+
+import re
+import subprocess
+import unittest
+
+from operations import send_half
+from remoting import message_position, send_fields
+from secured import ROOT, SecuredCluster
+from web import commit_offset, dead_letter
+
+LOCAL = {"dev", "cluster init"}  # They contact no cluster.
+TOPIC, GROUP = "Topic:T", "Group:G"
+# By the table's "Needs": the actions and resources of each grant.
+GRANTS = {
+    "Pub on the topic": [("Pub", TOPIC)],
+    "Sub on the topic and the consumer group": [("Sub", TOPIC, "Group:Gpop")],
+    "Sub or Get on its topic": [("Get", TOPIC)],
+    "Get on the topic or group": [("Get", TOPIC, GROUP)],
+    "Create on the topic or group": [("Create", "Topic:New", "Group:New")],
+    "Delete on the topic or group": [("Delete", "Topic:New", "Group:New")],
+    "Update on the topic and the group": [("Update", TOPIC, "Group:Gpop")],
+    "Create, Delete and Get on the topic and its consumer groups, Get on the cluster": [
+        ("Create,Delete,Get", "Topic:New"), ("Get", "Cluster:TestCluster")],
+    "Get on the cluster": [("Get", "Cluster:TestCluster")],
+    "Update on the cluster, which includes Get on it": [("Update", "Cluster:TestCluster")],
+    "Sub and Get on the topic, Sub on `Group:TOOLS_CONSUMER`": [
+        ("Sub,Get", TOPIC), ("Sub", "Group:TOOLS_CONSUMER")],
+    "Sub and Get on `Topic:%DLQ%g` and on the groups `g`, `TOOLS_CONSUMER` and "
+    "`RAFTMQ_DEAD_LETTERS`": [
+        ("Sub,Get", "Topic:%DLQ%G", GROUP, "Group:TOOLS_CONSUMER", "Group:RAFTMQ_DEAD_LETTERS")],
+    "Pub, Sub and Get on the topic and on the `--group`": [("Pub,Sub,Get", TOPIC, "Group:Gbench")],
+}
+BENCH = "-T T -g Gbench -s 1 -c 1"
+SENDING = f"{BENCH} -w 0 -r 20"
+# In an order in which each finds what it needs.
+CALLS = {
+    "cluster status": "", "doctor": "", "node list": "", "node ready": "{address}",
+    "leader show": "", "topic list": "", "group list": "", "dlq list": "", "txn list": "",
+    "txn show": "{half}", "user list": "", "acl list": "", "message send": "T body",
+    "message recall": "T none", "message pop": "T Gpop", "message ack": "T Gpop {handle}",
+    "message get": "{id}", "message query": "T k", "message tail": "T", "dlq show": "G",
+    "dlq replay": "G --all", "dlq purge": "G --yes", "bench send": SENDING, "bench pull": BENCH,
+    "bench txn": SENDING, "bench latency": SENDING, "topic describe": "T", "group describe": "G",
+    "topic create": "New", "group create": "New", "topic remains": "T",
+    "topic resize": "New -q 9 --move-keys", "topic withdraw": "New -b broker-c -g 0 --move-keys",
+    "topic expand": "New --move-keys", "topic delete": "New", "group delete": "New",
+    "offset reset": "-g Gpop -T T --earliest", "txn recheck": "{half}", "txn commit": "{half}",
+    "txn rollback": "{other_half}", "txn forget": "broker-z",
+    "user create": "made --file {file}", "user update": "made --status disable",
+    "acl grant": "made Pub Topic:X", "acl deny": "made Pub Topic:Y", "acl revoke": "made Topic:X",
+    "user sync": "broker-a", "user delete": "made", "node add": "3", "node promote": "3",
+    "node remove": "9", "node replace": "9 3", "group unsafe-recover": "broker-a",
+    "group accept-loss": "broker-a", "leader transfer": "broker-a",
+    "node drain": "3 --client-refresh 0 --force",
+}
+# A healthy cluster has nothing for these to act on, so they end as they do for a super user.
+AS_FOR_ADMIN = {"message recall", "txn forget", "node add", "node promote", "node remove",
+                "node replace", "group unsafe-recover", "group accept-loss"}
+DEGRADED = 5  # What a busy test machine may make these report:
+REPORTS = {"doctor", "cluster status"}
+
+
+def documented():
+    """The needs of each command, by the table."""
+    section = (ROOT / "docs/security.md").read_text().split("## Rights")[1].split("\n## ")[0]
+    rows = [line.split("|")[2:4] for line in section.splitlines() if line.startswith("| ")][2:]
+    return {command: needs.strip()
+            for needs, commands in rows for command in re.findall("`(.+?)`", commands)}
+
+
+class Rights(unittest.TestCase):
+    def run_as(self, user, command, arguments):
+        cluster = self.cluster
+        return subprocess.run(
+            [cluster.cli_program, *command.split(), *arguments, "-n", cluster.namesrv,
+             "--credentials", cluster.credentials(user)],
+            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120, check=False)
+
+    def prepare(self):
+        cluster = self.cluster
+        cluster.wait_ready()
+        cluster.create_topic("T", queues=1)
+        cluster.cli("group", "create", "G")
+        with cluster.connect("broker-a") as admin:
+            sent = admin.send(send_fields("T", 0, {"KEYS": "k"}), b"body").fields["msgId"]
+            dead_letter(admin, "G", message_position(sent))
+            commit_offset(admin, "G", "T", 0)
+            halves = [send_half(admin, "T", key)["commitLogOffset"] for key in ("A1", "B2")]
+        popped = cluster.cli("message", "pop", "T", "Gpop", "--wait-ms", "10000", "-o", "json")
+        return {"id": sent, "handle": re.search(r'"handle": *"(.+?)"', popped)[1],
+                "half": f"broker-a:{halves[0]}", "other_half": f"broker-a:{halves[1]}",
+                "address": cluster.address(1, "broker-a"), "file": cluster.credentials("made")}
+
+    def test_every_command(self):
+        self.cluster = cluster = self.enterContext(SecuredCluster(settings={
+            "leaderBalanceDelayMs": 0, "electionTimeoutMs": 1500, "recallMessageEnable": "true"}))
+        usage = subprocess.check_output([cluster.cli_program, "--help"], text=True)
+        commands = set(re.findall(r"^  (\S+(?: \S+)?)  ", usage, re.MULTILINE)) - LOCAL
+        needs = documented()
+        self.assertEqual(set(needs), commands, "every command needs a row in the table")
+        self.assertEqual(set(CALLS), commands)
+        values = self.prepare()
+        users = {"A super user": "admin"}
+        for number, (need, grants) in enumerate(GRANTS.items()):
+            users[need] = f"user{number}"
+            cluster.cli("user", "create", users[need], "--file", cluster.credentials(users[need]))
+            for grant in grants:
+                cluster.cli("acl", "grant", users[need], *grant)
+        cluster.wait_applied()
+        for command, call in CALLS.items():
+            with self.subTest(command):
+                arguments = [word.format(**values) for word in call.split()]
+                done = self.run_as(users[needs[command]], command, arguments)
+                output = done.stdout + done.stderr
+                self.assertNotRegex(output, "access denied|NO_PERMISSION")
+                expected = {0, DEGRADED} if command in REPORTS else {0}
+                if command in AS_FOR_ADMIN:
+                    expected = {self.run_as("admin", command, arguments).returncode}
+                self.assertIn(done.returncode, expected, output)
+                if command == "dlq list":
+                    self.assertRegex(output, r"\nG +1 ")
+
+
+if __name__ == "__main__":
+    unittest.main()
