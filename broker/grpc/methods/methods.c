@@ -43,6 +43,12 @@ const struct method *method_find(struct slice path)
     return NULL;
 }
 
+const struct method *method_table(size_t *count)
+{
+    *count = sizeof methods / sizeof methods[0];
+    return methods;
+}
+
 void method_count(const struct call *call, enum call_result result)
 {
     enum { OTHER = GATEWAY_METHOD_SLOTS - 1 };

@@ -6,6 +6,8 @@
 
 /* By HTTP path; NULL if it is not implemented. */
 const struct method *method_find(struct slice path);
+/* Every method that is served. */
+const struct method *method_table(size_t *count);
 /* Identify and authenticate the client, then run call->method. */
 void method_run(struct call *call);
 /* Add a call that has ended to the gateway's statistics. */

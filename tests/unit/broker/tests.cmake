@@ -1,6 +1,8 @@
 
 # The shell: broker cores without sockets, see tests/support/broker_harness.h.
 set(HARNESS ${CMAKE_SOURCE_DIR}/tests/support/broker_harness.c)
+set(WORK_COUNT ${CMAKE_SOURCE_DIR}/tests/support/work_count.c)
+set(WORK_COUNT_OPTIONS -Wl,--wrap=malloc -Wl,--wrap=calloc -Wl,--wrap=realloc)
 raftmq_unit_test(broker/core/produce/send SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/pull SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/parked_pulls SOURCES ${HARNESS} LINK raftmq_core)
@@ -17,8 +19,6 @@ raftmq_unit_test(broker/core/txn/claimer LINK raftmq_core
 raftmq_unit_test(broker/core/txn/checker SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/hostile SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/shares SOURCES ${HARNESS} LINK raftmq_core)
-set(WORK_COUNT ${CMAKE_SOURCE_DIR}/tests/support/work_count.c)
-set(WORK_COUNT_OPTIONS -Wl,--wrap=malloc -Wl,--wrap=calloc -Wl,--wrap=realloc)
 raftmq_unit_test(broker/core/work SOURCES ${HARNESS} ${WORK_COUNT} LINK raftmq_core)
 target_link_options(test_broker_core_work PRIVATE ${WORK_COUNT_OPTIONS})
 raftmq_unit_test(broker/core/metadata/topics SOURCES ${HARNESS} LINK raftmq_core)
@@ -38,7 +38,8 @@ set(GATEWAY_WORLD ${HARNESS} ${CMAKE_CURRENT_LIST_DIR}/grpc/world.c
 raftmq_unit_test(broker/grpc/receive SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/consumer_group SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/send SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
-raftmq_unit_test(broker/grpc/isolation SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
+raftmq_unit_test(broker/grpc/isolation SOURCES ${GATEWAY_WORLD} ${WORK_COUNT} LINK raftmq_gateway)
+target_link_options(test_broker_grpc_isolation PRIVATE ${WORK_COUNT_OPTIONS})
 raftmq_unit_test(broker/grpc/delivery_model SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/core/consume/reset_offset SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/relay SOURCES ${HARNESS} LINK raftmq_core)

@@ -1,6 +1,8 @@
 /* One gRPC client cannot hold up another, and whatever is inside the stated limits works. */
+#include "broker/grpc/methods/methods.h"
 #include "broker/grpc/transport/connection.h"
 #include "broker/machine/feature.h"
+#include "tests/support/work_count.h"
 #include "tests/unit/broker/grpc/actions.h"
 
 #include <zlib.h>
@@ -120,6 +122,38 @@ static void only_a_post_is_a_call(void **state)
     assert_int_equal(stored_in(0, "T"), 0);
 }
 
+/* Each field of each method's request, as often as fits. An empty submessage expands most: its two
+ * bytes become a struct. */
+static void no_request_makes_much_work(void **state)
+{
+    (void)state;
+    enum { SIZE = MIB - 1, ALLOCATIONS_MAX = 2000, BYTES_MAX = 16 * MIB };
+    size_t count;
+    const struct method *table = method_table(&count);
+    uint8_t *bytes = arena_alloc(&world.arena, SIZE);
+    for (size_t i = 0; i < count; i++) {
+        for (unsigned k = 0; k < table[i].request->n_fields; k++) {
+            uint32_t id = table[i].request->fields[k].id;
+            assert_true(id < 16); // Its tag is one byte.
+            for (size_t at = 1; at < SIZE; at += 2) {
+                bytes[at] = (uint8_t)(id << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED);
+            }
+            // An unknown field is packed as it is.
+            ProtobufCMessageUnknownField raw = {id, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, SIZE,
+                                                bytes};
+            ProtobufCMessage *request = proto_new(&world.arena, table[i].request);
+            request->n_unknown_fields = 1;
+            request->unknown_fields = &raw;
+            struct work_count before = work_count();
+            struct stream *stream = stream_open(client, table[i].name, request, TIMEOUT_MS);
+            world_settle();
+            assert_in_range(work_count().allocations - before.allocations, 1, ALLOCATIONS_MAX);
+            assert_in_range(work_count().bytes - before.bytes, SIZE, BYTES_MAX);
+            stream_cancel(stream);
+        }
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
@@ -128,6 +162,8 @@ int main(void)
         TEST(a_large_compressed_send_is_checked_beside_the_loop),
         TEST(a_client_may_cancel_all_its_streams),
         TEST(only_a_post_is_a_call),
+        TEST(no_request_makes_much_work),
     };
+    work_count_start();
     return cmocka_run_group_tests_name("isolation", tests, NULL, NULL);
 }
