@@ -67,7 +67,8 @@ class Isolation(unittest.TestCase):
 
     def members(self, group):
         with self.cluster.connect(GROUP) as admin:
-            response = admin.invoke("GET_CONSUMER_LIST_BY_GROUP", {"consumerGroup": group}, b"", None)
+            response = admin.invoke(
+                "GET_CONSUMER_LIST_BY_GROUP", {"consumerGroup": group}, expect=None)
         return json.loads(response.body)["consumerIdList"] if response.code == 0 else []
 
     def test_a_body_with_too_many_values_is_rejected_unparsed(self):
