@@ -12,6 +12,20 @@ uint64_t group_preferred_member(const struct replica_view *view, uint32_t number
     return count == 0 ? 0 : voters[number % count];
 }
 
+uint64_t group_preferred_leader(const struct replica_view *view, const struct topology *topology,
+                                const struct group_settings *group)
+{
+    const struct topology_group *recorded =
+        topology == NULL ? NULL : topology_group_named(topology, name_slice(&group->name));
+    for (size_t i = 0; recorded != NULL && i < view->member_count; i++) {
+        if (view->members[i].id == recorded->leader &&
+            view->members[i].role == REPLICA_MEMBER_VOTER) {
+            return recorded->leader;
+        }
+    }
+    return group->metadata ? 0 : group_preferred_member(view, (uint32_t)group->number);
+}
+
 bool group_member_ready(const struct replica_member_view *member, uint64_t committed,
                         uint32_t election_timeout_ms)
 {

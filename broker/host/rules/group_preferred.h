@@ -2,6 +2,7 @@
 #ifndef BROKER_HOST_RULES_GROUP_PREFERRED_H
 #define BROKER_HOST_RULES_GROUP_PREFERRED_H
 
+#include "broker/core/config/settings.h"
 #include "raft-glue/replica_host.h"
 
 /* Group number n (its place in `groups`, from 0) prefers the n-th of its voters, by id and round
@@ -9,6 +10,11 @@
  * between servers once some were replaced, and two that disagreed would hand the group to each
  * other for ever. 0: there is no voter. */
 uint64_t group_preferred_member(const struct replica_view *view, uint32_t number);
+
+/* The leader that the topology (or NULL) names, if that is a voter; else the rule above. The
+ * metadata group has no such default, since moving its leader gains nothing. */
+uint64_t group_preferred_leader(const struct replica_view *view, const struct topology *topology,
+                                const struct group_settings *group);
 
 /* Could this member lead at once: a voter, connected, heard of, not drained, and with all that was
  * committed a moment ago? Under load it never has all; a transfer waits for what is on its way. */

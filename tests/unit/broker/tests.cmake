@@ -67,6 +67,7 @@ if(TARGET raftmq_host)
   raftmq_unit_test(broker/host/group_spare LINK raftmq_host)
   raftmq_unit_test(broker/host/group_states LINK raftmq_host)
   raftmq_unit_test(broker/host/slow_disk LINK raftmq_host)
+  raftmq_unit_test(broker/host/replica_plan LINK raftmq_host)
   raftmq_unit_test(broker/host/turns LINK raftmq_host)
   raftmq_unit_test(broker/host/registrar
                    SOURCES ${HARNESS} ${CMAKE_SOURCE_DIR}/tests/support/loop_peer.c

@@ -78,9 +78,30 @@ static void a_member_may_lead_that_has_what_was_committed_a_moment_ago(void **st
     assert_false(is_ready(member));
 }
 
+static void the_topology_names_the_leader_if_that_is_a_voter(void **state)
+{
+    (void)state;
+    static struct topology topology;
+    struct replica_view view = {0};
+    struct group_settings group = {.name = {1, "x"}, .number = 1};
+    add(&view, 1, REPLICA_MEMBER_VOTER);
+    add(&view, 2, REPLICA_MEMBER_VOTER);
+    add(&view, 3, REPLICA_MEMBER_STANDBY);
+    assert_int_equal(group_preferred_leader(&view, NULL, &group), 2);
+    struct topology_group *recorded = topology_add_group(&topology, slice_text("x"), 1);
+    static const uint64_t wanted[] = {2, 1, 2, 2, 2};
+    for (recorded->leader = 0; recorded->leader <= 4; recorded->leader++) {
+        assert_int_equal(group_preferred_leader(&view, &topology, &group),
+                         wanted[recorded->leader]);
+    }
+    group.metadata = true;
+    assert_int_equal(group_preferred_leader(&view, &topology, &group), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_topology_names_the_leader_if_that_is_a_voter),
         cmocka_unit_test(groups_spread_over_the_voters),
         cmocka_unit_test(what_else_a_member_knows_does_not_count),
         cmocka_unit_test(a_member_may_lead_that_has_what_was_committed_a_moment_ago),

@@ -1,0 +1,20 @@
+#include "broker/host/rules/topology_offer.h"
+
+enum offer_verdict topology_offer_judge(const struct settings *settings,
+                                        const struct topology *stored,
+                                        const struct topology *offered, enum offer_source source)
+{
+    if (stored != NULL) {
+        return offered->id != stored->id              ? OFFER_FOREIGN
+               : offered->revision > stored->revision ? OFFER_TAKE
+                                                      : OFFER_STALE;
+    }
+    // Separately configured groups share nameservers, cluster names and ids, but no Raft address.
+    const struct topology_node *self = &offered->nodes[settings->node_id];
+    if (source == OFFER_BY_RECORD ||
+        (self->state != NODE_UNUSED &&
+         host_equals(self->raft_host, settings->base.members[0].raft_host))) {
+        return OFFER_TAKE;
+    }
+    return settings->listed_count == 0 ? OFFER_HINT : OFFER_FOREIGN;
+}
