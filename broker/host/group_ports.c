@@ -175,8 +175,8 @@ static void port_ask_peer(void *context, struct host peer, struct command *reque
         return;
     }
     if (host->peer_calls == NULL) {
-        host->peer_calls =
-            peer_calls_new(&host->loop, &host->broker, group_tls_to_leader(&host->tls));
+        host->peer_calls = peer_calls_new(&host->loop, &host->log, &host->broker.random,
+                                          group_tls_to_leader(&host->tls));
     }
     peer_calls_ask(host->peer_calls, peer, request, done, done_context);
 }
@@ -190,7 +190,8 @@ static void port_ask_broker(void *context, struct host peer, struct command *req
         return;
     }
     if (host->broker_calls == NULL) {
-        host->broker_calls = peer_calls_new(&host->loop, &host->broker, host->tls.made);
+        host->broker_calls =
+            peer_calls_new(&host->loop, &host->log, &host->broker.random, host->tls.made);
     }
     peer_calls_ask(host->broker_calls, peer, request, done, done_context);
 }

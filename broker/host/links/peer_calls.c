@@ -23,7 +23,8 @@ struct call {
     void *context;
 };
 
-struct peer_calls *peer_calls_new(uv_loop_t *loop, struct broker *broker, struct tls *tls)
+struct peer_calls *peer_calls_new(uv_loop_t *loop, const struct log *log, struct random *random,
+                                  struct tls *tls)
 {
     static const struct remote_events events = {0};
     struct peer_calls *calls = mem_zalloc(sizeof *calls);
@@ -31,8 +32,8 @@ struct peer_calls *peer_calls_new(uv_loop_t *loop, struct broker *broker, struct
         .loop = loop,
         .rpc = rpc_new(loop, PEERS_MAX),
         .events = &events,
-        .log = broker->log,
-        .random = &broker->random,
+        .log = log,
+        .random = random,
         .idle_timeout_ms = IDLE_TIMEOUT_MS,
         .tls = tls,
     };

@@ -11,7 +11,8 @@ struct peer_calls;
 struct tls;
 
 /* Borrows all arguments; without tls nothing is encrypted. */
-struct peer_calls *peer_calls_new(uv_loop_t *loop, struct broker *broker, struct tls *tls);
+struct peer_calls *peer_calls_new(uv_loop_t *loop, const struct log *log, struct random *random,
+                                  struct tls *tls);
 
 /* End all calls without a response. The loop frees the memory afterwards. */
 void peer_calls_close(struct peer_calls *calls);
