@@ -1,11 +1,11 @@
 /* raftmq-broker: options, settings, signals. */
 #include "broker/grpc/service.h"
 #include "broker/host/node.h"
+#include "broker/host/node_view.h"
 #include "broker/http/service.h"
 #include "common/base/buf.h"
 #include "common/base/cgroup.h"
 #include "common/base/config.h"
-#include "common/base/descriptors.h"
 #include "common/base/log_json.h"
 #include "common/base/notify.h"
 #include "common/net/resolver.h"
@@ -139,19 +139,17 @@ static void raise_file_limit(void)
     }
 }
 
-static void budget_descriptors(size_t group_count, uint64_t for_http, const struct log *log)
+/* What is left for the broker groups and their clients; 0: not known. */
+static uint64_t descriptors_left(const struct settings *settings)
 {
+    enum { FOR_RECORD = 64 }; // The steward, and the metadata group with its few files.
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        return;
+        return 0;
     }
-    uint64_t left = limit.rlim_cur > for_http ? limit.rlim_cur - for_http : 0;
-    descriptor_budget_set(descriptor_budget_plan(left, group_count));
-    if (!descriptor_budget()->sufficient) {
-        log_warn(log, "too few file descriptors for this many groups",
-                 "limit=%llu groups=%zu; raise RLIMIT_NOFILE (LimitNOFILE in systemd)",
-                 (unsigned long long)limit.rlim_cur, group_count);
-    }
+    uint64_t taken =
+        http_service_descriptors(settings) + (settings->metadata_offset != 0 ? FOR_RECORD : 0);
+    return limit.rlim_cur > taken ? limit.rlim_cur - taken : 1;
 }
 
 /* For reads, checkpoints and scrubs. Each log has a thread of its own for synced writes. */
@@ -235,16 +233,48 @@ static void reload(const struct options *options, struct settings *settings, str
 /* Offset message ids hold an IPv4 address, to which tools connect to fetch the message. */
 static void resolve_store_host(struct settings *settings)
 {
-    uint32_t address = resolver_lookup_ipv4(
-        group_settings_member(&settings->groups[0], settings->node_id)->client_host);
-    for (size_t i = 0; i < settings->group_count; i++) {
-        struct group_settings *group = &settings->groups[i];
-        for (size_t j = 0; j < group->member_count; j++) {
-            if (group->members[j].id == settings->node_id) {
-                group->members[j].client_host.address = address;
-            }
+    uint32_t address = resolver_lookup_ipv4(settings->base.members[0].client_host);
+    for (size_t i = 0; i < settings->node_count; i++) {
+        if (settings->nodes[i].id == settings->node_id) {
+            settings->nodes[i].client_host.address = address;
         }
     }
+}
+
+static int serve(const struct options *options, struct settings *settings, struct node_board *board,
+                 const sigset_t *signals, struct log *log)
+{
+    struct node *node;
+    struct http_service *http;
+    struct grpc_service *grpc;
+    struct node_view *view = NULL;
+    int signal_number;
+    // HTTP starts first and stops last, so that probes get a response during a long recovery.
+    if (http_service_start(settings, board, log, &http) != STATUS_OK ||
+        node_start(settings, board, descriptors_left(settings), log, &node) != STATUS_OK) {
+        http_service_stop(http);
+        return EXIT_FAILURE;
+    }
+    if (grpc_service_start(settings, http_service_gateway_stats(http), &grpc) != STATUS_OK) {
+        node_stop(node);
+        http_service_stop(http);
+        return EXIT_FAILURE;
+    }
+    node_board_follow(board, &view);
+    log_info(log, "node started", "node=%llu groups=%zu version=" RAFTMQ_VERSION,
+             (unsigned long long)settings->node_id, view->plan.hosted);
+    node_view_release(view);
+    notify_supervisor(log, "READY=1");
+    while (sigwait(signals, &signal_number) == 0 && signal_number == SIGHUP) {
+        reload(options, settings, node, log);
+        http_service_reload(http);
+    }
+    notify_supervisor(log, "STOPPING=1");
+    log_info(log, "stopping", "signal=%d", signal_number);
+    grpc_service_stop(grpc);
+    node_stop(node);
+    http_service_stop(http);
+    return EXIT_SUCCESS;
 }
 
 int main(int argc, char **argv)
@@ -252,11 +282,7 @@ int main(int argc, char **argv)
     struct options options = {0};
     struct settings settings;
     struct log log;
-    struct node *node;
-    struct http_service *http;
-    struct grpc_service *grpc;
     sigset_t signals;
-    int signal_number;
 
     int status = parse(argc, argv, &options);
     if (status >= 0) {
@@ -275,9 +301,9 @@ int main(int argc, char **argv)
     log_format_select(settings.config);
     settings.memory_size = memory_size();
     raise_file_limit();
-    limit_arenas(settings.group_count);
-    budget_descriptors(settings.group_count, http_service_descriptors(&settings), &log);
-    size_thread_pool(settings.group_count);
+    size_t group_count = node_expected_groups(&settings);
+    limit_arenas(group_count);
+    size_thread_pool(group_count);
     // Before any thread starts, so that all inherit it and only sigwait() below sees them.
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);
@@ -287,31 +313,9 @@ int main(int argc, char **argv)
     signal(SIGPIPE, SIG_IGN);
 
     resolve_store_host(&settings);
-    // HTTP starts first and stops last, so that probes get a response during a long recovery.
-    if (http_service_start(&settings, &log, &http) != STATUS_OK ||
-        node_start(&settings, http_service_feeds(http), &log, &node) != STATUS_OK) {
-        http_service_stop(http);
-        settings_close(&settings);
-        return EXIT_FAILURE;
-    }
-    if (grpc_service_start(&settings, http_service_gateway_stats(http), &grpc) != STATUS_OK) {
-        node_stop(node);
-        http_service_stop(http);
-        settings_close(&settings);
-        return EXIT_FAILURE;
-    }
-    log_info(&log, "node started", "node=%llu groups=%zu version=" RAFTMQ_VERSION,
-             (unsigned long long)settings.node_id, settings.group_count);
-    notify_supervisor(&log, "READY=1");
-    while (sigwait(&signals, &signal_number) == 0 && signal_number == SIGHUP) {
-        reload(&options, &settings, node, &log);
-        http_service_reload(http);
-    }
-    notify_supervisor(&log, "STOPPING=1");
-    log_info(&log, "stopping", "signal=%d", signal_number);
-    grpc_service_stop(grpc);
-    node_stop(node);
-    http_service_stop(http);
+    struct node_board *board = node_board_new(&settings, http_service_enabled(&settings));
+    status = serve(&options, &settings, board, &signals, &log);
+    node_board_free(board);
     settings_close(&settings);
-    return EXIT_SUCCESS;
+    return status;
 }

@@ -142,6 +142,7 @@ struct broker {
     /* This node's copy; NULL: it has none. The host replaces it between ticks, so keep no pointer
      * into it. */
     const struct topology *topology;
+    size_t hosted_count; /* Broker groups that share this node; at least 1. */
     struct random random;
     struct machine *machine;
     struct replica_state state;

@@ -133,6 +133,7 @@ static const struct processor processors[] = {
     {REQUEST_RAFTMQ_CHANNEL_STALLED, PLACE_HERE, ACL_ALL, ON_NODE, process_channel_stalled},
     {REQUEST_RAFTMQ_TXN_CLAIM, PLACE_LEADER, ACL_ALL, ON_NODE, process_txn_claim},
     {REQUEST_RAFTMQ_TXN_CLOCK, PLACE_LEADER, ACL_ALL, ON_NODE, process_txn_clock},
+    {REQUEST_RAFTMQ_TOPOLOGY, PLACE_HERE, ACL_GET, ON_CLUSTER, process_topology},
     {REQUEST_POP_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_pop},
     {REQUEST_ACK_MESSAGE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_ack},
     {REQUEST_PEEK_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_peek},

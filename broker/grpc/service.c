@@ -330,7 +330,7 @@ enum status grpc_service_start(const struct settings *settings, struct gateway_s
                                struct grpc_service **out)
 {
     char address[HOST_TEXT_SIZE];
-    struct host host = settings->groups[0].client_bind;
+    struct host host = settings->base.client_bind;
     host.port = (uint32_t)config_integer(settings->config, "grpcServerPort");
     *out = NULL;
     if (host.port == 0) {

@@ -10,23 +10,26 @@ static void on_stop(uv_async_t *async);
 static void close_network(struct group_host *host);
 static void on_clients_gone(struct group_host *host);
 
-struct group_host *group_host_start(const struct settings *settings,
-                                    const struct group_settings *group, struct group_feed *feed,
-                                    struct acl_files *acl_files)
+struct group_host *group_host_start(const struct group_start *start)
 {
+    const struct settings *settings = start->settings;
+    const struct group_settings *group = start->group;
     struct group_host *host = mem_zalloc(sizeof *host);
     char name[64];
     host->settings = settings;
     host->own_group = *group;
     host->group = &host->own_group;
-    settings_tune_replica(settings, settings->group_count, &host->own_group);
-    host->access.files = acl_files;
-    group_monitor_init(host, feed);
+    host->board = start->board;
+    host->thread.optional = start->optional;
+    host->access.files = start->acl_files;
+    group_monitor_init(host, start->feed);
     snprintf(name, sizeof name, "%s", group->name.text);
     log_init(&host->log, stderr, settings->log_level, name);
     snprintf(host->directory, sizeof host->directory, "%s/%s", settings->store_path.text,
              group->name.text);
     int failed = uv_sem_init(&host->thread.started, 0);
+    ASSERT(failed == 0);
+    failed = uv_mutex_init(&host->thread.stop_lock);
     ASSERT(failed == 0);
     failed = uv_loop_init(&host->loop);
     ASSERT(failed == 0);
@@ -50,19 +53,35 @@ void group_host_reloaded(struct group_host *host)
     host->log.level = host->settings->log_level;
 }
 
-void group_host_stop(struct group_host *host)
+bool group_host_opened(const struct group_host *host)
 {
-    if (host->thread.start_status == STATUS_OK) {
-        uv_async_send(&host->thread.stop); // Otherwise its thread has ended by itself.
-    }
+    return host->thread.opened;
 }
 
-void group_host_join(struct group_host *host)
+bool group_host_ended(const struct group_host *host)
+{
+    return host->thread.ended;
+}
+
+void group_host_stop(struct group_host *host)
+{
+    uv_mutex_lock(&host->thread.stop_lock);
+    if (!host->thread.ended) {
+        uv_async_send(&host->thread.stop);
+    }
+    uv_mutex_unlock(&host->thread.stop_lock);
+}
+
+enum status group_host_join(struct group_host *host)
 {
     uv_thread_join(&host->thread.id);
+    enum status failure = host->thread.failure;
     uv_sem_destroy(&host->thread.started);
+    uv_mutex_destroy(&host->thread.stop_lock);
     meters_close(&host->monitor.meters);
+    node_view_release(host->view);
     free(host);
+    return failure;
 }
 
 /* --- The thread --------------------------------------------------------------------------- */
@@ -70,11 +89,12 @@ void group_host_join(struct group_host *host)
 /* Let group_host_started() return: with an error, or when it runs, or when it waits for others. */
 static void tell_started(struct group_host *host, enum status status)
 {
+    host->thread.failure = status == STATUS_CANCELED ? STATUS_OK : status;
     if (!host->thread.start_told) {
         host->thread.start_told = true;
         host->thread.start_status = status;
         uv_sem_post(&host->thread.started);
-    } else if (status != STATUS_OK && status != STATUS_CANCELED) {
+    } else if (host->thread.failure != STATUS_OK && !host->thread.optional) {
         FATAL("%s: cannot continue (%s); correct what was logged above and start this node again",
               host->log.name, status_text(status));
     }
@@ -106,7 +126,9 @@ static void run(struct group_host *host)
 {
     bool again = true;
     while (again) {
+        group_follow_view(host, false);
         enum status status = group_open(host);
+        host->thread.opened = host->thread.opened || status == STATUS_OK;
         tell_started(host, status);
         if (status != STATUS_OK) {
             break;
@@ -139,6 +161,9 @@ static void thread_main(void *argument)
     } else {
         tell_started(host, status);
     }
+    uv_mutex_lock(&host->thread.stop_lock);
+    host->thread.ended = true;
+    uv_mutex_unlock(&host->thread.stop_lock);
     uv_close((uv_handle_t *)&host->thread.stop, NULL);
     uv_run(&host->loop, UV_RUN_DEFAULT);
     group_tls_close(&host->tls);
@@ -169,6 +194,7 @@ void group_on_tick(uv_timer_t *timer)
     if (host->stopping >= CLOSING_NETWORK) {
         return;
     }
+    group_follow_view(host, true);
     replica_host_send_reports(host->replica);
     group_access_tick(host, now);
     group_look_at_disk(host, now);

@@ -13,15 +13,32 @@ struct acl_files;
 struct group_feed;
 struct group_host;
 
-/* Start a group in a thread of its own. Borrows all for life; feed and acl_files may be NULL. */
-struct group_host *group_host_start(const struct settings *settings,
-                                    const struct group_settings *group, struct group_feed *feed,
-                                    struct acl_files *acl_files);
+struct node_board;
+
+struct group_start {
+    const struct settings *settings;
+    const struct group_settings *group; /* Copied. */
+    struct node_board *board;
+    struct group_feed *feed;     /* May be NULL. */
+    struct acl_files *acl_files; /* May be NULL. */
+    /* If it cannot open, only its thread ends. Otherwise the process does, once
+     * group_host_started() has returned. */
+    bool optional;
+};
+
+/* Start a group in a thread of its own. Borrows what `start` points to for life. */
+struct group_host *group_host_start(const struct group_start *start);
 
 /* Wait until it has recovered and listens. Groups of a node recover side by side.
  * Errors (its thread has ended and is to be joined; the trouble was logged with the operator's next
  * step): STATUS_IO, STATUS_CORRUPT, STATUS_LOCKED, STATUS_INVALID_ARGUMENT. */
 WARN_UNUSED enum status group_host_started(struct group_host *host);
+
+/* Whether it has been open at any time. Any thread. */
+bool group_host_opened(const struct group_host *host);
+
+/* Whether its thread is ending, so that group_host_join() does not wait long. Any thread. */
+bool group_host_ended(const struct group_host *host);
 
 /* The settings were reloaded. Main thread. */
 void group_host_reloaded(struct group_host *host);
@@ -29,7 +46,7 @@ void group_host_reloaded(struct group_host *host);
 /* Ask it to stop: leadership is handed over first, if that is possible quickly. Any thread. */
 void group_host_stop(struct group_host *host);
 
-/* Wait until it has stopped, and free it. */
-void group_host_join(struct group_host *host);
+/* Wait until it has stopped, and free it. Returns why it could not open, or STATUS_OK. */
+enum status group_host_join(struct group_host *host);
 
 #endif

@@ -48,7 +48,16 @@ struct group_series {
 struct group_feed {
     struct group_sample *_Atomic sample; /* free() */
     struct group_series *_Atomic series; /* group_series_free() */
+    /* What the readers took last, under their own lock. */
+    struct group_sample *read_sample;
+    struct group_series *read_series;
+    _Atomic size_t references;
 };
+
+/* A new feed has one reference. NULL is harmless. Any thread. */
+struct group_feed *group_feed_new(void);
+struct group_feed *group_feed_hold(struct group_feed *feed);
+void group_feed_release(struct group_feed *feed);
 
 /* NULL is harmless. Any thread. */
 void group_series_free(struct group_series *series);

@@ -16,6 +16,7 @@
 #include "broker/host/links/registrar.h"
 #include "broker/host/members/group_members.h"
 #include "broker/host/monitor/group_monitor.h"
+#include "broker/host/node_view.h"
 #include "broker/host/recovery/group_copy.h"
 #include "broker/host/recovery/group_damage.h"
 #include "broker/host/recovery/group_fitness.h"
@@ -35,13 +36,20 @@ struct group_thread {
     uv_sem_t started;
     enum status start_status; /* Once start_told. */
     bool start_told;
+    bool optional;
+    enum status failure; /* Why it ended by itself. */
+    _Atomic bool opened;
+    _Atomic bool ended;
+    uv_mutex_t stop_lock; /* So that nobody signals `stop` while it closes. */
     uv_async_t stop;
 };
 
 struct group_host {
     const struct settings *settings;
     const struct group_settings *group; /* Points to the next field. */
-    struct group_settings own_group;
+    struct group_settings own_group;    /* Its members and sizes follow the view. */
+    struct node_board *board;
+    struct node_view *view; /* Held by the loop's thread. */
     struct log log;
     char directory[GROUP_PATH_SIZE];
     struct group_thread thread;
@@ -88,6 +96,12 @@ struct group_host {
 /* Open everything, if need be with a copy of another member's data. Errors (logged; nothing is
  * open): as group_data_prepare(), STATUS_REFUSED, STATUS_LOCKED. */
 WARN_UNUSED enum status group_open(struct group_host *host);
+
+/* Take the node's newest view. Between ticks of the core, or while the group is closed. */
+void group_follow_view(struct group_host *host, bool open);
+
+/* Give the view to the core. */
+void group_show_view(struct group_host *host);
 
 void group_on_tick(uv_timer_t *timer);
 void group_on_turn_end(void *context);

@@ -166,6 +166,7 @@ static enum status try_open(struct group_host *host, struct replica_setup *setup
     group_ports_init(host);
     broker_init(&host->broker, host->settings, host->group, &host->ports, &host->log,
                 random_system());
+    group_show_view(host);
     host->broker.draining = host->membership.drained;
     host->broker.traffic.meters = host->monitor.feed == NULL ? NULL : &host->monitor.meters;
     enum status status = group_open_store(host);

@@ -3,6 +3,8 @@
 #include "broker/core/config/settings_rocketmq.h"
 #include "broker/core/config/settings_security.h"
 #include "broker/host/group_internal.h"
+#include "broker/host/steward.h"
+#include "broker/host/storage/topology_file.h"
 #include "common/base/config.h"
 #include "common/base/file.h"
 
@@ -20,8 +22,7 @@ struct node {
     const struct log *log;
     int lock;
     struct acl_files *acl_files;
-    size_t group_count;
-    struct group_host *groups[GROUPS_PER_NODE_MAX];
+    struct steward *steward;
 };
 
 /* After a call that failed with errno: if the disk is full, wait a while for space and return true.
@@ -117,13 +118,20 @@ enum status node_check(const struct settings *settings, const struct log *log)
 
 void node_reloaded(struct node *node)
 {
-    for (size_t i = 0; i < node->group_count; i++) {
-        group_host_reloaded(node->groups[i]);
-    }
+    steward_reloaded(node->steward);
 }
 
-enum status node_start(const struct settings *settings, struct group_feed *feeds,
-                       const struct log *log, struct node **out)
+size_t node_expected_groups(const struct settings *settings)
+{
+    enum { GROUPS_USUAL = 3 };
+    struct node_view *view = node_view_new(settings, topology_file_load(settings, NULL));
+    size_t count = view->plan.hosted;
+    node_view_release(view);
+    return count > 0 ? count : GROUPS_USUAL;
+}
+
+enum status node_start(const struct settings *settings, struct node_board *board,
+                       uint64_t descriptors, const struct log *log, struct node **out)
 {
     struct node *node = calloc(1, sizeof *node);
     ASSERT(node != NULL);
@@ -136,14 +144,8 @@ enum status node_start(const struct settings *settings, struct group_feed *feeds
     settings_warn_if_open(settings, log);
     status = mark_dledger(settings, log);
     status = status == STATUS_OK ? acl_files_open(settings, log, &node->acl_files) : status;
-    for (size_t i = 0; status == STATUS_OK && i < settings->group_count; i++) {
-        node->groups[node->group_count++] = group_host_start(
-            settings, &settings->groups[i], feeds == NULL ? NULL : &feeds[i], node->acl_files);
-    }
-    for (size_t i = 0; i < node->group_count; i++) {
-        enum status started = group_host_started(node->groups[i]);
-        status = status == STATUS_OK ? started : status;
-    }
+    const struct steward_options options = {settings, board, node->acl_files, descriptors};
+    status = status == STATUS_OK ? steward_start(&options, &node->steward) : status;
     if (status != STATUS_OK) {
         node_stop(node);
         return status;
@@ -154,11 +156,8 @@ enum status node_start(const struct settings *settings, struct group_feed *feeds
 
 void node_stop(struct node *node)
 {
-    for (size_t i = 0; i < node->group_count; i++) {
-        group_host_stop(node->groups[i]);
-    }
-    for (size_t i = 0; i < node->group_count; i++) {
-        group_host_join(node->groups[i]);
+    if (node->steward != NULL) {
+        steward_stop(node->steward);
     }
     acl_files_close(node->acl_files);
     close(node->lock);

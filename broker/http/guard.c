@@ -45,7 +45,7 @@ static bool is_address(const char *name)
 bool guard_host(const struct settings *settings, const struct http_request *request,
                 struct http_response *response)
 {
-    const struct group_settings *group = &settings->groups[0];
+    const struct group_settings *group = &settings->base;
     const char *const lists[] = {
         "localhost",
         group_settings_member(group, settings->node_id)->client_host.name,

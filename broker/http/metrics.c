@@ -101,7 +101,8 @@ struct scrape {
     struct prometheus writer;
     struct readings *readings;
     size_t node_labels; /* Size of the labels that all samples have. */
-    size_t group_count;
+    struct node_view *view;
+    size_t group_count; /* Broker groups; the metadata group follows them in the plan. */
     struct group_sample *samples;
 };
 
@@ -110,7 +111,7 @@ static size_t select_group(struct scrape *scrape, size_t group)
 {
     scrape->writer.labels.size = scrape->node_labels;
     prometheus_label(&scrape->writer, "node_id",
-                     name_slice(&scrape->readings->settings->groups[group].name));
+                     name_slice(&scrape->view->plan.replicas[group].group.name));
     return scrape->writer.labels.size;
 }
 
@@ -184,7 +185,7 @@ static void put_named_family(struct scrape *scrape, const struct named_family *f
         struct series_row row;
         size_t outer = select_group(scrape, i);
         if (family->meter < METER_LAG || scrape->samples[i].leads) {
-            readings_series(scrape->readings, i, family->meter, &table);
+            readings_series(scrape->readings, scrape->view, i, family->meter, &table);
         }
         for (struct slice rest = buf_slice(&table); series_next(&rest, &row);) {
             scrape->writer.labels.size = outer;
@@ -243,23 +244,55 @@ static void put_gateway(struct prometheus *writer, const struct gateway_stats *s
     }
 }
 
+static void put_gauge(struct prometheus *writer, const char *name, uint64_t value, const char *help)
+{
+    prometheus_family(writer, name, help);
+    prometheus_sample(writer, value);
+}
+
+static void put_record(struct scrape *scrape)
+{
+    struct prometheus *writer = &scrape->writer;
+    const struct node_signals *signals = node_board_signals(scrape->readings->board);
+    const struct topology *topology = scrape->view->topology;
+    if (scrape->readings->settings->metadata_offset == 0) {
+        return;
+    }
+    put_gauge(writer, "raftmq_topology_revision", topology == NULL ? 0 : topology->revision,
+              "Revision of the node's copy of the topology; 0 if it has none.");
+    put_gauge(writer, "raftmq_metadata_reachable", signals->record_reachable,
+              "1 if the metadata group accepts the node's reports.");
+    put_gauge(writer, "raftmq_node_problem", signals->has_problem,
+              "1 if the node cannot start or delete a replica, or store the topology.");
+    if (scrape->group_count < scrape->view->plan.count) {
+        const struct group_sample *sample = &scrape->samples[scrape->group_count];
+        put_gauge(writer, "raftmq_metadata_ready", sample->unready == NULL,
+                  "1 if the node's replica of the metadata group is healthy.");
+        put_gauge(writer, "raftmq_metadata_leader", sample->leads,
+                  "1 if the node leads the metadata group.");
+    }
+}
+
 void metrics_write(struct readings *readings, struct buf *out)
 {
     const struct settings *settings = readings->settings;
+    struct node_view *view = readings_view(readings);
     struct scrape scrape = {
         .writer = {.out = out},
         .readings = readings,
-        .group_count = settings->group_count,
-        .samples = mem_alloc(settings->group_count * sizeof *scrape.samples),
+        .view = view,
+        .samples = mem_alloc((view->plan.count + 1) * sizeof *scrape.samples),
     };
-    for (size_t i = 0; i < scrape.group_count; i++) {
-        readings_sample(readings, i, &scrape.samples[i]);
+    for (size_t i = 0; i < view->plan.count; i++) {
+        readings_sample(readings, view, i, &scrape.samples[i]);
+        scrape.group_count += !view->plan.replicas[i].group.metadata;
     }
     prometheus_label(&scrape.writer, "cluster", name_slice(&settings->cluster));
     prometheus_label(&scrape.writer, "node_type", slice_text("broker"));
     prometheus_label_number(&scrape.writer, "member", settings->node_id);
     scrape.node_labels = scrape.writer.labels.size;
     put_gateway(&scrape.writer, &readings->gateway);
+    put_record(&scrape);
     prometheus_process(&scrape.writer, readings->started_ms);
     for (size_t i = 0; i < COUNT(families); i++) {
         put_family(&scrape, &families[i]);
@@ -275,4 +308,5 @@ void metrics_write(struct readings *readings, struct buf *out)
     }
     buf_close(&scrape.writer.labels);
     free(scrape.samples);
+    node_view_release(view);
 }

@@ -5,34 +5,44 @@
 
 enum { STALLED_MS = 3000 };
 
-void readings_init(struct readings *readings, const struct settings *settings)
+void readings_init(struct readings *readings, const struct settings *settings,
+                   struct node_board *board)
 {
-    *readings =
-        (struct readings){.settings = settings, .started_ms = clock_wall_ms(clock_system())};
+    *readings = (struct readings){
+        .settings = settings, .started_ms = clock_wall_ms(clock_system()), .board = board};
     pthread_mutex_init(&readings->lock, NULL);
 }
 
 void readings_close(struct readings *readings)
 {
-    for (size_t i = 0; i < GROUPS_PER_NODE_MAX; i++) {
-        free(readings->feeds[i].sample);
-        free(readings->samples[i]);
-        group_series_free(readings->feeds[i].series);
-        group_series_free(readings->series[i]);
-    }
     pthread_mutex_destroy(&readings->lock);
 }
 
-void readings_sample(struct readings *readings, size_t group, struct group_sample *out)
+struct node_view *readings_view(struct readings *readings)
 {
-    pthread_mutex_lock(&readings->lock);
-    struct group_sample *fresh = atomic_exchange(&readings->feeds[group].sample, NULL);
-    if (fresh != NULL) {
-        free(readings->samples[group]);
-        readings->samples[group] = fresh;
+    struct node_view *view = NULL;
+    node_board_follow(readings->board, &view);
+    return view;
+}
+
+void readings_sample(struct readings *readings, const struct node_view *view, size_t replica,
+                     struct group_sample *out)
+{
+    struct group_feed *feed = view->feeds[replica];
+    bool barred = view->plan.replicas[replica].problem[0] != '\0';
+    *out = (struct group_sample){.unready = barred ? "misconfigured" : "starting"};
+    if (feed == NULL || barred) {
+        return;
     }
-    *out = readings->samples[group] != NULL ? *readings->samples[group]
-                                            : (struct group_sample){.unready = "starting"};
+    pthread_mutex_lock(&readings->lock);
+    struct group_sample *fresh = atomic_exchange(&feed->sample, NULL);
+    if (fresh != NULL) {
+        free(feed->read_sample);
+        feed->read_sample = fresh;
+    }
+    if (feed->read_sample != NULL) {
+        *out = *feed->read_sample;
+    }
     pthread_mutex_unlock(&readings->lock);
     if (out->open && clock_monotonic_ms(clock_system()) > out->time_ms + STALLED_MS) {
         out->unready = "stalled";
@@ -41,16 +51,21 @@ void readings_sample(struct readings *readings, size_t group, struct group_sampl
     }
 }
 
-void readings_series(struct readings *readings, size_t group, enum meter meter, struct buf *out)
+void readings_series(struct readings *readings, const struct node_view *view, size_t replica,
+                     enum meter meter, struct buf *out)
 {
-    pthread_mutex_lock(&readings->lock);
-    struct group_series *fresh = atomic_exchange(&readings->feeds[group].series, NULL);
-    if (fresh != NULL) {
-        group_series_free(readings->series[group]);
-        readings->series[group] = fresh;
+    struct group_feed *feed = view->feeds[replica];
+    if (feed == NULL) {
+        return;
     }
-    if (readings->series[group] != NULL) {
-        buf_put_slice(out, buf_slice(&readings->series[group]->tables[meter]));
+    pthread_mutex_lock(&readings->lock);
+    struct group_series *fresh = atomic_exchange(&feed->series, NULL);
+    if (fresh != NULL) {
+        group_series_free(feed->read_series);
+        feed->read_series = fresh;
+    }
+    if (feed->read_series != NULL) {
+        buf_put_slice(out, buf_slice(&feed->read_series->tables[meter]));
     }
     pthread_mutex_unlock(&readings->lock);
 }

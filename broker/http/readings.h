@@ -4,26 +4,32 @@
 
 #include "broker/grpc/stats.h"
 #include "broker/host/group_feed.h"
+#include "broker/host/node_view.h"
 
 #include <pthread.h>
 
 struct readings {
     const struct settings *settings;
     uint64_t started_ms; /* Wall clock. */
-    struct group_feed feeds[GROUPS_PER_NODE_MAX];
+    struct node_board *board;
     struct gateway_stats gateway;
     pthread_mutex_t lock;
-    struct group_sample *samples[GROUPS_PER_NODE_MAX];
-    struct group_series *series[GROUPS_PER_NODE_MAX];
 };
 
-void readings_init(struct readings *readings, const struct settings *settings);
+void readings_init(struct readings *readings, const struct settings *settings,
+                   struct node_board *board);
 void readings_close(struct readings *readings);
 
-/* Copy the sample of settings->groups[group]. A silent group is not ready and does not lead. */
-void readings_sample(struct readings *readings, size_t group, struct group_sample *out);
+/* The node's newest view; the caller releases it. */
+struct node_view *readings_view(struct readings *readings);
+
+/* Copy the sample of view->plan.replicas[replica]. A silent group is not ready and does not lead.
+ */
+void readings_sample(struct readings *readings, const struct node_view *view, size_t replica,
+                     struct group_sample *out);
 
 /* Append one of its packed tables. */
-void readings_series(struct readings *readings, size_t group, enum meter meter, struct buf *out);
+void readings_series(struct readings *readings, const struct node_view *view, size_t replica,
+                     enum meter meter, struct buf *out);
 
 #endif

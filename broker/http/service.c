@@ -18,19 +18,27 @@ struct http_service {
 static void serve_readiness(struct readings *readings, const char *name,
                             struct http_response *response)
 {
-    for (size_t i = 0; i < readings->settings->group_count; i++) {
-        const char *group = readings->settings->groups[i].name.text;
-        if (name == NULL || strcmp(name, group) == 0) {
+    struct node_view *view = readings_view(readings);
+    for (size_t i = 0; i < view->plan.count; i++) {
+        const struct planned_replica *replica = &view->plan.replicas[i];
+        const char *group = replica->group.name.text;
+        if (!replica->group.metadata && (name == NULL || strcmp(name, group) == 0)) {
             struct group_sample sample;
-            readings_sample(readings, i, &sample);
+            readings_sample(readings, view, i, &sample);
             buf_printf(&response->body, "%s: %s\n", group,
                        sample.unready == NULL ? "ok" : sample.unready);
-            response->code = sample.unready == NULL ? response->code : HTTP_UNAVAILABLE;
+            // A move must not take the node's other groups out of service.
+            bool counts = name != NULL || !replica->transient;
+            response->code = sample.unready != NULL && counts ? HTTP_UNAVAILABLE : response->code;
         }
     }
-    if (response->body.size == 0) {
+    if (response->body.size == 0 && name != NULL) {
         http_fail(response, HTTP_NOT_FOUND, "this node hosts no such broker group");
+    } else if (response->body.size == 0) {
+        buf_put_text(&response->body, view->topology != NULL ? "ok\n" : "no topology\n");
+        response->code = view->topology != NULL ? response->code : HTTP_UNAVAILABLE;
     }
+    node_view_release(view);
 }
 
 static void serve_asset(const char *path, struct http_response *response)
@@ -82,7 +90,7 @@ static void handle(void *context, const struct http_request *request,
     }
 }
 
-static bool enabled(const struct settings *settings)
+bool http_service_enabled(const struct settings *settings)
 {
     return config_integer(settings->config, "httpPort") != 0;
 }
@@ -107,28 +115,31 @@ enum status http_service_check(const struct settings *settings, const struct log
 
 uint64_t http_service_descriptors(const struct settings *settings)
 {
-    enum { CLIENT_FIXED = 12 }; // A client's event loop and nameserver connections.
+    enum { CLIENT_FIXED = 12 };     // A client's event loop and nameserver connections.
+    enum { REPLICAS_GUESSED = 36 }; // For a node that joins.
     uint64_t per_command = CLIENT_FIXED;
-    for (size_t i = 0; i < settings->group_count; i++) {
-        per_command += settings->groups[i].member_count;
+    for (size_t i = 0; i < settings->listed_count; i++) {
+        per_command += node_set_count(&settings->listed[i].members);
     }
-    return enabled(settings) ? HTTP_CONNECTIONS_MAX + API_RUNNING_MAX * per_command : 0;
+    per_command += settings->listed_count == 0 ? REPLICAS_GUESSED : 0;
+    return http_service_enabled(settings) ? HTTP_CONNECTIONS_MAX + API_RUNNING_MAX * per_command
+                                          : 0;
 }
 
-enum status http_service_start(const struct settings *settings, const struct log *log,
-                               struct http_service **out)
+enum status http_service_start(const struct settings *settings, struct node_board *board,
+                               const struct log *log, struct http_service **out)
 {
     *out = NULL;
-    if (!enabled(settings)) {
+    if (!http_service_enabled(settings)) {
         return STATUS_OK;
     }
     struct http_service *service = mem_zalloc(sizeof *service);
     const struct http_options options = {.config = settings->config,
                                          .log = log,
-                                         .client_bind = settings->groups[0].client_bind,
+                                         .client_bind = settings->base.client_bind,
                                          .handler = handle,
                                          .context = service};
-    readings_init(&service->readings, settings);
+    readings_init(&service->readings, settings, board);
     api_init(&service->api, settings, log);
     enum status status = http_server_start(&options, &service->server);
     if (status != STATUS_OK) {
@@ -137,11 +148,6 @@ enum status http_service_start(const struct settings *settings, const struct log
     }
     *out = service;
     return STATUS_OK;
-}
-
-struct group_feed *http_service_feeds(struct http_service *service)
-{
-    return service == NULL ? NULL : service->readings.feeds;
 }
 
 struct gateway_stats *http_service_gateway_stats(struct http_service *service)

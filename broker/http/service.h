@@ -6,6 +6,9 @@
 #include "broker/core/config/settings.h"
 
 struct http_service;
+struct node_board;
+
+bool http_service_enabled(const struct settings *settings);
 
 /* Errors: STATUS_INVALID_ARGUMENT  logged. */
 WARN_UNUSED enum status http_service_check(const struct settings *settings, const struct log *log);
@@ -13,12 +16,10 @@ WARN_UNUSED enum status http_service_check(const struct settings *settings, cons
 /* How many file descriptors to set aside for the service. */
 uint64_t http_service_descriptors(const struct settings *settings);
 
-/* Borrows settings and log for life. Errors (*out is NULL): as http_server_start(). */
-WARN_UNUSED enum status http_service_start(const struct settings *settings, const struct log *log,
+/* Borrows settings, board and log for life. Errors (*out is NULL): as http_server_start(). */
+WARN_UNUSED enum status http_service_start(const struct settings *settings,
+                                           struct node_board *board, const struct log *log,
                                            struct http_service **out);
-
-/* For node_start(). */
-struct group_feed *http_service_feeds(struct http_service *service);
 
 /* For grpc_service_start(). */
 struct gateway_stats *http_service_gateway_stats(struct http_service *service);

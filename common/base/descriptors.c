@@ -16,7 +16,12 @@ enum {
     RESERVE_MAX = 4096,
 };
 
-static struct descriptor_budget budget = {STORE_FILES_MAX, LOG_READERS_MAX, UINT64_MAX, true};
+static struct {
+    _Atomic uint32_t store_files;
+    _Atomic uint32_t log_readers;
+    _Atomic uint64_t clients;
+    _Atomic bool sufficient;
+} budget = {STORE_FILES_MAX, LOG_READERS_MAX, UINT64_MAX, true};
 static _Atomic uint64_t clients;
 
 static uint32_t clamp(uint64_t value, uint32_t low, uint32_t high)
@@ -40,12 +45,21 @@ struct descriptor_budget descriptor_budget_plan(uint64_t limit, uint64_t groups)
 
 void descriptor_budget_set(struct descriptor_budget planned)
 {
-    budget = planned;
+    budget.store_files = planned.store_files;
+    budget.log_readers = planned.log_readers;
+    budget.clients = planned.clients;
+    budget.sufficient = planned.sufficient;
 }
 
-const struct descriptor_budget *descriptor_budget(void)
+struct descriptor_budget descriptor_budget(void)
 {
-    return &budget;
+    return (struct descriptor_budget){budget.store_files, budget.log_readers, budget.clients,
+                                      budget.sufficient};
+}
+
+bool descriptor_budget_holds(void)
+{
+    return budget.sufficient && clients <= budget.clients;
 }
 
 uint64_t descriptor_reserve(void)

@@ -15,9 +15,11 @@ struct descriptor_budget {
 
 /* Divides `limit` descriptors for a node with that many groups. Pure. */
 struct descriptor_budget descriptor_budget_plan(uint64_t limit, uint64_t groups);
-/* Before any thread starts. Without this call there is no limit on clients. */
+/* Without this call there is no limit on clients. Connections beyond a lowered limit stay. */
 void descriptor_budget_set(struct descriptor_budget planned);
-const struct descriptor_budget *descriptor_budget(void);
+struct descriptor_budget descriptor_budget(void);
+/* Whether the groups can have their share: it is sufficient, and clients hold none of it. */
+bool descriptor_budget_holds(void);
 
 /* Counts a client connection; false if the budget is used up. */
 bool descriptor_take_client(void);

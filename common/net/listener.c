@@ -2,6 +2,8 @@
 
 #include "common/net/listen_socket.h"
 
+#include <unistd.h>
+
 enum { BACKLOG = 1024 };
 
 static void on_connection(uv_stream_t *stream, int result);
@@ -21,6 +23,16 @@ enum status listener_open(struct listener *listener, uv_loop_t *loop, struct hos
     ASSERT(uv_tcp_open(&listener->tcp, descriptor) == 0);
     ASSERT(uv_listen((uv_stream_t *)&listener->tcp, BACKLOG, on_connection) == 0);
     return STATUS_OK;
+}
+
+bool listener_can_open(struct host host)
+{
+    uint32_t port;
+    int descriptor = listen_socket(host, 1, &port);
+    if (descriptor >= 0) {
+        close(descriptor);
+    }
+    return descriptor >= 0;
 }
 
 static void on_connection(uv_stream_t *stream, int result)

@@ -16,6 +16,9 @@ struct listener {
 WARN_UNUSED enum status listener_open(struct listener *listener, uv_loop_t *loop, struct host host,
                                       void (*on_pending)(struct listener *), void *context);
 
+/* Whether listener_open() would succeed now. Any thread; blocks to resolve a name. */
+bool listener_can_open(struct host host);
+
 /* Stop listening; the struct may go once the loop has run its close callbacks. */
 void listener_close(struct listener *listener);
 

@@ -117,7 +117,7 @@ static void options_set(struct rocks *rocks, size_t cache_size)
     rocksdb_options_set_target_file_size_base(options, TABLE_SIZE);
     rocksdb_options_set_level0_file_num_compaction_trigger(options, FLUSHES_MERGED);
     rocksdb_options_set_max_bytes_for_level_base(options, FIRST_LEVEL_SIZE);
-    rocksdb_options_set_max_open_files(options, (int)descriptor_budget()->store_files);
+    rocksdb_options_set_max_open_files(options, (int)descriptor_budget().store_files);
     rocksdb_options_set_max_background_jobs(options, BACKGROUND_JOBS);
     // The first two levels are small and rewritten soon, so compressing them only costs time.
     int compression[] = {rocksdb_no_compression, rocksdb_no_compression, rocksdb_lz4_compression};

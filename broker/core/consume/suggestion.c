@@ -4,21 +4,22 @@
 
 /* Bytes of the log that a reader may be behind; UINT64_MAX if there is nothing to go by. The page
  * cache is all groups' together. */
-static uint64_t lag_max(const struct settings *settings)
+static uint64_t lag_max(const struct broker *broker)
 {
+    const struct settings *settings = broker->settings;
     if (settings->lag_size != 0) {
         return settings->lag_size;
     }
     return settings->memory_size == 0
                ? UINT64_MAX
-               : settings->memory_size / 100 * settings->lag_ratio / settings->group_count;
+               : settings->memory_size / 100 * settings->lag_ratio / broker->hosted_count;
 }
 
 static bool lags(const struct broker *broker, uint64_t position)
 {
     struct storage_view view;
     broker->ports->storage(broker->ports->context, &view);
-    return view.log_end > position && view.log_end - position > lag_max(broker->settings);
+    return view.log_end > position && view.log_end - position > lag_max(broker);
 }
 
 /* The reader's name among the consumers of its group; empty if it sent no heartbeat here. */

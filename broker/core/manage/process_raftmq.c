@@ -15,6 +15,15 @@ enum status process_diagnose(struct broker *broker, struct request *request)
                                    : ports->diagnose(ports->context, &request->to);
 }
 
+enum status process_topology(struct broker *broker, struct request *request)
+{
+    if (broker->topology == NULL) {
+        return request_fail(request, STATUS_NOT_FOUND, "this node has no topology");
+    }
+    topology_encode(broker->topology, &request->body);
+    return STATUS_OK;
+}
+
 enum status process_gateway_hello(struct broker *broker, struct request *request)
 {
     struct channel *channel = request->channel;

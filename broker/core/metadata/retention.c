@@ -71,7 +71,7 @@ static uint64_t forced_segments(struct retention *retention, const struct storag
     if (!filling || storage->log_first < machine_cut_done(broker->machine).log_first) {
         return 0;
     }
-    uint64_t count = (used - allowed) / SEGMENT_SIZE / settings->group_count + 1;
+    uint64_t count = (used - allowed) / SEGMENT_SIZE / broker->hosted_count + 1;
     return count < FORCED_MAX ? count : FORCED_MAX;
 }
 

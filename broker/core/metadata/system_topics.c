@@ -28,6 +28,9 @@ static void propose(struct broker *broker, const char *name, int32_t queue_count
 void system_topics_propose(struct broker *broker)
 {
     char reply_topic[2 * NAME_MAX_SIZE];
+    if (broker->group->metadata) {
+        return;
+    }
     snprintf(reply_topic, sizeof reply_topic, "%s" TOPIC_REPLY_SUFFIX,
              broker->settings->cluster.text);
     if (broker->settings->auto_create_topic) {

@@ -32,7 +32,7 @@ static void log_full(struct group_host *host)
         log_warn(&host->log,
                  "rejecting client connections: storage needs the remaining file descriptors",
                  "node_limit=%llu rejected=%llu; raise RLIMIT_NOFILE (LimitNOFILE in systemd)",
-                 (unsigned long long)descriptor_budget()->clients,
+                 (unsigned long long)descriptor_budget().clients,
                  (unsigned long long)clients->rejected);
     } else {
         log_warn(&host->log, "too many connections, admitting only nodes and administrators",
@@ -192,7 +192,7 @@ void group_on_pending(struct listener *listener)
 static void init_places(struct group_host *host)
 {
     struct group_clients *clients = &host->clients;
-    size_t groups = host->settings->group_count > 0 ? host->settings->group_count : 1;
+    size_t groups = host->broker.hosted_count;
     uint64_t unplaced = descriptor_reserve() / 2 / groups;
     conn_gate_init(&clients->unplaced,
                    unplaced < 2 ? 2 : (unplaced > RESERVED_MAX ? RESERVED_MAX : unplaced));

@@ -18,9 +18,10 @@ static void purge(uv_work_t *work)
     const struct settings *settings = host->settings;
     char path[GROUP_PATH_SIZE];
     host->pressure.quarantined = false;
-    for (size_t i = 0; i < settings->group_count; i++) {
-        snprintf(path, sizeof path, "%s/%s/damaged", settings->store_path.text,
-                 settings->groups[i].name.text);
+    for (size_t at = 0; at < host->pressure.groups.size;) {
+        const char *name = (const char *)host->pressure.groups.data + at;
+        at += strlen(name) + 1;
+        snprintf(path, sizeof path, "%s/%s/damaged", settings->store_path.text, name);
         host->pressure.quarantined |= tree_exists(path);
     }
     group_data_path(&host->data, "damaged", path);
@@ -36,6 +37,7 @@ static void after_purge(uv_work_t *work, int status)
     struct group_host *host = work->data;
     struct disk_pressure *pressure = &host->pressure;
     (void)status; // Work is never canceled.
+    buf_close(&pressure->groups);
     pressure->state = pressure->quarantined ? PRESSURE_SETTLING : PRESSURE_CONFIRMED;
     pressure->due_ms = clock_monotonic_ms(clock_system()) + SETTLE_MS;
 }
@@ -47,6 +49,14 @@ static void start_purge(struct group_host *host)
     replica_host_glance(host->replica, &view);
     // Until the replica has recovered, quarantined files may hold the last copy of an entry.
     pressure->may_purge = !view.abstaining && view.state.leader_id != 0;
+    for (size_t i = 0; i < host->view->plan.count; i++) {
+        const struct planned_replica *replica = &host->view->plan.replicas[i];
+        // The metadata group's files are small, and it may be down for long.
+        if (replica->problem[0] == '\0' && !replica->group.metadata) {
+            const struct name *name = &replica->group.name;
+            buf_put_slice(&pressure->groups, slice_of(name->text, name->size + 1U));
+        }
+    }
     pressure->state = PRESSURE_PURGING;
     pressure->work.data = host;
     int failed = uv_queue_work(&host->loop, &pressure->work, purge, after_purge);

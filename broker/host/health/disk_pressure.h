@@ -22,8 +22,9 @@ struct disk_pressure {
     uint64_t since_ms;       /* Of over_ratio. Monotonic. */
     uint64_t space_until_ms; /* Another voter counts as having space until then. Monotonic. */
     uint64_t due_ms;
-    bool may_purge;   /* For the work, */
-    bool quarantined; /* and its result: some group of the node had such files. */
+    bool may_purge;    /* For the work, */
+    struct buf groups; /* as are the names of the node's groups, each with its NUL, */
+    bool quarantined;  /* and its result: some group of the node had such files. */
     uv_work_t work;
 };
 

@@ -114,7 +114,7 @@ struct registrar *registrar_new(uv_loop_t *loop, struct broker *broker, struct t
                                            .on_change = admit_links,
                                            .context = registrar};
     name_guard_init(&registrar->guard);
-    registrar->link_count = broker->settings->nameserver_count;
+    registrar->link_count = broker->group->metadata ? 0 : broker->settings->nameserver_count;
     for (size_t i = 0; i < registrar->link_count; i++) {
         registrar->links[i].registrar = registrar;
         registrar->links[i].host = broker->settings->nameservers[i];

@@ -193,7 +193,7 @@ static uint64_t preferred(void *context)
     const struct group_host *host = context;
     struct replica_view view;
     replica_host_view(host->replica, &view);
-    return group_preferred_member(&view, (uint32_t)host->group->number);
+    return group_preferred_leader(&view, host->broker.topology, host->group);
 }
 
 static size_t followers(void *context, uint64_t position, struct follower *to)

@@ -1,10 +1,8 @@
 #include "broker/host/monitor/group_describe.h"
 
-#include "broker/core/config/settings_addresses.h"
 #include "broker/host/group_internal.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/relocation.h"
-#include "common/base/config.h"
 #include "common/remoting/json_text.h"
 
 static const char *role_name(enum replica_role role)
@@ -67,29 +65,47 @@ static struct host client_host_of(const struct broker *broker,
     return known->client_host;
 }
 
-/* All that are configured. A nameserver forgets a group of which nothing is up: who wants to know
- * whether all is well asks here what there should be. */
-static void put_groups(struct json_writer *json, const struct settings *settings)
+static bool is_listed(const struct topology *topology, const struct name *name)
 {
-    struct slice rest = slice_text(config_text(settings->config, "groups"));
-    struct slice name;
+    const struct topology_group *group =
+        topology == NULL ? NULL : topology_group_named(topology, name_slice(name));
+    return group == NULL ||
+           (group->number != METADATA_NUMBER && group_state_is_listed(group->state));
+}
+
+/* A nameserver forgets a group of which nothing is up: who wants to know whether all is well asks
+ * here what there should be. */
+static void put_groups(struct json_writer *json, const struct settings *settings,
+                       const struct topology *topology)
+{
     json_key(json, "groups");
     json_begin(json, '[');
-    while (settings_next_group(&rest, &name)) {
-        json_text(json, name);
+    for (size_t i = 0; topology != NULL && i < topology->group_count; i++) {
+        const struct topology_group *group = &topology->groups[i];
+        if (group->number != METADATA_NUMBER && group_state_is_listed(group->state)) {
+            json_text(json, name_slice(&group->name));
+        }
+    }
+    for (size_t i = 0; i < settings->listed_count; i++) {
+        struct slice name = name_slice(&settings->listed[i].name);
+        if (topology == NULL || topology_group_named(topology, name) == NULL) {
+            json_text(json, name);
+        }
     }
     json_end(json, ']');
 }
 
 /* This node's replicas. No nameserver knows one whose name is taken. */
-static void put_node_addresses(struct json_writer *json, const struct settings *settings)
+static void put_node_addresses(struct json_writer *json, const struct node_view *view,
+                               uint64_t node_id)
 {
     json_key(json, "nodeAddrs");
     json_begin(json, '{');
-    for (size_t i = 0; i < settings->group_count; i++) {
-        const struct group_settings *group = &settings->groups[i];
-        put_host(json, group->name.text,
-                 group_settings_member(group, settings->node_id)->client_host);
+    for (size_t i = 0; i < view->plan.count; i++) {
+        const struct group_settings *group = &view->plan.replicas[i].group;
+        if (!group->metadata && is_listed(view->topology, &group->name)) {
+            put_host(json, group->name.text, group_settings_member(group, node_id)->client_host);
+        }
     }
     json_end(json, '}');
 }
@@ -204,8 +220,9 @@ void group_describe(const struct broker *broker, const struct replica_host *repl
     group_describe_faults(CONTAINER_OF(broker, struct group_host, broker), &json);
     put_resources(&json, CONTAINER_OF(broker, struct group_host, broker));
     group_monitor_describe(CONTAINER_OF(broker, struct group_host, broker), &view, &json);
-    put_groups(&json, broker->settings);
-    put_node_addresses(&json, broker->settings);
+    put_groups(&json, broker->settings, broker->topology);
+    put_node_addresses(&json, CONTAINER_OF(broker, struct group_host, broker)->view,
+                       broker->self->id);
     put_members(&json, broker, &view);
     put_counters(&json, broker);
     claimer_describe(broker, &json);

@@ -17,6 +17,30 @@ void group_series_free(struct group_series *series)
     free(series);
 }
 
+struct group_feed *group_feed_new(void)
+{
+    return group_feed_hold(mem_zalloc(sizeof(struct group_feed)));
+}
+
+struct group_feed *group_feed_hold(struct group_feed *feed)
+{
+    if (feed != NULL) {
+        feed->references++;
+    }
+    return feed;
+}
+
+void group_feed_release(struct group_feed *feed)
+{
+    if (feed != NULL && atomic_fetch_sub(&feed->references, 1) == 1) {
+        free(feed->sample);
+        free(feed->read_sample);
+        group_series_free(feed->series);
+        group_series_free(feed->read_series);
+        free(feed);
+    }
+}
+
 void group_monitor_init(struct group_host *host, struct group_feed *feed)
 {
     host->monitor = (struct group_monitor){.feed = feed};

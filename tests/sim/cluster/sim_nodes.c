@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/sim_nodes.h"
 
 #include "broker/host/group_internal.h"
+#include "broker/host/steward.h"
 #include "nameserver/nameserver.h"
 #include "nameserver/settings.h"
 #include "tests/sim/cluster/sim_ledger.h"
@@ -27,7 +28,7 @@ struct node {
     struct sim_event restart;
     struct sim_event relapse;
     /* Of the process that runs: */
-    struct group_host *groups[SIM_GROUPS_MAX];
+    struct steward *stewards[SIM_GROUPS_MAX]; /* One, unless each group has its own settings. */
     bool ready;
     uv_sem_t stop;
 };
@@ -177,6 +178,7 @@ static enum status load(struct settings *settings, const struct node *node, size
     SET("groups=%s", plan->by_route ? sim_group_name(group) : cluster.group_list);
     SET("namesrvAddr=%s", cluster.server_list);
     SET("storePathRootDir=/data");
+    SET("metadataPortOffset=0");
     SET("defaultTopicQueueNums=%u", plan->queues);
     SET("transactionTimeOut=%u", plan->transaction_timeout_ms);
     SET("transactionCheckInterval=%u", plan->check_interval_ms);
@@ -224,19 +226,17 @@ static void node_main(void *argument)
         }
     }
     ASSERT(uv_sem_init(&node->stop, 0) == 0);
-    for (size_t i = 0; i < sim_group_count(); i++) {
-        struct settings *own = &settings[cluster.plan->by_route ? i : 0];
-        node->groups[i] =
-            group_host_start(own, &own->groups[cluster.plan->by_route ? 0 : i], NULL, NULL);
-    }
-    for (size_t i = 0; i < sim_group_count(); i++) {
-        enum status status = group_host_started(node->groups[i]);
+    struct node_board *boards[SIM_GROUPS_MAX];
+    for (size_t i = 0; i < settings_count; i++) {
+        boards[i] = node_board_new(&settings[i], false);
+        const struct steward_options options = {.settings = &settings[i], .board = boards[i]};
+        enum status status = steward_start(&options, &node->stewards[i]);
         if (status != STATUS_OK && node->host->disk_faults.failed) {
             sim_process_die(SIM_FATAL);
         }
         if (status != STATUS_OK) {
-            sim_violation("recovery", "%s cannot start %s again: %s", node->host->name,
-                          sim_group_name(i), status_text(status));
+            sim_violation("recovery", "%s cannot start again: %s", node->host->name,
+                          status_text(status));
         }
     }
     node->ready = true;
@@ -244,12 +244,9 @@ static void node_main(void *argument)
         uv_sem_wait(&node->stop);
     }
     node->ready = false;
-    for (size_t i = 0; i < sim_group_count(); i++) {
-        group_host_stop(node->groups[i]);
-    }
-    for (size_t i = 0; i < sim_group_count(); i++) {
-        group_host_join(node->groups[i]);
-        node->groups[i] = NULL;
+    for (size_t i = 0; i < settings_count; i++) {
+        steward_stop(node->stewards[i]);
+        node_board_free(boards[i]);
     }
     uv_sem_destroy(&node->stop);
     for (size_t i = 0; i < settings_count; i++) {
@@ -264,7 +261,7 @@ static void on_node_death(void *context, enum sim_death death)
     struct node *node = context;
     node->ready = false;
     node->stopping = false;
-    memset(node->groups, 0, sizeof node->groups);
+    memset(node->stewards, 0, sizeof node->stewards);
     cluster.deaths.of_nodes[death]++;
     if (node->wanted && !cluster.closing) {
         // Whoever gave up needs somebody to look after the disk first.
@@ -355,7 +352,12 @@ void sim_node_stop(size_t number)
 static struct group_host *open_group(size_t number, size_t group)
 {
     const struct node *node = &cluster.nodes[number];
-    struct group_host *host = node->ready ? node->groups[group] : NULL;
+    if (!node->ready) {
+        return NULL;
+    }
+    const struct steward *steward = node->stewards[cluster.plan->by_route ? group : 0];
+    struct group_host *host =
+        node_replicas_host(steward_replicas(steward), slice_text(sim_group_name(group)));
     return host == NULL || host->replica == NULL ? NULL : host;
 }
 

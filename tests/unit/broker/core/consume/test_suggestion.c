@@ -146,9 +146,9 @@ static void far_is_a_share_of_the_memory(void **state)
     assert_int_not_equal(reads(LEADER, 0), 0);
     settings->lag_ratio = 40;
     assert_int_equal(reads(LEADER, 0), 0);
-    settings->group_count = 40; // They share it.
+    harness_leader(harness)->broker.hosted_count = 40; // They share it.
     assert_int_not_equal(reads(LEADER, 0), 0);
-    settings->group_count = 1;
+    harness_leader(harness)->broker.hosted_count = 1;
 }
 
 static void nobody_is_sent_away_without_the_setting_or_against_its_groups(void **state)

@@ -1,0 +1,38 @@
+/* A group follows its node's view: the topology, its members, and its share of the node. */
+#include "broker/host/group_internal.h"
+
+static void adopt(struct group_settings *own, const struct group_settings *planned)
+{
+    own->member_count = planned->member_count;
+    memcpy(own->members, planned->members, sizeof own->members);
+    own->heartbeat_interval_ms = planned->heartbeat_interval_ms;
+    own->log_cache_size = planned->log_cache_size;
+    own->store_cache_size = planned->store_cache_size;
+    own->checkpoint_size = planned->checkpoint_size;
+}
+
+void group_follow_view(struct group_host *host, bool open)
+{
+    if (!node_board_follow(host->board, &host->view)) {
+        return;
+    }
+    // A replica that has left the plan keeps what it had until it has stopped.
+    const struct planned_replica *planned =
+        replica_plan_find(&host->view->plan, name_slice(&host->group->name));
+    if (planned != NULL && planned->problem[0] == '\0') {
+        adopt(&host->own_group, &planned->group);
+    }
+    if (open) {
+        group_show_view(host);
+        host->checkpointer.size_max = host->group->checkpoint_size;
+    }
+}
+
+void group_show_view(struct group_host *host)
+{
+    struct broker *broker = &host->broker;
+    broker->topology = host->view->topology;
+    broker->hosted_count = host->view->plan.hosted > 0 ? host->view->plan.hosted : 1;
+    broker->self = group_settings_member(host->group, host->settings->node_id);
+    ASSERT(broker->self != NULL);
+}

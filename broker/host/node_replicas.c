@@ -1,0 +1,483 @@
+#include "broker/host/node_replicas.h"
+
+#include "broker/host/group.h"
+#include "broker/host/group_feed.h"
+#include "broker/host/storage/group_removal.h"
+#include "common/base/descriptors.h"
+#include "common/base/states.h"
+#include "common/net/listener.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    BACKOFF_MIN_MS = 1000,
+    BACKOFF_MAX_MS = LIMITS_PICK(16, 2) * 1000,
+    /* A replica that has waited this long for other nodes has got past its last failure. */
+    PROBATION_MS = 3000,
+};
+
+enum slot_state { SLOT_IDLE, SLOT_RUNNING, SLOT_STOPPING };
+
+static const struct state_rule slot_rules[] = {
+    [SLOT_IDLE] = {"idle", STATE_BIT(SLOT_RUNNING)},
+    [SLOT_RUNNING] = {"running", STATE_BIT(SLOT_STOPPING) | STATE_BIT(SLOT_IDLE)},
+    [SLOT_STOPPING] = {"stopping", STATE_BIT(SLOT_IDLE)},
+};
+
+/* A replica that is planned or still has a thread. */
+struct slot {
+    struct list link;
+    struct name name;
+    enum slot_state state;
+    struct group_host *host; /* NULL while idle. */
+    struct group_feed *feed;
+    struct node_set members; /* With which it was started. */
+    bool required;           /* The node does not run without it. */
+    uint64_t started_ms;
+    uint64_t retry_ms;
+    uint64_t backoff_ms; /* 0: its last start has not failed. */
+    char problem[PROBLEM_SIZE];
+};
+
+struct removal {
+    enum { REMOVAL_DUE, REMOVAL_WORKING, REMOVAL_DONE } state;
+    uv_work_t work;
+    struct name group; /* Empty: what a crash has left. */
+    enum status status;
+    uint64_t retry_ms;
+    char problem[PROBLEM_SIZE];
+};
+
+struct node_replicas {
+    struct node_replicas_options options;
+    struct node_view *view;
+    uv_mutex_t lock; /* For changes of `slots` and their hosts, and for other threads' reads. */
+    struct list slots;
+    struct removal removal;
+    uint64_t revision;
+    bool booted;
+    char overflow[PROBLEM_SIZE];
+};
+
+static struct slot *find(const struct node_replicas *replicas, struct slice name)
+{
+    for (struct list *at = replicas->slots.next; at != &replicas->slots; at = at->next) {
+        struct slot *slot = CONTAINER_OF(at, struct slot, link);
+        if (slice_equals(name_slice(&slot->name), name)) {
+            return slot;
+        }
+    }
+    return NULL;
+}
+
+static void move(struct node_replicas *replicas, struct slot *slot, enum slot_state to,
+                 struct group_host *host)
+{
+    state_check(slot_rules, slot->state, to);
+    ASSERT((to == SLOT_IDLE) == (host == NULL));
+    uv_mutex_lock(&replicas->lock);
+    slot->state = to;
+    slot->host = host;
+    uv_mutex_unlock(&replicas->lock);
+}
+
+static struct node_set members_of(const struct group_settings *group)
+{
+    struct node_set members = {0};
+    for (size_t i = 0; i < group->member_count; i++) {
+        node_set_put(&members, group->members[i].id, true);
+    }
+    return members;
+}
+
+struct node_replicas *node_replicas_new(const struct node_replicas_options *options)
+{
+    struct node_replicas *replicas = mem_zalloc(sizeof *replicas);
+    replicas->options = *options;
+    list_init(&replicas->slots);
+    int failed = uv_mutex_init(&replicas->lock);
+    ASSERT(failed == 0);
+    return replicas;
+}
+
+/* ---- Aiming ---- */
+
+static struct slot *find_or_add(struct node_replicas *replicas, const struct name *name)
+{
+    struct slot *slot = find(replicas, name_slice(name));
+    if (slot == NULL) {
+        slot = mem_zalloc(sizeof *slot);
+        slot->name = *name;
+        slot->feed = node_board_monitored(replicas->options.board) ? group_feed_new() : NULL;
+        uv_mutex_lock(&replicas->lock);
+        list_append(&replicas->slots, &slot->link);
+        uv_mutex_unlock(&replicas->lock);
+    }
+    return slot;
+}
+
+static void budget_descriptors(const struct node_replicas *replicas, size_t hosted)
+{
+    uint64_t limit = replicas->options.descriptors;
+    if (limit == 0 || (replicas->view != NULL && replicas->view->plan.hosted == hosted)) {
+        return;
+    }
+    descriptor_budget_set(descriptor_budget_plan(limit, hosted > 0 ? hosted : 1));
+    if (!descriptor_budget().sufficient) {
+        log_warn(replicas->options.log, "too few file descriptors for this many groups",
+                 "available=%" PRIu64 " groups=%zu; raise RLIMIT_NOFILE (LimitNOFILE in systemd)",
+                 limit, hosted);
+    }
+}
+
+/* A group that is configured and does not run would otherwise puzzle the operator. */
+static void tell_ended_groups(const struct node_replicas *replicas, const struct node_view *view)
+{
+    const struct settings *settings = replicas->options.settings;
+    for (size_t i = 0; i < settings->group_count; i++) {
+        struct slice name = name_slice(&settings->groups[i].name);
+        if (replica_plan_find(&view->plan, name) == NULL) {
+            bool retired = topology_group_named(view->topology, name)->state == GROUP_RETIRED;
+            log_info(replicas->options.log, "a configured group no longer runs here",
+                     "group=%.*s reason=%s", SLICE_ARGS(name), retired ? "retired" : "moved");
+        }
+    }
+}
+
+void node_replicas_aim(struct node_replicas *replicas, struct topology *topology)
+{
+    struct node_view *view = node_view_new(replicas->options.settings, topology);
+    for (size_t i = 0; i < view->plan.count; i++) {
+        view->feeds[i] =
+            group_feed_hold(find_or_add(replicas, &view->plan.replicas[i].group.name)->feed);
+    }
+    if (replicas->view == NULL) {
+        tell_ended_groups(replicas, view);
+    }
+    budget_descriptors(replicas, view->plan.hosted);
+    node_board_post(replicas->options.board, view);
+    node_board_follow(replicas->options.board, &replicas->view);
+    if (replicas->removal.state == REMOVAL_DONE) {
+        replicas->removal.state = REMOVAL_DUE;
+    }
+}
+
+const struct node_view *node_replicas_view(const struct node_replicas *replicas)
+{
+    return replicas->view;
+}
+
+/* ---- Starting and stopping ---- */
+
+static void set_problem(const struct node_replicas *replicas, struct slot *slot, const char *text)
+{
+    if (strcmp(slot->problem, text) != 0) {
+        snprintf(slot->problem, sizeof slot->problem, "%s", text);
+        log_error(replicas->options.log, "cannot start a replica", "%s", text);
+    }
+}
+
+static void retry_later(struct slot *slot, uint64_t now)
+{
+    slot->backoff_ms = slot->backoff_ms == 0 ? BACKOFF_MIN_MS : 2 * slot->backoff_ms;
+    slot->backoff_ms = slot->backoff_ms < BACKOFF_MAX_MS ? slot->backoff_ms : BACKOFF_MAX_MS;
+    slot->retry_ms = now + slot->backoff_ms;
+}
+
+/* What keeps an optional replica from starting, so that the operator gets the reason and a replica
+ * that cannot listen does not join its group first. False if there is nothing. */
+static bool find_obstacle(const struct node_replicas *replicas, const struct group_settings *group,
+                          char problem[PROBLEM_SIZE])
+{
+    const struct host binds[] = {group->client_bind, group->raft_bind};
+    if (replicas->booted && !group->metadata && !descriptor_budget_holds()) {
+        snprintf(problem, PROBLEM_SIZE, "too few file descriptors for %s; raise RLIMIT_NOFILE",
+                 group->name.text);
+        return true;
+    }
+    for (size_t i = 0; i < sizeof binds / sizeof binds[0]; i++) {
+        char text[HOST_TEXT_SIZE];
+        if (!listener_can_open(binds[i])) {
+            snprintf(problem, PROBLEM_SIZE, "%s cannot listen on %s; free the port",
+                     group->name.text, host_text(binds[i], text));
+            return true;
+        }
+    }
+    return false;
+}
+
+static void start(struct node_replicas *replicas, struct slot *slot,
+                  const struct planned_replica *planned, uint64_t now)
+{
+    char problem[PROBLEM_SIZE];
+    slot->required = planned->configured && !replicas->booted;
+    if (!slot->required && find_obstacle(replicas, &planned->group, problem)) {
+        set_problem(replicas, slot, problem);
+        return;
+    }
+    const struct group_start options = {
+        .settings = replicas->options.settings,
+        .group = &planned->group,
+        .board = replicas->options.board,
+        .feed = slot->feed,
+        .acl_files = replicas->options.acl_files,
+        .optional = !slot->required,
+    };
+    if (replicas->booted) {
+        log_info(replicas->options.log, "starting a replica", "group=%s", slot->name.text);
+    }
+    if (slot->backoff_ms == 0) {
+        slot->problem[0] = '\0';
+    }
+    slot->members = members_of(&planned->group);
+    slot->started_ms = now;
+    move(replicas, slot, SLOT_RUNNING, group_host_start(&options));
+}
+
+static void reap(struct node_replicas *replicas, struct slot *slot, uint64_t now)
+{
+    struct group_host *host = slot->host;
+    bool failed = slot->state == SLOT_RUNNING;
+    move(replicas, slot, SLOT_IDLE, NULL);
+    enum status status = group_host_join(host);
+    if (failed) {
+        char problem[PROBLEM_SIZE];
+        snprintf(problem, sizeof problem, "%s does not open: %s; the node's log says more",
+                 slot->name.text, status_text(status));
+        set_problem(replicas, slot, problem);
+        retry_later(slot, now);
+    }
+}
+
+static void watch(struct node_replicas *replicas, struct slot *slot,
+                  const struct planned_replica *planned, uint64_t now)
+{
+    bool opened = group_host_opened(slot->host);
+    bool wanted = planned != NULL && planned->problem[0] == '\0';
+    if (wanted && !opened) {
+        // It may be waiting for a node that the group has given up.
+        struct node_set members = members_of(&planned->group);
+        wanted = node_set_equals(&members, &slot->members);
+    }
+    if (!wanted) {
+        log_info(replicas->options.log, "stopping a replica", "group=%s", slot->name.text);
+        group_host_stop(slot->host);
+        move(replicas, slot, SLOT_STOPPING, slot->host);
+    } else if (opened || now - slot->started_ms >= PROBATION_MS) {
+        slot->problem[0] = '\0';
+        slot->backoff_ms = opened ? 0 : slot->backoff_ms;
+    }
+}
+
+static void drop(struct node_replicas *replicas, struct slot *slot)
+{
+    ASSERT(slot->state == SLOT_IDLE);
+    uv_mutex_lock(&replicas->lock);
+    list_remove(&slot->link);
+    uv_mutex_unlock(&replicas->lock);
+    group_feed_release(slot->feed);
+    free(slot);
+}
+
+/* True if it is stopping. May free the slot. */
+static bool tend(struct node_replicas *replicas, struct slot *slot, uint64_t now)
+{
+    const struct removal *removal = &replicas->removal;
+    struct slice name = name_slice(&slot->name);
+    const struct planned_replica *planned = replica_plan_find(&replicas->view->plan, name);
+    if (slot->state != SLOT_IDLE && group_host_ended(slot->host)) {
+        reap(replicas, slot, now);
+    }
+    if (slot->state == SLOT_RUNNING) {
+        watch(replicas, slot, planned, now);
+    }
+    if (slot->state != SLOT_IDLE) {
+        return slot->state == SLOT_STOPPING;
+    }
+    if (planned == NULL) {
+        drop(replicas, slot);
+    } else if (planned->problem[0] != '\0') {
+        set_problem(replicas, slot, planned->problem);
+    } else if (now >= slot->retry_ms && (removal->state != REMOVAL_WORKING ||
+                                         !slice_equals(name_slice(&removal->group), name))) {
+        start(replicas, slot, planned, now);
+    }
+    return false;
+}
+
+static bool tend_all(struct node_replicas *replicas, uint64_t now)
+{
+    bool stopping = false;
+    for (struct list *at = replicas->slots.next, *next; at != &replicas->slots; at = next) {
+        next = at->next;
+        stopping |= tend(replicas, CONTAINER_OF(at, struct slot, link), now);
+    }
+    return stopping;
+}
+
+enum status node_replicas_boot(struct node_replicas *replicas, uint64_t now)
+{
+    enum status status = STATUS_OK;
+    tend_all(replicas, now);
+    replicas->booted = true;
+    LIST_FOREACH(at, &replicas->slots)
+    {
+        struct slot *slot = CONTAINER_OF(at, struct slot, link);
+        enum status started = slot->host == NULL ? STATUS_OK : group_host_started(slot->host);
+        status = status == STATUS_OK && slot->required ? started : status;
+    }
+    return status;
+}
+
+/* ---- Deleting ---- */
+
+static void remove_directory(uv_work_t *work)
+{
+    struct node_replicas *replicas = work->data;
+    replicas->removal.status =
+        group_remove_directory(replicas->options.settings, &replicas->removal.group);
+}
+
+static void after_removal(uv_work_t *work, int canceled)
+{
+    struct node_replicas *replicas = work->data;
+    struct removal *removal = &replicas->removal;
+    (void)canceled; // Work is never canceled.
+    removal->state = REMOVAL_DUE;
+    if (removal->status != STATUS_OK) {
+        removal->retry_ms = clock_monotonic_ms(clock_system()) + BACKOFF_MAX_MS;
+        snprintf(removal->problem, sizeof removal->problem,
+                 "cannot delete %s in %s; check its owner and the disk",
+                 removal->group.size > 0 ? removal->group.text : "a former replica",
+                 replicas->options.settings->store_path.text);
+        log_error(replicas->options.log, "cannot delete a replica's data", "%s", removal->problem);
+    } else if (removal->group.size > 0) {
+        log_info(replicas->options.log, "deleted a replica's data", "group=%s",
+                 removal->group.text);
+    }
+}
+
+static void start_removal(struct node_replicas *replicas, const struct name *group)
+{
+    struct removal *removal = &replicas->removal;
+    removal->state = REMOVAL_WORKING;
+    removal->group = *group;
+    removal->work.data = replicas;
+    int failed =
+        uv_queue_work(replicas->options.loop, &removal->work, remove_directory, after_removal);
+    ASSERT(failed == 0);
+}
+
+static void remove_next(struct node_replicas *replicas)
+{
+    const struct settings *settings = replicas->options.settings;
+    const struct topology *topology = replicas->view->topology;
+    bool waits = false;
+    for (size_t i = 0; topology != NULL && i < topology->group_count; i++) {
+        const struct topology_group *group = &topology->groups[i];
+        if (!replica_plan_deletes(group, settings->node_id)) {
+            continue;
+        }
+        if (node_replicas_host(replicas, name_slice(&group->name)) != NULL) {
+            waits = true;
+        } else if (group_has_directory(settings, &group->name)) {
+            start_removal(replicas, &group->name);
+            return;
+        }
+    }
+    if (group_removal_unfinished(settings)) {
+        start_removal(replicas, &(struct name){0});
+    } else if (!waits) {
+        replicas->removal.state = REMOVAL_DONE;
+        replicas->removal.problem[0] = '\0';
+    }
+}
+
+bool node_replicas_tick(struct node_replicas *replicas, uint64_t now)
+{
+    const struct removal *removal = &replicas->removal;
+    const struct topology *topology = replicas->view->topology;
+    bool stopping = tend_all(replicas, now);
+    if (removal->state == REMOVAL_DUE && now >= removal->retry_ms) {
+        remove_next(replicas);
+    }
+    if (!stopping && removal->state == REMOVAL_DONE && topology != NULL) {
+        replicas->revision = topology->revision;
+    }
+    return stopping || removal->state == REMOVAL_WORKING;
+}
+
+/* ---- Telling ---- */
+
+uint64_t node_replicas_revision(const struct node_replicas *replicas)
+{
+    return replicas->revision;
+}
+
+const char *node_replicas_problem(struct node_replicas *replicas)
+{
+    LIST_FOREACH(at, &replicas->slots)
+    {
+        const struct slot *slot = CONTAINER_OF(at, struct slot, link);
+        if (slot->problem[0] != '\0') {
+            return slot->problem;
+        }
+    }
+    if (replicas->view->plan.overflow == 0) {
+        return replicas->removal.problem;
+    }
+    snprintf(replicas->overflow, sizeof replicas->overflow,
+             "a node can host at most %d groups; move %zu to other nodes", GROUPS_PER_NODE_MAX,
+             replicas->view->plan.overflow);
+    return replicas->overflow;
+}
+
+void node_replicas_reloaded(struct node_replicas *replicas)
+{
+    uv_mutex_lock(&replicas->lock);
+    LIST_FOREACH(at, &replicas->slots)
+    {
+        const struct slot *slot = CONTAINER_OF(at, struct slot, link);
+        if (slot->host != NULL) {
+            group_host_reloaded(slot->host);
+        }
+    }
+    uv_mutex_unlock(&replicas->lock);
+}
+
+struct group_host *node_replicas_host(const struct node_replicas *replicas, struct slice name)
+{
+    const struct slot *slot = find(replicas, name);
+    return slot == NULL ? NULL : slot->host;
+}
+
+/* ---- Ending ---- */
+
+void node_replicas_stop(struct node_replicas *replicas)
+{
+    LIST_FOREACH(at, &replicas->slots)
+    {
+        struct slot *slot = CONTAINER_OF(at, struct slot, link);
+        if (slot->state == SLOT_RUNNING) {
+            group_host_stop(slot->host);
+            move(replicas, slot, SLOT_STOPPING, slot->host);
+        }
+    }
+}
+
+void node_replicas_free(struct node_replicas *replicas)
+{
+    while (!list_empty(&replicas->slots)) {
+        struct slot *slot = CONTAINER_OF(replicas->slots.next, struct slot, link);
+        if (slot->state != SLOT_IDLE) {
+            ASSERT(slot->state == SLOT_STOPPING);
+            reap(replicas, slot, 0);
+        }
+        drop(replicas, slot);
+    }
+    node_view_release(replicas->view);
+    uv_mutex_destroy(&replicas->lock);
+    free(replicas);
+}

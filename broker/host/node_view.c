@@ -1,0 +1,84 @@
+#include "broker/host/node_view.h"
+
+#include "broker/host/group_feed.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+struct node_board {
+    uv_mutex_t lock; /* So that the newest view lives until a reader has counted itself. */
+    struct node_view *_Atomic newest;
+    bool monitored;
+    struct node_signals signals;
+};
+
+struct node_view *node_view_new(const struct settings *settings, struct topology *topology)
+{
+    struct node_view *view = mem_alloc(sizeof *view);
+    atomic_init(&view->references, 1);
+    view->topology = topology;
+    memset(view->feeds, 0, sizeof view->feeds);
+    replica_plan_make(settings, topology, &view->plan);
+    return view;
+}
+
+void node_view_release(struct node_view *view)
+{
+    if (view == NULL || atomic_fetch_sub(&view->references, 1) > 1) {
+        return;
+    }
+    for (size_t i = 0; i < view->plan.count; i++) {
+        group_feed_release(view->feeds[i]);
+    }
+    free(view->topology);
+    free(view);
+}
+
+struct node_board *node_board_new(const struct settings *settings, bool monitored)
+{
+    struct node_board *board = mem_zalloc(sizeof *board);
+    int failed = uv_mutex_init(&board->lock);
+    ASSERT(failed == 0);
+    board->newest = node_view_new(settings, NULL);
+    board->monitored = monitored;
+    return board;
+}
+
+void node_board_free(struct node_board *board)
+{
+    node_view_release(board->newest);
+    uv_mutex_destroy(&board->lock);
+    free(board);
+}
+
+bool node_board_monitored(const struct node_board *board)
+{
+    return board->monitored;
+}
+
+struct node_signals *node_board_signals(struct node_board *board)
+{
+    return &board->signals;
+}
+
+void node_board_post(struct node_board *board, struct node_view *view)
+{
+    uv_mutex_lock(&board->lock);
+    struct node_view *old = atomic_exchange(&board->newest, view);
+    uv_mutex_unlock(&board->lock);
+    node_view_release(old);
+}
+
+bool node_board_follow(struct node_board *board, struct node_view **held)
+{
+    struct node_view *old = *held;
+    if (board->newest == old) {
+        return false;
+    }
+    uv_mutex_lock(&board->lock);
+    *held = board->newest;
+    (*held)->references++;
+    uv_mutex_unlock(&board->lock);
+    node_view_release(old);
+    return true;
+}

@@ -1,0 +1,43 @@
+/* What a node knows of its cluster and runs of it, as immutable snapshots. The steward posts them
+ * on a board, and the groups, the gateway and the HTTP threads take them from there. Any thread. */
+#ifndef BROKER_HOST_NODE_VIEW_H
+#define BROKER_HOST_NODE_VIEW_H
+
+#include "broker/host/rules/replica_plan.h"
+
+struct group_feed;
+
+struct node_view {
+    _Atomic size_t references;
+    struct topology *topology;              /* Owned; NULL: the node has none. */
+    struct group_feed *feeds[REPLICAS_MAX]; /* Of plan.replicas, held; NULL: there is none. */
+    struct replica_plan plan;
+};
+
+/* Takes the topology, which may be NULL. The view has no feeds and one reference. */
+struct node_view *node_view_new(const struct settings *settings, struct topology *topology);
+/* NULL is harmless. */
+void node_view_release(struct node_view *view);
+
+/* How the steward fares, for metrics. */
+struct node_signals {
+    _Atomic bool record_reachable;
+    _Atomic bool has_problem;
+};
+
+struct node_board;
+
+/* Its first view has the configured replicas. `monitored`: somebody reads the feeds. */
+struct node_board *node_board_new(const struct settings *settings, bool monitored);
+void node_board_free(struct node_board *board);
+bool node_board_monitored(const struct node_board *board);
+struct node_signals *node_board_signals(struct node_board *board);
+
+/* Takes one reference. The view must not change afterwards. */
+void node_board_post(struct node_board *board, struct node_view *view);
+
+/* Replace *held, which may be NULL, by the newest view. False if it is that already, which takes
+ * no lock. The caller releases the last one. */
+bool node_board_follow(struct node_board *board, struct node_view **held);
+
+#endif

@@ -1,0 +1,379 @@
+#include "broker/host/steward.h"
+
+#include "broker/host/links/group_tls.h"
+#include "broker/host/links/topology_search.h"
+#include "broker/host/rules/topology_offer.h"
+#include "broker/host/storage/topology_file.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    REPORT_PERIOD_MS = 1000,
+    BUSY_PERIOD_MS = 20,
+    SEARCH_AFTER_MS = 3000, /* Without an accepted report; also the period of the search. */
+    WARN_AFTER_MS = 15000,
+    WARN_PERIOD_MS = 300000,
+};
+
+/* Times are monotonic. */
+struct reports {
+    uint64_t due_ms;
+    uint64_t accepted_ms; /* Or when the steward started. */
+    uint64_t warn_ms;
+    uint64_t revision; /* In the last one. */
+    size_t turn;       /* Which replica gets them. */
+    bool unanswered;   /* None was accepted since the last one was sent. */
+    bool upload;       /* The next one carries the topology. */
+    bool warned;
+    char rejection[PROBLEM_SIZE]; /* The remark of the last error response. */
+};
+
+struct steward {
+    const struct settings *settings;
+    struct node_signals *signals;
+    struct log log;
+    struct node_replicas *replicas;
+    enum { STEWARD_UNTHREADED, STEWARD_THREADED } mode;
+    uv_thread_t thread;
+    uv_async_t stop;
+
+    uv_loop_t loop; /* Everything below belongs to the thread, once it runs. */
+    uv_timer_t timer;
+    bool stopping;
+    struct random random;
+    struct group_tls tls;
+    struct peer_calls *to_nodes;
+    struct peer_calls *to_nameservers;
+    struct reports reports;
+    struct topology_search search;
+    uint64_t search_ms;
+    struct topology *hint;      /* Owned; see OFFER_HINT. */
+    uint64_t foreign_id;        /* Of the last topology that was logged as foreign. */
+    char problem[PROBLEM_SIZE]; /* With the last topology from the record. */
+};
+
+static void on_timer(uv_timer_t *timer);
+
+static uint64_t now_ms(void)
+{
+    return clock_monotonic_ms(clock_system());
+}
+
+static const struct topology *stored(const struct steward *steward)
+{
+    return node_replicas_view(steward->replicas)->topology;
+}
+
+/* ---- Topologies ---- */
+
+/* Takes the topology. */
+static void adopt(struct steward *steward, struct topology *topology)
+{
+    enum status status = topology_file_store(steward->settings, topology);
+    if (status != STATUS_OK) {
+        bool told = steward->problem[0] != '\0';
+        snprintf(steward->problem, sizeof steward->problem,
+                 "cannot write %s/" TOPOLOGY_FILE "; check the disk and its free space",
+                 steward->settings->store_path.text);
+        if (!told) {
+            log_error(&steward->log, "cannot store the topology", "%s", steward->problem);
+        }
+        free(topology);
+        return;
+    }
+    log_at(&steward->log, stored(steward) == NULL ? LOG_INFO : LOG_DEBUG, "topology stored",
+           "record=%" PRIu64 " revision=%" PRIu64, topology->id, topology->revision);
+    steward->problem[0] = '\0';
+    free(steward->hint);
+    steward->hint = NULL;
+    node_replicas_aim(steward->replicas, topology);
+    uv_timer_start(&steward->timer, on_timer, 0, 0);
+}
+
+static void reject_foreign(struct steward *steward, uint64_t id)
+{
+    if (steward->foreign_id != id) {
+        steward->foreign_id = id;
+        log_error(&steward->log, "rejecting the topology of another cluster record",
+                  "stored=%" PRIu64 " offered=%" PRIu64 "; check `nodes` and storePathRootDir; if "
+                  "the record was created anew, stop this node, delete %s/" TOPOLOGY_FILE
+                  " and start it again",
+                  stored(steward)->id, id, steward->settings->store_path.text);
+    }
+}
+
+static void offer(struct steward *steward, struct slice text, enum offer_source source)
+{
+    struct topology *topology = mem_alloc(sizeof *topology);
+    if (topology_decode(text, topology) != STATUS_OK) {
+        log_debug(&steward->log, "ignoring a malformed topology", "bytes=%zu", text.size);
+        free(topology);
+        return;
+    }
+    switch (topology_offer_judge(steward->settings, stored(steward), topology, source)) {
+    case OFFER_TAKE:
+        adopt(steward, topology);
+        return;
+    case OFFER_HINT:
+        free(steward->hint);
+        steward->hint = topology;
+        return;
+    case OFFER_FOREIGN:
+        if (source == OFFER_BY_RECORD) {
+            reject_foreign(steward, topology->id);
+        }
+        break;
+    case OFFER_STALE:
+        break;
+    }
+    free(topology);
+}
+
+static void on_found(void *context, struct slice text)
+{
+    struct steward *steward = context;
+    if (!steward->stopping) {
+        offer(steward, text, OFFER_BY_BROKER);
+    }
+}
+
+/* ---- Reports ---- */
+
+static void on_reported(void *context, const struct command *response)
+{
+    struct steward *steward = context;
+    struct reports *reports = &steward->reports;
+    struct slice upload;
+    if (steward->stopping || response == NULL) {
+        return;
+    }
+    if (response->code != RESPONSE_SUCCESS) {
+        snprintf(reports->rejection, sizeof reports->rejection, "%.*s",
+                 SLICE_ARGS(response->remark));
+        return;
+    }
+    if (reports->warned) {
+        log_info(&steward->log, "the metadata group accepts reports again", "%s", "");
+    }
+    reports->accepted_ms = now_ms();
+    reports->warn_ms = reports->accepted_ms + WARN_AFTER_MS;
+    reports->unanswered = reports->warned = false;
+    reports->rejection[0] = '\0';
+    reports->upload = command_find(response, "upload", &upload) && stored(steward) != NULL;
+    steward->signals->record_reachable = true;
+    if (response->body.size > 0) {
+        offer(steward, response->body, OFFER_BY_RECORD);
+    }
+}
+
+static const char *problem_of(struct steward *steward)
+{
+    return steward->problem[0] != '\0' ? steward->problem
+                                       : node_replicas_problem(steward->replicas);
+}
+
+static void send_report(struct steward *steward, struct host to)
+{
+    const struct settings *settings = steward->settings;
+    const struct member_settings *self = &settings->base.members[0];
+    const struct topology *topology = stored(steward);
+    char client[HOST_TEXT_SIZE];
+    char raft[HOST_TEXT_SIZE];
+    struct command request;
+    struct buf numbers = {0};
+    struct buf body = {0};
+    buf_reserve(&numbers, 128);
+    command_init_request(&request, REQUEST_RAFTMQ_NODE_REPORT, 0);
+    command_add_i64(&request, "nodeId", (int64_t)settings->node_id, &numbers);
+    command_add(&request, "clientAddr", slice_text(host_text(self->client_host, client)));
+    command_add(&request, "raftAddr", slice_text(host_text(self->raft_host, raft)));
+    command_add(&request, "rack", slice_text(settings->rack));
+    command_add(&request, "problem", slice_text(problem_of(steward)));
+    command_add_i64(&request, "recordId", topology == NULL ? 0 : (int64_t)topology->id, &numbers);
+    command_add_i64(&request, "revision", (int64_t)steward->reports.revision, &numbers);
+    if (steward->reports.upload) {
+        topology_encode(topology, &body);
+        request.body = buf_slice(&body);
+        steward->reports.upload = false;
+    }
+    peer_calls_ask(steward->to_nodes, to, &request, on_reported, steward);
+    buf_close(&numbers);
+    buf_close(&body);
+}
+
+static void warn_of_silence(struct steward *steward, size_t known, uint64_t now)
+{
+    struct reports *reports = &steward->reports;
+    const char *why = reports->rejection[0] != '\0' ? reports->rejection : "no replica responds";
+    reports->warned = true;
+    reports->warn_ms = now + WARN_PERIOD_MS;
+    if (known == 0) {
+        log_warn(&steward->log, "cannot find the cluster to join",
+                 "no broker of cluster %s has a topology; check namesrvAddr, brokerClusterName and "
+                 "the cluster key",
+                 steward->settings->cluster.text);
+    } else {
+        log_warn(&steward->log, "the metadata group accepts no report of this node",
+                 "%s; running broker groups are not affected", why);
+    }
+}
+
+/* A silent replica holds up nothing: the next report goes to another one. */
+static void report(struct steward *steward, uint64_t now)
+{
+    struct reports *reports = &steward->reports;
+    struct host hosts[MEMBERS_MAX];
+    const struct topology *topology = stored(steward) != NULL ? stored(steward) : steward->hint;
+    size_t count = replica_plan_metadata_hosts(steward->settings, topology, hosts);
+    bool silent = now - reports->accepted_ms >= SEARCH_AFTER_MS;
+    reports->due_ms = now + REPORT_PERIOD_MS;
+    reports->revision = node_replicas_revision(steward->replicas);
+    reports->turn += reports->unanswered;
+    reports->unanswered = true;
+    if (silent) {
+        steward->signals->record_reachable = false;
+    }
+    if (count > 0) {
+        send_report(steward, hosts[reports->turn % count]);
+    }
+    if (count == 0 || (silent && now >= steward->search_ms)) {
+        steward->search_ms = now + SEARCH_AFTER_MS;
+        topology_search_step(&steward->search);
+    }
+    if (now >= reports->warn_ms) {
+        warn_of_silence(steward, count, now);
+    }
+}
+
+/* ---- The thread ---- */
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct steward *steward = CONTAINER_OF(timer, struct steward, timer);
+    struct reports *reports = &steward->reports;
+    uint64_t now = now_ms();
+    bool busy = node_replicas_tick(steward->replicas, now);
+    steward->signals->has_problem = problem_of(steward)[0] != '\0';
+    if (steward->settings->metadata_offset == 0) {
+        reports->due_ms = now + REPORT_PERIOD_MS;
+    } else if (now >= reports->due_ms ||
+               reports->revision != node_replicas_revision(steward->replicas)) {
+        report(steward, now);
+    }
+    uv_timer_start(timer, on_timer, busy ? BUSY_PERIOD_MS : reports->due_ms - now, 0);
+}
+
+static void on_stop(uv_async_t *stop)
+{
+    struct steward *steward = CONTAINER_OF(stop, struct steward, stop);
+    steward->stopping = true;
+    node_replicas_stop(steward->replicas);
+    topology_search_stop(&steward->search);
+    peer_calls_close(steward->to_nodes);
+    peer_calls_close(steward->to_nameservers);
+    uv_close((uv_handle_t *)&steward->timer, NULL);
+    uv_close((uv_handle_t *)&steward->stop, NULL);
+}
+
+static void thread_main(void *argument)
+{
+    struct steward *steward = argument;
+    uv_run(&steward->loop, UV_RUN_DEFAULT);
+}
+
+static void start_thread(struct steward *steward)
+{
+    uv_loop_t *loop = &steward->loop;
+    steward->to_nodes =
+        peer_calls_new(loop, &steward->log, &steward->random, group_tls_to_leader(&steward->tls));
+    steward->to_nameservers = peer_calls_new(loop, &steward->log, &steward->random,
+                                             group_tls_to_nameserver(&steward->tls));
+    steward->search = (struct topology_search){
+        .settings = steward->settings,
+        .random = &steward->random,
+        .to_nameservers = steward->to_nameservers,
+        .to_brokers = steward->to_nodes,
+        .on_found = on_found,
+        .context = steward,
+    };
+    steward->reports.accepted_ms = now_ms();
+    steward->reports.warn_ms = steward->reports.accepted_ms + WARN_AFTER_MS;
+    steward->mode = STEWARD_THREADED;
+    int failed = uv_async_init(loop, &steward->stop, on_stop);
+    ASSERT(failed == 0);
+    failed = uv_timer_init(loop, &steward->timer);
+    ASSERT(failed == 0);
+    uv_timer_start(&steward->timer, on_timer, 0, 0);
+    failed = uv_thread_create(&steward->thread, thread_main, steward);
+    ASSERT(failed == 0);
+}
+
+enum status steward_start(const struct steward_options *options, struct steward **out)
+{
+    const struct settings *settings = options->settings;
+    struct steward *steward = mem_zalloc(sizeof *steward);
+    steward->settings = settings;
+    steward->signals = node_board_signals(options->board);
+    steward->random = random_system();
+    log_init(&steward->log, stderr, settings->log_level, "node");
+    int failed = uv_loop_init(&steward->loop);
+    ASSERT(failed == 0);
+    steward->replicas = node_replicas_new(&(struct node_replicas_options){
+        .settings = settings,
+        .log = &steward->log,
+        .loop = &steward->loop,
+        .board = options->board,
+        .acl_files = options->acl_files,
+        .descriptors = options->descriptors,
+    });
+    node_replicas_aim(steward->replicas, topology_file_load(settings, &steward->log));
+    if (settings->metadata_offset == 0 && stored(steward) != NULL) {
+        // Without it, replicas that were moved here would be missing.
+        log_warn(&steward->log, "following a stored topology without a cluster record",
+                 "it is no longer updated; check metadataPortOffset and featureLevelMax, or delete "
+                 "%s/" TOPOLOGY_FILE " to run only the configured groups",
+                 settings->store_path.text);
+    }
+    enum status status = group_tls_open(&steward->tls, settings, &steward->log);
+    status = status == STATUS_OK ? node_replicas_boot(steward->replicas, now_ms()) : status;
+    if (status != STATUS_OK) {
+        steward_stop(steward);
+        return status;
+    }
+    if (settings->metadata_offset != 0 || stored(steward) != NULL) {
+        start_thread(steward);
+    }
+    *out = steward;
+    return STATUS_OK;
+}
+
+void steward_reloaded(struct steward *steward)
+{
+    steward->log.level = steward->settings->log_level;
+    node_replicas_reloaded(steward->replicas);
+}
+
+const struct node_replicas *steward_replicas(const struct steward *steward)
+{
+    return steward->replicas;
+}
+
+void steward_stop(struct steward *steward)
+{
+    if (steward->mode == STEWARD_THREADED) {
+        uv_async_send(&steward->stop);
+        uv_thread_join(&steward->thread);
+    } else {
+        node_replicas_stop(steward->replicas);
+    }
+    node_replicas_free(steward->replicas);
+    group_tls_close(&steward->tls);
+    int failed = uv_loop_close(&steward->loop);
+    ASSERT(failed == 0);
+    free(steward->hint);
+    free(steward);
+}
