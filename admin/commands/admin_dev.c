@@ -19,6 +19,7 @@ enum {
     NODE_PORT_STEP = 100,
     GROUP_PORT_STEP = 10,
     RAFT_PORT_OFFSET = 1,
+    METADATA_PORT_OFFSET = 2,
     HTTP_PORT_OFFSET = 4,
     GRPC_PORT_OFFSET = 6,
     BROKER_PORT_DEFAULT = 10911,
@@ -102,6 +103,9 @@ static bool ports_free(struct dev *dev)
             usable = port_free(dev, port, "--broker-port") &&
                      port_free(dev, port + RAFT_PORT_OFFSET, "--broker-port");
         }
+        int metadata = client_port(dev, node, 0) + METADATA_PORT_OFFSET;
+        usable = usable && port_free(dev, metadata, "--broker-port") &&
+                 port_free(dev, metadata + RAFT_PORT_OFFSET, "--broker-port");
     }
     for (int node = 0; usable && node <= dev->options->nodes; node++) {
         usable = port_free(dev, http_port(dev, node), "--broker-port") &&
@@ -186,6 +190,7 @@ static void put_arguments(const struct dev *dev, int node, struct buf *out)
     buf_printf(out, "-snodeId=%d%c-sstorePathRootDir=%s/node-%d%c", node, 0, dev->data, node, 0);
     // A developer's disk is often nearly full for other reasons.
     buf_printf(out, "-sportStep=%d%c-scleanFileForciblyEnable=false%c", GROUP_PORT_STEP, 0, 0);
+    buf_printf(out, "-smetadataPortOffset=%d%c", METADATA_PORT_OFFSET, 0);
     buf_printf(out, "-sgrpcServerPort=%d%c", grpc_port(dev, node), 0);
     if (dev->options->config != NULL) {
         buf_printf(out, "--config=%s%c", dev->options->config, 0);

@@ -58,7 +58,7 @@ class Demo:
         self.patience = ["--timeout", "400"] if options.chaos else []
         self.chaos = None
         self.started = time.monotonic()
-        self.nameserver, *self.ports = free_runs([1, 6, 6, 6])
+        self.nameserver, *self.ports = free_runs([1, 10, 10, 10])
         self.namesrv = f"127.0.0.1:{self.nameserver}"
 
     # --- Processes
@@ -83,6 +83,7 @@ class Demo:
         nodes = ";".join(f"{n}@127.0.0.1:{port}:{port + 3}" for n, port in zip(NODES, self.ports))
         settings = {
             "nodeId": node, "nodes": nodes, "groups": ";".join(GROUPS), "portStep": 1,
+            "metadataPortOffset": 6,
             "namesrvAddr": self.namesrv, "brokerClusterName": "Bank",
             "storePathRootDir": os.path.join(self.directory, f"node-{node}"),
             # So that check-backs, and what B failed at, come within seconds.

@@ -15,7 +15,7 @@ static void reader_close(struct segment_log *log, size_t at)
 /* Close the idle reader that was used longest ago, if there are too many. */
 static void reader_make_room(struct segment_log *log)
 {
-    if (log->reader_count < descriptor_budget()->log_readers) {
+    if (log->reader_count < descriptor_budget().log_readers) {
         return;
     }
     size_t oldest = log->reader_count;

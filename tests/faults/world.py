@@ -81,7 +81,8 @@ class World(Cluster):
     def _link(self, pairs):
         """Lead connections from one node to another one through proxies, for all ports."""
         # Client ports and Raft ports follow each other (Cluster.node_arguments).
-        links = [(a, b, self.ports[b] + i) for a, b in pairs for i in range(2 * self.group_count)]
+        offsets = [*range(2 * self.group_count), self.metadata_offset, self.run_length - 1]
+        links = [(a, b, self.ports[b] + i) for a, b in pairs for i in offsets]
         for (source, _, port), proxy in zip(links, self.links.add(links)):
             with open(self.path(source, "connect"), "a", encoding="ascii") as file:
                 file.write(f"{port}:{proxy}\n")
@@ -90,7 +91,7 @@ class World(Cluster):
         """Start one more node, of which the others do not know yet."""
         node = max(self.ports) + 1
         others = self.nodes
-        self.ports[node] = port_run(2 * self.group_count)
+        self.ports[node] = port_run(self.run_length)
         self.controls[node] = power.Control(self.path(node, "control"))
         self._link([(node, other) for other in others] + [(other, node) for other in others])
         self.node_ports[node] = self.ports[node]

@@ -4,6 +4,7 @@ Ports come from the kernel's free ones, data lives in a temporary directory, and
 that were started here are ever ended, by pid.
 """
 
+import functools
 import json
 import os
 import shutil
@@ -18,6 +19,8 @@ from remoting import Connection
 BINARIES = os.environ.get("RAFTMQ_BIN", "build/dev/bin")
 STATUS = 7100
 TRANSFER = 7101
+TOPOLOGY = 7170
+METADATA_GROUP = "raftmq.metadata"
 
 
 class NotInTime(AssertionError):
@@ -41,10 +44,18 @@ def wait_for(what, condition, seconds=30.0):
     raise NotInTime(f"not within {seconds} s: {what} ({last_error})")
 
 
-class Cluster:
-    """Nameservers and nodes. Use as a context manager. Groups by number, or a list of names."""
+@functools.cache
+def has_record(program):
+    """Whether a broker program knows the cluster record. Earlier releases reject its settings."""
+    done = subprocess.run([program, "--settings"], capture_output=True, text=True, check=True)
+    return "metadataPortOffset" in done.stdout
 
-    def __init__(self, nodes=3, groups=3, nameservers=1, settings=None):
+
+class Cluster:
+    """Nameservers and nodes. Use as a context manager. Groups by number, or a list of names.
+    `spare_groups` leaves ports for groups that are added later."""
+
+    def __init__(self, nodes=3, groups=3, nameservers=1, settings=None, spare_groups=0):
         self.directory = tempfile.mkdtemp(prefix="raftmq-test-")
         self.settings = settings or {}
         self.node_settings = {}  # By node, above the others.
@@ -60,9 +71,11 @@ class Cluster:
         self.logs = []
         # A node's groups listen one above the other, so each node needs a run of free ports.
         self.nameserver_ports = [port_run(1) for _ in range(nameservers)]
-        self.node_ports = {
-            n: port_run(2 * self.group_count) for n in range(1, nodes + 1)
-        }
+        # It holds the client ports, the Raft ports, and then the two of the metadata group.
+        self.raft_offset = self.group_count + spare_groups
+        self.metadata_offset = 2 * self.raft_offset
+        self.run_length = self.metadata_offset + self.raft_offset + 1
+        self.node_ports = {n: port_run(self.run_length) for n in range(1, nodes + 1)}
 
     @property
     def namesrv(self):
@@ -74,7 +87,7 @@ class Cluster:
 
     def address(self, node, group):
         """Client address of a group's replica on a node."""
-        index = self.group_names.index(group)
+        index = self.metadata_offset if group == METADATA_GROUP else self.group_names.index(group)
         return f"127.0.0.1:{self.node_ports[node] + index}"
 
     def __enter__(self):
@@ -128,8 +141,9 @@ class Cluster:
 
     def node_arguments(self, node):
         members = ";".join(
-            f"{n}@127.0.0.1:{port}:{port + self.group_count}"
+            f"{n}@127.0.0.1:{port}:{port + self.raft_offset}"
             for n, port in self.node_ports.items()
+            if self.node_settings.get(n, {}).get("groups") != ""
         )
         settings = {
             "nodeId": node,
@@ -141,6 +155,8 @@ class Cluster:
             "storePathRootDir": os.path.join(self.directory, f"node-{node}"),
             "diskReserveSize": 0,
             "cleanFileForciblyEnable": "false",  # Whatever else fills the disk of this machine.
+            **({"metadataPortOffset": self.metadata_offset}
+               if has_record(self.broker_program) else {}),
             **self.settings,
             **self.node_settings.get(node, {}),
         }
@@ -155,7 +171,16 @@ class Cluster:
     def add_node(self):
         """Start one more node; the others are not told of it. Returns its number."""
         node = max(self.nodes) + 1
-        self.node_ports[node] = port_run(2 * self.group_count)
+        self.node_ports[node] = port_run(self.run_length)
+        self.start(node)
+        return node
+
+    def join_node(self, **settings):
+        """Start a node that knows only itself and has no groups. Returns its number."""
+        node = max(self.nodes) + 1
+        port = self.node_ports[node] = port_run(self.run_length)
+        self.node_settings[node] = {
+            "nodes": f"{node}@127.0.0.1:{port}:{port + self.raft_offset}", "groups": "", **settings}
         self.start(node)
         return node
 
