@@ -255,7 +255,7 @@ static int serve(const struct options *options, struct settings *settings, struc
         http_service_stop(http);
         return EXIT_FAILURE;
     }
-    if (grpc_service_start(settings, http_service_gateway_stats(http), &grpc) != STATUS_OK) {
+    if (grpc_service_start(settings, board, http_service_gateway_stats(http), &grpc) != STATUS_OK) {
         node_stop(node);
         http_service_stop(http);
         return EXIT_FAILURE;

@@ -3,6 +3,7 @@
 #include "broker/grpc/transport/http2.h"
 #include "broker/grpc/transport/jobs.h"
 #include "broker/host/links/group_tls.h"
+#include "broker/host/node_view.h"
 #include "common/base/config.h"
 #include "common/base/descriptors.h"
 #include "common/net/conn.h"
@@ -30,6 +31,8 @@ struct grpc_service {
     struct clock clock;
     struct log log;
     struct group_tls tls;
+    struct node_board *board;
+    struct node_view *view;
     pthread_t thread;
     uv_loop_t loop;
     uv_prepare_t turn;
@@ -84,9 +87,14 @@ static void port_disconnect(void *transport)
 
 static void on_remote_lost(void *context, struct remote *remote, enum status why)
 {
-    (void)remote;
+    struct link *link = context;
+    const struct outbound *former = link->former;
     (void)why;
-    link_on_lost(context);
+    if (former != NULL && former->remote == remote) {
+        link_on_former_lost(link);
+    } else {
+        link_on_lost(link);
+    }
 }
 
 static void on_remote_request(void *context, struct remote *remote, struct conn *conn,
@@ -243,6 +251,9 @@ static void on_turn(uv_prepare_t *turn)
 {
     struct grpc_service *service = CONTAINER_OF(turn, struct grpc_service, turn);
     service->log.level = service->gateway.settings->log_level;
+    if (node_board_follow(service->board, &service->view) && service->view->topology != NULL) {
+        catalog_follow(&service->gateway.catalog, service->view->topology);
+    }
     conn_gate_expire(&service->gate, ANONYMOUS_TIMEOUT_MS);
     uv_timer_start(&service->wakeup, on_wakeup, gateway_turn(&service->gateway), 0);
     if (service->gateway.state == GATEWAY_CLOSING &&
@@ -310,6 +321,7 @@ static void service_free(struct grpc_service *service)
     uv_run(&service->loop, UV_RUN_DEFAULT);
     ASSERT(uv_loop_close(&service->loop) == 0);
     group_tls_close(&service->tls);
+    node_view_release(service->view);
     free(service);
 }
 
@@ -326,8 +338,8 @@ enum status grpc_service_check(const struct settings *settings)
                               : STATUS_OK;
 }
 
-enum status grpc_service_start(const struct settings *settings, struct gateway_stats *stats,
-                               struct grpc_service **out)
+enum status grpc_service_start(const struct settings *settings, struct node_board *board,
+                               struct gateway_stats *stats, struct grpc_service **out)
 {
     char address[HOST_TEXT_SIZE];
     struct host host = settings->base.client_bind;
@@ -337,6 +349,7 @@ enum status grpc_service_start(const struct settings *settings, struct gateway_s
         return STATUS_OK;
     }
     struct grpc_service *service = mem_zalloc(sizeof *service);
+    service->board = board;
     log_init(&service->log, stderr, settings->log_level, "grpc");
     ASSERT(uv_loop_init(&service->loop) == 0);
     enum status status = group_tls_open(&service->tls, settings, &service->log);

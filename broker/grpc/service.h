@@ -7,15 +7,17 @@
 #include "broker/grpc/stats.h"
 
 struct grpc_service;
+struct node_board;
 
 /* Errors: STATUS_INVALID_ARGUMENT  logged. */
 WARN_UNUSED enum status grpc_service_check(const struct settings *settings);
 
-/* Borrows settings and stats (which may be NULL) for life.
+/* Borrows settings, board and stats (which may be NULL) for life.
  * Errors (logged; *out is NULL): STATUS_IO if the port cannot be bound,
  * STATUS_INVALID_ARGUMENT if a TLS file cannot be used. */
 WARN_UNUSED enum status grpc_service_start(const struct settings *settings,
-                                           struct gateway_stats *stats, struct grpc_service **out);
+                                           struct node_board *board, struct gateway_stats *stats,
+                                           struct grpc_service **out);
 
 /* Before the broker groups stop. Gives running calls up to 2.5 seconds. Accepts NULL. */
 void grpc_service_stop(struct grpc_service *service);

@@ -30,16 +30,24 @@ static int compare_names(const void *a, const void *b)
     return strcmp((*(struct target *const *)a)->name.text, (*(struct target *const *)b)->name.text);
 }
 
+static bool is_in_use(const struct catalog *catalog, const struct target *target)
+{
+    return target->source == TARGET_BY_NAMESERVER
+               ? clock_monotonic_ms(catalog->ports->clock) - target->listed_ms < UNLISTED_MAX_MS
+               : target->source != TARGET_UNLISTED;
+}
+
+/* Running calls rely on there being a group, so the last list stays if none is left. */
 static void list_groups(struct catalog *catalog)
 {
-    catalog->count = 0;
+    size_t count = 0;
     for (size_t i = 0; i < catalog->known_count; i++) {
-        struct target *target = catalog->known[i];
-        if (target->local ||
-            clock_monotonic_ms(catalog->ports->clock) - target->listed_ms < UNLISTED_MAX_MS) {
-            catalog->groups[catalog->count++] = target;
+        if (is_in_use(catalog, catalog->known[i])) {
+            catalog->groups[count++] = catalog->known[i];
         }
     }
+    catalog->count = count > 0 ? count : catalog->count;
+    catalog->ready = catalog->asked && catalog->count > 0;
     qsort(catalog->groups, catalog->count, sizeof(struct target *), compare_names);
 }
 
@@ -62,12 +70,115 @@ void catalog_init(struct catalog *catalog, const struct gateway_ports *ports,
         const struct group_settings *group = &settings->groups[i];
         struct target *target = add(catalog, &group->name);
         target->local = true;
+        target->source = TARGET_CONFIGURED;
         target->addresses.hosts[target->addresses.count++] = reachable(group->client_bind);
         for (size_t j = 0; j < group->member_count; j++) {
             struct host host = group->members[j].client_host;
             if (host.port != 0 && !host_equals(host, target->addresses.hosts[0])) {
                 target->addresses.hosts[target->addresses.count++] = host;
             }
+        }
+    }
+    list_groups(catalog);
+}
+
+/* The replicas that clients should use: not one that is still copying or is about to stop. */
+static struct node_set serving_replicas(const struct topology *topology,
+                                        const struct topology_group *group)
+{
+    struct node_set serving = group->replicas;
+    for (size_t i = 0; i < topology->move_count; i++) {
+        const struct topology_move *move = &topology->moves[i];
+        bool handed = move->phase == MOVE_HANDING || move->phase == MOVE_REMOVING;
+        uint8_t idle = handed ? move->from : move->to;
+        if (move->group == group->number && move->phase != MOVE_WAITING && idle != 0) {
+            node_set_put(&serving, idle, false);
+        }
+    }
+    return node_set_count(&serving) > 0 ? serving : group->replicas;
+}
+
+static const struct group_settings *configured_group(const struct settings *settings,
+                                                     const struct name *name)
+{
+    for (size_t i = 0; i < settings->group_count; i++) {
+        if (slice_equals(name_slice(&settings->groups[i].name), name_slice(name))) {
+            return &settings->groups[i];
+        }
+    }
+    return NULL;
+}
+
+static void locate(const struct settings *settings, const struct topology *topology,
+                   const struct topology_group *group, struct target *target)
+{
+    const struct group_settings *configured = configured_group(settings, &group->name);
+    struct node_set serving = serving_replicas(topology, group);
+    struct link_addresses *addresses = &target->addresses;
+    addresses->count = 0;
+    target->local = node_set_has(&serving, settings->node_id);
+    if (target->local) {
+        addresses->hosts[addresses->count++] =
+            reachable(configured != NULL
+                          ? configured->client_bind
+                          : topology_address(topology, group->number, settings->base.client_bind));
+    }
+    NODE_SET_FOREACH(id, &serving)
+    {
+        const struct member_settings *member =
+            configured == NULL ? NULL : group_settings_member(configured, id);
+        struct host host =
+            member != NULL && member->client_host.port != 0
+                ? member->client_host
+                : topology_address(topology, group->number, topology->nodes[id].client_host);
+        if (host.port != 0 && !(target->local && host_equals(host, addresses->hosts[0]))) {
+            addresses->hosts[addresses->count++] = host;
+        }
+    }
+}
+
+/* A group that was taken out of `groups` stays active in the topology and runs nowhere. */
+static bool is_meant_to_run(const struct settings *settings, const struct topology_group *group)
+{
+    bool meant = node_set_count(&group->placed) > 0 || settings->listed_count == 0;
+    for (size_t i = 0; !meant && i < settings->listed_count; i++) {
+        meant = slice_equals(name_slice(&settings->listed[i].name), name_slice(&group->name));
+    }
+    return meant && node_set_count(&group->replicas) > 0;
+}
+
+static void follow_group(struct catalog *catalog, const struct topology *topology,
+                         const struct topology_group *group)
+{
+    struct target *target = catalog_find(catalog, name_slice(&group->name));
+    bool listed = group_state_is_listed(group->state);
+    bool runs = group->state != GROUP_RETIRED && is_meant_to_run(catalog->settings, group);
+    if (target == NULL && runs && catalog->known_count < TARGETS_MAX) {
+        target = add(catalog, &group->name);
+    }
+    if (target == NULL) {
+        return;
+    }
+    if (runs) {
+        locate(catalog->settings, topology, group, target);
+    } else if (group->state == GROUP_RETIRED) {
+        target->addresses.count = 0;
+        link_disconnect(&target->link);
+    }
+    if (!listed) {
+        target->source = TARGET_UNLISTED;
+    } else if (runs) {
+        target->source = TARGET_RECORDED;
+    } else if (target->source == TARGET_UNLISTED) {
+        target->source = TARGET_BY_NAMESERVER;
+    }
+}
+
+void catalog_follow(struct catalog *catalog, const struct topology *topology)
+{
+    for (size_t i = 0; i < topology->group_count; i++) {
+        if (topology->groups[i].number != METADATA_NUMBER) {
+            follow_group(catalog, topology, &topology->groups[i]);
         }
     }
     list_groups(catalog);
@@ -80,7 +191,7 @@ static void learn(struct catalog *catalog, const struct broker_data *listed)
     if (target == NULL && catalog->known_count < TARGETS_MAX && name_set(&name, listed->name)) {
         target = add(catalog, &name);
     }
-    if (target == NULL || target->local) {
+    if (target == NULL || target->source != TARGET_BY_NAMESERVER) {
         return;
     }
     target->listed_ms = clock_monotonic_ms(catalog->ports->clock);
@@ -106,10 +217,11 @@ static void on_cluster_info(void *context, enum status status, const struct comm
             }
         }
         body_close(&body);
+        catalog->asked = true;
         list_groups(catalog);
-        catalog->ready = true;
     } else if (++catalog->failures >= catalog->nameservers.addresses.count) {
-        catalog->ready = true;
+        catalog->asked = true;
+        catalog->ready = catalog->count > 0;
     }
     if (status == STATUS_TIMED_OUT) {
         link_on_lost(&catalog->nameservers.link);
@@ -156,12 +268,20 @@ struct target *catalog_find(const struct catalog *catalog, struct slice name)
 
 struct target *catalog_any(const struct catalog *catalog)
 {
-    for (size_t i = 0; i < catalog->settings->group_count; i++) {
-        if (!target_avoided(catalog->known[i])) {
-            return catalog->known[i];
+    struct target *best = NULL;
+    int best_rank = -1;
+    ASSERT(catalog->count > 0);
+    for (size_t i = 0; i < catalog->count; i++) {
+        struct target *target = catalog->groups[i];
+        // A group that only a nameserver lists may belong to another deployment, with other users.
+        int rank = 4 * (target->source != TARGET_BY_NAMESERVER) + 2 * !target_avoided(target) +
+                   target->local;
+        if (rank > best_rank) {
+            best = target;
+            best_rank = rank;
         }
     }
-    return catalog->known[0];
+    return best;
 }
 
 void target_avoid(struct target *target)

@@ -22,16 +22,33 @@ static void dial(struct link *link)
         return;
     }
     link->dialed_ms = clock_monotonic_ms(ports->clock);
-    link->remote =
-        ports->dial(ports->context, link, addresses->hosts[link->attempt % addresses->count]);
+    link->host = addresses->hosts[link->attempt % addresses->count];
+    link->remote = ports->dial(ports->context, link, link->host);
     if (link->remote != NULL && link->client != NULL && !introduce_client(link)) {
         link_on_lost(link);
+    }
+}
+
+/* So that no request is on its way to a moved replica when that stops. */
+static void leave_unlisted_address(struct link *link)
+{
+    const struct link_addresses *addresses = link->addresses;
+    bool listed = link->remote == NULL || addresses->count == 0;
+    for (size_t i = 0; !listed && i < addresses->count; i++) {
+        listed = host_equals(addresses->hosts[i], link->host);
+    }
+    if (!listed) {
+        link_on_former_lost(link);
+        link->former = link->remote;
+        link->remote = NULL;
+        link->attempt = 0;
     }
 }
 
 void link_request(struct link *link, struct draft *draft, uint64_t timeout_ms, link_cb *done,
                   void *context)
 {
+    leave_unlisted_address(link);
     bool fresh = link->remote == NULL;
     if (fresh) {
         dial(link);
@@ -65,6 +82,16 @@ void link_disconnect(struct link *link)
 {
     link->closed = true;
     hang_up(link);
+    link_on_former_lost(link);
+}
+
+void link_on_former_lost(struct link *link)
+{
+    void *former = link->former;
+    link->former = NULL;
+    if (former != NULL) {
+        link->ports->hang_up(former);
+    }
 }
 
 void link_on_lost(struct link *link)

@@ -23,6 +23,10 @@ struct link {
     void (*on_request)(struct link *link, const struct command *request); /* May be NULL. */
     bool closed;
     void *remote;
+    struct host host; /* Of `remote`. */
+    /* A connection to an address that has left the list. It carries only the responses that are
+     * due, until its peer stops. */
+    void *former;
     size_t attempt;
     uint64_t dialed_ms;
 };
@@ -39,5 +43,6 @@ void link_disconnect(struct link *link);
 /* Events of the connection. */
 void link_on_request(struct link *link, const struct command *request);
 void link_on_lost(struct link *link);
+void link_on_former_lost(struct link *link);
 
 #endif
