@@ -436,3 +436,9 @@ void replica_host_accept_loss(struct replica_host *host)
     replica_accept_loss(host->replica);
     replica_host_pump(host);
 }
+
+void replica_host_set_cache_size(struct replica_host *host, size_t size)
+{
+    ASSERT(size > 0);
+    segment_log_set_cache_size(host->storage.log, size);
+}

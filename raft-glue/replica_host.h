@@ -236,4 +236,7 @@ void replica_host_view(const struct replica_host *host, struct replica_view *vie
 /* The same without members: for what is looked at in each tick. */
 void replica_host_glance(const struct replica_host *host, struct replica_view *view);
 
+/* Change options.cache_size, which is above 0. A lower one takes effect at the next write. */
+void replica_host_set_cache_size(struct replica_host *host, size_t size);
+
 #endif

@@ -6,6 +6,7 @@ static void adopt(struct group_settings *own, const struct group_settings *plann
     own->member_count = planned->member_count;
     memcpy(own->members, planned->members, sizeof own->members);
     own->heartbeat_interval_ms = planned->heartbeat_interval_ms;
+    own->connection_memory = planned->connection_memory;
     own->log_cache_size = planned->log_cache_size;
     own->store_cache_size = planned->store_cache_size;
     own->checkpoint_size = planned->checkpoint_size;
@@ -16,6 +17,7 @@ void group_follow_view(struct group_host *host, bool open)
     if (!node_board_follow(host->board, &host->view)) {
         return;
     }
+    size_t log_cache_size = host->group->log_cache_size;
     // A replica that has left the plan keeps what it had until it has stopped.
     const struct planned_replica *planned =
         replica_plan_find(&host->view->plan, name_slice(&host->group->name));
@@ -25,6 +27,10 @@ void group_follow_view(struct group_host *host, bool open)
     if (open) {
         group_show_view(host);
         host->checkpointer.size_max = host->group->checkpoint_size;
+    }
+    if (open && host->group->log_cache_size != log_cache_size) {
+        replica_host_set_cache_size(host->replica, host->group->log_cache_size);
+        kv_set_cache_size(host->kv, host->group->store_cache_size);
     }
 }
 

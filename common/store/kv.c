@@ -15,6 +15,13 @@ static void add_header(struct kv_batch *batch, enum kv_change_type type, struct 
 static void add(struct kv_batch *batch, enum kv_change_type type, struct slice key,
                 struct slice value);
 
+void kv_set_cache_size(struct kv *kv, size_t size)
+{
+    if (kv->kind->set_cache_size != NULL) {
+        kv->kind->set_cache_size(kv, size);
+    }
+}
+
 void kv_close(struct kv *kv)
 {
     if (kv != NULL) {

@@ -33,6 +33,9 @@ void kv_memory_rot(struct kv *kv);
 
 void kv_close(struct kv *kv);
 
+/* Change the bound of the block cache, in bytes. Write buffers keep their size. */
+void kv_set_cache_size(struct kv *kv, size_t size);
+
 /* Was anything of it found damaged since it was opened? Any thread. */
 bool kv_damaged(const struct kv *kv);
 /* What it gave is not what was put into it, though it does not know. Any thread. */

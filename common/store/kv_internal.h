@@ -16,6 +16,7 @@ struct kv_kind {
     /* NULL if the kind has no cache to get past. */
     enum status (*verify)(struct kv *kv, struct kv_cursor *cursor, size_t size);
     void (*condemn)(struct kv *kv);
+    void (*set_cache_size)(struct kv *kv, size_t size); /* NULL if it has no cache. */
     struct kv_iterator *(*iterate)(struct kv *kv, struct slice from, struct slice to);
     struct kv_iterator *(*iterate_frozen)(struct kv *kv, struct slice from, struct slice to);
     bool (*iterator_next)(struct kv_iterator *iterator, struct slice *key, struct slice *value);

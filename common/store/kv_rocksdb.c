@@ -136,6 +136,11 @@ static void options_set(struct rocks *rocks, size_t cache_size)
     rocksdb_flushoptions_set_wait(rocks->flush, 1);
 }
 
+static void rocks_set_cache_size(struct kv *kv, size_t size)
+{
+    rocksdb_cache_set_capacity(((struct rocks *)kv)->cache, size);
+}
+
 static void rocks_close(struct kv *kv)
 {
     struct rocks *rocks = (struct rocks *)kv;
@@ -404,6 +409,7 @@ static enum status rocks_verify(struct kv *kv, struct kv_cursor *cursor, size_t 
 
 static const struct kv_kind rocks_kind = {
     .close = rocks_close,
+    .set_cache_size = rocks_set_cache_size,
     .get = rocks_get,
     .write = rocks_write,
     .flush = rocks_flush,

@@ -437,3 +437,8 @@ uint64_t segment_log_remove_prefix(struct segment_log *log, uint64_t index)
     log->recycle_until = number;
     return first;
 }
+
+void segment_log_set_cache_size(struct segment_log *log, size_t size)
+{
+    log->options.cache_size = size;
+}

@@ -264,4 +264,7 @@ bool segment_log_summary_begin(struct segment_log *log, struct log_summary_job *
 WARN_UNUSED enum status log_summary_run(struct log_summary_job *job);
 void segment_log_summary_end(struct segment_log *log, struct log_summary_job *job);
 
+/* Change options.cache_size. A lower one takes effect at the next write. */
+void segment_log_set_cache_size(struct segment_log *log, size_t size);
+
 #endif
