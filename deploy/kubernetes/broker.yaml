@@ -24,6 +24,7 @@ spec:
     - {name: broker-a, port: 10911}
     - {name: broker-b, port: 10921}
     - {name: broker-c, port: 10931}
+    - {name: metadata, port: 10910}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
