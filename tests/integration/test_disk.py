@@ -16,7 +16,8 @@ SEGMENT = 64 * MIB
 class FullDisk(unittest.TestCase):
     def test_writes_stop_in_time_and_resume(self):
         reserve = 64 * MIB
-        cluster = Cluster(nodes=1, groups=1, settings={"diskReserveSize": reserve})
+        cluster = Cluster(nodes=1, groups=1,
+                          settings={"diskReserveSize": reserve, "metadataPortOffset": 0})
         with SmallDisk(os.path.join(cluster.directory, "small"), "400m") as disk:
             cluster.settings["storePathRootDir"] = os.path.join(disk.place, "node")
             with cluster:
