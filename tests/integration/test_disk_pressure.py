@@ -26,7 +26,7 @@ def fill(cluster, count):
 
 
 def sized_cluster(capacity):
-    cluster = FaultyCluster(groups=1, settings=FORCED)
+    cluster = FaultyCluster(groups=1, settings={**FORCED, "metadataPortOffset": 0})
     for disk in cluster.disks.values():
         disk.capacity = capacity
     return cluster
