@@ -178,7 +178,8 @@ static enum status load(struct settings *settings, const struct node *node, size
     SET("groups=%s", plan->by_route ? sim_group_name(group) : cluster.group_list);
     SET("namesrvAddr=%s", cluster.server_list);
     SET("storePathRootDir=/data");
-    SET("metadataPortOffset=0");
+    // Separate settings share one directory here, and reports do not follow a slow time scale.
+    SET("metadataPortOffset=%d", plan->by_route || plan->scale > 1 ? 0 : -1);
     SET("defaultTopicQueueNums=%u", plan->queues);
     SET("transactionTimeOut=%u", plan->transaction_timeout_ms);
     SET("transactionCheckInterval=%u", plan->check_interval_ms);

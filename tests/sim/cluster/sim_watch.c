@@ -59,14 +59,18 @@ static const char *who(void)
 
 void __wrap_broker_apply(struct broker *broker, const struct replica_entry *entry, void *proposal)
 {
-    ledger_apply(group_of(broker), who(), entry);
+    if (!broker->group->metadata) {
+        ledger_apply(group_of(broker), who(), entry);
+    }
     __real_broker_apply(broker, entry, proposal);
 }
 
 void __wrap_broker_on_state(struct broker *broker, const struct replica_state *state)
 {
-    ledger_role(group_of(broker), who(), broker->self->id, state,
-                machine_applied_index(broker->machine));
+    if (!broker->group->metadata) {
+        ledger_role(group_of(broker), who(), broker->self->id, state,
+                    machine_applied_index(broker->machine));
+    }
     __real_broker_on_state(broker, state);
 }
 

@@ -77,6 +77,9 @@ void sim_host_wipe(struct sim_host *host)
         store_close(&host->stores[i]);
     }
     host->store_count = 0;
+    host->file_path[0] = '\0';
+    buf_close(&host->file);
+    host->file = (struct buf){0};
 }
 
 bool sim_path_within(const char *name, const char *path)

@@ -6,6 +6,7 @@
 #ifndef TESTS_SIM_OS_SIM_PROCESS_H
 #define TESTS_SIM_OS_SIM_PROCESS_H
 
+#include "common/base/buf.h"
 #include "tests/sim/os/sim_memory.h"
 #include "tests/sim/os/sim_world.h"
 
@@ -61,6 +62,8 @@ struct sim_host {
     struct sim_disk_faults disk_faults;
     struct sim_store stores[SIM_STORES_MAX];
     size_t store_count;
+    char file_path[SIM_PATH_MAX]; /* A host has one plain file; empty: none yet. */
+    struct buf file;
     uint64_t store_number;       /* Of the newest. */
     struct sim_process *process; /* NULL: none runs. */
     uint32_t next_port;

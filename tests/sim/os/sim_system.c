@@ -2,6 +2,7 @@
  * to end. Defined here in place of common/base's and others' own versions. */
 #include "tests/sim/os/sim_thread.h"
 
+#include "broker/host/storage/topology_file.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
@@ -107,20 +108,35 @@ void __wrap_log_write(const struct log *log, enum log_level level, const char *p
              log->name, phrase, words);
 }
 
-/* ---- common/base/file.h: there are no plain files ---- */
+/* ---- common/base/file.h: only a node's topology is kept ---- */
 
 enum status file_read(const char *path, size_t size_max, struct buf *out)
 {
-    (void)path;
-    (void)size_max;
-    (void)out;
-    return STATUS_NOT_FOUND;
+    const struct sim_process *process = sim_process_current();
+    if (process == NULL || strcmp(process->host->file_path, path) != 0) {
+        return STATUS_NOT_FOUND;
+    }
+    ASSERT(process->host->file.size <= size_max);
+    buf_put_slice(out, buf_slice(&process->host->file));
+    return STATUS_OK;
 }
 
 enum status file_replace(const char *path, struct slice content)
 {
-    (void)path;
-    (void)content;
+    if (strstr(path, "/" TOPOLOGY_FILE) == NULL) {
+        return STATUS_OK;
+    }
+    struct sim_host *host = sim_process_current()->host;
+    uint64_t capacity = host->disk_faults.capacity;
+    sim_sleep(host->disk_faults.sync_us); // A crash meanwhile leaves the old file.
+    if (capacity != 0 && sim_host_used(host) + content.size > capacity) {
+        return STATUS_IO;
+    }
+    struct sim_owner *owner = sim_memory_use(NULL);
+    snprintf(host->file_path, sizeof host->file_path, "%s", path);
+    buf_clear(&host->file);
+    buf_put_slice(&host->file, content);
+    sim_memory_use(owner);
     return STATUS_OK;
 }
 
