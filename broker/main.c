@@ -179,7 +179,8 @@ static bool exists(const char *path)
     return access(path, F_OK) == 0;
 }
 
-static bool load(const struct options *options, struct settings *settings, const struct log *log)
+static bool load(const struct options *options, bool starting, struct settings *settings,
+                 const struct log *log)
 {
     const struct settings_sources sources = {
         .path = options->config,
@@ -187,6 +188,7 @@ static bool load(const struct options *options, struct settings *settings, const
         .overrides = options->overrides,
         .override_count = options->override_count,
         .exists = exists,
+        .on_read = starting ? log_format_select : NULL, // The checks already log warnings.
     };
     if (settings_read(settings, &sources, log) != STATUS_OK) {
         return false;
@@ -218,7 +220,7 @@ static void reload(const struct options *options, struct settings *settings, str
                    struct log *log)
 {
     struct settings fresh;
-    if (!load(options, &fresh, log)) {
+    if (!load(options, false, &fresh, log)) {
         log_error(log, "reload failed, the previous settings stay in effect", "");
         return;
     }
@@ -289,7 +291,7 @@ int main(int argc, char **argv)
         return status;
     }
     log_init(&log, stderr, LOG_INFO, "raftmq-broker");
-    if (!load(&options, &settings, &log)) {
+    if (!load(&options, options.action == ACTION_RUN, &settings, &log)) {
         return EXIT_FAILURE;
     }
     if (options.action != ACTION_RUN) {
@@ -298,7 +300,6 @@ int main(int argc, char **argv)
         return status;
     }
     log.level = settings.log_level;
-    log_format_select(settings.config);
     settings.memory_size = memory_size();
     raise_file_limit();
     size_t group_count = node_expected_groups(&settings);

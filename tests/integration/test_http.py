@@ -200,6 +200,16 @@ class OneNode(unittest.TestCase):
         self.assertEqual((action["level"], action["source"]), ("INFO", "raftmq-broker"))
         self.assertRegex(action["detail"], "^user= from=127.0.0.1 .*status=400 .*quoted")
 
+    def test_warnings_about_the_configuration_are_json(self):
+        """A nameserver has the metadata group's port. The running node's ports end the start."""
+        arguments = ["logFormat=json" if word.startswith("metadataPortOffset=") else word
+                     for word in self.cluster.node_arguments(1)]
+        done = subprocess.run(
+            [*arguments, "--set", f"namesrvAddr=127.0.0.1:{self.cluster.node_ports[1] - 1}"],
+            text=True, capture_output=True, timeout=30, check=False)
+        messages = [json.loads(line)["message"] for line in done.stderr.splitlines()]
+        self.assertIn("this cluster has no record", messages)
+
     def test_bad_settings_stop_the_start(self):
         for setting in ("logFormat=xml", "httpListenAddress=a b", "httpAllowedHosts=http://a",
                         f"httpTlsCertPath={__file__}", f"httpPort={self.cluster.node_ports[1]}",

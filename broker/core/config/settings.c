@@ -375,6 +375,9 @@ enum status settings_read(struct settings *settings, const struct settings_sourc
         status =
             config_fall_back(settings->config, "namesrvAddr", sources->environment, "NAMESRV_ADDR");
     }
+    if (status == STATUS_OK && sources->on_read != NULL) {
+        sources->on_read(settings->config);
+    }
     if (status == STATUS_OK) {
         status = tls_keys_load_file(settings->config);
     }

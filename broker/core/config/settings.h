@@ -154,6 +154,8 @@ struct settings_sources {
     const char *const *overrides;
     size_t override_count;
     bool (*exists)(const char *path); /* To look for existing data. */
+    /* Called when all sources are read, before the values are checked against each other. */
+    void (*on_read)(const struct config *config);
 };
 
 /* As settings_load(), from all sources. */
