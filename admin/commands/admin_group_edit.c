@@ -1,7 +1,6 @@
 /* raftmq group create|delete. */
 #include "admin/cluster/group_copies.h"
 #include "admin/format/output.h"
-#include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 
@@ -21,11 +20,7 @@ struct edit {
     enum cli_exit (*apply)(struct edit *edit, const struct broker_data *broker,
                            const struct group_config *existing);
     json_t *rows;
-    /* For `create`, from a look at all broker groups. */
-    bool exists;
-    struct group_config model; /* If it exists: what a further broker group gets. */
-    json_t *needed;            /* The broker groups that hold a topic that it consumes, as keys. */
-    size_t passed_over;
+    struct group_config model; /* For `create`: what a broker group gets that lacks it. */
 };
 
 static const struct column columns[] = {
@@ -49,12 +44,6 @@ static enum cli_exit create_on(struct edit *edit, const struct broker_data *brok
                                const struct group_config *existing)
 {
     const struct edit_options *options = edit->options;
-    if (existing == NULL && edit->exists && options->broker == NULL &&
-        json_object_getn(edit->needed, (const char *)broker->name.data, broker->name.size) ==
-            NULL) {
-        edit->passed_over++;
-        return CLI_OK;
-    }
     struct group_config config = existing != NULL ? *existing : edit->model;
     struct command request;
     struct buf body = {0};
@@ -96,44 +85,11 @@ static enum cli_exit edit_on(struct edit *edit, const struct broker_data *broker
     return code;
 }
 
-/* Add the topics in which the consumer group has offsets there to `topics`, as keys. */
-static void find_topics(struct cli *cli, const struct edit *edit, const struct broker_data *broker,
-                        json_t *topics)
-{
-    struct command request;
-    struct cli_reply reply = {0};
-    struct body body = {0};
-    struct consume_stats stats;
-    command_init_request(&request, REQUEST_GET_CONSUME_STATS, 1);
-    command_add(&request, "consumerGroup", edit->name);
-    if (ask_leader(cli, broker, &request, &reply) == CLI_OK &&
-        consume_stats_decode(reply.command.body, &body, &stats) == STATUS_OK) {
-        for (size_t i = 0; i < stats.count; i++) {
-            struct slice topic = stats.entries[i].queue.topic;
-            json_object_setn_new(topics, (const char *)topic.data, topic.size, json_true());
-        }
-    }
-    body_close(&body);
-    cli_reply_close(&reply);
-}
-
-static void find_holders(struct cli *cli, struct edit *edit, const char *topic)
-{
-    struct route route;
-    bool known = route_find(cli, topic, &route) == CLI_OK;
-    for (size_t i = 0; known && i < route.route.broker_count; i++) {
-        struct slice name = route.route.brokers[i].name;
-        json_object_setn_new(edit->needed, (const char *)name.data, name.size, json_true());
-    }
-    route_close(&route);
-}
-
 /* A broker group that does not respond is reported when its turn to be changed comes. The model
  * borrows from *kept. */
 static void survey(struct edit *edit, const struct brokers *brokers, struct body *kept)
 {
     struct cli quiet = *edit->cli;
-    json_t *topics = json_object();
     quiet.err = NULL;
     edit->model = group_config_default(edit->name);
     for (size_t i = 0; i < brokers->info.broker_count; i++) {
@@ -141,10 +97,6 @@ static void survey(struct edit *edit, const struct brokers *brokers, struct body
         struct group_table table;
         (void)group_table_read(&quiet, &brokers->info.brokers[i], edit->name, &body, &table);
         const struct group_config *found = group_table_find(&table, edit->name);
-        edit->exists |= found != NULL;
-        if (found != NULL && edit->options->broker == NULL) {
-            find_topics(&quiet, edit, &brokers->info.brokers[i], topics);
-        }
         if (found != NULL && group_config_is_default(&edit->model)) {
             edit->model = *found;
             body_close(kept);
@@ -153,13 +105,6 @@ static void survey(struct edit *edit, const struct brokers *brokers, struct body
             body_close(&body);
         }
     }
-    const char *topic;
-    json_t *value;
-    json_object_foreach(topics, topic, value)
-    {
-        find_holders(&quiet, edit, topic);
-    }
-    json_decref(topics);
 }
 
 static enum cli_exit edit_everywhere(struct edit *edit)
@@ -172,7 +117,6 @@ static enum cli_exit edit_everywhere(struct edit *edit)
     }
     struct body model = {0};
     edit->rows = json_array();
-    edit->needed = json_object();
     enum cli_exit code = brokers_find(cli, &brokers);
     if (code == CLI_OK) {
         code = broker_check(cli, &brokers, edit->options->broker);
@@ -191,13 +135,7 @@ static enum cli_exit edit_everywhere(struct edit *edit)
         code = cli_fail(cli, CLI_NOT_FOUND, "consumer group %.*s does not exist",
                         SLICE_ARGS(edit->name));
     }
-    if (edit->passed_over > 0) {
-        cli_fail(cli, CLI_OK, "%.*s stays on %zu of %zu broker groups; -b puts it on a further one",
-                 SLICE_ARGS(edit->name), brokers.info.broker_count - edit->passed_over,
-                 brokers.info.broker_count);
-    }
     json_decref(edit->rows);
-    json_decref(edit->needed);
     body_close(&model);
     brokers_close(&brokers);
     return code;
@@ -250,9 +188,8 @@ const struct cli_command group_edit_commands[] = {
         .arguments = "GROUP",
         .summary = "Create or update a consumer group",
         .notes =
-            "A new group is created on every broker group. For an existing group, only the given\n"
-            "options change. It is added, with its settings, only to broker groups that hold a\n"
-            "topic that it consumes, or that --broker names.\n",
+            "For an existing group, only the given options change. A broker group that lacks it\n"
+            "gets the settings that it has in the others.\n",
         .flags = create_flags,
         .defaults = &defaults,
         .options_size = sizeof defaults,

@@ -126,20 +126,13 @@ class Secured(Places, unittest.TestCase):
             wait_for("equal settings", lambda code=code: len({
                 self.ask(broker, code, topic="Fifo").body for broker in (A, B, C)}) == 1)
 
-    def test_a_changed_consumer_group_spreads_only_to_its_topics(self):
+    def test_a_consumer_group_spreads_with_its_settings(self):
         cli = self.cluster.cli
         cli("group", "create", "Few", "-b", B, "--orderly")
+        cli("group", "create", "Few", "-b", A, "-r", "6")
+        self.assertEqual(self.settings("Few"), {A: (True, 6), B: (True, 16)})
         cli("group", "create", "Few", "-r", "5")
-        self.assertEqual(self.settings("Few"), {B: (True, 5)})
-        for broker in (B, C):
-            cli("topic", "create", "Two", "-b", broker, "-q", "1")
-        cli("group", "delete", "Few", "-b", C)
-        self.await_route("Two", {B: (1, 1), C: (1, 1)})
-        self.ask(B, UPDATE_OFFSET, consumerGroup="Few", topic="Two", queueId=0, commitOffset=0)
-        cli("group", "create", "Few", "-r", "6")
-        self.assertEqual(self.settings("Few"), {B: (True, 6), C: (True, 6)})
-        cli("group", "create", "Few", "-b", A)
-        self.assertEqual(self.settings("Few")[A], (True, 6))
+        self.assertEqual(self.settings("Few"), dict.fromkeys((A, B, C), (True, 5)))
 
     def test_a_topic_is_deleted_in_one_broker_group(self):
         self.cluster.create_topic("Gone")
