@@ -74,7 +74,7 @@ LEVELS = {
                         "transactions", "metadata retention"],
     "broker/host/": ["rules storage links clients", "health", "members", "recovery", "monitor"],
     "broker/grpc/": ["format links", "transport deliveries", "sessions", "methods"],
-    "broker/core/": ["config", "channel", "access", "replication read stats", "metadata txn",
+    "broker/core/": ["config", "channel", "access", "replication read stats", "metadata txn", "cluster",
                      "produce", "consume", "manage"],
     "raft-glue/": ["disk", "log", "state", "wire", "replica", "net"],
     "client/": ["include", "runtime", "message net", "producer consumer pop"],

@@ -1,0 +1,40 @@
+#include "broker/core/cluster/record_keys.h"
+
+enum { AT_NUMBER = 1, AT_INNER = 3 };
+
+struct item_key record_key(enum item_kind kind, int32_t number, struct slice inner)
+{
+    ASSERT(number >= 0 && number <= UINT16_MAX && inner.size > 0 &&
+           inner.size <= ITEM_KEY_MAX - AT_INNER);
+    struct item_key key = {.size = AT_INNER + inner.size, .bytes = {(uint8_t)kind}};
+    be16_put(key.bytes + AT_NUMBER, (uint16_t)number);
+    memcpy(key.bytes + AT_INNER, inner.data, inner.size);
+    return key;
+}
+
+bool record_key_parse(struct slice key, enum item_kind kind, int32_t *number, struct slice *inner)
+{
+    if (key.size <= AT_INNER || key.data[0] != kind) {
+        return false;
+    }
+    *number = be16_get(key.data + AT_NUMBER);
+    *inner = slice_from(key, AT_INNER);
+    return true;
+}
+
+struct item *record_mirror(const struct machine *machine, int32_t number, struct slice inner)
+{
+    struct item_key key = record_key(ITEM_MIRROR, number, inner);
+    return machine_item_find(machine, item_key_slice(&key));
+}
+
+struct slice record_known_key(void)
+{
+    static const uint8_t key[] = {ITEM_PUBLISHED};
+    return slice_of(key, sizeof key);
+}
+
+bool record_knows_group(const struct machine *machine, int32_t number)
+{
+    return record_mirror(machine, number, record_known_key()) != NULL;
+}
