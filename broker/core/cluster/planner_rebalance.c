@@ -1,0 +1,140 @@
+/* A rebalance: first the replica counts, then the racks, then the load. */
+#include "broker/core/cluster/placement.h"
+#include "broker/core/cluster/planner_internal.h"
+
+static bool is_movable(const struct planning *planning, const struct topology_group *group)
+{
+    return group->number != METADATA_NUMBER && group->state == GROUP_ACTIVE &&
+           sightings_group_up(planning->sightings, group) != NULL;
+}
+
+/* The replica that the group misses least: one that is down, shares a rack, or is on a busy node.
+ */
+static unsigned most_expendable(const struct planning *planning, const struct topology_group *group)
+{
+    const struct topology *projected = planning->projected;
+    unsigned best = 0;
+    unsigned best_score = 0;
+    NODE_SET_FOREACH(id, &group->replicas)
+    {
+        bool down = !node_set_has(&planning->sightings->up, id);
+        bool shares = placement_keeps_racks(projected, &group->replicas, id, 0);
+        unsigned score =
+            (2 * (unsigned)down + shares) * TOPOLOGY_GROUPS_MAX + placement_load(projected, id);
+        if (score >= best_score) {
+            best = id;
+            best_score = score;
+        }
+    }
+    return best;
+}
+
+static bool set_count(struct planning *planning, struct topology_group *group, unsigned wanted)
+{
+    bool room = true;
+    while (room && node_set_count(&group->replicas) > wanted) {
+        room = plan_move(planning, group, most_expendable(planning, group), 0);
+    }
+    while (room && node_set_count(&group->replicas) < wanted) {
+        unsigned to =
+            placement_choose(planning->projected, &planning->sightings->up, &group->replicas);
+        if (to == 0) {
+            plan_note(planning, NOTE_BLOCKER, "Too few nodes are up to give %s %u replicas.",
+                      group->name.text, wanted);
+        }
+        room = to != 0 && plan_move(planning, group, 0, to);
+    }
+    return room;
+}
+
+static bool spread_over_racks(struct planning *planning, struct topology_group *group)
+{
+    const struct topology *projected = planning->projected;
+    for (;;) {
+        unsigned from = most_expendable(planning, group);
+        unsigned to = placement_choose(projected, &planning->sightings->up, &group->replicas);
+        struct node_set after = placement_after(group->replicas, from, to);
+        if (to == 0 ||
+            placement_racks(projected, &after) <= placement_racks(projected, &group->replicas)) {
+            return true;
+        }
+        if (!plan_move(planning, group, from, to)) {
+            return false;
+        }
+    }
+}
+
+struct shift {
+    struct topology_group *group;
+    unsigned from;
+    unsigned to;
+    unsigned gain;
+};
+
+/* Prefers the widest gap in load, and then a replica that does not lead. */
+static void consider(const struct planning *planning, struct topology_group *group,
+                     const unsigned *load, struct shift *best)
+{
+    NODE_SET_FOREACH(from, &group->replicas)
+    {
+        NODE_SET_FOREACH(to, &planning->sightings->up)
+        {
+            if (load[from] < load[to] + 2) {
+                continue;
+            }
+            unsigned gain = 2 * (load[from] - load[to]) + (from != group->leader);
+            if (gain > best->gain && planning->projected->nodes[to].state == NODE_ACTIVE &&
+                !node_set_has(&group->replicas, to) &&
+                placement_keeps_racks(planning->projected, &group->replicas, from, to)) {
+                *best = (struct shift){group, from, to, gain};
+            }
+        }
+    }
+}
+
+static void even_out(struct planning *planning)
+{
+    struct topology *projected = planning->projected;
+    unsigned load[NODE_ID_MAX + 1] = {0};
+    bool movable[TOPOLOGY_GROUPS_MAX];
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        load[id] = placement_load(projected, id);
+    }
+    size_t count = projected->group_count;
+    for (size_t i = 0; i < count; i++) {
+        movable[i] = is_movable(planning, &projected->groups[i]);
+    }
+    for (;;) {
+        struct shift best = {0};
+        for (size_t i = 0; i < count; i++) {
+            if (movable[i]) {
+                consider(planning, &projected->groups[i], load, &best);
+            }
+        }
+        if (best.group == NULL || !plan_move(planning, best.group, best.from, best.to)) {
+            return;
+        }
+        load[best.from]--;
+        load[best.to]++;
+    }
+}
+
+void plan_rebalance(struct planning *planning)
+{
+    struct topology *projected = planning->projected;
+    unsigned wanted = planning->change->replicas;
+    bool room = true;
+    for (size_t i = 0; room && i < projected->group_count; i++) {
+        struct topology_group *group = &projected->groups[i];
+        if (is_movable(planning, group)) {
+            room = (wanted == 0 || set_count(planning, group, wanted)) &&
+                   spread_over_racks(planning, group);
+        } else if (group->number != METADATA_NUMBER && group->state == GROUP_ACTIVE) {
+            plan_note(planning, NOTE_STEP, "%s stays where it is, because it has no leader.",
+                      group->name.text);
+        }
+    }
+    if (room) {
+        even_out(planning);
+    }
+}
