@@ -1,0 +1,31 @@
+/* Shared by the files of the driver. */
+#ifndef BROKER_CORE_CLUSTER_DRIVER_INTERNAL_H
+#define BROKER_CORE_CLUSTER_DRIVER_INTERNAL_H
+
+#include "broker/core/cluster/driver.h"
+
+struct driving {
+    struct topology *topology;
+    struct sightings *sightings;
+    struct waits *waits;
+    uint64_t clock_ms;
+    uint64_t revision; /* The one that a change will have. */
+    bool changed;
+};
+
+/* Notes what an operation waits for; the first reason stands. */
+void driver_wait(struct driving *driving, uint32_t operation, const char *format, ...)
+    PRINTF_LIKE(3, 4);
+
+/* driver_adopt.c */
+void driver_adopt(struct driving *driving);
+/* Gives the metadata group a move if it needs one. */
+void driver_place_metadata(struct driving *driving);
+
+/* driver_moves.c */
+void driver_advance_moves(struct driving *driving);
+/* The group's move that has begun; NULL if there is none. */
+const struct topology_move *driver_active_move(const struct topology *topology, int32_t group);
+struct node_set report_members(const struct group_report *report);
+
+#endif
