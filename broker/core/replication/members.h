@@ -5,6 +5,7 @@
 #include "broker/core/replication/clock_vote.h"
 #include "common/base/status.h"
 #include "common/remoting/message.h"
+#include "common/remoting/topology.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,6 +20,13 @@ enum member_action {
 struct follower {
     uint64_t id;
     bool ready; /* For readers. */
+};
+
+struct member_sets {
+    bool changing; /* The sets below are not committed yet. */
+    struct node_set voters;
+    struct node_set standbys;
+    struct node_set well; /* Connected and nearly caught up. */
 };
 
 struct member_ports {
@@ -57,6 +65,8 @@ struct member_ports {
     bool (*accept_loss)(void *context);
     /* Add the other voters to `out`, which is zeroed. */
     void (*clocks)(void *context, struct peer_clocks *out);
+    /* Fill `out`, which is zeroed. Of the leader. */
+    void (*view)(void *context, struct member_sets *out);
 };
 
 #endif

@@ -318,9 +318,25 @@ static void clocks(void *context, struct peer_clocks *out)
     }
 }
 
+static void describe(void *context, struct member_sets *out)
+{
+    const struct group_host *host = context;
+    struct replica_view view;
+    replica_host_view(host->replica, &view);
+    out->changing = view.change_pending;
+    for (size_t i = 0; i < view.member_count; i++) {
+        const struct replica_member_view *member = &view.members[i];
+        if (member->role != REPLICA_MEMBER_STRANGER && member->id <= NODE_ID_MAX) {
+            node_set_put(member->role == REPLICA_MEMBER_VOTER ? &out->voters : &out->standbys,
+                         member->id, true);
+            node_set_put(&out->well, member->id, is_well(host, &view, member));
+        }
+    }
+}
+
 struct member_ports group_member_ports(struct group_host *host)
 {
     return (struct member_ports){host,         change,      ready,   preferred, followers,
                                  hears_leader, client_host, belongs, recover,   drain,
-                                 spare,        accept_loss, clocks};
+                                 spare,        accept_loss, clocks,  describe};
 }
