@@ -1,0 +1,197 @@
+#include "broker/core/cluster/controller_internal.h"
+#include "broker/core/cluster/processors.h"
+#include "broker/core/replication/record_link.h"
+#include "broker/core/replication/relay.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/names.h"
+#include "common/remoting/response_status.h"
+
+#include <stdlib.h>
+
+enum { PASSED_ON_MAX = 64, PASSED_FIELD_MAX = 64 * 1024 };
+
+/* --- In the metadata group ---------------------------------------------------------------- */
+
+static enum status serve(struct broker *broker, struct request *request)
+{
+    struct controller *controller = broker->controller;
+    if (!broker_leads(broker) && request->channel->via == NULL) {
+        return relay_request(broker->relay, request, RELAY_REQUEST);
+    }
+    enum status status = controller_refresh(controller);
+    if (status == STATUS_OK && request->command->code == REQUEST_RAFTMQ_NODE_REPORT) {
+        return controller_node_report(controller, request);
+    }
+    if (status != STATUS_OK || controller->topology == NULL) {
+        return status == STATUS_OK ? STATUS_NO_LEADER : status;
+    }
+    switch (request->command->code) {
+    case REQUEST_RAFTMQ_CLUSTER_STATUS:
+        return controller_status(controller, request);
+    case REQUEST_RAFTMQ_CLUSTER_CHANGE:
+        return controller_change(controller, request);
+    case REQUEST_RAFTMQ_CLUSTER_SPREAD:
+        return controller_spread(controller, request);
+    case REQUEST_RAFTMQ_GROUP_SYNC:
+        return controller_group_sync(controller, request);
+    case REQUEST_RAFTMQ_TOPIC_HOLDERS:
+        return controller_topic_holders(controller, request);
+    default:
+        UNREACHABLE();
+    }
+}
+
+/* --- In a broker group -------------------------------------------------------------------- */
+
+struct passed {
+    struct broker *broker;
+    struct reply_to to;
+};
+
+static void on_response(void *context, const struct command *response)
+{
+    struct passed *passed = context;
+    struct broker *broker = passed->broker;
+    struct command reply;
+    broker->record_requests--;
+    if (response == NULL) {
+        broker_reply_status(broker, &passed->to, STATUS_NO_LEADER,
+                            "the metadata group has no leader; see docs/recovery.md");
+    } else {
+        reply_init(&reply, &passed->to, 0);
+        reply.body = response->body;
+        if (response->code != 0) {
+            response_set_status(&reply, response_status(response), response->remark);
+        }
+        broker_reply(broker, &passed->to, &reply);
+    }
+    free(passed);
+}
+
+/* The item as this group has it, or its deletion. */
+static enum status put_spread_item(const struct broker *broker, struct request *request,
+                                   struct buf *out)
+{
+    struct slice kind = {0};
+    struct slice name = {0};
+    bool deletes = false;
+    command_find(request->command, "kind", &kind);
+    command_find(request->command, "name", &name);
+    bool topic = slice_equals_text(kind, "topic");
+    if (command_bool(request->command, "delete", &deletes) != STATUS_OK ||
+        !(topic ? topic_name_valid(name) && topic_has_item(name)
+                : slice_equals_text(kind, "group") && group_name_valid(name))) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "kind must be topic or group, and name that of an ordinary one");
+    }
+    struct item_key key = item_key(topic ? ITEM_TOPIC : ITEM_CONSUMER_GROUP, name);
+    const struct item *item = machine_item_find(broker->machine, item_key_slice(&key));
+    if (!deletes && (item == NULL || !item->present)) {
+        return topic ? STATUS_TOPIC_UNKNOWN : STATUS_GROUP_UNKNOWN;
+    }
+    struct buf value = {0};
+    if (!deletes) {
+        machine_item_value(broker->machine, item, &value);
+    }
+    // The operator's word is of now, however old the item is.
+    sync_put_item(out, broker_now_ms(broker), item_key_slice(&key), buf_slice(&value));
+    buf_close(&value);
+    return STATUS_OK;
+}
+
+/* Only these go on: the rest is the client's signature, or would speak for a node. */
+static bool copy_fields(const struct command *from, struct command *to)
+{
+    static const char *const names[] = {
+        "action",  "group",      "node",     "to",   "nodes", "replicas", "operation",
+        "graceMs", "clientAddr", "raftAddr", "rack", "force", "confirm",  "dryRun"};
+    size_t size = 0;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        struct slice value;
+        if (command_find(from, names[i], &value)) {
+            command_add(to, names[i], value);
+            size += value.size;
+        }
+    }
+    return size <= PASSED_FIELD_MAX;
+}
+
+static enum status pass_on(struct broker *broker, struct request *request)
+{
+    int32_t code = request->command->code;
+    struct command copy;
+    struct buf body = {0};
+    if (code != REQUEST_RAFTMQ_CLUSTER_STATUS && code != REQUEST_RAFTMQ_CLUSTER_CHANGE &&
+        code != REQUEST_RAFTMQ_CLUSTER_SPREAD) {
+        return request_fail(request, STATUS_NOT_SUPPORTED,
+                            "only the metadata group serves this request");
+    }
+    if (broker->topology == NULL) {
+        return request_fail(request, STATUS_NOT_FOUND,
+                            "this node has no cluster record; see docs/scaling.md");
+    }
+    if (broker->record_requests == PASSED_ON_MAX) {
+        return STATUS_OVERLOADED;
+    }
+    command_init_request(&copy, code, 0);
+    enum status status = copy_fields(request->command, &copy) ? STATUS_OK : STATUS_INVALID_ARGUMENT;
+    if (status == STATUS_OK && code == REQUEST_RAFTMQ_CLUSTER_SPREAD) {
+        status = put_spread_item(broker, request, &body);
+    }
+    if (status == STATUS_OK) {
+        struct passed *passed = mem_alloc(sizeof *passed);
+        *passed = (struct passed){broker, request->to};
+        copy.body = buf_slice(&body);
+        broker->record_requests++;
+        record_ask(broker, &copy, on_response, passed);
+    }
+    buf_close(&body);
+    return status == STATUS_OK ? STATUS_PENDING : status;
+}
+
+enum status process_record(struct broker *broker, struct request *request)
+{
+    return broker->group->metadata ? serve(broker, request) : pass_on(broker, request);
+}
+
+/* --- What a group serves ------------------------------------------------------------------ */
+
+static bool metadata_serves(int32_t code)
+{
+    switch (code) {
+    case REQUEST_GET_BROKER_CONFIG:
+    case REQUEST_RAFTMQ_STATUS:
+    case REQUEST_RAFTMQ_TRANSFER:
+    case REQUEST_RAFTMQ_MEMBER:
+    case REQUEST_RAFTMQ_DRAIN:
+    case REQUEST_RAFTMQ_RECOVER:
+    case REQUEST_RAFTMQ_DIAGNOSE:
+    case REQUEST_RAFTMQ_AUTHORIZE:
+    case REQUEST_RAFTMQ_FORWARD_HELLO:
+    case REQUEST_RAFTMQ_CHANNEL_CLOSED:
+    case REQUEST_RAFTMQ_PROPOSE:
+    case REQUEST_RAFTMQ_SPARE:
+    case REQUEST_RAFTMQ_GATEWAY_HELLO:
+        return true;
+    default:
+        return code >= REQUEST_RAFTMQ_TOPOLOGY && code <= REQUEST_RAFTMQ_TOPIC_HOLDERS;
+    }
+}
+
+enum status record_admits(const struct broker *broker, struct request *request)
+{
+    int32_t code = request->command->code;
+    if (broker->group->metadata && !metadata_serves(code)) {
+        return request_fail(request, STATUS_NOT_SUPPORTED,
+                            "this port is the metadata group's, which serves no clients");
+    }
+    bool sends = code == REQUEST_SEND_MESSAGE || code == REQUEST_SEND_MESSAGE_V2 ||
+                 code == REQUEST_SEND_BATCH_MESSAGE;
+    if (sends && broker->group_state >= GROUP_DRAINING) {
+        return request_fail(request, STATUS_NO_PERMISSION,
+                            "%s is being retired and takes no more messages",
+                            broker->group->name.text);
+    }
+    return STATUS_OK;
+}
