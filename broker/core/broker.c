@@ -2,6 +2,8 @@
 
 #include "broker/core/access/access.h"
 #include "broker/core/channel/consumer_notices.h"
+#include "broker/core/cluster/controller.h"
+#include "broker/core/cluster/record_sync.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/dispatch.h"
 #include "broker/core/manage/process_client.h"
@@ -9,6 +11,7 @@
 #include "broker/core/metadata/remains_requests.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/system_topics.h"
+#include "broker/core/replication/record_link.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/stats/meters.h"
 #include "broker/core/txn/twin_holders.h"
@@ -60,6 +63,9 @@ void broker_init(struct broker *broker, const struct settings *settings,
     checker_init(&broker->checker, broker);
     claimer_init(&broker->claimer);
     broker->twin_holders = twin_holders_new(broker);
+    broker->record_sync = record_sync_new(broker);
+    broker->controller = controller_new(broker);
+    broker->group_state = GROUP_ACTIVE;
     commit_searches_init(&broker->commit_searches);
     settle_waits_init(&broker->settle_waits);
     route_waits_init(&broker->route_waits);
@@ -92,6 +98,10 @@ void broker_close(struct broker *broker)
     remains_requests_free(broker);
     twin_holders_free(broker->twin_holders);
     broker->twin_holders = NULL;
+    record_sync_free(broker->record_sync);
+    broker->record_sync = NULL;
+    controller_free(broker->controller);
+    broker->controller = NULL;
     channels_close(&broker->channels);
     stale_offsets_close(&broker->stale_offsets);
     rates_close(&broker->rates);
@@ -213,24 +223,17 @@ bool broker_awaits_leader(const struct broker *broker, uint64_t connection)
 
 /* --- From the replica --------------------------------------------------------------------- */
 
-static uint64_t stored_count(const struct broker *broker)
-{
-    struct machine_counters counters;
-    machine_counters(broker->machine, &counters);
-    return counters.messages + counters.halves + counters.delayed;
-}
-
 void broker_apply(struct broker *broker, const struct replica_entry *entry, void *proposal)
 {
     struct batch *batch = proposal;
-    uint64_t stored = stored_count(broker);
+    uint64_t stored = record_stored_count(broker);
     broker->applying = batch;
     machine_apply(broker->machine, entry->index, entry->position, entry->payload);
     count_grown(broker);
     timekeeper_on_applied(broker);
     broker->applying = NULL;
     if (batch != NULL) {
-        traffic_note_puts(&broker->traffic, stored_count(broker) - stored, batch->opened_ms,
+        traffic_note_puts(&broker->traffic, record_stored_count(broker) - stored, batch->opened_ms,
                           clock_monotonic_ms(broker->ports->clock));
         proposer_applied(&broker->proposer, batch);
     }
@@ -338,6 +341,7 @@ void broker_turn_end(struct broker *broker)
     route_waits_turn(broker);
     remains_requests_turn(broker);
     consumer_notices_turn(broker);
+    record_sync_turn(broker->record_sync);
     relay_turn(broker->relay);
     proposer_turn(&broker->proposer);
 }
@@ -379,6 +383,8 @@ void broker_tick(struct broker *broker)
     rates_tick(&broker->rates, now);
     checker_tick(&broker->checker);
     twin_holders_tick(broker->twin_holders);
+    record_sync_tick(broker->record_sync);
+    controller_tick(broker->controller);
     commit_searches_tick(broker);
     scheduler_tick(&broker->scheduler);
     queue_drains_tick(broker);

@@ -5,6 +5,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
 #include "broker/core/channel/request_bounds.h"
+#include "broker/core/cluster/processors.h"
 #include "broker/core/config/permission.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/manage/processors.h"
@@ -134,6 +135,12 @@ static const struct processor processors[] = {
     {REQUEST_RAFTMQ_TXN_CLAIM, PLACE_LEADER, ACL_ALL, ON_NODE, process_txn_claim},
     {REQUEST_RAFTMQ_TXN_CLOCK, PLACE_LEADER, ACL_ALL, ON_NODE, process_txn_clock},
     {REQUEST_RAFTMQ_TOPOLOGY, PLACE_HERE, ACL_GET, ON_CLUSTER, process_topology},
+    {REQUEST_RAFTMQ_CLUSTER_STATUS, PLACE_HERE, ACL_GET, ON_CLUSTER, process_record},
+    {REQUEST_RAFTMQ_CLUSTER_CHANGE, PLACE_HERE, ACL_UPDATE, ON_CLUSTER, process_record},
+    {REQUEST_RAFTMQ_CLUSTER_SPREAD, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_record},
+    {REQUEST_RAFTMQ_NODE_REPORT, PLACE_HERE, ACL_ALL, ON_NODE, process_record},
+    {REQUEST_RAFTMQ_GROUP_SYNC, PLACE_HERE, ACL_ALL, ON_NODE, process_record},
+    {REQUEST_RAFTMQ_TOPIC_HOLDERS, PLACE_HERE, ACL_ALL, ON_NODE, process_record},
     {REQUEST_POP_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_pop},
     {REQUEST_ACK_MESSAGE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_ack},
     {REQUEST_PEEK_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_peek},
@@ -260,7 +267,7 @@ static enum status admit(struct broker *broker, const struct processor *processo
         return STATUS_NO_PLACE;
     }
     return permission_allows(broker->settings, request->command->code)
-               ? STATUS_OK
+               ? record_admits(broker, request)
                : request_fail(request, STATUS_NO_PERMISSION,
                               "brokerPermission=%d does not allow this request",
                               broker->settings->permission);

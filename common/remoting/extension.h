@@ -84,7 +84,8 @@ enum {
      * true, starts it. */
     REQUEST_RAFTMQ_CLUSTER_CHANGE = 7172,
     /* To a broker group; ext kind (topic or group), name, to (broker groups, separated by
-     * semicolons). The record gives them this group's state of that item when they are back. */
+     * semicolons), delete. When they are back, the record gives them the item as this group has it,
+     * or deletes it there. */
     REQUEST_RAFTMQ_CLUSTER_SPREAD = 7173,
     /* Node-only, to any replica of the metadata group, once a second. Ext nodeId, clientAddr and
      * raftAddr (of group 0), rack, problem (why a replica does not start), and recordId and

@@ -4,6 +4,7 @@
 #include "broker/core/metadata/convert.h"
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/core/metadata/route_changes.h"
+#include "common/remoting/names.h"
 
 #include <stdlib.h>
 
@@ -33,6 +34,7 @@ static void add_route(const struct broker *broker, struct topic_tables *tables,
 {
     struct topic_config *config = add(tables, topic);
     config->perm = permission_in_route(broker->settings, config->perm);
+    config->perm &= broker->group_state >= GROUP_CLOSING ? ~PERM_WRITE : ~0;
     config->read_queues = queue_drains_routed(broker, topic);
 }
 

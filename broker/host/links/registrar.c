@@ -3,6 +3,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/topic_tables.h"
+#include "broker/core/replication/record_link.h"
 #include "broker/host/links/name_guard.h"
 #include "common/net/rpc.h"
 #include "common/remoting/body_register.h"
@@ -67,6 +68,8 @@ struct registrar {
     uint64_t rest_ms;   /* Until then, `soon` waits. */
     bool too_large;     /* Said once. */
     int32_t permission; /* The brokerPermission of the last registration. */
+    bool read_only;     /* Then the group was being retired, */
+    bool listed;        /* and the record let it register. */
     struct rpc *rpc;
     struct name_guard guard;
     size_t ask_turn;
@@ -436,6 +439,24 @@ static void follow_permission(struct registrar *registrar)
     }
 }
 
+/* A group that starts or is retired keeps its connections, but stays out of the routes. */
+static void follow_record(struct registrar *registrar)
+{
+    struct broker *broker = registrar->broker;
+    bool listed = record_lists_group(broker);
+    bool read_only = broker->group_state >= GROUP_CLOSING;
+    if (registrar->listed && !listed) {
+        unregister_all(registrar);
+    }
+    broker->route_changes->unlogged += registrar->read_only != read_only;
+    for (size_t i = 0; i < registrar->link_count; i++) {
+        registrar->links[i].told.valid &= listed && registrar->read_only == read_only;
+        registrar->links[i].outdated &= listed;
+    }
+    registrar->listed = listed;
+    registrar->read_only = read_only;
+}
+
 /* Register at all nameservers, or only at those that are disconnected or outdated. */
 static void register_at(struct registrar *registrar, bool everywhere)
 {
@@ -454,6 +475,7 @@ static void register_at(struct registrar *registrar, bool everywhere)
         registrar->was_leader = leads;
     }
     follow_permission(registrar);
+    follow_record(registrar);
     struct registration whole = {0};
     for (size_t i = 0; i < registrar->link_count; i++) {
         struct link *link = &registrar->links[i];
@@ -461,8 +483,8 @@ static void register_at(struct registrar *registrar, bool everywhere)
         struct conn *conn = connect_link(link, now);
         if (conn != NULL && !link->admitted) {
             name_guard_poll(&registrar->guard, i, conn);
-        } else if (conn != NULL && (everywhere || !connected || link->outdated) &&
-                   !send_changes(link)) {
+        } else if (conn != NULL && registrar->listed &&
+                   (everywhere || !connected || link->outdated) && !send_changes(link)) {
             send_whole(link, &whole, now);
         }
     }

@@ -1,0 +1,155 @@
+"""The cluster record, through its requests: what it adopts, spreads and drives."""
+
+import json
+import shutil
+import unittest
+from pathlib import Path
+
+from cluster import METADATA_GROUP, wait_for
+from operations import call, end, send_half
+from secured import SecuredCluster, secret_of
+
+A, B, C, D = "broker-a", "broker-b", "broker-c", "broker-d"
+
+
+class RecordCluster(SecuredCluster):
+    def ask(self, code, **fields):
+        """The first successful response of any replica, as JSON."""
+        def responded():
+            for node in filter(self.running, self.nodes):
+                for group in (METADATA_GROUP, *self.group_names):
+                    try:
+                        with self.open(self.address(node, group)) as connection:
+                            frame = call(connection, code, expect=None, **fields)
+                    except OSError:
+                        continue
+                    if frame.code == 0:
+                        return [json.loads(frame.body)]
+            return None
+
+        return wait_for(code, responded)[0]
+
+    def record(self):
+        return self.ask("RAFTMQ_CLUSTER_STATUS")
+
+    def entry(self, name):
+        return next(group for group in self.record()["topology"]["groups"] if group["name"] == name)
+
+    def wait_current(self):
+        wait_for("all groups current", lambda: all(
+            group["sync"] == "current" for group in self.record()["groups"]))
+
+    def start_change(self, action, **fields):
+        plan = self.ask("RAFTMQ_CLUSTER_CHANGE", action=action, graceMs=0, confirm="true", **fields)
+        assert plan["operation"], plan
+        return plan["operation"]
+
+    def wait_operation(self, number, state="done"):
+        def ended():
+            self.seen = self.record()
+            return any(operation["id"] == number and operation["state"] == state
+                       for operation in self.seen["topology"]["operations"])
+
+        try:
+            wait_for(f"operation {number} {state}", ended, 60)
+        except AssertionError as late:
+            raise AssertionError(self.seen) from late
+
+    def join(self, **settings):
+        node = self.join_node(**settings)
+        wait_for("the new node", lambda: any(
+            seen["id"] == node and seen["up"] for seen in self.record()["nodes"]))
+        return node
+
+    def has_user(self, group, user):
+        with self.connect(group) as connection:
+            return bool(call(connection, "AUTH_GET_USER", username=user).body)
+
+    def create_user_at(self, group, user):
+        with self.connect(group) as connection:
+            call(connection, "AUTH_CREATE_USER", username=user,
+                 body={"username": user, "password": secret_of(user), "userType": "Normal"})
+
+    def topics(self, group):
+        with self.connect(group) as connection:
+            return json.loads(call(connection, "GET_ALL_TOPIC_CONFIG").body)["topicConfigTable"]
+
+
+class Operations(unittest.TestCase):
+    def test_a_cluster_grows_and_shrinks(self):
+        with RecordCluster(spare_groups=1) as cluster:
+            cluster.wait_ready()
+            cluster.create_topic("T")
+            cluster.create_user_at(B, "app")
+            cluster.cli("group", "create", "G", "--orderly")
+            wait_for("the user everywhere", lambda: all(cluster.has_user(g, "app") for g in (A, C)))
+            node = cluster.join()
+
+            adding = cluster.start_change("add-group", group=D)
+            cluster.group_names.append(D)
+            wait_for("a route", lambda: cluster.routed_leader(D), 60)
+            self.assertTrue(cluster.has_user(D, "app"))
+            with cluster.connect(D) as connection:
+                group = json.loads(call(connection, "GET_SUBSCRIPTIONGROUP_CONFIG", group="G").body)
+            self.assertTrue(group["consumeMessageOrderly"])
+            cluster.wait_operation(adding)
+            cluster.wait_spread()
+
+            with cluster.connect(A) as connection:
+                half = send_half(connection, "T", "KEY")
+            leaving = cluster.start_change("decommission", node=1)
+            retiring = cluster.start_change("retire-group", group=A)
+            wait_for("the transaction to hold the group back", lambda: any(
+                "undecided" in wait["for"] for wait in cluster.record()["waits"]))
+            leader = cluster.record()["leaderId"]
+            cluster.kill(leader)
+            cluster.start(leader)
+            cluster.wait_operation(leaving)
+            self.assertEqual(cluster.entry(METADATA_GROUP)["replicas"], [2, 3, node])
+            self.assertEqual(cluster.entry(B)["replicas"], [2, 3, node])
+            wait_for("node 1 to delete its replicas", lambda: not any(
+                path.is_dir() for path in Path(cluster.directory, "node-1").iterdir()))
+            cluster.stop(1)
+
+            self.assertEqual(cluster.entry(A)["state"], "draining")
+            with cluster.connect(A) as connection:
+                end(connection, half, commit=False)
+            cluster.wait_operation(retiring)
+            self.assertIsNone(cluster.routed_leader(A))
+
+
+class Drift(unittest.TestCase):
+    def test_deletions_reach_a_group_that_was_away_and_survive_a_lost_record(self):
+        with RecordCluster(settings={"groups": f"{A};{B};{C}@3"}) as cluster:
+            wait_for("leaders", lambda: all(map(cluster.leader, (A, B, C))))
+            cluster.wait_current()
+            cluster.create_topic("T")
+            cluster.create_user_at(C, "app")
+            wait_for("the user at broker-a", lambda: cluster.has_user(A, "app"))
+            identity = cluster.record()["topology"]["id"]
+
+            cluster.stop(3)
+            with cluster.connect(A) as connection:
+                call(connection, "AUTH_DELETE_USER", username="app")
+            def spread():
+                with cluster.connect(A) as connection:
+                    return call(connection, "RAFTMQ_CLUSTER_SPREAD", expect=None, kind="topic",
+                                name="T", to=C, delete="true").code == 0
+            wait_for("the record to take the deletion", spread)
+            cluster.start(3)
+            wait_for("both deletions", lambda: not cluster.has_user(C, "app")
+                     and "T" not in cluster.topics(C))
+            self.assertIn("T", cluster.topics(B))
+
+            for node in cluster.nodes:
+                cluster.stop(node)
+            for node in cluster.nodes:
+                shutil.rmtree(Path(cluster.directory, f"node-{node}", METADATA_GROUP))
+                cluster.start(node)
+            cluster.wait_current()
+            self.assertEqual(cluster.record()["topology"]["id"], identity)
+            self.assertFalse(any(cluster.has_user(group, "app") for group in (A, B, C)))
+
+
+if __name__ == "__main__":
+    unittest.main()
