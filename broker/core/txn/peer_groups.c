@@ -88,6 +88,30 @@ static void add_configured(struct peer_groups *groups)
     }
 }
 
+static void add_recorded(struct peer_groups *groups, const struct topology *topology)
+{
+    for (size_t i = 1; i < topology->group_count; i++) {
+        const struct topology_group *entry = &topology->groups[i];
+        if (entry->state == GROUP_STARTING ||
+            slice_equals(name_slice(&entry->name), name_slice(&groups->broker->group->name))) {
+            continue;
+        }
+        struct peer_group *group = peer_groups_find(groups, name_slice(&entry->name));
+        group = group != NULL ? group : add(groups, &entry->name);
+        group->kind = PEER_RAFTMQ;
+        group->recorded = group->may_hold = true;
+        group->retired = entry->state == GROUP_RETIRED;
+        group->placed_count = 0;
+        NODE_SET_FOREACH(id, &entry->replicas)
+        {
+            struct host host =
+                topology_address(topology, entry->number, topology->nodes[id].client_host);
+            group->placed[group->placed_count] = host;
+            group->placed_count += host.port != 0;
+        }
+    }
+}
+
 void peer_groups_refresh(struct peer_groups *groups)
 {
     const struct broker *broker = groups->broker;
@@ -96,7 +120,12 @@ void peer_groups_refresh(struct peer_groups *groups)
             peer_groups_close(groups); // Another leader may have been told to forget a group.
         }
         groups->term = broker->state.term;
+        groups->revision = 0;
         add_configured(groups);
+    }
+    if (broker->topology != NULL && broker->topology->revision != groups->revision) {
+        groups->revision = broker->topology->revision;
+        add_recorded(groups, broker->topology);
     }
     MAP_FOREACH(node, machine_peers(broker->machine))
     {
@@ -130,9 +159,13 @@ static void take_addresses(struct peer_group *group, const struct broker_data *d
 
 struct host peer_group_host(const struct peer_group *group)
 {
-    size_t count = group->registered_count + (group->own.port != 0);
+    size_t known = group->registered_count + group->placed_count;
+    size_t count = known + (group->own.port != 0);
     size_t choice = count == 0 ? 0 : group->turn % count;
-    return choice < group->registered_count ? group->registered[choice] : group->own;
+    if (choice < group->registered_count) {
+        return group->registered[choice];
+    }
+    return choice < known ? group->placed[choice - group->registered_count] : group->own;
 }
 
 /* --- The log ------------------------------------------------------------------------------ */
@@ -351,6 +384,9 @@ void peer_groups_tick(struct peer_groups *groups)
         struct peer_group *group = CONTAINER_OF(node, struct peer_group, node);
         const struct stored_peer *stored = machine_peer_find(groups->broker->machine, node->key);
         ASSERT(!group->configured || (group->may_hold && group->kind == PEER_RAFTMQ));
+        if (group->retired) {
+            continue;
+        }
         if (group->kind == PEER_UNKNOWN ||
             (group->kind == PEER_RAFTMQ && (!group->may_hold || is_logged(groups)))) {
             probe(groups, group);

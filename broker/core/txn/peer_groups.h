@@ -20,13 +20,17 @@ struct peer_group {
     struct name name;
     enum peer_kind kind;
     bool configured; /* In the `groups` setting. */
+    bool recorded;   /* In the cluster record, and past its start. */
+    bool retired;    /* By the record: nobody asks it any more. */
     bool may_hold;   /* False while a group of our cluster has not responded to us as a node. */
     uint32_t turn;   /* Selects the replica to ask. */
     /* private from here */
     size_t registered_count;
     struct host registered[MEMBERS_MAX];
-    struct host own;     /* Its replica on this node; port 0: none. */
-    struct host foreign; /* Where a foreign broker responded. */
+    size_t placed_count;
+    struct host placed[MEMBERS_MAX]; /* Its replicas by the record, which lists it longer. */
+    struct host own;                 /* Its replica on this node; port 0: none. */
+    struct host foreign;             /* Where a foreign broker responded. */
     bool probing;
     bool logging;
     uint64_t probe_ms;   /* Monotonic; no probe begins earlier. */
@@ -38,7 +42,8 @@ struct peer_group {
 struct peer_groups {
     struct broker *broker;
     struct map table;
-    uint64_t term; /* In which the table was begun. */
+    uint64_t term;     /* In which the table was begun. */
+    uint64_t revision; /* Of the topology that it has taken. */
 };
 
 enum peer_sighting {
@@ -49,7 +54,8 @@ enum peer_sighting {
 
 void peer_groups_close(struct peer_groups *groups);
 
-/* Adds the groups of the settings and of the log. In a new term at level 3, it begins anew. */
+/* Adds the groups of the settings, the record and the log. In a new term at level 3, it begins
+ * anew. */
 void peer_groups_refresh(struct peer_groups *groups);
 /* Takes what a nameserver says; copies. False if the table is full or the name is invalid. */
 bool peer_groups_note(struct peer_groups *groups, const struct broker_data *data,

@@ -201,8 +201,8 @@ static void on_found(void *context, const struct command *response)
     {
         const struct peer_group *group = CONTAINER_OF(node, struct peer_group, node);
         // A `groups` setting that names other groups describes the cluster without a nameserver.
-        list.complete |= group->configured;
-        if (group->may_hold && group->kind != PEER_FOREIGN) {
+        list.complete |= group->configured || group->recorded;
+        if (group->may_hold && !group->retired && group->kind != PEER_FOREIGN) {
             found[list.count++] = (struct twin_holder){group->name, peer_group_host(group)};
         }
     }
@@ -246,6 +246,13 @@ enum status twin_holders_forget(struct twin_holders *holders, const struct name 
     if (known == NULL || !known->may_hold) {
         return request_fail(request, STATUS_NOT_FOUND, "%s does not ask that broker group",
                             broker->group->name.text);
+    }
+    if (known->recorded) {
+        return known->retired
+                   ? STATUS_OK
+                   : request_fail(request, STATUS_INVALID_ARGUMENT,
+                                  "%s is in the cluster record; use `raftmq broker-group retire`",
+                                  group->text);
     }
     if (known->configured) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
