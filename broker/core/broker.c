@@ -14,6 +14,7 @@
 #include "broker/core/replication/record_link.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/stats/meters.h"
+#include "broker/core/txn/publication.h"
 #include "broker/core/txn/twin_holders.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -63,6 +64,7 @@ void broker_init(struct broker *broker, const struct settings *settings,
     checker_init(&broker->checker, broker);
     claimer_init(&broker->claimer);
     broker->twin_holders = twin_holders_new(broker);
+    broker->publication = publication_new(broker);
     broker->record_sync = record_sync_new(broker);
     broker->controller = controller_new(broker);
     broker->group_state = GROUP_ACTIVE;
@@ -98,6 +100,8 @@ void broker_close(struct broker *broker)
     remains_requests_free(broker);
     twin_holders_free(broker->twin_holders);
     broker->twin_holders = NULL;
+    publication_free(broker->publication);
+    broker->publication = NULL;
     record_sync_free(broker->record_sync);
     broker->record_sync = NULL;
     controller_free(broker->controller);
@@ -341,6 +345,7 @@ void broker_turn_end(struct broker *broker)
     route_waits_turn(broker);
     remains_requests_turn(broker);
     consumer_notices_turn(broker);
+    publication_turn(broker->publication);
     record_sync_turn(broker->record_sync);
     relay_turn(broker->relay);
     proposer_turn(&broker->proposer);
@@ -384,6 +389,7 @@ void broker_tick(struct broker *broker)
     checker_tick(&broker->checker);
     twin_holders_tick(broker->twin_holders);
     record_sync_tick(broker->record_sync);
+    publication_tick(broker->publication);
     controller_tick(broker->controller);
     commit_searches_tick(broker);
     scheduler_tick(&broker->scheduler);

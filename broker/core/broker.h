@@ -164,10 +164,12 @@ struct broker {
     struct checker checker;
     struct claimer claimer;
     struct twin_holders *twin_holders;
+    struct publication *publication;
     struct record_sync *record_sync;
     struct controller *controller; /* NULL in a broker group. */
     enum group_state group_state;  /* As of the last tick; active without a record. */
     unsigned record_node;          /* The metadata group's replica to ask first. */
+    bool record_reached;           /* It has responded to this leader's last report. */
     size_t record_requests;        /* Of clients, passed on to it. */
     struct commit_searches commit_searches;
     struct settle_waits settle_waits;

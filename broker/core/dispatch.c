@@ -16,6 +16,7 @@
 #include "broker/core/replication/relay.h"
 #include "broker/core/stats/processors.h"
 #include "broker/core/txn/processors.h"
+#include "broker/core/txn/publication.h"
 #include "common/remoting/body.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -141,6 +142,7 @@ static const struct processor processors[] = {
     {REQUEST_RAFTMQ_NODE_REPORT, PLACE_HERE, ACL_ALL, ON_NODE, process_record},
     {REQUEST_RAFTMQ_GROUP_SYNC, PLACE_HERE, ACL_ALL, ON_NODE, process_record},
     {REQUEST_RAFTMQ_TOPIC_HOLDERS, PLACE_HERE, ACL_ALL, ON_NODE, process_record},
+    {REQUEST_RAFTMQ_HOLDER_NOTICE, PLACE_LEADER, ACL_ALL, ON_NODE, process_holder_notice},
     {REQUEST_POP_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_pop},
     {REQUEST_ACK_MESSAGE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_ack},
     {REQUEST_PEEK_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_peek},

@@ -151,5 +151,64 @@ class Drift(unittest.TestCase):
             self.assertFalse(any(cluster.has_user(group, "app") for group in (A, B, C)))
 
 
+class Claims(unittest.TestCase):
+    def create(self, cluster, group, topic):
+        with cluster.connect(group) as connection:
+            call(connection, "UPDATE_AND_CREATE_TOPIC", topic=topic, defaultTopic="TBW102", perm=6,
+                 readQueueNums=1, writeQueueNums=1, topicFilterType="SINGLE_TAG", order=False)
+
+    def store(self, cluster, group, topic):
+        with cluster.connect(group) as connection:
+            return send_half(connection, topic, f"KEY-{topic}")
+
+    def try_store(self, cluster, group, topic):
+        """Each round of notices may pick a replica that is down."""
+        try:
+            return self.store(cluster, group, topic)
+        except AssertionError:
+            return None
+
+    def decide(self, cluster, group, half, **how):
+        with cluster.connect(group) as connection:
+            end(connection, half, expect=None, **how)
+
+    def visible(self, cluster, group, topic):
+        with cluster.connect(group) as connection:
+            return int(call(connection, "GET_MAX_OFFSET", topic=topic, queueId=0).fields["offset"])
+
+    def test_a_claim_waits_only_for_groups_that_hold_its_topic(self):
+        """Nodes 1 to 3 have the metadata group; broker-c is alone on node 4."""
+        groups = f"{A}@1;{B}@2,3;{C}@4"
+        with RecordCluster(nodes=4, settings={"groups": groups}) as cluster:
+            wait_for("leaders", lambda: all(map(cluster.leader, (A, B, C))))
+            cluster.wait_current()
+            for group, topic in ((A, "Own"), (B, "Own"), (A, "Shared"), (C, "Shared")):
+                self.create(cluster, group, topic)
+            self.decide(cluster, C, self.store(cluster, C, "Shared"))
+            cluster.wait_current()
+            cluster.kill(4)
+
+            for topic in ("Shared", "Own"):
+                self.decide(cluster, A, self.store(cluster, A, topic), check=True)
+            wait_for("the unrelated commit", lambda: self.visible(cluster, A, "Own") == 1)
+            self.assertEqual(self.visible(cluster, A, "Shared"), 0)
+            cluster.start(4)
+            wait_for("the twin's end", lambda: cluster.status(1, A)["counters"]["pending"] == 0)
+            self.assertEqual(self.visible(cluster, A, "Shared"), 0)
+
+    def test_a_new_topic_takes_transactions_while_the_metadata_group_is_down(self):
+        groups = f"{A}@1,4,5;{B}@2,4,5;{C}@3,4,5"
+        with RecordCluster(nodes=5, settings={"groups": groups}) as cluster:
+            cluster.wait_current()
+            wait_for("every node's topology", lambda: all(
+                node["revision"] == record["topology"]["revision"]
+                for record in [cluster.record()] for node in record["nodes"]))
+            cluster.kill(1)
+            cluster.kill(2)
+            wait_for("leaders", lambda: all(map(cluster.leader, (A, B, C))))
+            self.create(cluster, A, "New")
+            wait_for("a stored half message", lambda: self.try_store(cluster, A, "New"))
+
+
 if __name__ == "__main__":
     unittest.main()

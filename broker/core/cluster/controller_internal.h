@@ -24,6 +24,7 @@ struct survey {
     uint64_t cursor;
     uint64_t revision; /* Of the topology when it began. A change starts it again. */
     bool all_known;    /* At that time the record had the items of every group. */
+    bool all_told;     /* And every group knew that topology, so its notices reach a new group. */
     struct conflicts conflicts;
     uint32_t pending[TOPOLOGY_GROUPS_MAX];  /* By the group's place in the topology. */
     uint64_t sessions[TOPOLOGY_GROUPS_MAX]; /* Those that were complete when it began; else 0. */

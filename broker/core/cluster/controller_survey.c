@@ -198,19 +198,19 @@ static void begin(struct controller *controller)
 {
     const struct topology *topology = controller->topology;
     struct survey *survey = &controller->survey;
-    *survey =
-        (struct survey){.phase = SURVEY_MIRRORS, .revision = topology->revision, .all_known = true};
+    *survey = (struct survey){.phase = SURVEY_MIRRORS,
+                              .revision = topology->revision,
+                              .all_known = true,
+                              .all_told = true};
     for (size_t i = 1; i < topology->group_count; i++) {
         const struct topology_group *group = &topology->groups[i];
         const struct group_sighting *sighting = sightings_group_up(&controller->sightings, group);
         survey->sessions[i] = sighting != NULL && sighting->complete ? sighting->session : 0;
-        // A group that is down cannot hold up the others, once the record has had its items.
-        bool known = sighting != NULL
-                         ? sighting->complete
-                         : sightings_settled(&controller->sightings) &&
-                               record_knows_group(controller->broker->machine, group->number);
-        survey->all_known &=
-            known || !serves(group) || sightings_group_vanished(&controller->sightings, group);
+        if (serves(group) && !sightings_group_vanished(&controller->sightings, group)) {
+            survey->all_known &= survey->sessions[i] != 0 &&
+                                 record_knows_group(controller->broker->machine, group->number);
+            survey->all_told &= sighting != NULL && sighting->report.revision == topology->revision;
+        }
     }
 }
 
@@ -230,7 +230,7 @@ static void finish(struct controller *controller)
         }
         sighting->pending = survey->pending[i];
         if (group->state == GROUP_STARTING && !sighting->seeding_done && survey->all_known &&
-            survey->sessions[i] != 0) {
+            survey->all_told && survey->sessions[i] != 0) {
             sighting->seeding_done = true;
             sighting->seeded = survey->cursor;
         }

@@ -63,7 +63,8 @@ static void respond(struct controller *controller, struct group_sighting *sighti
     struct command response;
     if (sighting->report.session == sighting->session) {
         put_items(broker->machine, sighting->number, &words, &items);
-        sighting->current = sighting->report.complete && items.size == 0 && !words.more;
+        sighting->current = sighting->report.complete && items.size == 0 && !words.more &&
+                            record_knows_group(broker->machine, sighting->number);
         words.order = driver_order(controller->topology, group, &sighting->report, &words.member);
     }
     sync_put_words(&body, &words, sizeof words);
@@ -254,8 +255,9 @@ enum status controller_group_sync(struct controller *controller, struct request 
     while (exchange->status == STATUS_OK && sync_take_item(&body, &item) == STATUS_OK) {
         adopt(exchange, &item);
     }
-    // Its items are in the log by now, or ahead of this one.
-    if (report.complete && exchange->status == STATUS_OK && exchange->unapplied == 1) {
+    // Claims may skip the group from here on, so all its items must be in the log.
+    if (report.complete && report.guards && exchange->status == STATUS_OK &&
+        exchange->unapplied == 1) {
         mirror(exchange, &(struct operation_item){.stamp = STAMP_WEAK,
                                                   .key = record_known_key(),
                                                   .value = slice_text("1")});

@@ -123,6 +123,12 @@ static void start_group(struct driving *driving, struct topology_group *group, u
                         problem);
         }
     }
+    for (size_t i = 1; sighting != NULL && i < driving->topology->group_count; i++) {
+        const struct topology_group *other = &driving->topology->groups[i];
+        if (group_state_is_listed(other->state) && sightings_group_up(sightings, other) == NULL) {
+            driver_wait(driving, operation, "a leader of %s", other->name.text);
+        }
+    }
     driver_wait(driving, operation,
                 sighting == NULL ? "a leader of %s" : "%s to take the users and consumer groups",
                 group->name.text);

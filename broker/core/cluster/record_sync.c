@@ -325,6 +325,7 @@ static void on_response(void *context, const struct command *response)
     struct record_sync *sync = context;
     struct broker *broker = sync->broker;
     struct slice body = response == NULL ? (struct slice){0} : response->body;
+    broker->record_reached = response != NULL && response->code == 0;
     if (response == NULL || response->code != 0 || !broker_leads(broker) || broker->stopping ||
         !sync_take_words(&body, &sync->response, sizeof sync->response) ||
         !sync_items_valid(body)) {
@@ -362,6 +363,8 @@ static void ask(struct record_sync *sync)
     struct command request;
     report_describe(broker, &report);
     describe_remains(sync, &report);
+    struct item_key published = item_key(ITEM_PUBLISHED, (struct slice){0});
+    report.guards = machine_item_find(broker->machine, item_key_slice(&published)) != NULL;
     report.session = sync->session;
     report.round = ++sync->round;
     report.taken = sync->taken;

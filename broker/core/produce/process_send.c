@@ -12,6 +12,7 @@
 #include "broker/core/produce/retry.h"
 #include "broker/core/produce/send_batch.h"
 #include "broker/core/produce/send_delay.h"
+#include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
 #include "broker/machine/feature.h"
 #include "common/base/decimal.h"
@@ -422,6 +423,7 @@ static enum status append_single(struct broker *broker, struct request *request,
     struct waiter waiter = {.done = on_stored, .to = request->to};
     if (!request->to.oneway) {
         waiter.context = context_new(broker, &send);
+        waiter = send.half ? publication_guard(broker, send.header.topic, waiter) : waiter;
     }
     proposer_add(&broker->proposer, &waiter);
     return STATUS_PENDING;

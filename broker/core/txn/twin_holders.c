@@ -4,9 +4,13 @@
 #include "broker/core/txn/twin_holders.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/replication/record_link.h"
 #include "broker/core/txn/peer_groups.h"
+#include "broker/core/txn/publication.h"
 #include "broker/machine/feature.h"
+#include "common/base/config_syntax.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 
 #include <stdlib.h>
 
@@ -34,6 +38,9 @@ struct finding {
     struct twin_holders *holders;
     twin_holders_cb *done;
     void *context;
+    struct name topic;
+    bool narrowed;    /* The record has named the groups that hold or held the topic: */
+    struct buf named; /* these, each followed by a semicolon. */
 };
 
 struct twin_holders *twin_holders_new(struct broker *broker)
@@ -184,6 +191,38 @@ void twin_holders_tick(struct twin_holders *holders)
 
 /* --- For the claimer ---------------------------------------------------------------------- */
 
+static bool is_named(const struct finding *finding, struct slice group)
+{
+    struct slice name;
+    for (struct slice rest = buf_slice(&finding->named); config_next_item(&rest, ';', &name);) {
+        if (slice_equals(name, group)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool may_hold_topic(const struct finding *finding, const struct peer_group *group)
+{
+    return !finding->narrowed || !group->recorded || is_named(finding, name_slice(&group->name)) ||
+           publication_noted(finding->holders->broker, name_slice(&group->name),
+                             name_slice(&finding->topic));
+}
+
+/* This node's topology may lack a group that was just added. */
+static bool knows_all_named(const struct finding *finding)
+{
+    const struct peer_groups *groups = &finding->holders->groups;
+    struct slice name;
+    bool known = true;
+    for (struct slice rest = buf_slice(&finding->named); config_next_item(&rest, ';', &name);) {
+        const struct peer_group *group = peer_groups_find(groups, name);
+        known &= (group != NULL && group->may_hold) ||
+                 slice_equals(name, name_slice(&groups->broker->group->name));
+    }
+    return known;
+}
+
 static void on_found(void *context, const struct command *response)
 {
     struct finding finding = *(struct finding *)context;
@@ -202,20 +241,43 @@ static void on_found(void *context, const struct command *response)
         const struct peer_group *group = CONTAINER_OF(node, struct peer_group, node);
         // A `groups` setting that names other groups describes the cluster without a nameserver.
         list.complete |= group->configured || group->recorded;
-        if (group->may_hold && !group->retired && group->kind != PEER_FOREIGN) {
+        if (group->may_hold && !group->retired && group->kind != PEER_FOREIGN &&
+            may_hold_topic(&finding, group)) {
             found[list.count++] = (struct twin_holder){group->name, peer_group_host(group)};
         }
     }
+    list.complete &= knows_all_named(&finding);
     finding.done(finding.context, &list);
+    buf_close(&finding.named);
     free(found);
+}
+
+static void on_recorded(void *context, const struct command *response)
+{
+    struct finding *finding = context;
+    finding->narrowed = response != NULL && response->code == RESPONSE_SUCCESS;
+    if (finding->narrowed) {
+        buf_put_slice(&finding->named, response->body);
+    }
+    ask_for_route(finding->holders->broker, &finding->topic, on_found, finding);
 }
 
 void twin_holders_find(struct twin_holders *holders, const struct name *topic,
                        twin_holders_cb *done, void *context)
 {
     struct finding *finding = mem_alloc(sizeof *finding);
-    *finding = (struct finding){holders, done, context};
-    ask_for_route(holders->broker, topic, on_found, finding);
+    struct broker *broker = holders->broker;
+    *finding =
+        (struct finding){.holders = holders, .done = done, .context = context, .topic = *topic};
+    // Of two groups that claim at once, at least one must hear of the other: each publishes first.
+    if (!broker->record_reached || !publication_covers(broker, name_slice(topic))) {
+        on_recorded(finding, NULL);
+        return;
+    }
+    struct command request;
+    command_init_request(&request, REQUEST_RAFTMQ_TOPIC_HOLDERS, 0);
+    command_add(&request, "topic", name_slice(topic));
+    record_ask(broker, &request, on_recorded, finding);
 }
 
 void twin_holders_failed(struct twin_holders *holders, const struct name *group)

@@ -2,7 +2,8 @@
  *
  * They are the groups of the `groups` setting, those in the topic's route, and every raftmq group
  * that this group has seen in its cluster or in such a route and was not told to forget. Brokers
- * that are not raftmq are left out. Leader only; loop thread only. */
+ * that are not raftmq are left out, and so are groups of the cluster record that it knows never to
+ * have held the topic (publication.h). Leader only; loop thread only. */
 #ifndef BROKER_CORE_TXN_TWIN_HOLDERS_H
 #define BROKER_CORE_TXN_TWIN_HOLDERS_H
 

@@ -1,0 +1,283 @@
+#include "broker/core/txn/publication.h"
+
+#include "broker/core/broker.h"
+#include "broker/machine/feature.h"
+#include "broker/machine/items.h"
+#include "common/base/config_syntax.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/names.h"
+
+#include <stdlib.h>
+
+enum {
+    NOTICE_AFTER_MS = 300, /* The record has had its chance. */
+    WAIT_MAX_MS = 2000,    /* Below a producer's usual timeout. */
+    NOTICE_ITEMS_MAX = LIMITS_PICK(256, 32),
+};
+
+struct guarded {
+    struct list link;
+    struct name topic;
+    struct waiter inner;
+    struct operation_result result;
+    uint64_t deadline_ms;
+};
+
+struct publication {
+    struct broker *broker;
+    struct list waiting; /* Oldest first. */
+    size_t waiting_count;
+    uint64_t notice_ms; /* Monotonic: the next round of notices; 0: none is needed. */
+    size_t unanswered;  /* Of the round that is under way, */
+    uint64_t through;   /* which covers the items up to this sequence number. */
+    bool failed;
+    unsigned turn; /* Selects the replicas to ask. */
+};
+
+struct publication *publication_new(struct broker *broker)
+{
+    struct publication *publication = mem_zalloc(sizeof *publication);
+    publication->broker = broker;
+    list_init(&publication->waiting);
+    return publication;
+}
+
+static struct item_key published_key(void)
+{
+    return item_key(ITEM_PUBLISHED, (struct slice){0});
+}
+
+/* 0 in a group that has never reached a record. */
+static uint64_t published_through(const struct machine *machine)
+{
+    struct item_key key = published_key();
+    const struct item *item = machine_item_find(machine, item_key_slice(&key));
+    return item == NULL ? 0 : item->stamp;
+}
+
+bool publication_covers(const struct broker *broker, struct slice topic)
+{
+    uint64_t through = published_through(broker->machine);
+    if (through == 0 || !topic_has_item(topic)) {
+        return true;
+    }
+    struct item_key key = item_key(ITEM_TOPIC, topic);
+    const struct item *item = machine_item_find(broker->machine, item_key_slice(&key));
+    return item != NULL && item->sequence <= through;
+}
+
+/* --- Responses that wait ------------------------------------------------------------------ */
+
+static void release(struct publication *publication, struct guarded *guarded, enum status status)
+{
+    publication->waiting_count -= list_linked(&guarded->link);
+    list_remove(&guarded->link);
+    guarded->result.status = status;
+    guarded->inner.done(publication->broker, &guarded->inner, NULL, &guarded->result);
+    free(guarded);
+}
+
+void publication_free(struct publication *publication)
+{
+    if (publication != NULL) {
+        LIST_FOREACH(at, &publication->waiting)
+        {
+            release(publication, CONTAINER_OF(at, struct guarded, link), STATUS_UNKNOWN_OUTCOME);
+        }
+        free(publication);
+    }
+}
+
+static void on_stored(struct broker *broker, const struct waiter *waiter,
+                      const struct operation *operation, const struct operation_result *result)
+{
+    struct publication *publication = broker->publication;
+    struct guarded *guarded = waiter->context;
+    (void)operation;
+    guarded->result = *result;
+    if (result->status != STATUS_OK ||
+        publication->waiting_count >= broker->settings->inflight_max) {
+        release(publication, guarded,
+                result->status != STATUS_OK ? result->status : STATUS_UNKNOWN_OUTCOME);
+        return;
+    }
+    guarded->deadline_ms = clock_monotonic_ms(broker->ports->clock) + WAIT_MAX_MS;
+    list_append(&publication->waiting, &guarded->link);
+    publication->waiting_count++;
+}
+
+struct waiter publication_guard(struct broker *broker, struct slice topic, struct waiter inner)
+{
+    if (publication_covers(broker, topic)) {
+        return inner;
+    }
+    struct guarded *guarded = mem_zalloc(sizeof *guarded);
+    bool fits = name_set(&guarded->topic, topic);
+    ASSERT(fits);
+    guarded->inner = inner;
+    return (struct waiter){.done = on_stored, .to = inner.to, .context = guarded};
+}
+
+void publication_turn(struct publication *publication)
+{
+    const struct broker *broker = publication->broker;
+    // Topics are published in the order of their changes, so the first one that waits speaks for
+    // all.
+    LIST_FOREACH(at, &publication->waiting)
+    {
+        struct guarded *guarded = CONTAINER_OF(at, struct guarded, link);
+        bool covered = publication_covers(broker, name_slice(&guarded->topic));
+        if (!covered && clock_monotonic_ms(broker->ports->clock) < guarded->deadline_ms) {
+            return;
+        }
+        release(publication, guarded, covered ? STATUS_OK : STATUS_UNKNOWN_OUTCOME);
+    }
+}
+
+/* --- Giving notice ------------------------------------------------------------------------ */
+
+static void count_answer(struct publication *publication, bool noted)
+{
+    struct broker *broker = publication->broker;
+    struct item_key key = published_key();
+    struct buf *entry = NULL;
+    publication->failed |= !noted;
+    if (--publication->unanswered > 0) {
+        return;
+    }
+    publication->turn += publication->failed;
+    if (!publication->failed && !broker->stopping &&
+        proposer_begin(&broker->proposer, 64, &entry) == STATUS_OK) {
+        entry_put_item(entry, &(struct operation_item){ITEM_MERGE, publication->through,
+                                                       item_key_slice(&key), slice_text("1")});
+        proposer_add(&broker->proposer, &(struct waiter){0});
+    }
+}
+
+/* An earlier release does not know the request, and asks every group anyway. */
+static void on_answer(void *context, const struct command *response)
+{
+    count_answer(context, response != NULL &&
+                              (response->code == 0 ||
+                               response->code == status_response_code(STATUS_NOT_SUPPORTED)));
+}
+
+static struct host replica_of(const struct topology *topology, const struct topology_group *group,
+                              unsigned turn)
+{
+    unsigned count = node_set_count(&group->replicas);
+    unsigned id = node_set_next(&group->replicas, 0);
+    for (unsigned skip = count == 0 ? 0 : turn % count; skip > 0; skip--) {
+        id = node_set_next(&group->replicas, id);
+    }
+    return topology_address(topology, group->number, topology->nodes[id].client_host);
+}
+
+static void give_notice(struct publication *publication)
+{
+    const struct broker *broker = publication->broker;
+    const struct topology *topology = broker->topology;
+    const struct item *item;
+    struct buf topics = {0};
+    struct command request;
+    publication->through = published_through(broker->machine);
+    for (size_t i = 0;
+         i < NOTICE_ITEMS_MAX &&
+         (item = machine_item_next(broker->machine, ITEMS_OWN, publication->through)) != NULL;
+         i++) {
+        publication->through = item->sequence;
+        if (item->node.key.data[0] == ITEM_TOPIC) {
+            buf_put_slice(&topics, slice_from(item->node.key, 1));
+            buf_put_u8(&topics, ';');
+        }
+    }
+    publication->unanswered = 1;
+    publication->failed = false;
+    for (size_t i = 1; topics.size > 0 && i < topology->group_count; i++) {
+        const struct topology_group *group = &topology->groups[i];
+        struct host host = replica_of(topology, group, publication->turn);
+        // A group that has never reported does not ask the record, and so asks every group.
+        if (host.port != 0 &&
+            !slice_equals(name_slice(&group->name), name_slice(&broker->group->name))) {
+            command_init_request(&request, REQUEST_RAFTMQ_HOLDER_NOTICE, 0);
+            command_add(&request, "holder", name_slice(&broker->group->name));
+            request.body = buf_slice(&topics);
+            publication->unanswered++;
+            broker->ports->ask_peer(broker->ports->context, host, &request, on_answer, publication);
+        }
+    }
+    buf_close(&topics);
+    count_answer(publication, true);
+}
+
+void publication_tick(struct publication *publication)
+{
+    const struct broker *broker = publication->broker;
+    uint64_t now = clock_monotonic_ms(broker->ports->clock);
+    uint64_t through = published_through(broker->machine);
+    if (!broker_leads(broker) || broker->topology == NULL || through == 0 ||
+        machine_item_next(broker->machine, ITEMS_OWN, through) == NULL) {
+        publication->notice_ms = 0;
+    } else if (publication->notice_ms == 0) {
+        publication->notice_ms = now + NOTICE_AFTER_MS;
+    } else if (now >= publication->notice_ms && publication->unanswered == 0) {
+        publication->notice_ms = now + NOTICE_AFTER_MS;
+        give_notice(publication);
+    }
+}
+
+/* --- Taking notice ------------------------------------------------------------------------ */
+
+static struct item_key holder_key(struct slice group, struct slice topic)
+{
+    struct item_key key = item_key(ITEM_HOLDER, group);
+    ASSERT(key.size + 1 + topic.size <= ITEM_KEY_MAX);
+    key.bytes[key.size++] = ';';
+    memcpy(key.bytes + key.size, topic.data, topic.size);
+    key.size += topic.size;
+    return key;
+}
+
+bool publication_noted(const struct broker *broker, struct slice group, struct slice topic)
+{
+    struct item_key key = holder_key(group, topic);
+    return machine_item_find(broker->machine, item_key_slice(&key)) != NULL;
+}
+
+enum status process_holder_notice(struct broker *broker, struct request *request)
+{
+    struct slice group = {0};
+    struct slice rest = request->command->body;
+    struct slice topic;
+    struct slice unknown[NOTICE_ITEMS_MAX];
+    size_t count = 0;
+    struct buf *entry = NULL;
+    if (!command_find(request->command, "holder", &group) || !broker_name_valid(group)) {
+        return STATUS_FIELD_MISSING;
+    }
+    for (size_t i = 0; config_next_item(&rest, ';', &topic); i++) {
+        if (i == NOTICE_ITEMS_MAX || topic.size > NAME_MAX_SIZE) {
+            return STATUS_MALFORMED;
+        }
+        unknown[count] = topic;
+        count += !publication_noted(broker, group, topic);
+    }
+    if (count == 0 || machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+        return STATUS_OK;
+    }
+    // A full table rejects all later items too, so the last one's result stands for all.
+    for (size_t i = 0; i < count; i++) {
+        struct item_key key = holder_key(group, unknown[i]);
+        enum status status =
+            i > 0 ? STATUS_OK : proposer_begin(&broker->proposer, count * (32 + key.size), &entry);
+        if (status != STATUS_OK) {
+            return status;
+        }
+        entry_put_item(entry, &(struct operation_item){ITEM_SET, STAMP_WEAK, item_key_slice(&key),
+                                                       slice_text("1")});
+        proposer_add(
+            &broker->proposer,
+            &(struct waiter){.done = i + 1 == count ? reply_with_status : NULL, .to = request->to});
+    }
+    return STATUS_PENDING;
+}
