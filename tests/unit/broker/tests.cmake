@@ -47,6 +47,7 @@ raftmq_unit_test(broker/core/replication/relay SOURCES ${HARNESS} LINK raftmq_co
 raftmq_unit_test(broker/core/channel/consumer_notices SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/channel LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/spare SOURCES ${HARNESS} LINK raftmq_core)
+raftmq_unit_test(broker/core/cluster/planner LINK raftmq_core)
 raftmq_unit_test(broker/core/stats/rates LINK raftmq_core)
 raftmq_unit_test(broker/core/manage/tools SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/client_calls SOURCES ${HARNESS} LINK raftmq_core)

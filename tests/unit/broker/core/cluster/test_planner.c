@@ -1,0 +1,202 @@
+#include "broker/core/cluster/placement.h"
+#include "broker/core/cluster/planner.h"
+#include "tests/support/test.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static struct topology *topology;
+static struct sightings sightings;
+static struct plan plan;
+
+static int open_cluster(void **state)
+{
+    (void)state;
+    topology = topology_copy(NULL);
+    topology->id = topology->revision = 1;
+    topology->port_step = 10;
+    topology->metadata_offset = -1;
+    topology_add_group(topology, slice_text(METADATA_GROUP), METADATA_NUMBER)->state = GROUP_ACTIVE;
+    memset(&sightings, 0, sizeof sightings);
+    return 0;
+}
+
+static int close_cluster(void **state)
+{
+    (void)state;
+    sightings_close(&sightings);
+    free(topology);
+    return 0;
+}
+
+/* Nodes `first` to `last` come up. With `racks` above 0 they take racks in turn. */
+static void start_nodes(unsigned first, unsigned last, unsigned racks)
+{
+    for (unsigned id = first; id <= last; id++) {
+        struct topology_node *node = &topology->nodes[id];
+        *node = (struct topology_node){NODE_ACTIVE, {id, 10911, NULL}, {id, 20911, NULL}, ""};
+        if (racks > 0) {
+            snprintf(node->rack, sizeof node->rack, "r%u", id % racks);
+        }
+        sightings.nodes[id].seen_ms = SILENCE_MS;
+    }
+    node_set_put(&topology->groups[0].replicas, 1, true);
+    sightings_advance(&sightings, SILENCE_MS);
+}
+
+static void change(struct change change)
+{
+    plan_change(topology, &sightings, &change, &plan);
+}
+
+static void finish_operations(void)
+{
+    struct topology *done = placement_project(topology);
+    free(topology);
+    topology = done;
+    for (size_t i = 0; i < topology->operation_count; i++) {
+        topology->operations[i].state = OPERATION_DONE;
+    }
+    placement_balance_leaders(topology);
+}
+
+static void add_groups(unsigned count)
+{
+    char name[16];
+    for (unsigned i = 0; i < count; i++) {
+        snprintf(name, sizeof name, "g%zu", topology->group_count);
+        change((struct change){.action = CHANGE_ADD_GROUP, .group = slice_text(name)});
+        assert_int_equal(plan.blockers + plan.warnings, 0);
+        struct topology_group *group = topology_group_named(topology, slice_text(name));
+        group->state = GROUP_ACTIVE;
+        sightings_open_group(&sightings, &group->name, group->number)->seen_ms = SILENCE_MS;
+        finish_operations();
+    }
+}
+
+static unsigned led_by(unsigned node)
+{
+    unsigned count = 0;
+    for (size_t i = 1; i < topology->group_count; i++) {
+        count += topology->groups[i].leader == node;
+    }
+    return count;
+}
+
+static void four_groups_on_four_nodes_have_four_leaders(void **state)
+{
+    (void)state;
+    start_nodes(1, 4, 0);
+    add_groups(4);
+    for (unsigned id = 1; id <= 4; id++) {
+        assert_int_equal(placement_load(topology, id), 3);
+        assert_int_equal(led_by(id), 1);
+    }
+}
+
+static void a_rebalance_spreads_128_groups_over_100_nodes_and_keeps_the_racks(void **state)
+{
+    (void)state;
+    start_nodes(1, 12, 4);
+    add_groups(128);
+    start_nodes(13, 100, 4);
+    change((struct change){.action = CHANGE_REBALANCE});
+    assert_int_equal(plan.blockers + plan.warnings, 0);
+    finish_operations();
+    for (size_t i = 1; i < topology->group_count; i++) {
+        assert_int_equal(node_set_count(&topology->groups[i].replicas), 3);
+        assert_int_equal(placement_racks(topology, &topology->groups[i].replicas), 3);
+    }
+    for (unsigned id = 1; id <= 100; id++) {
+        assert_in_range(placement_load(topology, id), 3, 4);
+        assert_in_range(led_by(id), 1, 2);
+    }
+    change((struct change){.action = CHANGE_REBALANCE});
+    assert_false(plan.changed);
+}
+
+static void a_plan_warns_before_it_lowers_fault_tolerance(void **state)
+{
+    (void)state;
+    start_nodes(1, 3, 3);
+    add_groups(1);
+    struct topology *before = topology_copy(topology);
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 3});
+    assert_int_equal(plan.warnings, 1);
+    assert_int_equal(topology->moves[0].to, 0);
+
+    free(topology);
+    topology = before;
+    start_nodes(4, 4, 3); // On the rack of node 1.
+    change((struct change){.action = CHANGE_MOVE, .group = slice_text("g1"), .node = 1, .to = 4});
+    assert_int_equal(plan.warnings, 0);
+    finish_operations();
+    change((struct change){.action = CHANGE_MOVE, .group = slice_text("g1"), .node = 2, .to = 1});
+    assert_int_equal(plan.warnings, 1);
+}
+
+static void a_repeated_command_follows_the_running_operation(void **state)
+{
+    (void)state;
+    start_nodes(1, 4, 0);
+    add_groups(2);
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 1});
+    uint32_t first = plan.operation;
+    size_t moves = topology->move_count;
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 1});
+    assert_false(plan.changed);
+    assert_int_equal(plan.operation, first);
+    assert_int_equal(topology->move_count, moves);
+}
+
+static void a_group_with_the_only_copy_of_a_topic_is_not_retired(void **state)
+{
+    (void)state;
+    start_nodes(1, 3, 0);
+    add_groups(2);
+    change((struct change){
+        .action = CHANGE_RETIRE_GROUP, .group = slice_text("g1"), .topics = 1, .sole_topics = 1});
+    assert_int_equal(plan.blockers, 1);
+    change((struct change){.action = CHANGE_RETIRE_GROUP, .group = slice_text("g1"), .topics = 1});
+    assert_int_equal(plan.blockers, 0);
+    assert_int_equal(plan.warnings, 1); // Ordering keys move.
+    change((struct change){.action = CHANGE_RETIRE_GROUP, .group = slice_text("g2")});
+    assert_int_equal(plan.blockers, 1); // It is the last one.
+}
+
+static void a_topology_with_operations_survives_its_json(void **state)
+{
+    (void)state;
+    struct buf text = {0};
+    struct buf again = {0};
+    start_nodes(1, 6, 3);
+    add_groups(4);
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 2});
+    topology_encode(topology, &text);
+    struct topology *decoded = topology_copy(NULL);
+    assert_int_equal(topology_decode(buf_slice(&text), decoded), STATUS_OK);
+    assert_int_equal(decoded->move_count, 2);
+    topology_encode(decoded, &again);
+    assert_string_equal(buf_text(&again), buf_text(&text));
+    memcpy((char *)memmem(text.data, text.size, "\"g1\"", 4) + 1, "..",
+           2); // Nodes make a directory of a name.
+    assert_int_equal(topology_decode(buf_slice(&text), decoded), STATUS_MALFORMED);
+    free(decoded);
+    buf_close(&text);
+    buf_close(&again);
+}
+
+#define PLAN_TEST(test) cmocka_unit_test_setup_teardown(test, open_cluster, close_cluster)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        PLAN_TEST(four_groups_on_four_nodes_have_four_leaders),
+        PLAN_TEST(a_rebalance_spreads_128_groups_over_100_nodes_and_keeps_the_racks),
+        PLAN_TEST(a_plan_warns_before_it_lowers_fault_tolerance),
+        PLAN_TEST(a_repeated_command_follows_the_running_operation),
+        PLAN_TEST(a_group_with_the_only_copy_of_a_topic_is_not_retired),
+        PLAN_TEST(a_topology_with_operations_survives_its_json),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
