@@ -35,10 +35,12 @@ static void forget(struct controller *controller)
     struct broker *broker = controller->broker;
     bool proposing = controller->proposing;
     size_t writes = controller->writes;
+    uint64_t epoch = controller->epoch;
     memset(controller, 0, sizeof *controller);
     controller->broker = broker;
     controller->proposing = proposing;
     controller->writes = writes;
+    controller->epoch = epoch + 1;
 }
 
 void controller_free(struct controller *controller)

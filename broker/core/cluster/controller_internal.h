@@ -32,6 +32,7 @@ struct survey {
 
 struct controller {
     struct broker *broker;
+    uint64_t epoch;            /* Rises whenever everything below is forgotten. */
     uint64_t term;             /* Of everything below; 0: it does not lead. */
     struct topology *topology; /* As in the log; NULL: there is none yet. */
     struct topology *draft;    /* Equal to it between calls. */

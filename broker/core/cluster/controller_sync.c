@@ -14,8 +14,8 @@ enum { EXAMINED_MAX = 8 * SYNC_ITEMS_MAX };
 struct exchange {
     struct controller *controller;
     struct reply_to to;
-    uint64_t term;
-    struct group_sighting *sighting; /* Valid in that term; NULL for a spread. */
+    uint64_t epoch;
+    struct group_sighting *sighting; /* Valid in that epoch; NULL for a spread. */
     uint64_t session;
     size_t unapplied;
     enum status status;
@@ -85,10 +85,10 @@ static void release(struct exchange *exchange)
     if (--exchange->unapplied > 0) {
         return;
     }
-    bool same_term = controller->term == exchange->term;
+    bool same_epoch = controller->epoch == exchange->epoch;
     enum status status =
-        same_term && controller->topology != NULL ? exchange->status : STATUS_NOT_LEADER;
-    if (sighting != NULL && same_term) {
+        same_epoch && controller->topology != NULL ? exchange->status : STATUS_NOT_LEADER;
+    if (sighting != NULL && same_epoch) {
         sighting->writing = false;
         sighting->current &= status == STATUS_OK;
     }
@@ -125,7 +125,7 @@ static struct exchange *begin(struct controller *controller, const struct reques
     struct exchange *exchange = mem_alloc(sizeof *exchange);
     *exchange = (struct exchange){controller,
                                   request->to,
-                                  controller->term,
+                                  controller->epoch,
                                   sighting,
                                   sighting == NULL ? 0 : sighting->session,
                                   1,
