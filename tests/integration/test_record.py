@@ -151,6 +151,36 @@ class Drift(unittest.TestCase):
             self.assertFalse(any(cluster.has_user(group, "app") for group in (A, B, C)))
 
 
+class Upgrade(unittest.TestCase):
+    def test_the_record_takes_only_users_on_which_all_groups_agree(self):
+        cluster = RecordCluster(settings={"featureLevelMax": 2}, spare_groups=1)
+        cluster.level = 2
+        with cluster:
+            cluster.wait_ready()
+            for group in (A, B, C):
+                cluster.create_user_at(group, "everywhere")
+            cluster.create_user_at(B, "half_deleted")
+
+            del cluster.settings["featureLevelMax"]
+            cluster.settings["groups"] = f"{A};{B};{C}"
+            for node in cluster.nodes:
+                cluster.stop(node)
+                cluster.start(node)
+            wait_for("the conflict", lambda: cluster.record()["conflicts"] == [
+                {"kind": "user", "name": "half_deleted"}], 60)
+
+            # The way of release 0.2: append the group, and restart the nodes in turn.
+            cluster.settings["groups"] += f";{D}"
+            cluster.group_names.append(D)
+            for node in cluster.nodes:
+                cluster.stop(node)
+                cluster.start(node)
+            wait_for("a route", lambda: cluster.routed_leader(D), 60)
+            self.assertTrue(cluster.has_user(D, "everywhere"))
+            self.assertEqual([cluster.has_user(group, "half_deleted") for group in (A, B, C, D)],
+                             [False, True, False, False])
+
+
 class Claims(unittest.TestCase):
     def create(self, cluster, group, topic):
         with cluster.connect(group) as connection:
