@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #define ENVIRONMENT_PREFIX "RAFTMQ_"
+#define COMMAND_LINE "command line"
 
 enum {
     NAME_SIZE_MAX = 64, /* Of names that a typing error is compared with. */
@@ -459,7 +460,7 @@ enum status config_load_text(struct config *config, const char *origin, struct s
 
 enum status config_set(struct config *config, const char *assignment)
 {
-    static const char origin[] = "command line";
+    static const char origin[] = COMMAND_LINE;
     const char *split = strchr(assignment, '=');
     if (split == NULL) {
         log_error(config->log, "not key=value", "at=\"%s\" given=\"%s\"", origin, assignment);
@@ -572,17 +573,44 @@ bool config_boolean(const struct config *config, const char *name)
     return strcmp(config->values[i].text, "true") == 0;
 }
 
-void config_print(const struct config *config, struct buf *out)
+const struct config_key *config_key_find(const struct config *config, struct slice name)
+{
+    return find(config, name);
+}
+
+const char *config_origin_kind(const char *origin)
+{
+    if (origin == NULL) {
+        return "default";
+    }
+    if (strchr(origin, ':') != NULL) {
+        return "file";
+    }
+    return strcmp(origin, COMMAND_LINE) == 0 ? "option" : "environment";
+}
+
+void config_visit(const struct config *config, config_visitor *visit, void *context)
 {
     pthread_mutex_lock(&reload_lock);
     for (size_t i = 0; i < config->count; i++) {
         if (config->keys[i].type != CONFIG_HIDDEN && config->keys[i].type != CONFIG_SECRET) {
-            buf_printf(out, "%s=", config->keys[i].name);
-            config_escape(slice_text(config->values[i].text), out);
-            buf_put_u8(out, '\n');
+            visit(context, config->keys[i].name, config->values[i].text, config->values[i].origin);
         }
     }
     pthread_mutex_unlock(&reload_lock);
+}
+
+static void print_line(void *out, const char *name, const char *value, const char *origin)
+{
+    (void)origin;
+    buf_printf(out, "%s=", name);
+    config_escape(slice_text(value), out);
+    buf_put_u8(out, '\n');
+}
+
+void config_print(const struct config *config, struct buf *out)
+{
+    config_visit(config, print_line, out);
 }
 
 void config_help(const struct config *config, struct buf *out)

@@ -99,6 +99,17 @@ bool config_boolean(const struct config *config, const char *name);
 /* Append "key=value" lines of all keys in declared order, escaped so that they can be read back. */
 void config_print(const struct config *config, struct buf *out);
 
+/* Call `visit` for each key that config_print() prints. `origin` is NULL for a default. The texts
+ * are valid during the call, which must not use the configuration. */
+typedef void config_visitor(void *context, const char *name, const char *value, const char *origin);
+void config_visit(const struct config *config, config_visitor *visit, void *context);
+
+/* The kind of such an origin: "default", "file", "environment" or "option". */
+const char *config_origin_kind(const char *origin);
+
+/* The declaration of a key; NULL if there is none. */
+const struct config_key *config_key_find(const struct config *config, struct slice name);
+
 /* Append a page for people: each key with its help, bounds and fallback. */
 void config_help(const struct config *config, struct buf *out);
 
