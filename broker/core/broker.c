@@ -10,6 +10,7 @@
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/core/metadata/remains_requests.h"
 #include "broker/core/metadata/route_changes.h"
+#include "broker/core/metadata/setting_changes.h"
 #include "broker/core/metadata/system_topics.h"
 #include "broker/core/replication/record_link.h"
 #include "broker/core/replication/relay.h"
@@ -42,6 +43,7 @@ void broker_init(struct broker *broker, const struct settings *settings,
 {
     *broker = (struct broker){
         .settings = settings,
+        .live = {.node = settings},
         .group = group,
         .self = group_settings_member(group, settings->node_id),
         .hosted_count = 1,
@@ -280,6 +282,7 @@ static void on_result(void *context, uint32_t ordinal, const struct operation *o
     if (operation->type == OPERATION_ACK) {
         pops_on_ack(&broker->pops, operation->ack.topic);
     }
+    setting_changes_on_result(broker, operation);
     if (broker->applying != NULL && broker->traffic.meters != NULL) {
         meters_count_stored(broker->traffic.meters, operation, result);
     }
@@ -375,6 +378,7 @@ static void count_day(struct broker *broker)
 void broker_tick(struct broker *broker)
 {
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
+    setting_changes_follow(broker);
     if (timekeeper_tick(broker) && broker_leads(broker)) {
         queue_locks_extend(broker); // Their holders have had no time to renew them.
     }

@@ -9,6 +9,7 @@
 #include "broker/core/channel/channel.h"
 #include "broker/core/channel/client_calls.h"
 #include "broker/core/channel/consumer_notices.h"
+#include "broker/core/config/live_settings.h"
 #include "broker/core/config/settings.h"
 #include "broker/core/consume/pops.h"
 #include "broker/core/consume/pulls.h"
@@ -135,6 +136,8 @@ struct topic_growth {
 
 struct broker {
     const struct settings *settings;
+    struct live_settings live; /* Replaces `settings` for the keys that change at run time. */
+    bool template_due;         /* autoCreateTopicEnable has changed, and TBW102 may be missing. */
     const struct group_settings *group;
     const struct member_settings *self;
     const struct broker_ports *ports;

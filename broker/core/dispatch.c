@@ -44,7 +44,7 @@ static const struct processor processors[] = {
     {REQUEST_UPDATE_AND_CREATE_TOPIC_LIST, PLACE_LEADER, ACL_CREATE, ON_TOPIC_LIST,
      process_put_topics},
     {REQUEST_GET_ALL_TOPIC_CONFIG, PLACE_HERE, ACL_GET | ACL_LIST, ON_CLUSTER, process_all_topics},
-    {REQUEST_UPDATE_BROKER_CONFIG, PLACE_HERE, ACL_UPDATE, ON_CLUSTER, process_update_config},
+    {REQUEST_UPDATE_BROKER_CONFIG, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_update_config},
     {REQUEST_GET_BROKER_CONFIG, PLACE_HERE, ACL_GET, ON_CLUSTER, process_broker_config},
     {REQUEST_GET_BROKER_RUNTIME_INFO, PLACE_HERE, ACL_GET, ON_CLUSTER, process_runtime_info},
     {REQUEST_SEARCH_OFFSET_BY_TIMESTAMP, PLACE_LEADER, ACL_READ, ON_TOPIC, process_search_offset},
@@ -268,11 +268,11 @@ static enum status admit(struct broker *broker, const struct processor *processo
     if (channel->place == CHANNEL_TURNED_AWAY) {
         return STATUS_NO_PLACE;
     }
-    return permission_allows(broker->settings, request->command->code)
+    return permission_allows(&broker->live, request->command->code)
                ? record_admits(broker, request)
                : request_fail(request, STATUS_NO_PERMISSION,
                               "brokerPermission=%d does not allow this request",
-                              broker->settings->permission);
+                              live_permission(&broker->live));
 }
 
 static enum status admit_and_process(struct broker *broker, const struct processor *processor,

@@ -50,7 +50,9 @@ enum status group_host_started(struct group_host *host)
 
 void group_host_reloaded(struct group_host *host)
 {
-    host->log.level = host->settings->log_level;
+    if (!host->log_level_live) {
+        host->log.level = host->settings->log_level;
+    }
 }
 
 bool group_host_opened(const struct group_host *host)
@@ -204,6 +206,8 @@ void group_on_tick(uv_timer_t *timer)
     group_update_feature_level(host);
     leader_link_update(&host->leader);
     broker_tick(&host->broker);
+    host->log_level_live = live_is_set(&host->broker.live, LIVE_LOG_LEVEL);
+    host->log.level = live_log_level(&host->broker.live);
     group_note_committed(host);
     registrar_tick(host->registrar);
     host->checkpointer.short_of_space = host->pressure.over_ratio || host->broker.disk_full;

@@ -51,6 +51,7 @@ struct group_host {
     struct node_board *board;
     struct node_view *view; /* Held by the loop's thread. */
     struct log log;
+    _Atomic bool log_level_live; /* A run-time setting decides the level, and a reload does not. */
     char directory[GROUP_PATH_SIZE];
     struct group_thread thread;
 

@@ -131,6 +131,11 @@ enum {
 /* In the response to GET_TOPIC_CONFIG: the read queues of the route, with those that drain. */
 #define FIELD_ROUTED_QUEUES "raftmqRoutedQueues"
 
+/* In UPDATE_BROKER_CONFIG: "group" or "cluster", whose values change; the response is then as for
+ * "sources". In GET_BROKER_CONFIG: "node" for the node's own configuration, or "sources" for the
+ * effective values as a JSON array of objects with key, value, source and changeable. */
+#define FIELD_SETTINGS "raftmqSettings"
+
 /* On the console's requests, which come from a node's address: the IP address of the browser. */
 #define FIELD_ON_BEHALF "rmqOnBehalfOf"
 

@@ -3,26 +3,26 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 
-bool permission_allows(const struct settings *settings, int32_t request_code)
+bool permission_allows(const struct live_settings *live, int32_t request_code)
 {
     switch (request_code) {
     case REQUEST_SEND_MESSAGE:
     case REQUEST_SEND_MESSAGE_V2:
     case REQUEST_SEND_BATCH_MESSAGE:
     case REQUEST_CONSUMER_SEND_MSG_BACK:
-        return (settings->permission & PERM_WRITE) != 0;
+        return (live_permission(live) & PERM_WRITE) != 0;
     case REQUEST_PULL_MESSAGE:
     case REQUEST_LITE_PULL_MESSAGE:
     case REQUEST_POP_MESSAGE:
     case REQUEST_PEEK_MESSAGE:
     case REQUEST_NOTIFICATION:
-        return (settings->permission & PERM_READ) != 0;
+        return (live_permission(live) & PERM_READ) != 0;
     default:
         return true;
     }
 }
 
-int32_t permission_in_route(const struct settings *settings, int32_t topic_permission)
+int32_t permission_in_route(const struct live_settings *live, int32_t topic_permission)
 {
-    return topic_permission & (settings->permission | ~(PERM_READ | PERM_WRITE));
+    return topic_permission & (live_permission(live) | ~(PERM_READ | PERM_WRITE));
 }

@@ -282,6 +282,8 @@ static void take_numbers(struct settings *settings, const struct config *config)
     uint64_t reserved_ms = (uint64_t)config_integer(config, "fileReservedTimeMs");
     uint64_t reserved_hours = (uint64_t)config_integer(config, "fileReservedTime");
     settings->retention_ms = reserved_ms != 0 ? reserved_ms : reserved_hours * HOUR_MS;
+    settings->reserved_hours = reserved_hours;
+    settings->disk_ratio = (uint32_t)config_integer(config, "diskSpaceCleanForciblyRatio");
     settings->log_size_max = (uint64_t)config_integer(config, "logSizeMax");
     settings->disk_ratio_forced =
         config_boolean(config, "cleanFileForciblyEnable")
@@ -413,6 +415,8 @@ void settings_reload(struct settings *settings, const struct settings *fresh)
                   "diskSpaceCleanForciblyRatio");
     settings->log_level = fresh->log_level;
     settings->retention_ms = fresh->retention_ms;
+    settings->reserved_hours = fresh->reserved_hours;
+    settings->disk_ratio = fresh->disk_ratio;
     settings->log_size_max = fresh->log_size_max;
     settings->disk_ratio_forced = fresh->disk_ratio_forced;
 }

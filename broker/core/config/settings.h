@@ -1,6 +1,6 @@
 /* What an operator can set, under RocketMQ's broker.conf names where they mean the same.
  * Filled by settings_load() and shared by all groups. Only the atomic fields change afterwards, in
- * settings_reload().
+ * settings_reload(). A broker group reads the keys of live_settings.h through that header.
  */
 #ifndef BROKER_CORE_CONFIG_SETTINGS_H
 #define BROKER_CORE_CONFIG_SETTINGS_H
@@ -129,6 +129,9 @@ struct settings {
     _Atomic uint64_t log_size_max; /* Bytes of messages kept per group; 0: no limit by size. */
     _Atomic uint32_t
         disk_ratio_forced; /* Percent of the disk used at which the oldest go; 0: never. */
+    /* The keys behind those, for when a run-time setting replaces only one of a pair. */
+    _Atomic uint64_t reserved_hours; /* fileReservedTime */
+    _Atomic uint32_t disk_ratio;     /* diskSpaceCleanForciblyRatio */
     uint32_t feature_level_max;
     uint32_t disk_stall_ms;
     int64_t scrub_rate; /* MB/s of each group's log; -1: a pass a day; 0: no scrub. */
@@ -172,7 +175,7 @@ void settings_close(struct settings *settings);
 /* Append a page that tells every key. */
 void settings_help(struct buf *out);
 
-/* Append the effective values as "key=value" lines, for GET_BROKER_CONFIG. */
+/* Append the node's own values as "key=value" lines. */
 void settings_print(const struct settings *settings, struct buf *out);
 
 /* This node's entry of a group. */

@@ -20,14 +20,6 @@ enum status process_housekeeping(struct broker *broker, struct request *request)
                       // second.
 }
 
-enum status process_update_config(struct broker *broker, struct request *request)
-{
-    (void)broker;
-    return request_fail(request, STATUS_NO_PERMISSION,
-                        "settings are read at the start: change broker.conf on this node and "
-                        "restart it");
-}
-
 /* --- Groups in a list ----------------------------------------------------------------------- */
 
 static void propose_groups(struct broker *broker, const struct request *request,

@@ -5,9 +5,10 @@
 
 #include "broker/core/channel/request.h"
 
+/* process_config.c */
+enum status process_update_config(struct broker *broker, struct request *request);
 /* process_tools.c */
 enum status process_housekeeping(struct broker *broker, struct request *request);
-enum status process_update_config(struct broker *broker, struct request *request);
 enum status process_put_groups(struct broker *broker, struct request *request);
 enum status process_clone_offsets(struct broker *broker, struct request *request);
 enum status process_query_queue(struct broker *broker, struct request *request);

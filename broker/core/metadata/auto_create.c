@@ -12,7 +12,7 @@ const struct group_spec *auto_create_group(struct broker *broker, struct slice n
         return &group->config;
     }
     bool system = group_is_system(name);
-    if ((!broker->settings->auto_create_group && !system) || !group_name_valid(name)) {
+    if ((!live_auto_create_group(&broker->live) && !system) || !group_name_valid(name)) {
         return NULL;
     }
     *fallback = group_spec_default(name);
@@ -49,7 +49,7 @@ bool auto_topic_spec(const struct broker *broker, struct slice topic, struct sli
         perm = pattern->perm;
     }
     bool usual = slice_equals_text(default_topic, TOPIC_DEFAULT);
-    bool enabled = usual ? settings->auto_create_topic : pattern != NULL;
+    bool enabled = usual ? live_auto_create_topic(&broker->live) : pattern != NULL;
     if (!enabled || (perm & PERM_INHERIT) == 0) {
         return false;
     }

@@ -56,9 +56,8 @@ void retention_tick(struct retention *retention)
 static uint64_t forced_segments(struct retention *retention, const struct storage_view *storage)
 {
     const struct broker *broker = retention->broker;
-    const struct settings *settings = broker->settings;
     uint64_t used = storage->disk_total - storage->disk_available;
-    uint32_t ratio = settings->disk_ratio_forced; // Read once: a reload may change it.
+    uint32_t ratio = live_disk_ratio_forced(&broker->live); // Read once: a reload may change it.
     uint64_t allowed = storage->disk_total / 100 * ratio;
     bool filling =
         ratio != 0 && storage->disk_total != 0 && used >= allowed && !storage->others_have_space;
@@ -80,7 +79,7 @@ static uint64_t forced_segments(struct retention *retention, const struct storag
 static uint64_t old_until(struct retention *retention, uint64_t first, uint64_t end)
 {
     const struct broker *broker = retention->broker;
-    uint64_t kept_ms = broker->settings->retention_ms;
+    uint64_t kept_ms = live_retention_ms(&broker->live);
     uint64_t passed_ms = log_clock_passed_ms(&broker->log_clock);
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
     uint64_t doubt =
@@ -103,7 +102,7 @@ static uint64_t old_until(struct retention *retention, uint64_t first, uint64_t 
 /* Up to which segment the log is to go for it to be no larger than it may. */
 static uint64_t beyond_size_until(const struct retention *retention, uint64_t first, uint64_t end)
 {
-    uint64_t size_max = retention->broker->settings->log_size_max;
+    uint64_t size_max = live_log_size_max(&retention->broker->live);
     // Relocated copies do not count, or moving a large backlog would push recent messages out.
     uint64_t relocated = machine_relocated_size(retention->broker->machine);
     uint64_t kept = size_max / SEGMENT_SIZE + (relocated + SEGMENT_SIZE / 2) / SEGMENT_SIZE;

@@ -25,6 +25,16 @@ static void propose(struct broker *broker, const char *name, int32_t queue_count
     auto_create_topic(broker, &config);
 }
 
+bool system_topics_propose_template(struct broker *broker)
+{
+    bool missing = !broker->group->metadata && live_auto_create_topic(&broker->live) &&
+                   machine_topic_find(broker->machine, slice_text(TOPIC_DEFAULT)) == NULL;
+    if (missing) {
+        propose(broker, TOPIC_DEFAULT, broker->settings->default_queue_count, READ_WRITE_INHERIT);
+    }
+    return missing;
+}
+
 void system_topics_propose(struct broker *broker)
 {
     char reply_topic[2 * NAME_MAX_SIZE];
@@ -33,9 +43,7 @@ void system_topics_propose(struct broker *broker)
     }
     snprintf(reply_topic, sizeof reply_topic, "%s" TOPIC_REPLY_SUFFIX,
              broker->settings->cluster.text);
-    if (broker->settings->auto_create_topic) {
-        propose(broker, TOPIC_DEFAULT, broker->settings->default_queue_count, READ_WRITE_INHERIT);
-    }
+    system_topics_propose_template(broker);
     propose(broker, TOPIC_SELF_TEST, 1, READ_WRITE);
     propose(broker, TOPIC_BENCHMARK, BENCHMARK_QUEUES, READ_WRITE);
     propose(broker, broker->settings->cluster.text, CLUSTER_TOPIC_QUEUES, READ_WRITE_INHERIT);

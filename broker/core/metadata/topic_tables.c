@@ -1,9 +1,9 @@
 #include "broker/core/metadata/topic_tables.h"
 
-#include "broker/core/config/permission.h"
 #include "broker/core/metadata/convert.h"
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/core/metadata/route_changes.h"
+#include "broker/core/metadata/setting_changes.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -33,7 +33,7 @@ static void add_route(const struct broker *broker, struct topic_tables *tables,
                       const struct topic *topic)
 {
     struct topic_config *config = add(tables, topic);
-    config->perm = permission_in_route(broker->settings, config->perm);
+    config->perm = setting_changes_routed_permission(broker, topic);
     config->perm &= broker->group_state >= GROUP_CLOSING ? ~PERM_WRITE : ~0;
     config->read_queues = queue_drains_routed(broker, topic);
 }

@@ -324,7 +324,7 @@ static int32_t stored_sys_flag(const struct send_header *header)
 static uint64_t first_check_ms(const struct broker *broker, struct slice properties)
 {
     enum { IMMUNITY_MAX_S = 365 * 24 * 3600 };
-    uint64_t wait = broker->settings->transaction_timeout_ms;
+    uint64_t wait = live_transaction_timeout_ms(&broker->live);
     struct slice value;
     int64_t seconds;
     if (properties_find(properties, PROPERTY_CHECK_IMMUNITY, &value) &&

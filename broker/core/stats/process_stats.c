@@ -7,6 +7,7 @@
 #include "common/base/config.h"
 #include "common/remoting/body_list.h"
 #include "common/remoting/body_stats.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/names.h"
 
@@ -390,8 +391,18 @@ enum status process_broker_config(struct broker *broker, struct request *request
 {
     struct buf version = {0};
     const struct data_version data_version = {.state = (int64_t)broker->state.term};
+    struct slice view = slice_text("");
+    (void)command_find(request->command, FIELD_SETTINGS, &view);
+    if (slice_equals_text(view, "sources")) {
+        live_settings_list(&broker->live, &request->body);
+        return STATUS_OK;
+    }
+    if (slice_equals_text(view, "node")) {
+        settings_print(broker->settings, &request->body);
+    } else {
+        live_settings_print(&broker->live, &request->body);
+    }
     data_version_encode(&data_version, &version);
-    settings_print(broker->settings, &request->body);
     buf_printf(&request->body, "brokerName=%s\nbrokerId=%" PRIu64 "\nlistenPort=%u\n",
                broker->group->name.text, broker_leads(broker) ? 0 : broker->self->id,
                broker->self->client_host.port);

@@ -209,7 +209,7 @@ static void gather_group(struct check_round *round, const struct producer_group 
     }
     uint32_t count = find_due(broker, group, TOPICS_PARKED, ROUND_MAX - round->count, due);
     for (uint32_t i = 0; i < count; i++) {
-        if (due[i]->attempts < broker->settings->transaction_check_max &&
+        if (due[i]->attempts < live_transaction_check_max(&broker->live) &&
             read_has_room(&round->bytes, due[i]->size)) {
             round->checks[round->count++] = (struct check){round, due[i]->position};
             checker->last_group_id = group->id;
@@ -256,7 +256,6 @@ static uint64_t waits_since_ms(const struct transaction *pending)
 static void give_up_exhausted(struct checker *checker)
 {
     struct broker *broker = checker->broker;
-    const struct settings *settings = broker->settings;
     const struct transaction *due[ROUND_MAX];
     uint32_t given_up = 0;
     if (checker->rechecks > 0) {
@@ -268,7 +267,7 @@ static void give_up_exhausted(struct checker *checker)
         const struct producer_group *group = CONTAINER_OF(node, struct producer_group, node);
         uint32_t count = find_due(broker, group, TOPIC_CLASSES, ROUND_MAX, due);
         for (uint32_t i = 0; i < count && given_up < ROUND_MAX; i++) {
-            if (due[i]->attempts >= settings->transaction_check_max) {
+            if (due[i]->attempts >= live_transaction_check_max(&broker->live)) {
                 given_up += propose_expire(broker, due[i]->position, false);
             }
         }
@@ -276,7 +275,8 @@ static void give_up_exhausted(struct checker *checker)
     const struct transaction *oldest =
         machine_transaction_next(broker->machine, TRANSACTION_PENDING, NULL);
     while (oldest != NULL && given_up < ROUND_MAX) {
-        if (timekeeper_age_ms(broker, waits_since_ms(oldest)) > settings->transaction_age_max_ms) {
+        if (timekeeper_age_ms(broker, waits_since_ms(oldest)) >
+            live_transaction_age_max_ms(&broker->live)) {
             given_up +=
                 oldest->claim == CLAIM_NONE && propose_expire(broker, oldest->position, true);
         } else if (oldest->decided_ms == 0) {
@@ -421,7 +421,7 @@ static void round_finish(struct check_round *round)
         return;
     }
     // Not as a time of ours: the entry, begun earlier, may have been stamped by another clock.
-    round->handed.next_check_ms = broker->settings->transaction_check_interval_ms;
+    round->handed.next_check_ms = live_transaction_check_interval_ms(&broker->live);
     entry_put_checked(entry, &round->handed);
     const struct waiter waiter = {.done = on_round_logged, .context = round};
     proposer_add(&broker->proposer, &waiter);

@@ -65,7 +65,7 @@ static void start_purge(struct group_host *host)
 
 static void measure(struct group_host *host, uint64_t now)
 {
-    uint64_t ratio = host->settings->disk_ratio_forced;
+    uint64_t ratio = live_disk_ratio_forced(&host->broker.live);
     bool over = ratio != 0 && host->disk.total != 0 &&
                 host->disk.total - host->disk.available >= host->disk.total / 100 * ratio;
     if (over && !host->pressure.over_ratio) {

@@ -109,7 +109,7 @@ struct registrar *registrar_new(uv_loop_t *loop, struct broker *broker, struct t
     registrar->broker = broker;
     registrar->tls = tls;
     registrar->soon = true;
-    registrar->permission = broker->settings->permission;
+    registrar->permission = live_permission(&broker->live);
     registrar->rpc = rpc_new(loop, CALLS_MAX);
     registrar->guard = (struct name_guard){.loop = loop,
                                            .broker = broker,
@@ -430,8 +430,8 @@ static void send_whole(struct link *link, struct registration *whole, uint64_t n
 static void follow_permission(struct registrar *registrar)
 {
     struct broker *broker = registrar->broker;
-    if (registrar->permission != broker->settings->permission) {
-        registrar->permission = broker->settings->permission;
+    if (registrar->permission != live_permission(&broker->live)) {
+        registrar->permission = live_permission(&broker->live);
         broker->route_changes->unlogged++;
         for (size_t i = 0; i < registrar->link_count; i++) {
             registrar->links[i].told.valid = false;

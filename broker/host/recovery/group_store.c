@@ -2,6 +2,7 @@
  *
  * A start finds damage of what it loads. What is found later (a pull reads it, RocksDB compacts it,
  * a member wants a copy) closes the group, and its opening sets the store aside. */
+#include "broker/core/metadata/setting_changes.h"
 #include "broker/host/group_internal.h"
 
 enum {
@@ -61,6 +62,7 @@ enum status group_open_store(struct group_host *host)
         kv_set_replaceable(host->kv); // Should a CUT not be able to go on, the next start can.
     }
     host->broker.machine = host->machine;
+    setting_changes_follow(&host->broker);
     host->store_source.kv = host->kv;
     host->store_source.written_index = &host->checkpointer.written_index;
     host->apply_gate = (struct apply_gate){0};

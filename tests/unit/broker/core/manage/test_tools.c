@@ -229,7 +229,7 @@ static void all_producers_are_listed(void **state)
     assert_true(slice_contains(answer.body, "\"remoteIP\":\"127.0.0.1:5000\""));
 }
 
-static void settings_are_not_changed_and_housekeeping_is_done(void **state)
+static void fixed_settings_are_not_changed_and_housekeeping_is_done(void **state)
 {
     (void)state;
     harness_send(pipe, 25, 20, 0, slice_text("traceOn=false\n"), NULL);
@@ -254,7 +254,7 @@ int main(void)
         tools_test(the_progress_of_many_groups_is_told_soon),
         tools_test(a_queue_shows_its_index),
         tools_test(all_producers_are_listed),
-        tools_test(settings_are_not_changed_and_housekeeping_is_done),
+        tools_test(fixed_settings_are_not_changed_and_housekeeping_is_done),
     };
     return cmocka_run_group_tests_name("tools", tests, NULL, NULL);
 }

@@ -1,0 +1,266 @@
+#include "broker/core/config/live_settings.h"
+
+#include "common/base/config_syntax.h"
+#include "common/base/config_value.h"
+#include "common/base/decimal.h"
+#include "common/base/json_string.h"
+
+#include <ctype.h>
+
+enum { HOUR_MS = 60 * 60 * 1000 };
+
+/* Never a path, an address or a security setting: Update on the cluster must not reach the host. */
+static const char *const names[LIVE_KEYS] = {
+    [LIVE_PERMISSION] = "brokerPermission",
+    [LIVE_RESERVED_HOURS] = "fileReservedTime",
+    [LIVE_RESERVED_MS] = "fileReservedTimeMs",
+    [LIVE_LOG_SIZE_MAX] = "logSizeMax",
+    [LIVE_FORCED] = "cleanFileForciblyEnable",
+    [LIVE_FORCED_RATIO] = "diskSpaceCleanForciblyRatio",
+    [LIVE_TRANSACTION_TIMEOUT] = "transactionTimeOut",
+    [LIVE_CHECK_INTERVAL] = "transactionCheckInterval",
+    [LIVE_CHECK_MAX] = "transactionCheckMax",
+    [LIVE_TRANSACTION_AGE_MAX] = "transactionAgeMax",
+    [LIVE_AUTO_CREATE_TOPIC] = "autoCreateTopicEnable",
+    [LIVE_AUTO_CREATE_GROUP] = "autoCreateSubscriptionGroup",
+    [LIVE_LOG_LEVEL] = "logLevel",
+};
+
+const char *live_key_name(enum live_key key)
+{
+    return names[key];
+}
+
+enum live_key live_key_find(struct slice name)
+{
+    enum live_key key = 0;
+    while (key < LIVE_KEYS && !slice_equals_text(name, names[key])) {
+        key++;
+    }
+    return key;
+}
+
+const char *live_source_name(enum live_source source)
+{
+    static const char *const sources[] = {
+        [LIVE_FROM_NODE] = "node", [LIVE_FROM_CLUSTER] = "cluster", [LIVE_FROM_GROUP] = "group"};
+    return sources[source];
+}
+
+/* --- Values ------------------------------------------------------------------------------- */
+
+static const struct config_key *declaration(const struct settings *node, enum live_key key)
+{
+    const struct config_key *declared = config_key_find(node->config, slice_text(names[key]));
+    ASSERT(declared != NULL);
+    return declared;
+}
+
+static bool take_number(const struct config_key *declared, struct live_value *value)
+{
+    if (config_type_is_number(declared->type)) {
+        return decimal_parse(slice_text(value->text), &value->number);
+    }
+    if (declared->type == CONFIG_BOOLEAN) {
+        value->number = strcmp(value->text, "true") == 0;
+        return true;
+    }
+    enum log_level level = LOG_INFO;
+    bool known = log_level_parse(value->text, &level);
+    value->number = level;
+    return known;
+}
+
+bool live_value_parse(const struct settings *node, enum live_key key, struct slice text,
+                      struct live_value *value)
+{
+    const struct config_key *declared = declaration(node, key);
+    struct buf canonical = {0};
+    bool valid = config_value_parse(declared, text, &canonical) && canonical.size < LIVE_TEXT_SIZE;
+    memset(value->text, 0, sizeof value->text);
+    for (size_t i = 0; valid && i < canonical.size; i++) {
+        value->text[i] = (char)tolower(canonical.data[i]);
+        valid = canonical.data[i] != 0;
+    }
+    buf_close(&canonical);
+    return valid && take_number(declared, value);
+}
+
+void live_value_describe(const struct settings *node, enum live_key key, struct buf *out)
+{
+    if (key == LIVE_LOG_LEVEL) {
+        buf_put_text(out, "debug, info, warn or error");
+    } else {
+        config_value_describe(declaration(node, key), out);
+    }
+}
+
+/* --- From the machine --------------------------------------------------------------------- */
+
+struct item_key live_item_key(enum live_key key, enum live_source source)
+{
+    ASSERT(source != LIVE_FROM_NODE);
+    return item_key(source == LIVE_FROM_GROUP ? ITEM_GROUP_SETTING : ITEM_SETTING,
+                    slice_text(names[key]));
+}
+
+/* The group's value wins a tie. A value that only a later release allows counts as absent. */
+static struct live_value stored_value(const struct settings *node, const struct machine *machine,
+                                      enum live_key key)
+{
+    struct live_value latest = {.source = LIVE_FROM_NODE};
+    uint64_t stamp = 0;
+    for (enum live_source source = LIVE_FROM_CLUSTER; source <= LIVE_FROM_GROUP; source++) {
+        const struct item_key name = live_item_key(key, source);
+        const struct item *item = machine_item_find(machine, item_key_slice(&name));
+        struct live_value value = {.source = source};
+        if (item != NULL && item->present && item->stamp >= stamp &&
+            live_value_parse(node, key, item->value, &value)) {
+            latest = value;
+            stamp = item->stamp;
+        }
+    }
+    return latest;
+}
+
+uint32_t live_settings_read(struct live_settings *live, const struct machine *machine)
+{
+    struct live_value values[LIVE_KEYS];
+    uint32_t changed = 0;
+    for (enum live_key key = 0; key < LIVE_KEYS; key++) {
+        values[key] = stored_value(live->node, machine, key);
+    }
+    // Otherwise a fileReservedTimeMs in the file would beat the run-time value.
+    if (values[LIVE_RESERVED_MS].source == LIVE_FROM_NODE &&
+        values[LIVE_RESERVED_HOURS].source != LIVE_FROM_NODE) {
+        values[LIVE_RESERVED_MS] =
+            (struct live_value){.source = values[LIVE_RESERVED_HOURS].source, .text = "0"};
+    }
+    for (enum live_key key = 0; key < LIVE_KEYS; key++) {
+        const struct live_value *old = &live->values[key];
+        if (old->source != values[key].source || old->number != values[key].number) {
+            changed |= 1U << key;
+        }
+        live->values[key] = values[key];
+    }
+    return changed;
+}
+
+/* --- Listing ------------------------------------------------------------------------------ */
+
+struct listing {
+    const struct live_settings *live;
+    struct buf *out;
+    size_t count;
+};
+
+static void put_line(void *context, const char *name, const char *value, const char *origin)
+{
+    const struct listing *listing = context;
+    enum live_key key = live_key_find(slice_text(name));
+    bool set = key < LIVE_KEYS && live_is_set(listing->live, key);
+    (void)origin;
+    buf_printf(listing->out, "%s=", name);
+    config_escape(slice_text(set ? listing->live->values[key].text : value), listing->out);
+    buf_put_u8(listing->out, '\n');
+}
+
+void live_settings_print(const struct live_settings *live, struct buf *out)
+{
+    config_visit(live->node->config, put_line, &(struct listing){.live = live, .out = out});
+}
+
+static void put_object(void *context, const char *name, const char *value, const char *origin)
+{
+    struct listing *listing = context;
+    enum live_key key = live_key_find(slice_text(name));
+    const char *source = config_origin_kind(origin);
+    if (key < LIVE_KEYS && live_is_set(listing->live, key)) {
+        value = listing->live->values[key].text;
+        source = live_source_name(listing->live->values[key].source);
+    }
+    buf_printf(listing->out, "%s{\"key\":\"%s\",\"value\":", listing->count++ > 0 ? "," : "", name);
+    json_put_string(listing->out, slice_text(value));
+    buf_printf(listing->out, ",\"source\":\"%s\",\"changeable\":%s}", source,
+               key < LIVE_KEYS ? "true" : "false");
+}
+
+void live_settings_list(const struct live_settings *live, struct buf *out)
+{
+    buf_put_u8(out, '[');
+    config_visit(live->node->config, put_object, &(struct listing){.live = live, .out = out});
+    buf_put_u8(out, ']');
+}
+
+/* --- Effective values --------------------------------------------------------------------- */
+
+static uint64_t number_or(const struct live_settings *live, enum live_key key, uint64_t of_node)
+{
+    return live_is_set(live, key) ? (uint64_t)live->values[key].number : of_node;
+}
+
+uint64_t live_retention_ms(const struct live_settings *live)
+{
+    if (!live_is_set(live, LIVE_RESERVED_MS)) {
+        ASSERT(!live_is_set(live, LIVE_RESERVED_HOURS));
+        return live->node->retention_ms;
+    }
+    uint64_t ms = (uint64_t)live->values[LIVE_RESERVED_MS].number;
+    return ms != 0 ? ms
+                   : number_or(live, LIVE_RESERVED_HOURS, live->node->reserved_hours) * HOUR_MS;
+}
+
+uint32_t live_disk_ratio_forced(const struct live_settings *live)
+{
+    uint32_t of_node = live->node->disk_ratio_forced;
+    if (number_or(live, LIVE_FORCED, of_node) == 0) {
+        return 0;
+    }
+    return (uint32_t)number_or(live, LIVE_FORCED_RATIO,
+                               of_node != 0 ? of_node : live->node->disk_ratio);
+}
+
+int32_t live_permission(const struct live_settings *live)
+{
+    return (int32_t)number_or(live, LIVE_PERMISSION, (uint64_t)live->node->permission);
+}
+
+uint64_t live_log_size_max(const struct live_settings *live)
+{
+    return number_or(live, LIVE_LOG_SIZE_MAX, live->node->log_size_max);
+}
+
+uint64_t live_transaction_timeout_ms(const struct live_settings *live)
+{
+    return number_or(live, LIVE_TRANSACTION_TIMEOUT, live->node->transaction_timeout_ms);
+}
+
+uint64_t live_transaction_check_interval_ms(const struct live_settings *live)
+{
+    return number_or(live, LIVE_CHECK_INTERVAL, live->node->transaction_check_interval_ms);
+}
+
+uint32_t live_transaction_check_max(const struct live_settings *live)
+{
+    return (uint32_t)number_or(live, LIVE_CHECK_MAX, live->node->transaction_check_max);
+}
+
+uint64_t live_transaction_age_max_ms(const struct live_settings *live)
+{
+    return number_or(live, LIVE_TRANSACTION_AGE_MAX, live->node->transaction_age_max_ms);
+}
+
+bool live_auto_create_topic(const struct live_settings *live)
+{
+    return number_or(live, LIVE_AUTO_CREATE_TOPIC, live->node->auto_create_topic) != 0;
+}
+
+bool live_auto_create_group(const struct live_settings *live)
+{
+    return number_or(live, LIVE_AUTO_CREATE_GROUP, live->node->auto_create_group) != 0;
+}
+
+enum log_level live_log_level(const struct live_settings *live)
+{
+    return (enum log_level)number_or(live, LIVE_LOG_LEVEL, live->node->log_level);
+}

@@ -1,0 +1,85 @@
+/* The settings that change at run time, as one broker group sees them.
+ *
+ * Their values are items of the machine, as canonical text: ITEM_GROUP_SETTING for this group and
+ * ITEM_SETTING for the cluster. The later of the two wins, and either beats the node's own
+ * configuration, which may be reloaded at any time. Loop thread only. */
+#ifndef BROKER_CORE_CONFIG_LIVE_SETTINGS_H
+#define BROKER_CORE_CONFIG_LIVE_SETTINGS_H
+
+#include "broker/core/config/settings.h"
+#include "broker/machine/items.h"
+
+enum live_key {
+    LIVE_PERMISSION,
+    LIVE_RESERVED_HOURS,
+    LIVE_RESERVED_MS,
+    LIVE_LOG_SIZE_MAX,
+    LIVE_FORCED,
+    LIVE_FORCED_RATIO,
+    LIVE_TRANSACTION_TIMEOUT,
+    LIVE_CHECK_INTERVAL,
+    LIVE_CHECK_MAX,
+    LIVE_TRANSACTION_AGE_MAX,
+    LIVE_AUTO_CREATE_TOPIC,
+    LIVE_AUTO_CREATE_GROUP,
+    LIVE_LOG_LEVEL,
+    LIVE_KEYS,
+};
+
+enum live_source { LIVE_FROM_NODE, LIVE_FROM_CLUSTER, LIVE_FROM_GROUP };
+
+enum { LIVE_TEXT_SIZE = 24 };
+
+struct live_value {
+    enum live_source source; /* LIVE_FROM_NODE: the other fields are empty. */
+    int64_t number;          /* In the key's unit; 0 or 1; or an enum log_level. */
+    char text[LIVE_TEXT_SIZE];
+};
+
+/* Zeroed but for `node`, it has the node's values. */
+struct live_settings {
+    const struct settings *node; /* Borrowed. */
+    struct live_value values[LIVE_KEYS];
+};
+
+const char *live_key_name(enum live_key key);
+/* LIVE_KEYS if that key cannot change at run time, or does not exist. */
+enum live_key live_key_find(struct slice name);
+const char *live_source_name(enum live_source source);
+
+/* Check a value as a file's is checked, and fill the number and the canonical text of *value. */
+WARN_UNUSED bool live_value_parse(const struct settings *node, enum live_key key, struct slice text,
+                                  struct live_value *value);
+/* Append the values that a key allows. */
+void live_value_describe(const struct settings *node, enum live_key key, struct buf *out);
+
+/* The key of the item that holds a group's or the cluster's value. */
+struct item_key live_item_key(enum live_key key, enum live_source source);
+
+/* Take the values from the machine. Returns the keys that changed, each as the bit 1 << key. */
+uint32_t live_settings_read(struct live_settings *live, const struct machine *machine);
+
+/* Append the effective values of all keys as "key=value" lines. */
+void live_settings_print(const struct live_settings *live, struct buf *out);
+/* The same as a JSON array of objects with key, value, source and changeable. */
+void live_settings_list(const struct live_settings *live, struct buf *out);
+
+/* The effective values, with the meaning and unit of the same fields in struct settings. */
+int32_t live_permission(const struct live_settings *live);
+uint64_t live_retention_ms(const struct live_settings *live);
+uint64_t live_log_size_max(const struct live_settings *live);
+uint32_t live_disk_ratio_forced(const struct live_settings *live);
+uint64_t live_transaction_timeout_ms(const struct live_settings *live);
+uint64_t live_transaction_check_interval_ms(const struct live_settings *live);
+uint32_t live_transaction_check_max(const struct live_settings *live);
+uint64_t live_transaction_age_max_ms(const struct live_settings *live);
+bool live_auto_create_topic(const struct live_settings *live);
+bool live_auto_create_group(const struct live_settings *live);
+enum log_level live_log_level(const struct live_settings *live);
+
+static inline bool live_is_set(const struct live_settings *live, enum live_key key)
+{
+    return live->values[key].source != LIVE_FROM_NODE;
+}
+
+#endif

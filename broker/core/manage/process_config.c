@@ -1,0 +1,173 @@
+/* UPDATE_BROKER_CONFIG (25). Its body is a properties file, in which an empty value removes the
+ * run-time value of that key. */
+#include "broker/core/broker.h"
+#include "broker/core/manage/processors.h"
+#include "broker/core/replication/several.h"
+#include "broker/machine/feature.h"
+#include "common/base/config.h"
+#include "common/base/config_syntax.h"
+#include "common/remoting/extension.h"
+
+#include <stdlib.h>
+
+enum { NAME_SHOWN_MAX = 64, OPERATION_SIZE_MAX = 128 };
+
+struct change {
+    enum live_source scope;
+    bool named[LIVE_KEYS];
+    struct live_value values[LIVE_KEYS]; /* An empty text: remove. */
+};
+
+static enum status reject_key(const struct broker *broker, struct request *request,
+                              struct slice name)
+{
+    struct buf shown = {0};
+    config_escape(slice_of(name.data, name.size < NAME_SHOWN_MAX ? name.size : NAME_SHOWN_MAX),
+                  &shown);
+    enum status status = request_fail(
+        request, STATUS_NO_PERMISSION, "%s %s", buf_text(&shown),
+        config_key_find(broker->settings->config, name) != NULL
+            ? "cannot change at run time: set it in broker.conf and restart the node"
+            : "is not a setting of raftmq: `raftmq config list` shows those that can change");
+    buf_close(&shown);
+    return status;
+}
+
+static enum status take_value(const struct broker *broker, struct request *request,
+                              enum live_key key, struct slice escaped, struct live_value *value)
+{
+    struct buf text = {0};
+    enum status status = STATUS_OK;
+    *value = (struct live_value){0};
+    if (escaped.size > 0 && !(config_unescape(escaped, &text) &&
+                              live_value_parse(broker->settings, key, buf_slice(&text), value))) {
+        buf_clear(&text);
+        live_value_describe(broker->settings, key, &text);
+        status = request_fail(request, STATUS_INVALID_ARGUMENT, "bad value for %s; allowed: %s",
+                              live_key_name(key), buf_text(&text));
+    }
+    buf_close(&text);
+    return status;
+}
+
+static enum status take_lines(const struct broker *broker, struct request *request,
+                              struct change *change)
+{
+    struct config_reader reader = {.rest = request->command->body};
+    struct config_line line;
+    struct buf plain = {0};
+    enum status status = STATUS_OK;
+    bool any = false;
+    while (status == STATUS_OK && config_reader_next(&reader, &line)) {
+        buf_clear(&plain);
+        struct slice name = config_unescape(line.key, &plain) ? buf_slice(&plain) : line.key;
+        enum live_key key = live_key_find(name);
+        if (key == LIVE_KEYS) {
+            status = reject_key(broker, request, name);
+        } else {
+            any = change->named[key] = true;
+            status = take_value(broker, request, key, line.value, &change->values[key]);
+        }
+    }
+    buf_close(&plain);
+    config_reader_close(&reader);
+    return status == STATUS_OK && !any
+               ? request_fail(request, STATUS_INVALID_ARGUMENT, "the request names no setting")
+               : status;
+}
+
+/* 0 if there is no item. */
+static uint64_t stamp_of(const struct broker *broker, enum live_key key, enum live_source scope)
+{
+    const struct item_key name = live_item_key(key, scope);
+    const struct item *item = machine_item_find(broker->machine, item_key_slice(&name));
+    return item == NULL ? 0 : item->stamp;
+}
+
+/* A new value must beat that of the other scope, whose stamp may come from a faster clock. */
+static void choose_stamp(const struct broker *broker, enum live_key key, enum live_source scope,
+                         struct operation_item *put)
+{
+    uint64_t own = stamp_of(broker, key, scope);
+    uint64_t rival =
+        stamp_of(broker, key, scope == LIVE_FROM_GROUP ? LIVE_FROM_CLUSTER : LIVE_FROM_GROUP);
+    uint64_t now = broker_now_ms(broker);
+    put->mode = rival >= now && rival >= own && rival < INT64_MAX ? ITEM_MERGE : ITEM_WRITE;
+    put->stamp = put->mode == ITEM_MERGE ? rival + 1 : 0;
+}
+
+static void on_written(struct broker *broker, const struct waiter *waiter,
+                       const struct operation *operation, const struct operation_result *result)
+{
+    (void)operation;
+    // Stale: a concurrent change has won, as if it had come just after this one.
+    several_result(broker, waiter->context,
+                   result->status == STATUS_STALE ? STATUS_OK : result->status);
+}
+
+static void answer_with_sources(struct broker *broker, struct several *several, enum status status)
+{
+    struct command response;
+    struct buf body = {0};
+    if (status != STATUS_OK) {
+        several_answer(broker, several, status);
+        return;
+    }
+    live_settings_list(&broker->live, &body);
+    reply_init(&response, &several->to, 0);
+    response.body = buf_slice(&body);
+    broker_reply(broker, &several->to, &response);
+    buf_close(&body);
+    free(several);
+}
+
+/* In one entry, so that all keys change or none. */
+static enum status propose(struct broker *broker, const struct request *request,
+                           const struct change *change, several_done *done)
+{
+    struct buf *entry;
+    enum status status =
+        proposer_begin(&broker->proposer, (size_t)LIVE_KEYS * OPERATION_SIZE_MAX, &entry);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    struct several *several = mem_alloc(sizeof *several);
+    several_begin(several, &request->to, done);
+    for (enum live_key key = 0; key < LIVE_KEYS; key++) {
+        if (!change->named[key]) {
+            continue;
+        }
+        const struct item_key name = live_item_key(key, change->scope);
+        struct operation_item put = {.key = item_key_slice(&name),
+                                     .value = slice_text(change->values[key].text)};
+        choose_stamp(broker, key, change->scope, &put);
+        entry_put_item(entry, &put);
+        several_expect(several);
+        proposer_add(&broker->proposer, &(struct waiter){.done = on_written, .context = several});
+    }
+    several_proposed(broker, several, STATUS_OK);
+    return STATUS_PENDING;
+}
+
+enum status process_update_config(struct broker *broker, struct request *request)
+{
+    struct change change = {.scope = LIVE_FROM_GROUP};
+    struct slice scope;
+    bool scoped = command_find(request->command, FIELD_SETTINGS, &scope);
+    if (scoped && slice_equals_text(scope, live_source_name(LIVE_FROM_CLUSTER))) {
+        change.scope = LIVE_FROM_CLUSTER;
+    } else if (scoped && !slice_equals_text(scope, live_source_name(LIVE_FROM_GROUP))) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            FIELD_SETTINGS " must be group or cluster");
+    }
+    enum status status = take_lines(broker, request, &change);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+        return request_fail(request, STATUS_NO_PERMISSION,
+                            "run-time settings need feature level 3: upgrade all nodes of this "
+                            "broker group, or change broker.conf");
+    }
+    return propose(broker, request, &change, scoped ? answer_with_sources : several_answer);
+}

@@ -1,0 +1,58 @@
+#include "broker/core/metadata/setting_changes.h"
+
+#include "broker/core/broker.h"
+#include "broker/core/config/permission.h"
+#include "broker/core/metadata/route_changes.h"
+#include "broker/core/metadata/system_topics.h"
+#include "common/remoting/names.h"
+
+static void announce(struct broker *broker, enum live_key key)
+{
+    const struct live_value *value = &broker->live.values[key];
+    struct name template;
+    log_info(broker->log, "run-time setting changed", "key=%s source=%s%s%s", live_key_name(key),
+             live_source_name(value->source), value->text[0] == '\0' ? "" : " value=", value->text);
+    if (key == LIVE_PERMISSION) {
+        broker->ports->register_soon(broker->ports->context);
+    } else if (key == LIVE_AUTO_CREATE_TOPIC && name_set(&template, slice_text(TOPIC_DEFAULT))) {
+        route_changes_note(broker, &template, ROUTE_CHANGE_UNLOGGED);
+        broker->template_due = true;
+    }
+}
+
+static void read_values(struct broker *broker)
+{
+    uint32_t changed = live_settings_read(&broker->live, broker->machine);
+    for (enum live_key key = 0; key < LIVE_KEYS; key++) {
+        if ((changed >> key & 1) != 0) {
+            announce(broker, key);
+        }
+    }
+}
+
+void setting_changes_follow(struct broker *broker)
+{
+    read_values(broker);
+    // A proposal may be rejected or dropped, so this repeats until the topic exists.
+    if (broker->template_due) {
+        broker->template_due = broker_leads(broker) && system_topics_propose_template(broker);
+    }
+}
+
+void setting_changes_on_result(struct broker *broker, const struct operation *operation)
+{
+    if (operation->type == OPERATION_ITEM && (operation->item.key.data[0] == ITEM_SETTING ||
+                                              operation->item.key.data[0] == ITEM_GROUP_SETTING)) {
+        read_values(broker);
+    }
+}
+
+int32_t setting_changes_routed_permission(const struct broker *broker, const struct topic *topic)
+{
+    const struct live_settings *live = &broker->live;
+    int32_t permission = permission_in_route(live, topic->perm);
+    // Producers send a new topic's first message to the writable queues of the template.
+    bool closed = live_is_set(live, LIVE_AUTO_CREATE_TOPIC) && !live_auto_create_topic(live) &&
+                  slice_equals_text(name_slice(&topic->name), TOPIC_DEFAULT);
+    return closed ? permission & ~PERM_WRITE : permission;
+}

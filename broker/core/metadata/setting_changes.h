@@ -1,0 +1,19 @@
+/* What a broker group does when a run-time setting changes, beyond reading the new value: it logs
+ * the change, and keeps its routes and the template topic TBW102 in step. Loop thread only. */
+#ifndef BROKER_CORE_METADATA_SETTING_CHANGES_H
+#define BROKER_CORE_METADATA_SETTING_CHANGES_H
+
+#include "broker/machine/machine.h"
+
+struct broker;
+
+/* Bring broker->live up to date. Call when the machine was replaced, and each tick. */
+void setting_changes_follow(struct broker *broker);
+
+/* Call for each applied operation, before its waiter. */
+void setting_changes_on_result(struct broker *broker, const struct operation *operation);
+
+/* A topic's permission as routes show it. */
+int32_t setting_changes_routed_permission(const struct broker *broker, const struct topic *topic);
+
+#endif
