@@ -12,6 +12,7 @@ raftmq_unit_test(broker/core/produce/recall SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/produce/retry SOURCES ${HARNESS} LINK raftmq_core)
 set(HALVES ${HARNESS} ${CMAKE_SOURCE_DIR}/tests/support/halves.c)
 raftmq_unit_test(broker/core/txn/transactions SOURCES ${HALVES} LINK raftmq_core)
+raftmq_unit_test(broker/core/config/live_settings SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/txn/check_back SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/forwarding SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/txn/claimer LINK raftmq_core
