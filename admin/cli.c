@@ -54,7 +54,7 @@ static const struct cli_command *const nouns[] = {
     node_commands,       node_ready_commands,   topic_commands,        topic_place_commands,
     group_edit_commands, group_commands,        leader_commands,       txn_commands,
     message_commands,    message_tail_commands, dlq_commands,          offset_commands,
-    user_commands,       acl_commands,          bench_commands,
+    config_commands,     user_commands,         acl_commands,          bench_commands,
 };
 
 enum { NOUN_COUNT = sizeof nouns / sizeof nouns[0], FLAG_HELP = 'h' };

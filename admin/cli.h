@@ -115,6 +115,7 @@ extern const struct cli_command dlq_commands[];
 extern const struct cli_command offset_commands[];
 extern const struct cli_command bench_commands[];
 extern const struct cli_command cluster_init_commands[];
+extern const struct cli_command config_commands[];
 extern const struct cli_command dev_commands[];
 extern const struct cli_command doctor_commands[];
 extern const struct cli_command group_edit_commands[];

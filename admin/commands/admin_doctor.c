@@ -28,6 +28,9 @@ static bool ask(struct doctor *doctor, const char *address, int32_t code, struct
 {
     struct command request;
     command_init_request(&request, code, 1);
+    if (code == REQUEST_GET_BROKER_CONFIG) { // Run-time values may differ between broker groups.
+        command_add(&request, FIELD_SETTINGS, slice_text("node"));
+    }
     return cli_call(doctor->cli, address, &request, reply) &&
            reply->command.code == RESPONSE_SUCCESS;
 }

@@ -52,7 +52,8 @@ CALLS = {
     "user sync": "broker-a", "user delete": "made", "node add": "3", "node promote": "3",
     "node remove": "9", "node replace": "9 3", "group unsafe-recover": "broker-a",
     "group accept-loss": "broker-a", "leader transfer": "broker-a",
-    "node drain": "3 --client-refresh 0 --force",
+    "config list": "", "config get": "logLevel", "config set": "logSizeMax=1TiB",
+    "config unset": "logSizeMax", "node drain": "3 --client-refresh 0 --force",
 }
 # A healthy cluster has nothing for these to act on, so they end as they do for a super user.
 AS_FOR_ADMIN = {"message recall", "txn forget", "node add", "node promote", "node remove",
