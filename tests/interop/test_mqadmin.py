@@ -35,6 +35,9 @@ WORKS = [
     ("clusterList", ALL, "", r"broker-b +0 +127\.0\.0\.1:\d+ +raftmq"),
     ("clusterList", ALL, "-m", r"TestCluster +broker-a +\d+ +\d+ +\d+ +\d+"),
     ("brokerStatus", ALL, "-b {leader}", r"putTps +: \d"),
+    ("updateBrokerConfig", ALL, "-c TestCluster -k logSizeMax -v 1TiB", r"config success"),
+    ("getBrokerConfig", ALL, "-b {leader}", r"logSizeMax += +1099511627776"),
+    ("updateBrokerConfig", ALL, "-b {leader} -k traceOn -v false", r"CODE: 16 .*traceOn cannot"),
     ("brokerConsumeStats", ALL, "-b {leader}", r"Orders +G +broker-a +0"),
     ("updateSubGroup", ALL, "-c TestCluster -g G2 -s true",
      r"create subscription group to .* success"),
@@ -105,8 +108,6 @@ SECURED = [
 
 # What there is nothing for in raftmq, and what to do instead.
 REFUSED = [
-    ("updateBrokerConfig", ALL, "-b {leader} -k traceOn -v false", r"CODE: 16 .*broker\.conf",
-     "settings come from broker.conf"),
     ("haStatus", NEW, "-b {leader}", r"CODE: 3 ", "replication uses Raft; see `raftmq cluster status`"),
     ("getBrokerEpoch", NEW, "-b {leader}", r"^\s*$", "prints nothing; `raftmq cluster status` has the term"),
     ("resetMasterFlushOffset", NEW, "-b {leader} -o 0", r"CODE: 3 ", "there is no such offset"),
