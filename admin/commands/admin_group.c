@@ -201,20 +201,6 @@ static enum cli_exit run_describe(struct cli *cli, const void *options, char **a
     return CLI_OK;
 }
 
-static const struct cli_flag recover_flags[] = {
-    {'m', "node", CLI_NUMBER, "ID", "the node to keep (default: the most up-to-date one)",
-     offsetof(struct recover_options, node), 0, INT64_MAX},
-    {'y', "yes-lose-data", CLI_SWITCH, NULL, "carry out the recovery (default: only show the plan)",
-     offsetof(struct recover_options, yes), 0, 0},
-    {0},
-};
-
-static const struct cli_flag accept_loss_flags[] = {
-    {'y', "yes-lose-data", CLI_SWITCH, NULL, "stop waiting (default: only show who waits)",
-     offsetof(struct recover_options, yes), 0, 0},
-    {0},
-};
-
 const struct cli_command group_commands[] = {
     {
         .noun = "group",
@@ -238,7 +224,7 @@ const struct cli_command group_commands[] = {
         .noun = "group",
         .verb = "unsafe-recover",
         .arguments = "BROKER",
-        .summary = "Recover a broker group from one node after losing its majority",
+        .summary = "The same as `broker-group unsafe-recover`",
         .flags = recover_flags,
         .options_size = sizeof(struct recover_options),
         .arguments_min = 1,
@@ -249,7 +235,7 @@ const struct cli_command group_commands[] = {
         .noun = "group",
         .verb = "accept-loss",
         .arguments = "BROKERGROUP",
-        .summary = "Let a broker group elect a leader without the node that it waits for",
+        .summary = "The same as `broker-group accept-loss`",
         .flags = accept_loss_flags,
         .options_size = sizeof(struct recover_options),
         .arguments_min = 1,

@@ -1,4 +1,5 @@
 /* raftmq leader: who leads, and who shall. */
+#include "admin/cluster/record.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
@@ -6,11 +7,13 @@
 
 struct transfer_options {
     int64_t target;
+    const char *via;
 };
 
 static const struct cli_flag transfer_flags[] = {
     {'m', "member", CLI_NUMBER, "ID", "the new leader (default: the most up-to-date member)",
      offsetof(struct transfer_options, target), 0, INT64_MAX},
+    RECORD_FLAG_VIA(struct transfer_options),
     {0},
 };
 
@@ -61,13 +64,10 @@ static enum cli_exit transfer(struct cli *cli, const struct broker_data *group, 
 static enum cli_exit run_transfer(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct transfer_options *options = opaque;
-    struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
-    const struct broker_data *group = code == CLI_OK ? brokers_group(&brokers, arguments[0]) : NULL;
-    if (code == CLI_OK && group == NULL) {
-        code =
-            cli_fail(cli, CLI_NOT_FOUND, "the nameserver knows no broker group %s", arguments[0]);
-    } else if (code == CLI_OK) {
+    struct named_group found;
+    enum cli_exit code = named_group_find(cli, arguments[0], options->via, &found);
+    const struct broker_data *group = found.group;
+    if (code == CLI_OK) {
         code = transfer(cli, group, options->target);
     }
     if (code == CLI_OK) {
@@ -78,7 +78,7 @@ static enum cli_exit run_transfer(struct cli *cli, const void *opaque, char **ar
                             json_string(cli->json ? health : health_text(health)));
         output_object(cli, result, leader_columns, OUTPUT_COUNT(leader_columns));
     }
-    brokers_close(&brokers);
+    named_group_close(&found);
     return code;
 }
 

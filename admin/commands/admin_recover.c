@@ -1,5 +1,6 @@
 #include "admin/commands/admin_recover.h"
 
+#include "admin/cluster/record.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
@@ -183,10 +184,15 @@ static void print_plan(struct cli *cli, const char *group, json_t *rows, const j
             (long long)integer(chosen, "memberId"), (long long)last, (long long)commit,
             (long long)(last - commit));
     print_ahead(cli, rows, chosen);
-    fprintf(cli->out,
-            "The other nodes must not serve with the data of this group that they have. When all\n"
-            "groups have a leader again, empty its directory there, start them, and use\n"
-            "'raftmq node add'.\n");
+    fprintf(cli->out, "%s",
+            strcmp(group, METADATA_GROUP) == 0
+                ? "The other nodes must not serve with the data of this group that they have. "
+                  "Empty its\n"
+                  "directory there before they start. The group then adds members by itself.\n"
+                : "The other nodes must not serve with the data of this group that they have. When "
+                  "all\n"
+                  "groups have a leader again, empty its directory there, start them, and use\n"
+                  "'raftmq node add'.\n");
     if (json_array_size(pending) > 0) {
         fprintf(cli->out,
                 "\nThese transactions are open here. A lost node may have been told their outcome, "
@@ -253,7 +259,10 @@ static enum cli_exit plan_and_recover(struct cli *cli, const struct broker_data 
                      "a leader; if none comes, look at their disks and logs",
                      name);
     } else {
-        json_t *pending = pending_of(cli, json_string_value(json_object_get(chosen, "address")));
+        json_t *pending =
+            strcmp(name, METADATA_GROUP) == 0
+                ? json_array()
+                : pending_of(cli, json_string_value(json_object_get(chosen, "address")));
         print_plan(cli, name, rows, chosen, pending);
         json_decref(pending);
         code = options->yes
@@ -321,16 +330,11 @@ typedef enum cli_exit group_action(struct cli *cli, const struct broker_data *gr
 static enum cli_exit run_on_group(struct cli *cli, const void *opaque, char **arguments,
                                   group_action *action)
 {
-    struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
-    const struct broker_data *group = code == CLI_OK ? brokers_group(&brokers, arguments[0]) : NULL;
-    if (code == CLI_OK && group == NULL) {
-        code =
-            cli_fail(cli, CLI_NOT_FOUND, "the nameserver knows no broker group %s", arguments[0]);
-    } else if (code == CLI_OK) {
-        code = action(cli, group, opaque, arguments[0]);
-    }
-    brokers_close(&brokers);
+    const struct recover_options *options = opaque;
+    struct named_group found;
+    enum cli_exit code = named_group_find(cli, arguments[0], options->via, &found);
+    code = code == CLI_OK ? action(cli, found.group, options, arguments[0]) : code;
+    named_group_close(&found);
     return code;
 }
 
@@ -343,3 +347,19 @@ enum cli_exit run_accept_loss(struct cli *cli, const void *opaque, char **argume
 {
     return run_on_group(cli, opaque, arguments, accept_loss);
 }
+
+const struct cli_flag recover_flags[] = {
+    {'m', "node", CLI_NUMBER, "ID", "the node to keep (default: the most up-to-date one)",
+     offsetof(struct recover_options, node), 0, INT64_MAX},
+    {'y', "yes-lose-data", CLI_SWITCH, NULL, "carry out the recovery (default: only show the plan)",
+     offsetof(struct recover_options, yes), 0, 0},
+    RECORD_FLAG_VIA(struct recover_options),
+    {0},
+};
+
+const struct cli_flag accept_loss_flags[] = {
+    {'y', "yes-lose-data", CLI_SWITCH, NULL, "stop waiting (default: only show who waits)",
+     offsetof(struct recover_options, yes), 0, 0},
+    RECORD_FLAG_VIA(struct recover_options),
+    {0},
+};

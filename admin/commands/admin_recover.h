@@ -7,7 +7,11 @@
 struct recover_options {
     int64_t node; /* 0: the best informed. */
     bool yes;
+    const char *via;
 };
+
+extern const struct cli_flag recover_flags[];
+extern const struct cli_flag accept_loss_flags[];
 
 enum cli_exit run_unsafe_recover(struct cli *cli, const void *opaque, char **arguments);
 

@@ -4,6 +4,7 @@
 #include "common/base/utf8.h"
 #include "common/remoting/dialect.h"
 
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -257,6 +258,29 @@ json_t *json_parse(struct slice text)
         buf_close(&strict);
     }
     return json;
+}
+
+const char *json_member_word(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text == NULL ? "" : text;
+}
+
+json_int_t json_member_number(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+void output_line(FILE *out, const char *format, ...)
+{
+    char text[4096];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    utf8_mask_controls(text, strlen(text));
+    fprintf(out, "%s\n", text);
+    fflush(out);
 }
 
 json_t *json_duration(json_int_t ms)

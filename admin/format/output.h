@@ -40,6 +40,13 @@ json_t *json_slice(struct slice text);
 /* Parse JSON as brokers send it, strict or not; NULL if it is none. */
 json_t *json_parse(struct slice text);
 
+/* A member of an object; "" or 0 if there is none of that type. Borrows. */
+const char *json_member_word(const json_t *object, const char *key);
+json_int_t json_member_number(const json_t *object, const char *key);
+
+/* Print a line that may quote a server, without its control characters, and flush it. */
+void output_line(FILE *out, const char *format, ...) PRINTF_LIKE(2, 3);
+
 /* "3d 4h", "12m 5s", "250ms": two units are enough to act on. */
 json_t *json_duration(json_int_t ms);
 
