@@ -1,6 +1,7 @@
 /* raftmq node: the servers of a cluster, and which groups they belong to. */
 #include "admin/cluster/client_drain.h"
 #include "admin/cluster/member_change.h"
+#include "admin/cluster/operations.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
@@ -224,6 +225,9 @@ static enum cli_exit run_change(struct cli *cli, const struct node_options *opti
 {
     struct change change = {steps, ids, count, deadline(options)};
     enum cli_exit code = for_groups(cli, options, change_group, &change);
+    if (code == CLI_OK && steps[count - 1] == STEP_REMOVE) {
+        code = metadata_wait_without(cli, ids[count - 1], options->broker, change.deadline_ms);
+    }
     if (code == CLI_OK && cli->json) {
         return run_list(cli, options, NULL);
     }

@@ -1,0 +1,77 @@
+/* Changes of the topology: asking for one, showing its plan, and following its operation. The
+ * metadata group does the work. Functions that return an enum cli_exit have reported any failure.
+ */
+#ifndef ADMIN_CLUSTER_OPERATIONS_H
+#define ADMIN_CLUSTER_OPERATIONS_H
+
+#include "admin/cluster/record.h"
+
+/* The options of all these commands; each has flags for its part. */
+struct change_options {
+    const char *via;
+    bool dry_run;
+    bool yes;
+    bool no_wait;
+    bool force;
+    int64_t grace_s;  /* -1: the cluster's default. */
+    int64_t within_s; /* 0: no limit. */
+    int64_t replicas; /* 0, as for the next two: not given. */
+    int64_t from;
+    int64_t to;
+    const char *nodes;
+};
+
+extern const struct change_options change_defaults;
+
+#define CHANGE_FLAG(letter, name, type, argument, help, member, min, max)                          \
+    {                                                                                              \
+        letter, name, type, argument, help, offsetof(struct change_options, member), min, max      \
+    }
+#define CHANGE_FLAG_VIA RECORD_FLAG_VIA(struct change_options)
+#define CHANGE_FLAG_DRY_RUN                                                                        \
+    CHANGE_FLAG(6, "dry-run", CLI_SWITCH, NULL, "only show the plan", dry_run, 0, 0)
+#define CHANGE_FLAG_NO_WAIT                                                                        \
+    CHANGE_FLAG(7, "no-wait", CLI_SWITCH, NULL, "return once the change is recorded", no_wait, 0, 0)
+#define CHANGE_FLAG_WITHIN                                                                         \
+    CHANGE_FLAG('W', "within", CLI_NUMBER, "SECONDS",                                              \
+                "stop following after this time (default: never)", within_s, 1, INT32_MAX)
+#define CHANGE_FLAGS                                                                               \
+    CHANGE_FLAG_DRY_RUN,                                                                           \
+        CHANGE_FLAG('y', "yes", CLI_SWITCH, NULL, "accept the plan's warnings", yes, 0, 0),        \
+        CHANGE_FLAG('g', "grace", CLI_NUMBER, "SECONDS",                                           \
+                    "how long clients may use an old route (default: 35)", grace_s, 0, 86400),     \
+        CHANGE_FLAG_NO_WAIT, CHANGE_FLAG_WITHIN, CHANGE_FLAG_VIA
+
+/* A RAFTMQ_CLUSTER_CHANGE. The request borrows its texts, and must not be copied. */
+struct change_request {
+    struct command command;
+    struct buf scratch;
+    const struct change_options *options;
+};
+
+/* With the fields that the options give; the caller adds the command's arguments. */
+void change_request_init(struct change_request *request, const char *action,
+                         const struct change_options *options);
+
+/* Send the request and close it. Prints the plan, except for JSON output. *plan is a new object or
+ * NULL, also on failure. Fails if a blocker or an unconfirmed warning kept the change from
+ * starting. */
+enum cli_exit change_submit(struct cli *cli, struct record *record, struct change_request *request,
+                            json_t **plan);
+
+/* A whole command: submit, follow the operation, and print. Closes the request. */
+enum cli_exit change_run(struct cli *cli, struct change_request *request);
+
+/* Print progress until the operation has ended. Fails unless it ends in the state `wanted`. */
+enum cli_exit operation_follow(struct cli *cli, struct record *record, uint32_t id,
+                               enum operation_state wanted, int64_t within_s);
+
+/* A new object: id, kind, subject, state, movesLeft, movesTotal, waitsFor, beganTime, endedTime. */
+json_t *operation_row(const struct record *record, const struct topology_operation *operation);
+
+/* After `node remove`: wait until the node has left the metadata group, if it is going to. `broker`
+ * is the only broker group that it left, or NULL. Does nothing in a cluster without a record. */
+enum cli_exit metadata_wait_without(struct cli *cli, int64_t node, const char *broker,
+                                    uint64_t deadline_ms);
+
+#endif
