@@ -50,11 +50,13 @@ static const struct cli_flag common_flags[] = {
 };
 
 static const struct cli_command *const nouns[] = {
-    dev_commands,        doctor_commands,       cluster_init_commands, cluster_commands,
-    node_commands,       node_ready_commands,   topic_commands,        topic_place_commands,
-    group_edit_commands, group_commands,        leader_commands,       txn_commands,
-    message_commands,    message_tail_commands, dlq_commands,          offset_commands,
-    config_commands,     user_commands,         acl_commands,          bench_commands,
+    dev_commands,         doctor_commands,       cluster_init_commands, cluster_commands,
+    rebalance_commands,   node_init_commands,    node_commands,         decommission_commands,
+    node_ready_commands,  broker_group_commands, operation_commands,    topic_commands,
+    topic_place_commands, group_edit_commands,   group_commands,        leader_commands,
+    txn_commands,         message_commands,      message_tail_commands, dlq_commands,
+    offset_commands,      config_commands,       user_commands,         acl_commands,
+    bench_commands,
 };
 
 enum { NOUN_COUNT = sizeof nouns / sizeof nouns[0], FLAG_HELP = 'h' };
@@ -347,7 +349,7 @@ static void help_all(FILE *out)
         for (const struct cli_command *command = nouns[i]; command->verb != NULL; command++) {
             char name[32];
             snprintf(name, sizeof name, "%s%s%s", COMMAND_ARGS(command));
-            fprintf(out, "  %-20s  %s\n", name, command->summary);
+            fprintf(out, "  %-27s  %s\n", name, command->summary);
         }
     }
     fprintf(out, "\nEvery command has --help.\n"

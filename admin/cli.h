@@ -123,5 +123,10 @@ extern const struct cli_command message_tail_commands[];
 extern const struct cli_command node_ready_commands[];
 extern const struct cli_command user_commands[];
 extern const struct cli_command acl_commands[];
+extern const struct cli_command broker_group_commands[];
+extern const struct cli_command operation_commands[];
+extern const struct cli_command decommission_commands[];
+extern const struct cli_command rebalance_commands[];
+extern const struct cli_command node_init_commands[];
 
 #endif

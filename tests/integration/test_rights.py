@@ -3,8 +3,11 @@
 import re
 import subprocess
 import unittest
+from pathlib import Path
 
+from cluster import wait_for
 from operations import send_half
+from ports import port_run
 from remoting import message_position, send_fields
 from secured import ROOT, SecuredCluster
 from web import commit_offset, dead_letter
@@ -51,13 +54,20 @@ CALLS = {
     "acl grant": "made Pub Topic:X", "acl deny": "made Pub Topic:Y", "acl revoke": "made Topic:X",
     "user sync": "broker-a", "user delete": "made", "node add": "3", "node promote": "3",
     "node remove": "9", "node replace": "9 3", "group unsafe-recover": "broker-a",
-    "group accept-loss": "broker-a", "leader transfer": "broker-a",
+    "group accept-loss": "broker-a", "broker-group unsafe-recover": "broker-a",
+    "broker-group accept-loss": "raftmq.metadata", "broker-group list": "",
+    "node init": "127.0.0.1 --from {model} -D {model}", "cluster rebalance": "",
+    "broker-group add": "broker-d --dry-run", "broker-group move": "broker-a --from 3 --dry-run",
+    "node decommission": "4", "operation wait": "1", "operation list": "",
+    "broker-group retire": "broker-c --force --yes --no-wait", "operation cancel": "2",
+    "leader transfer": "broker-a",
     "config list": "", "config get": "logLevel", "config set": "logSizeMax=1TiB",
     "config unset": "logSizeMax", "node drain": "3 --client-refresh 0 --force",
 }
 # A healthy cluster has nothing for these to act on, so they end as they do for a super user.
 AS_FOR_ADMIN = {"message recall", "txn forget", "node add", "node promote", "node remove",
-                "node replace", "group unsafe-recover", "group accept-loss"}
+                "node replace", "group unsafe-recover", "group accept-loss",
+                "broker-group unsafe-recover", "broker-group accept-loss"}
 DEGRADED = 5  # What a busy test machine may make these report:
 REPORTS = {"doctor", "cluster status"}
 
@@ -89,7 +99,12 @@ class Rights(unittest.TestCase):
             commit_offset(admin, "G", "T", 0)
             halves = [send_half(admin, "T", key)["commitLogOffset"] for key in ("A1", "B2")]
         popped = cluster.cli("message", "pop", "T", "Gpop", "--wait-ms", "10000", "-o", "json")
-        return {"id": sent, "handle": re.search(r'"handle": *"(.+?)"', popped)[1],
+        port = port_run(2)
+        Path(cluster.directory, "broker.conf").write_text(f"nodes=1@127.0.0.1:{port}:{port + 1}\n")
+        wait_for("the record", lambda: cluster.cli("broker-group", "list", expect=None).count(
+            " current ") >= 3)
+        return {"model": cluster.directory, "id": sent,
+                "handle": re.search(r'"handle": *"(.+?)"', popped)[1],
                 "half": f"broker-a:{halves[0]}", "other_half": f"broker-a:{halves[1]}",
                 "address": cluster.address(1, "broker-a"), "file": cluster.credentials("made")}
 
