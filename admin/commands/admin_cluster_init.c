@@ -1,5 +1,6 @@
 /* raftmq cluster init: writes the configuration files of a new cluster. */
 #include "admin/cli.h"
+#include "admin/cluster/first_placement.h"
 #include "admin/cluster/users.h"
 #include "common/base/config_syntax.h"
 #include "common/base/file.h"
@@ -9,26 +10,43 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <strings.h>
 #include <unistd.h>
 
 #define KEY_FILE "cluster.key"
 #define ADMIN_FILE "admin.credentials"
 
-enum { NAMESERVER_PORT = 9876, CLIENT_PORT = 10911, RAFT_PORT = 20911, LETTER_COUNT = 26 };
+enum {
+    NAMESERVER_PORT = 9876,
+    CLIENT_PORT = 10911,
+    RAFT_PORT = 20911,
+    LETTER_COUNT = 26,
+    REPLICAS_DEFAULT = 3,
+    NAMESERVERS_FEW = 3
+};
 
 struct init_options {
     const char *directory;
     const char *cluster;
     const char *data;
-    int64_t groups; /* 0: one per host. */
+    int64_t groups;   /* 0: one per host. */
+    int64_t replicas; /* 0, as for the next: the default. */
+    int64_t nameservers;
     bool insecure;
 };
 
 struct plan {
     const struct init_options *options;
     size_t count;
-    struct host hosts[MEMBERS_MAX];
+    struct host hosts[NODE_ID_MAX];
+    char names[NODE_ID_MAX][HOST_TEXT_SIZE];
+    const char *racks[NODE_ID_MAX];
+    bool has_racks;
+    size_t replicas;
+    size_t group_count;
+    struct node_set groups[TOPOLOGY_GROUPS_MAX];
+    struct node_set nameservers;
     char cluster_key[SECRET_TEXT_SIZE];
     char admin_secret[SECRET_TEXT_SIZE];
 };
@@ -39,13 +57,34 @@ static void put_host(struct host host, uint32_t port, struct buf *out)
     host_format(host, out);
 }
 
+/* broker-a to broker-z, then broker-aa. */
+static void put_group(const struct plan *plan, size_t index, struct buf *out)
+{
+    buf_put_text(out, "broker-");
+    if (index >= LETTER_COUNT) {
+        buf_printf(out, "%c", (int)('a' + index / LETTER_COUNT - 1));
+    }
+    buf_printf(out, "%c", (int)('a' + index % LETTER_COUNT));
+    char separator = '@';
+    NODE_SET_FOREACH(id, &plan->groups[index])
+    {
+        if (plan->replicas < plan->count) {
+            buf_printf(out, "%c%u", separator, id);
+        }
+        separator = ',';
+    }
+}
+
 static void put_broker(const struct plan *plan, size_t self, struct buf *out)
 {
-    size_t groups = plan->options->groups == 0 ? plan->count : (size_t)plan->options->groups;
     buf_printf(out,
-               "# `raftmq-broker --settings` lists all settings. Only nodeId differs between "
-               "hosts.\nnodeId=%zu\nbrokerClusterName=%s\n\n",
-               self + 1, plan->options->cluster);
+               "# `raftmq-broker --settings` lists all settings. Only %s between "
+               "hosts.\nnodeId=%zu\n",
+               plan->has_racks ? "nodeId and rack differ" : "nodeId differs", self + 1);
+    if (plan->has_racks) {
+        buf_printf(out, "rack=%s\n", plan->racks[self]);
+    }
+    buf_printf(out, "brokerClusterName=%s\n\n", plan->options->cluster);
     buf_put_text(out, "# ID@HOST:CLIENT_PORT:RAFT_PORT. Each further broker group adds 10 to both "
                       "ports.\nnodes=");
     for (size_t i = 0; i < plan->count; i++) {
@@ -53,12 +92,14 @@ static void put_broker(const struct plan *plan, size_t self, struct buf *out)
         put_host(plan->hosts[i], CLIENT_PORT, out);
         buf_printf(out, ":%d", RAFT_PORT);
     }
-    for (size_t i = 0; i < groups; i++) {
-        buf_printf(out, "%sbroker-%c", i == 0 ? "\ngroups=" : ";", (int)('a' + i));
+    for (size_t i = 0; i < plan->group_count; i++) {
+        buf_put_text(out, i == 0 ? "\ngroups=" : ";");
+        put_group(plan, i, out);
     }
-    for (size_t i = 0; i < plan->count; i++) {
-        buf_put_text(out, i == 0 ? "\nnamesrvAddr=" : ";");
-        put_host(plan->hosts[i], NAMESERVER_PORT, out);
+    NODE_SET_FOREACH(id, &plan->nameservers)
+    {
+        buf_put_text(out, id == node_set_next(&plan->nameservers, 0) ? "\nnamesrvAddr=" : ";");
+        put_host(plan->hosts[id - 1], NAMESERVER_PORT, out);
     }
     buf_put_text(out, "\n\nstorePathRootDir=");
     config_escape(slice_text(plan->options->data), out);
@@ -99,37 +140,81 @@ static const struct {
     void (*put)(const struct plan *plan, size_t self, struct buf *out);
 } files[] = {{"broker.conf", put_broker}, {"namesrv.conf", put_nameserver}};
 
-static enum cli_exit read_hosts(struct cli *cli, char **names, struct plan *plan)
+/* HOST or HOST@RACK. */
+static enum cli_exit read_host(struct cli *cli, const char *argument, struct plan *plan)
 {
     char path[PATH_MAX];
-    char text[HOST_TEXT_SIZE];
-    size_t size = 0;
-    for (; names[plan->count] != NULL; plan->count++) {
-        const char *name = names[plan->count];
-        struct host *host = &plan->hosts[plan->count];
-        if (host_parse_name(slice_text(name), RAFT_PORT, host) != STATUS_OK) {
-            return cli_fail(cli, CLI_USAGE,
-                            "\"%s\" is not a host name or an IP address without a port", name);
+    size_t size = strcspn(argument, "@");
+    char *name = plan->names[plan->count];
+    struct host *host = &plan->hosts[plan->count];
+    const char *rack = argument[size] == '@' ? argument + size + 1 : "";
+    if (size >= HOST_TEXT_SIZE ||
+        host_parse_name(slice_of(argument, size), RAFT_PORT, host) != STATUS_OK) {
+        return cli_fail(cli, CLI_USAGE, "\"%s\" is not a host name or an IP address without a port",
+                        argument);
+    }
+    if (argument[size] == '@' && (rack[0] == '\0' || !rack_name_valid(slice_text(rack)))) {
+        return cli_fail(cli, CLI_USAGE,
+                        "%s: a rack has 1 to %d of the characters A-Z a-z 0-9 _ - .", argument,
+                        RACK_SIZE - 1);
+    }
+    memcpy(name, argument, size);
+    for (size_t i = 0; i < plan->count; i++) {
+        if (host_equals(plan->hosts[i], *host) || strcasecmp(plan->names[i], name) == 0) {
+            return cli_fail(cli, CLI_USAGE, "%s is listed twice; for one machine, use `raftmq dev`",
+                            name);
         }
-        for (size_t i = 0; i < plan->count; i++) {
-            if (host_equals(plan->hosts[i], *host) || strcasecmp(names[i], name) == 0) {
-                return cli_fail(cli, CLI_USAGE,
-                                "%s is listed twice; for one machine, use `raftmq dev`", name);
+    }
+    snprintf(path, sizeof path, "%s/%s", plan->options->directory, name);
+    if (access(path, F_OK) == 0) {
+        return cli_fail(cli, CLI_FAILED, "%s exists; remove it or choose another --directory",
+                        path);
+    }
+    plan->has_racks |= rack[0] != '\0';
+    plan->racks[plan->count++] = rack;
+    return CLI_OK;
+}
+
+static enum cli_exit check_limits(struct cli *cli, const struct plan *plan)
+{
+    char text[HOST_TEXT_SIZE];
+    size_t load[NODE_ID_MAX + 1] = {0};
+    for (size_t i = 0; i < plan->group_count; i++) {
+        size_t size = 0;
+        NODE_SET_FOREACH(id, &plan->groups[i])
+        {
+            size += strlen(host_text(plan->hosts[id - 1], text));
+            if (++load[id] > GROUPS_PER_NODE_MAX) {
+                return cli_fail(
+                    cli, CLI_USAGE,
+                    "%s would have more than %d replicas; use fewer --groups or more hosts",
+                    plan->names[id - 1], GROUPS_PER_NODE_MAX);
             }
         }
-        size += strlen(host_text(*host, text));
         if (size > MEMBER_ADDRESSES_SIZE_MAX) {
             return cli_fail(cli, CLI_USAGE,
                             "the addresses exceed %d characters in total; use shorter names",
                             MEMBER_ADDRESSES_SIZE_MAX);
         }
-        snprintf(path, sizeof path, "%s/%s", plan->options->directory, name);
-        if (access(path, F_OK) == 0) {
-            return cli_fail(cli, CLI_FAILED, "%s exists; remove it or choose another --directory",
-                            path);
-        }
     }
     return CLI_OK;
+}
+
+static enum cli_exit place(struct cli *cli, struct plan *plan)
+{
+    const struct init_options *options = plan->options;
+    size_t replicas = plan->count < REPLICAS_DEFAULT ? plan->count : REPLICAS_DEFAULT;
+    size_t nameservers = plan->count <= MEMBERS_MAX ? plan->count : NAMESERVERS_FEW;
+    plan->replicas = options->replicas == 0 ? replicas : (size_t)options->replicas;
+    plan->group_count = options->groups == 0 ? plan->count : (size_t)options->groups;
+    nameservers = options->nameservers == 0 ? nameservers : (size_t)options->nameservers;
+    if (plan->replicas > plan->count || nameservers > plan->count) {
+        return cli_fail(cli, CLI_USAGE, "--replicas and --nameservers cannot exceed the %zu hosts",
+                        plan->count);
+    }
+    first_placement(plan->racks, plan->count, plan->replicas, plan->groups, plan->group_count);
+    first_placement(plan->racks, plan->count, nameservers, &plan->nameservers, 1);
+    return check_limits(cli, plan);
 }
 
 static enum cli_exit write_secrets(struct cli *cli, const struct plan *plan, const char *name)
@@ -154,7 +239,8 @@ static enum cli_exit write_host(struct cli *cli, const struct plan *plan, size_t
     if (file_make_directories(path) != STATUS_OK) {
         return cli_fail(cli, CLI_FAILED, "cannot create %s: %s", path, strerror(errno));
     }
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+    size_t count = node_set_has(&plan->nameservers, self + 1) ? 2 : 1;
+    for (size_t i = 0; i < count; i++) {
         struct buf text = {0};
         snprintf(path, sizeof path, "%s/%s/%s", plan->options->directory, name, files[i].name);
         files[i].put(plan, self, &text);
@@ -168,32 +254,47 @@ static enum cli_exit write_host(struct cli *cli, const struct plan *plan, size_t
     return plan->options->insecure ? CLI_OK : write_secrets(cli, plan, name);
 }
 
-static enum cli_exit run_init(struct cli *cli, const void *options, char **arguments)
+static void print_next_steps(FILE *out, const struct plan *plan)
 {
-    struct plan plan = {.options = options};
-    if (!topic_name_valid(slice_text(plan.options->cluster))) {
+    fprintf(out,
+            "\nThis cluster stays available with %zu of its %zu hosts down.\n"
+            "Copy each directory to its host and run there:\n\n"
+            "  sudo install -m 640 -g raftmq * /etc/raftmq/\n"
+            "  sudo systemctl enable --now raftmq-nameserver raftmq-broker\n\n"
+            "%sThen check the cluster with `raftmq doctor%s`.\n",
+            (plan->replicas - 1) / 2, plan->count,
+            node_set_count(&plan->nameservers) < plan->count
+                ? "Leave out raftmq-nameserver on hosts that have no namesrv.conf.\n"
+                : "",
+            plan->options->insecure ? "" : " --credentials " ADMIN_FILE);
+}
+
+static enum cli_exit run_init(struct cli *cli, const void *opaque, char **arguments)
+{
+    const struct init_options *options = opaque;
+    if (!topic_name_valid(slice_text(options->cluster))) {
         return cli_fail(cli, CLI_USAGE,
                         "--cluster: use 1 to 127 of the characters A-Z a-z 0-9 _ -");
     }
-    if (plan.options->directory[0] == '\0' || plan.options->data[0] == '\0') {
+    if (options->directory[0] == '\0' || options->data[0] == '\0') {
         return cli_fail(cli, CLI_USAGE, "--directory and --data must not be empty");
     }
-    secret_generate(plan.cluster_key);
-    secret_generate(plan.admin_secret);
-    enum cli_exit code = read_hosts(cli, arguments, &plan);
-    for (size_t i = 0; code == CLI_OK && i < plan.count; i++) {
-        code = write_host(cli, &plan, i, arguments[i]);
+    struct plan *plan = mem_zalloc(sizeof *plan);
+    enum cli_exit code = CLI_OK;
+    plan->options = options;
+    secret_generate(plan->cluster_key);
+    secret_generate(plan->admin_secret);
+    while (code == CLI_OK && arguments[plan->count] != NULL) {
+        code = read_host(cli, arguments[plan->count], plan);
+    }
+    code = code == CLI_OK ? place(cli, plan) : code;
+    for (size_t i = 0; code == CLI_OK && i < plan->count; i++) {
+        code = write_host(cli, plan, i, plan->names[i]);
     }
     if (code == CLI_OK) {
-        fprintf(cli->out,
-                "\nThis cluster stays available with %zu of its %zu hosts down.\n"
-                "Copy each directory to its host and run there:\n\n"
-                "  sudo install -m 640 -g raftmq * /etc/raftmq/\n"
-                "  sudo systemctl enable --now raftmq-nameserver raftmq-broker\n\n"
-                "Then check the cluster with `raftmq doctor%s`.\n",
-                (plan.count - 1) / 2, plan.count,
-                plan.options->insecure ? "" : " --credentials " ADMIN_FILE);
+        print_next_steps(cli->out, plan);
     }
+    free(plan);
     return code;
 }
 
@@ -208,7 +309,12 @@ static const struct cli_flag flags[] = {
     {'d', "data", CLI_TEXT, "DIRECTORY", "data directory on each host (default: /var/lib/raftmq)",
      offsetof(struct init_options, data), 0, 0},
     {'g', "groups", CLI_NUMBER, "COUNT", "number of broker groups (default: one per host)",
-     offsetof(struct init_options, groups), 1, LETTER_COUNT},
+     offsetof(struct init_options, groups), 1, TOPOLOGY_GROUPS_MAX - 1},
+    {'r', "replicas", CLI_NUMBER, "COUNT", "replicas of each broker group (default: 3)",
+     offsetof(struct init_options, replicas), 1, MEMBERS_MAX},
+    {2, "nameservers", CLI_NUMBER, "COUNT",
+     "hosts with a nameserver (default: all of up to 9 hosts, else 3)",
+     offsetof(struct init_options, nameservers), 1, MEMBERS_MAX},
     {1, "insecure", CLI_SWITCH, NULL, "generate no keys: anyone who reaches a port may do anything",
      offsetof(struct init_options, insecure), 0, 0},
     {0},
@@ -218,18 +324,19 @@ const struct cli_command cluster_init_commands[] = {
     {
         .noun = "cluster",
         .verb = "init",
-        .arguments = "HOST...",
+        .arguments = "HOST[@RACK]...",
         .summary = "Write the configuration files for a new cluster",
         .notes =
-            "Writes HOST/broker.conf and HOST/namesrv.conf for each of up to 9 hosts. It "
-            "contacts no\n"
-            "host and overwrites no file.\n"
+            "Writes HOST/broker.conf and HOST/namesrv.conf for up to 255 hosts. It contacts no "
+            "host and\n"
+            "overwrites no file. A broker group's replicas go on different racks, as far as there "
+            "are any.\n"
             "Each host also gets the cluster key and the credentials of the super user `admin`.\n",
         .flags = flags,
         .defaults = &defaults,
         .options_size = sizeof defaults,
         .arguments_min = 1,
-        .arguments_max = MEMBERS_MAX,
+        .arguments_max = NODE_ID_MAX,
         .local = true,
         .run = run_init,
     },
