@@ -1,4 +1,5 @@
 /* raftmq cluster: how all groups and replicas are. */
+#include "admin/cluster/record_findings.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 #include "common/base/utf8.h"
@@ -167,6 +168,20 @@ static void print(struct cli *cli, json_t *groups)
     json_decref(groups);
 }
 
+static void print_record(struct cli *cli, const json_t *findings)
+{
+    size_t i;
+    const json_t *finding;
+    json_array_foreach(findings, i, finding)
+    {
+        if (!cli->json && strcmp(json_member_word(finding, "check"), "record") != 0) {
+            output_line(cli->out, "%s: %s: %s",
+                        json_object_get(finding, "remedy") != NULL ? "warning" : "note",
+                        json_member_word(finding, "subject"), json_member_word(finding, "detail"));
+        }
+    }
+}
+
 /* *groups is new, unless it fails. */
 static enum cli_exit collect(struct cli *cli, const struct status_options *options, json_t **groups)
 {
@@ -201,10 +216,17 @@ static enum cli_exit show(struct cli *cli, const struct status_options *options,
         add_counters(group);
         code = json_is_true(json_object_get(group, "healthy")) ? code : CLI_DEGRADED;
     }
+    json_t *findings = json_array();
+    if (options->broker == NULL && options->node == NULL &&
+        record_findings(cli, groups, findings)) {
+        code = CLI_DEGRADED;
+    }
     if (clear && !cli->json) {
         fprintf(cli->out, "\033[H\033[2J");
     }
     print(cli, groups);
+    print_record(cli, findings);
+    json_decref(findings);
     fflush(cli->out);
     return code;
 }

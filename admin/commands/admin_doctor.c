@@ -1,5 +1,6 @@
 /* raftmq doctor: collects what findings.h judges. */
 #include "admin/cluster/findings.h"
+#include "admin/cluster/record_findings.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
@@ -208,6 +209,7 @@ static enum cli_exit run_doctor(struct cli *cli, const void *options, char **arg
     for (size_t i = 0; i < json_array_size(groups); i++) {
         check_group(&doctor, json_array_get(groups, i));
     }
+    record_findings(cli, groups, doctor.findings);
     findings_compare(doctor.findings, "version", doctor.versions, "Finish the rolling upgrade.");
     findings_compare(doctor.findings, "settings", doctor.settings,
                      "Use the same value on all nodes, or behavior changes when the leader does.");
@@ -230,8 +232,8 @@ const struct cli_command doctor_commands[] = {
         .summary = "Check a deployment and suggest a remedy for each problem",
         .notes = "Checks advertised addresses, Raft links, settings, versions, clock skew, fsync "
                  "latency, disk\n"
-                 "space and file descriptors. Run it where your clients run. Exit status 5 means a "
-                 "problem.\n",
+                 "space, file descriptors and the cluster record. Run it where your clients run.\n"
+                 "Exit status 5 means a problem.\n",
         .run = run_doctor,
     },
     {.noun = NULL},

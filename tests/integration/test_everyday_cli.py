@@ -137,9 +137,13 @@ class Everyday(unittest.TestCase):
             cluster.wait_ready()
             wait_for("node 2", lambda: " ok" in cluster.cli(
                 "node", "ready", cluster.address(2, "broker-a"), expect=None))
+            wait_for("the record", lambda: cluster.cli("broker-group", "list", expect=None).count(
+                " 1,2,3 ") == 2)
             cluster.kill(3)
             down = cluster.address(3, "broker-a")
             cluster.cli("node", "ready", down, expect=4)
+            wait_for("the record", lambda: "voter on node 3 is down" in cluster.cli(
+                "cluster", "status", expect=5))
             found = json.loads(cluster.cli("doctor", "-ojson", expect=5))
             problems = {(row["check"], row["subject"]) for row in found if "remedy" in row}
             # The disk and the limits of the machine under test may be problems too.
@@ -147,6 +151,6 @@ class Everyday(unittest.TestCase):
             self.assertEqual({problem for problem in problems if problem[0] not in machine}, {
                 ("address", down), ("health", "broker-a"), ("route", "broker-a"),
                 ("raft link", f"127.0.0.1:{cluster.node_ports[3] + 1}"),
-                ("settings", "transactionCheckMax")})
+                ("settings", "transactionCheckMax"), ("metadata", "raftmq.metadata")})
             self.assertEqual({row["check"] for row in found if row["subject"] == "node 1"},
                              machine | {"clock"})

@@ -1,0 +1,225 @@
+#include "admin/cluster/record_findings.h"
+
+#include "admin/cluster/findings.h"
+#include "admin/cluster/operations.h"
+#include "admin/format/output.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
+
+#include <string.h>
+
+/* An election is no problem, so a person's command waits for one. */
+enum { ELECTION_MS = 2000 };
+
+static bool has_id(const json_t *ids, json_int_t id)
+{
+    bool found = false;
+    for (size_t i = 0; i < json_array_size(ids); i++) {
+        found |= json_integer_value(json_array_get(ids, i)) == id;
+    }
+    return found;
+}
+
+/* True if a voter of the metadata group is down. One that merely lags is not. */
+static bool judge_nodes(const struct record *record, json_t *findings)
+{
+    const json_t *metadata = record_group_status(record, METADATA_GROUP);
+    bool settled = json_is_true(json_object_get(record->status, "settled"));
+    bool voter_down = false;
+    size_t i;
+    const json_t *node;
+    json_array_foreach(json_object_get(record->status, "nodes"), i, node)
+    {
+        char name[32];
+        json_int_t id = json_member_number(node, "id");
+        enum node_state state =
+            id >= 1 && id <= NODE_ID_MAX ? record->topology->nodes[id].state : NODE_REMOVED;
+        bool up = json_is_true(json_object_get(node, "up"));
+        const char *problem = json_member_word(node, "problem");
+        if (state == NODE_REMOVED || (up ? problem[0] == '\0' : !settled)) {
+            continue;
+        }
+        snprintf(name, sizeof name, "node %lld", id);
+        if (up) {
+            findings_add(findings, "node", name,
+                         "Correct the cause; the node tries again by itself.", "%s", problem);
+        } else { // Its replicas, if it has any, are judged with their groups.
+            findings_add(findings, "node", name, NULL,
+                         "%s; start it, or remove it with `raftmq node decommission %lld`",
+                         state == NODE_INVITED ? "has not joined yet" : "does not report", id);
+        }
+        if (has_id(json_object_get(metadata, "voters"), id) &&
+            !has_id(json_object_get(metadata, "healthy"), id)) {
+            findings_add(findings, "metadata", METADATA_GROUP,
+                         "Start that node, or decommission it if it is gone for good.",
+                         "its voter on %s is down", name);
+            voter_down = true;
+        }
+    }
+    return voter_down;
+}
+
+static void judge_operations(const struct record *record, json_t *findings)
+{
+    const struct topology *topology = record->topology;
+    for (size_t i = 0; i < topology->operation_count; i++) {
+        const struct topology_operation *operation = &topology->operations[i];
+        if (operation->state != OPERATION_RUNNING && operation->state != OPERATION_CANCELING) {
+            continue;
+        }
+        char name[32];
+        json_t *row = operation_row(record, operation);
+        const char *waits = json_member_word(row, "waitsFor");
+        snprintf(name, sizeof name, "operation %u", operation->id);
+        findings_add(findings, "operation", name, NULL, "%s %s is %s, moves left: %lld%s%s",
+                     json_member_word(row, "kind"), json_member_word(row, "subject"),
+                     json_member_word(row, "state"), json_member_number(row, "movesLeft"),
+                     waits[0] != '\0' ? "; waiting for " : "", waits);
+        json_decref(row);
+    }
+    const char *waits = record_wait_text(record, 0);
+    if (waits[0] != '\0') {
+        findings_add(findings, "operation", METADATA_GROUP, NULL, "waiting for %s", waits);
+    }
+}
+
+/* Topics and consumer groups may differ on purpose, as after `topic create -b`. */
+static void judge_conflicts(const struct record *record, json_t *findings)
+{
+    const json_t *named = json_object_get(record->status, "conflicts");
+    size_t i;
+    const json_t *conflict;
+    json_array_foreach(named, i, conflict)
+    {
+        const char *kind = json_member_word(conflict, "kind");
+        findings_add(findings, "conflict", json_member_word(conflict, "name"),
+                     strcmp(kind, "user") == 0
+                         ? "Copy the users from the broker group that is right: raftmq user sync."
+                         : NULL,
+                     "this %s differs between broker groups", kind);
+    }
+    json_int_t more = json_member_number(record->status, "userConflicts") +
+                      json_member_number(record->status, "otherConflicts") -
+                      (json_int_t)json_array_size(named);
+    if (more > 0) {
+        findings_add(findings, "conflict", "others", NULL, "%lld more differ", more);
+    }
+}
+
+static void judge_drift(const struct record *record, const json_t *group, json_t *summary,
+                        json_t *findings)
+{
+    const char *name = json_member_word(group, "group");
+    const json_t *status = record_group_status(record, name);
+    if (status == NULL) {
+        return;
+    }
+    const char *sync = json_member_word(status, "sync");
+    json_int_t pending = json_member_number(status, "pendingChanges");
+    json_int_t rejected = json_member_number(status, "rejectedChanges");
+    bool expected = json_object_get(group, "leader") != NULL &&
+                    json_is_true(json_object_get(record->status, "settled"));
+    json_object_update_new(summary, json_pack("{s:s, s:I, s:I}", "sync", sync, "pendingChanges",
+                                              pending, "rejectedChanges", rejected));
+    if (rejected > 0) {
+        findings_add(findings, "drift", name, "The log of the group's leader gives the reason.",
+                     "it rejected %lld changes from the record", rejected);
+    } else if (expected && strcmp(sync, "silent") == 0) {
+        findings_add(findings, "drift", name, NULL,
+                     "it does not report to the record, which needs feature level 3 and the "
+                     "metadata group's ports; pending changes: %lld",
+                     pending);
+    } else if (pending > 0 || (expected && strcmp(sync, "current") != 0)) {
+        findings_add(findings, "drift", name, NULL,
+                     "it is behind the record; pending changes: %lld", pending);
+    }
+}
+
+/* Returns the health of the metadata group. */
+static const char *judge_record(struct cli *cli, struct record *record, json_t *findings)
+{
+    struct command request;
+    struct cli_reply reply = {0};
+    const char *health = "unknown";
+    command_init_request(&request, REQUEST_RAFTMQ_CLUSTER_STATUS, 1);
+    if (record_call(cli, record, &request, cli->on_behalf == NULL ? ELECTION_MS : 0, &reply) ==
+            CLI_OK &&
+        record_take_status(record, reply.command.body)) {
+        findings_add(findings, "record", METADATA_GROUP, NULL, "revision %llu; node %lld leads",
+                     (unsigned long long)record->topology->revision,
+                     json_member_number(record->status, "leaderId"));
+        health = judge_nodes(record, findings) ? "replica down" : "ok";
+        judge_operations(record, findings);
+        judge_conflicts(record, findings);
+    } else if (reply.response != NULL && response_status(&reply.command) == STATUS_NO_LEADER) {
+        health = "no leader";
+        findings_add(findings, "metadata", METADATA_GROUP,
+                     "Start its nodes (raftmq broker-group list). If most are lost for good, run "
+                     "raftmq broker-group unsafe-recover " METADATA_GROUP ".",
+                     "no leader; clients are served, but the topology cannot change");
+    } else {
+        findings_add(findings, "metadata", METADATA_GROUP, NULL, "no status through %s",
+                     record->address);
+    }
+    cli_reply_close(&reply);
+    return health;
+}
+
+/* Only through replicas that have just responded, so that dead nodes cost no further timeouts. */
+static bool open_through(struct cli *cli, const json_t *group, struct record *record)
+{
+    size_t i;
+    const json_t *row;
+    json_array_foreach(json_object_get(group, "replicas"), i, row)
+    {
+        if (json_object_get(row, "status") != NULL &&
+            record_open_at(cli, json_member_word(row, "address"), record) == STATUS_OK) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void describe_groups(const struct record *record, const char *health, json_t *groups,
+                            json_t *findings)
+{
+    size_t i;
+    json_t *group;
+    json_array_foreach(groups, i, group)
+    {
+        const struct topology_group *known =
+            topology_group_named(record->topology, slice_text(json_member_word(group, "group")));
+        if (known != NULL && json_object_get(group, "record") == NULL) {
+            json_t *summary = json_pack("{s:s, s:s}", "state", group_state_name(known->state),
+                                        "metadataHealth", health);
+            judge_drift(record, group, summary, findings);
+            json_object_set_new(group, "record", summary);
+        }
+    }
+}
+
+bool record_findings(const struct cli *cli, json_t *groups, json_t *findings)
+{
+    struct cli quiet = *cli;
+    json_t *seen = json_object(); /* Ids of records, as keys. */
+    bool degraded = false;
+    quiet.err = NULL;
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        const json_t *group = json_array_get(groups, i);
+        struct record record = {0};
+        char id[24];
+        if (json_object_get(group, "record") != NULL || !open_through(&quiet, group, &record)) {
+            continue;
+        }
+        snprintf(id, sizeof id, "%llu", (unsigned long long)record.topology->id);
+        if (json_object_get(seen, id) == NULL) {
+            json_object_set_new(seen, id, json_true());
+            const char *health = judge_record(&quiet, &record, findings);
+            degraded |= strcmp(health, "no leader") == 0 || strcmp(health, "replica down") == 0;
+            describe_groups(&record, health, groups, findings);
+        }
+        record_close(&record);
+    }
+    json_decref(seen);
+    return degraded;
+}
