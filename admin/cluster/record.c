@@ -62,8 +62,7 @@ static enum status worse(enum status before, enum status now)
     return before == STATUS_DENIED || now == STATUS_IO ? before : now;
 }
 
-static enum status open_in_group(struct cli *cli, const struct broker_data *group,
-                                 struct record *record)
+enum status record_open_in(struct cli *cli, const struct broker_data *group, struct record *record)
 {
     char address[HOST_TEXT_SIZE];
     enum status status = STATUS_IO;
@@ -84,7 +83,7 @@ static enum cli_exit open_among(struct cli *cli, const struct brokers *brokers, 
             (record->topology != NULL && topology_group_named(record->topology, group->name))) {
             continue;
         }
-        status = worse(status, open_in_group(cli, group, record->topology ? &other : record));
+        status = worse(status, record_open_in(cli, group, record->topology ? &other : record));
         bool differs = other.topology != NULL && other.topology->id != record->topology->id;
         record_close(&other);
         if (differs) {

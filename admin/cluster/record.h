@@ -20,6 +20,8 @@ void record_close(struct record *record);
 /* Take the topology that the node at `address` has stored. Reports nothing.
  * Errors: STATUS_IO, no response; otherwise the reason why it gives none. */
 WARN_UNUSED enum status record_open_at(struct cli *cli, const char *address, struct record *record);
+/* The same, from the first replica of the group that has one. */
+enum status record_open_in(struct cli *cli, const struct broker_data *group, struct record *record);
 
 /* Find the record that has the broker group `via`, or the only one if that is NULL. Groups that are
  * configured separately can share nameservers and have a record each. CLI_NOT_FOUND: none. */

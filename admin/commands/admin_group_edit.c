@@ -1,5 +1,6 @@
 /* raftmq group create|delete. */
 #include "admin/cluster/group_copies.h"
+#include "admin/cluster/spread.h"
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
@@ -107,6 +108,32 @@ static void survey(struct edit *edit, const struct brokers *brokers, struct body
     }
 }
 
+/* A broker group that is down does not keep the change from the others. */
+static enum cli_exit edit_chosen(struct edit *edit, const struct brokers *brokers)
+{
+    struct spread spread;
+    enum cli_exit worst = CLI_OK;
+    spread_init(&spread);
+    for (size_t i = 0; i < brokers->info.broker_count; i++) {
+        const struct broker_data *broker = &brokers->info.brokers[i];
+        if (broker_chosen(broker, edit->options->broker) &&
+            (worst == CLI_OK || worst == CLI_UNREACHABLE)) {
+            enum cli_exit code = edit_on(edit, broker);
+            worst = code != CLI_OK ? code : worst;
+            if (code == CLI_OK) {
+                spread_note_reached(&spread, broker);
+            }
+        }
+    }
+    if (edit->options->broker == NULL && (worst == CLI_OK || worst == CLI_UNREACHABLE) &&
+        !edit->options->keep_offsets) { // A deletion by the record takes the offsets along.
+        spread_to_rest(edit->cli, &spread,
+                       edit->apply == create_on ? SPREAD_GROUP : SPREAD_GROUP_DELETION, edit->name);
+    }
+    spread_close(&spread);
+    return worst;
+}
+
 static enum cli_exit edit_everywhere(struct edit *edit)
 {
     struct cli *cli = edit->cli;
@@ -124,11 +151,7 @@ static enum cli_exit edit_everywhere(struct edit *edit)
     if (code == CLI_OK && edit->apply == create_on) {
         survey(edit, &brokers, &model);
     }
-    for (size_t i = 0; code == CLI_OK && i < brokers.info.broker_count; i++) {
-        if (broker_chosen(&brokers.info.brokers[i], edit->options->broker)) {
-            code = edit_on(edit, &brokers.info.brokers[i]);
-        }
-    }
+    code = code == CLI_OK ? edit_chosen(edit, &brokers) : code;
     if (json_array_size(edit->rows) > 0) {
         output_rows(cli, json_incref(edit->rows), columns, OUTPUT_COUNT(columns));
     } else if (code == CLI_OK) {

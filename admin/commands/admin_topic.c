@@ -1,6 +1,7 @@
 /* raftmq topic: create, list, describe, delete. */
 #include "admin/cluster/brokers.h"
 #include "admin/cluster/replica_status.h"
+#include "admin/cluster/spread.h"
 #include "admin/cluster/topic_places.h"
 #include "admin/format/output.h"
 #include "common/remoting/body_stats.h"
@@ -240,13 +241,17 @@ static enum cli_exit run_create(struct cli *cli, const void *opaque, char **argu
 
 /* Send a request to the leaders of all groups; all must say yes. */
 static enum cli_exit call_leaders(struct cli *cli, const struct brokers *brokers,
-                                  const struct command *request)
+                                  const struct command *request, struct spread *spread)
 {
     enum cli_exit worst = CLI_OK;
     for (size_t i = 0; i < brokers->info.broker_count; i++) {
         struct cli_reply reply = {0};
         enum cli_exit code = ask_leader(cli, &brokers->info.brokers[i], request, &reply);
-        worst = code != CLI_OK ? code : worst;
+        // A rejection outweighs an outage, which the record can make up for.
+        worst = code != CLI_OK && (worst == CLI_OK || worst == CLI_UNREACHABLE) ? code : worst;
+        if (code == CLI_OK) {
+            spread_note_reached(spread, &brokers->info.brokers[i]);
+        }
         cli_reply_close(&reply);
     }
     return worst;
@@ -282,22 +287,30 @@ static enum cli_exit run_delete(struct cli *cli, const void *opaque, char **argu
     if (code != CLI_OK) {
         return code;
     }
+    struct spread spread;
+    spread_init(&spread);
     code = brokers_find(cli, &brokers);
     if (code == CLI_OK) {
         struct command request;
         command_init_request(&request, REQUEST_DELETE_TOPIC_IN_BROKER, 1);
         command_add(&request, "topic", slice_text(arguments[0]));
-        code = call_leaders(cli, &brokers, &request);
+        code = call_leaders(cli, &brokers, &request, &spread);
     }
-    if (code == CLI_OK) { // Brokers first: what they still have they would register again.
+    bool recorded = (code == CLI_OK || code == CLI_UNREACHABLE) &&
+                    spread_to_rest(cli, &spread, SPREAD_TOPIC_DELETION, slice_text(arguments[0]));
+    spread_close(&spread);
+    if (code == CLI_OK ||
+        recorded) { // Brokers first: what they still have they would register again.
         struct command request;
         command_init_request(&request, REQUEST_DELETE_TOPIC_IN_NAMESRV, 1);
         command_add(&request, "topic", slice_text(arguments[0]));
         if (call_all_nameservers(cli, &request) == 0) {
             code = cli_fail(cli, CLI_UNREACHABLE, "deleted, but no nameserver could be told");
         }
-        enum cli_exit missing = tell_missing(
-            cli, &brokers, "if it has the topic, delete it again when the group is back");
+        enum cli_exit missing =
+            tell_missing(cli, &brokers,
+                         recorded ? "the deletion is pending"
+                                  : "if it has the topic, delete it again when the group is back");
         code = missing != CLI_OK ? missing : code;
     }
     brokers_close(&brokers);

@@ -1,0 +1,79 @@
+#include "admin/cluster/spread.h"
+
+#include "admin/cluster/record.h"
+#include "common/base/config_syntax.h"
+#include "common/remoting/extension.h"
+
+#include <unistd.h>
+
+/* The failure that took the broker group down may have taken the metadata group's leader too. */
+enum { ATTEMPTS = 10, RETRY_MS = 500 };
+
+void spread_init(struct spread *spread)
+{
+    *spread = (struct spread){.reached = json_object()};
+}
+
+void spread_close(struct spread *spread)
+{
+    json_decref(spread->reached);
+}
+
+void spread_note_reached(struct spread *spread, const struct broker_data *group)
+{
+    spread->via = group;
+    json_object_setn_new(spread->reached, (const char *)group->name.data, group->name.size,
+                         json_true());
+}
+
+static void list_rest(struct cli *cli, const struct spread *spread, struct buf *names)
+{
+    struct record record = {0};
+    (void)record_open_in(cli, spread->via, &record);
+    for (size_t i = 1; record.topology != NULL && i < record.topology->group_count; i++) {
+        const struct topology_group *group = &record.topology->groups[i];
+        if (group_state_is_listed(group->state) &&
+            json_object_get(spread->reached, group->name.text) == NULL) {
+            buf_printf(names, "%s;", group->name.text);
+        }
+    }
+    record_close(&record);
+}
+
+static bool submit(struct cli *cli, const struct broker_data *via, const struct command *request)
+{
+    struct cli_reply reply = {0};
+    enum cli_exit code = ask_leader(cli, via, request, &reply);
+    for (int i = 1; i < ATTEMPTS && code == CLI_UNREACHABLE; i++) {
+        usleep(RETRY_MS * 1000);
+        code = ask_leader(cli, via, request, &reply);
+    }
+    cli_reply_close(&reply);
+    return code == CLI_OK;
+}
+
+bool spread_to_rest(struct cli *cli, const struct spread *spread, enum spread_change change,
+                    struct slice name)
+{
+    struct cli quiet = *cli;
+    struct buf names = {0};
+    struct command request;
+    quiet.err = NULL;
+    if (spread->via != NULL) {
+        list_rest(&quiet, spread, &names);
+    }
+    command_init_request(&request, REQUEST_RAFTMQ_CLUSTER_SPREAD, 1);
+    command_add(&request, "kind", slice_text(change == SPREAD_TOPIC_DELETION ? "topic" : "group"));
+    command_add(&request, "name", name);
+    command_add(&request, "delete", slice_text(change == SPREAD_GROUP ? "false" : "true"));
+    command_add(&request, "to", buf_slice(&names));
+    bool taken = names.size > 0 && submit(&quiet, spread->via, &request);
+    struct slice group;
+    for (struct slice rest = buf_slice(&names); taken && config_next_item(&rest, ';', &group);) {
+        cli_fail(cli, CLI_OK, "%.*s is down; the cluster record %s %.*s there when it is back",
+                 SLICE_ARGS(group), change == SPREAD_GROUP ? "writes" : "deletes",
+                 SLICE_ARGS(name));
+    }
+    buf_close(&names);
+    return taken;
+}
