@@ -243,6 +243,7 @@ enum cli_exit named_group_find(struct cli *cli, const char *name, const char *vi
         struct record record;
         enum cli_exit code = record_open(cli, via, &record);
         if (code == CLI_OK) {
+            ASSERT(record.topology != NULL);
             list_metadata_replicas(record.topology, found);
         }
         record_close(&record);

@@ -1,0 +1,94 @@
+"""The CLI shows the cluster record, leaves changes with it, and repairs its group."""
+
+import json
+import unittest
+
+from cluster import METADATA_GROUP, Cluster, wait_for
+from secured import SecuredCluster
+
+
+def listed(cluster):
+    output = cluster.cli("broker-group", "list", "-o", "json", expect=None)
+    rows = json.JSONDecoder().raw_decode(output)[0] if output.startswith("[") else []
+    return {row["group"]: row for row in rows}
+
+
+def wait_current(cluster):
+    wait_for("a current record", lambda: [
+        row.get("sync") for name, row in listed(cluster).items()
+        if name != METADATA_GROUP and row["nodes"] and row["state"] == "active"
+    ] == ["current"] * cluster.group_count)
+
+
+class RecordCommands(unittest.TestCase):
+    def test_a_cluster_without_a_record_is_healthy(self):
+        with Cluster(nodes=1, groups=1, settings={"metadataPortOffset": 0}) as cluster:
+            cluster.wait_ready()
+            self.assertNotIn("record", json.loads(cluster.cli("cluster", "status", "-ojson"))[0])
+            self.assertIn("has no record", cluster.cli("cluster", "rebalance", expect=3))
+
+    def test_changes_wait_for_a_broker_group_that_is_down(self):
+        with Cluster(groups=2, settings={"groups": "broker-a@1,2;broker-b@3"}) as cluster:
+            wait_current(cluster)
+            wait_for("routes", lambda: all(map(cluster.routed_leader, cluster.group_names)))
+            cluster.create_topic("Old")
+            cluster.cli("group", "create", "Gone")
+            cluster.kill(3)
+            for command in (("topic", "delete", "Old"), ("group", "delete", "Gone"),
+                            ("group", "create", "New", "-r", "7")):
+                self.assertIn("broker-b is down; the cluster record",
+                              cluster.cli(*command, expect=None))
+            wait_for("the drift", lambda: "pending changes: 3" in cluster.cli(
+                "cluster", "status", expect=5))
+            cluster.start(3)
+
+            def state():
+                with cluster.connect("broker-b") as broker:
+                    groups = json.loads(broker.invoke(201).body)["subscriptionGroupTable"]
+                    return (b'"Old"' in broker.invoke(21).body, "Gone" in groups,
+                            groups.get("New", {}).get("retryMaxTimes"))
+
+            wait_for("the changes", lambda: state() == (False, False, 7))
+
+    def test_the_metadata_group_is_led_and_recovered_by_name(self):
+        with SecuredCluster(groups=1) as cluster:
+            cluster.wait_ready()
+            wait_current(cluster)
+            target = wait_for("a leader", lambda: cluster.leader(METADATA_GROUP)) % 3 + 1
+            cluster.cli_when_well("leader", "transfer", METADATA_GROUP, "-m", str(target))
+            self.assertEqual(cluster.leader(METADATA_GROUP), target)
+            self.assertIn("is not waiting", cluster.cli(
+                "broker-group", "accept-loss", METADATA_GROUP, expect=1))
+            cluster.kill(2)
+            cluster.kill(3)
+            recover = ("broker-group", "unsafe-recover", "--yes-lose-data")
+            for group in ("broker-a", METADATA_GROUP):
+                wait_for("no leader", lambda group=group: cluster.leader(group) is None)
+            cluster.cli(*recover, "broker-a")
+            self.assertIn(f"warning: {METADATA_GROUP}: no leader",
+                          cluster.cli("cluster", "status", expect=5))
+            cluster.cli(*recover, METADATA_GROUP)
+            wait_for("the record to follow", lambda: [
+                row["nodes"] for row in listed(cluster).values()] == [[1], [1]])
+            cluster.cli("cluster", "status")
+
+    def test_cancel_and_remove(self):
+        with Cluster(groups=2) as cluster:
+            cluster.wait_ready()
+            wait_current(cluster)
+            self.assertIn("blocked: ", cluster.cli("node", "decommission", "9", expect=1))
+            retire = ("broker-group", "retire", "broker-b", "--yes")
+            self.assertIn("operation 1 goes on", cluster.cli(*retire, "--within", "1", expect=4))
+            self.assertIn("operation wait 1", cluster.cli(*retire, "--no-wait"))
+            self.assertIn("is canceled", cluster.cli("operation", "cancel", "1"))
+            cluster.cli("operation", "wait", "1", expect=1)
+            cluster.cli("operation", "wait", "2", expect=3)
+            self.assertEqual(listed(cluster)["broker-b"]["state"], "active")
+            cluster.cli_when_well("node", "remove", "3")
+            self.assertEqual(listed(cluster)[METADATA_GROUP]["nodes"], [1, 2])
+            cluster.stop(3)
+            cluster.cli("cluster", "status")
+
+
+if __name__ == "__main__":
+    unittest.main()
