@@ -117,7 +117,7 @@ class Members(unittest.TestCase):
                 cluster.kill(old)
                 cluster.node_ports.pop(old)
             wait_for("each to lead one group",
-                     lambda: [cluster.leader(g) for g in cluster.group_names] == [3, 4, 5])
+                     lambda: {cluster.leader(g) for g in cluster.group_names} == {3, 4, 5})
 
     def test_what_would_end_the_majority_is_refused(self):
         with Cluster(groups=1) as cluster:
