@@ -7,72 +7,9 @@ from pathlib import Path
 
 from cluster import METADATA_GROUP, wait_for
 from operations import call, end, send_half
-from secured import SecuredCluster, secret_of
+from record import RecordCluster
 
 A, B, C, D = "broker-a", "broker-b", "broker-c", "broker-d"
-
-
-class RecordCluster(SecuredCluster):
-    def ask(self, code, **fields):
-        """The first successful response of any replica, as JSON."""
-        def responded():
-            for node in filter(self.running, self.nodes):
-                for group in (METADATA_GROUP, *self.group_names):
-                    try:
-                        with self.open(self.address(node, group)) as connection:
-                            frame = call(connection, code, expect=None, **fields)
-                    except OSError:
-                        continue
-                    if frame.code == 0:
-                        return [json.loads(frame.body)]
-            return None
-
-        return wait_for(code, responded)[0]
-
-    def record(self):
-        return self.ask("RAFTMQ_CLUSTER_STATUS")
-
-    def entry(self, name):
-        return next(group for group in self.record()["topology"]["groups"] if group["name"] == name)
-
-    def wait_current(self):
-        wait_for("all groups current", lambda: all(
-            group["sync"] == "current" for group in self.record()["groups"]))
-
-    def start_change(self, action, **fields):
-        plan = self.ask("RAFTMQ_CLUSTER_CHANGE", action=action, graceMs=0, confirm="true", **fields)
-        assert plan["operation"], plan
-        return plan["operation"]
-
-    def wait_operation(self, number, state="done"):
-        def ended():
-            self.seen = self.record()
-            return any(operation["id"] == number and operation["state"] == state
-                       for operation in self.seen["topology"]["operations"])
-
-        try:
-            wait_for(f"operation {number} {state}", ended, 60)
-        except AssertionError as late:
-            raise AssertionError(self.seen) from late
-
-    def join(self, **settings):
-        node = self.join_node(**settings)
-        wait_for("the new node", lambda: any(
-            seen["id"] == node and seen["up"] for seen in self.record()["nodes"]))
-        return node
-
-    def has_user(self, group, user):
-        with self.connect(group) as connection:
-            return bool(call(connection, "AUTH_GET_USER", username=user).body)
-
-    def create_user_at(self, group, user):
-        with self.connect(group) as connection:
-            call(connection, "AUTH_CREATE_USER", username=user,
-                 body={"username": user, "password": secret_of(user), "userType": "Normal"})
-
-    def topics(self, group):
-        with self.connect(group) as connection:
-            return json.loads(call(connection, "GET_ALL_TOPIC_CONFIG").body)["topicConfigTable"]
 
 
 class Operations(unittest.TestCase):
