@@ -232,7 +232,7 @@ static void finish(struct controller *controller)
         if (group->state == GROUP_STARTING && !sighting->seeding_done && survey->all_known &&
             survey->all_told && survey->sessions[i] != 0) {
             sighting->seeding_done = true;
-            sighting->seeded = survey->cursor;
+            sighting->current = false; // Its next report tells whether it has taken them.
         }
     }
     survey->phase = SURVEY_RESTING;

@@ -110,7 +110,7 @@ static void start_group(struct driving *driving, struct topology_group *group, u
     const struct sightings *sightings = driving->sightings;
     const struct group_sighting *sighting = sightings_group_up(sightings, group);
     if (sighting != NULL && sighting->seeding_done && sighting->current &&
-        sighting->report.taken >= sighting->seeded && sighting->report.rejected == 0) {
+        sighting->report.rejected == 0) {
         set_state(driving, group, GROUP_ACTIVE);
         return;
     }

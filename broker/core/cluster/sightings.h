@@ -37,8 +37,7 @@ struct group_sighting {
     bool writing;      /* The log has yet to apply its last report. */
     bool current;      /* It has taken every item that the record had at that report. */
     uint32_t pending;  /* Items that it has yet to take, as last counted. */
-    uint64_t seeded;   /* Starting: it has all consumer groups once it has taken this sequence */
-    bool seeding_done; /* number, if this is set. */
+    bool seeding_done; /* Starting: the record holds every consumer group for it. */
 
     struct step_timer move_timer;
     struct step_timer retire_timer;
