@@ -52,6 +52,18 @@ static void take_membership(struct admission *admission, const struct probe *pro
     raft_configuration_close(&configuration);
 }
 
+static bool lists_standby(const struct probe *probe, uint64_t id)
+{
+    if (probe->change.size == 0 || probe->change.size > REPLICA_BASE_CHANGE_MAX) {
+        return false;
+    }
+    struct raft_configuration configuration = configuration_decode(probe->change);
+    const struct raft_server *server = configuration_find(&configuration, id);
+    bool standby = server != NULL && server->role == RAFT_STANDBY;
+    raft_configuration_close(&configuration);
+    return standby;
+}
+
 void admission_answer(struct admission *admission, uint64_t from, const struct probe *probe)
 {
     struct admission_peer *peer = find(admission, from);
@@ -62,6 +74,7 @@ void admission_answer(struct admission *admission, uint64_t from, const struct p
     peer->identity = probe->identity;
     peer->counted = peer->counted || probe->counted;
     peer->leader = probe->leader;
+    peer->lists_standby = !probe->blank && lists_standby(probe, admission->self);
     peer->term = probe->term > peer->term ? probe->term : peer->term;
     peer->last_index = probe->last_index;
     if (!probe->blank) {
@@ -79,12 +92,29 @@ static bool has_data(const struct admission *admission, uint64_t id)
     return false;
 }
 
-static void rejoin(const struct admission *admission, struct admission_decision *decision)
+static uint64_t highest_term(const struct admission *admission)
 {
     uint64_t term = 0;
     for (size_t i = 0; i < admission->peer_count; i++) {
         term = admission->peers[i].term > term ? admission->peers[i].term : term;
     }
+    return term;
+}
+
+static bool is_standby_of_leader(const struct admission *admission)
+{
+    uint64_t term = highest_term(admission);
+    bool standby = false;
+    for (size_t i = 0; i < admission->peer_count; i++) {
+        const struct admission_peer *peer = &admission->peers[i];
+        standby |= peer->leader && peer->term == term && peer->lists_standby;
+    }
+    return standby;
+}
+
+static void rejoin(const struct admission *admission, struct admission_decision *decision)
+{
+    uint64_t term = highest_term(admission);
     decision->verdict = ADMISSION_REJOIN;
     decision->state = (struct term_vote_state){.term = term + 1, .rejoin_term = term};
     for (size_t i = 0; i < admission->peer_count; i++) {
@@ -106,7 +136,9 @@ static void decide_by_membership(const struct admission *admission,
 {
     struct raft_configuration configuration =
         configuration_decode(replica_base_change(&admission->membership));
-    bool member = configuration_find(&configuration, admission->self) != NULL;
+    const struct raft_server *self = configuration_find(&configuration, admission->self);
+    bool member = self != NULL;
+    bool standby = member && self->role == RAFT_STANDBY && is_standby_of_leader(admission);
     unsigned voters = configuration_voters(&configuration);
     unsigned others = 0;
     unsigned answered = 0;
@@ -123,7 +155,7 @@ static void decide_by_membership(const struct admission *admission,
         }
     }
     raft_configuration_close(&configuration);
-    if (member && others > 0 && answered == others) {
+    if (member && others > 0 && (answered == others || (standby && answered > voters / 2))) {
         rejoin(admission, decision);
     } else if (!member && answered > voters / 2) {
         decision->verdict = ADMISSION_JOIN;

@@ -16,7 +16,10 @@
  *       asked for the vote had stored it. If a leader of T has answered, this server takes T with
  *       its vote spent, and holds all that it may have acknowledged when its log reaches what that
  *       leader has now. Else it takes T + 1, and an entry of a later term than T ends its
- *       abstention, because whoever is elected then has everything that is committed. */
+ *       abstention, because whoever is elected then has everything that is committed.
+ *   It is a standby, says the leader of T, and a majority of the voters have answered: REJOIN too.
+ *       That leader would have any promotion that was committed, so no entry and no election rests
+ *       on what this server promised. A lost voter thus cannot hold up its own replacement. */
 #ifndef RAFT_GLUE_REPLICA_REPLICA_ADMISSION_H
 #define RAFT_GLUE_REPLICA_REPLICA_ADMISSION_H
 
@@ -35,6 +38,7 @@ struct admission_peer {
     uint64_t identity;
     bool counted;
     bool leader;
+    bool lists_standby; /* Its membership has this server as one. */
     uint64_t term;
     uint64_t last_index;
 };

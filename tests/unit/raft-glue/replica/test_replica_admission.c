@@ -33,7 +33,8 @@ static enum admission_verdict hear_blank(struct fixture *f, uint64_t from)
     return hear(f, from, &(struct probe){.blank = true, .identity = 100 + from});
 }
 
-/* A peer with data, in `term`; the membership has the servers whose ids are in `members`. */
+/* A peer with data, in `term`; the membership has the servers whose ids are in `members`, and
+ * an `s` makes the one before it a standby. */
 static enum admission_verdict hear_data(struct fixture *f, uint64_t from, uint64_t term,
                                         const char *members, struct probe probe)
 {
@@ -41,8 +42,10 @@ static enum admission_verdict hear_data(struct fixture *f, uint64_t from, uint64
     raft_configuration_init(&configuration);
     for (const char *c = members; *c != '\0'; c++) {
         const struct replica_voter *server = &servers[*c - '1'];
-        assert_int_equal(
-            raft_configuration_add(&configuration, server->id, server->address, RAFT_VOTER), 0);
+        int role = c[1] == 's' ? RAFT_STANDBY : RAFT_VOTER;
+        c += role == RAFT_STANDBY;
+        assert_int_equal(raft_configuration_add(&configuration, server->id, server->address, role),
+                         0);
     }
     struct raft_buffer encoded = configuration_encode(&configuration);
     probe.identity = 100 + from;
@@ -191,6 +194,30 @@ static void the_newest_membership_counts_and_names_whom_to_ask(void **state)
     assert_int_equal(f.decision.state.term, 7);
 }
 
+/* Server 4 is lost, and this one is to replace it. */
+static void a_standby_needs_only_the_leader_and_a_majority(void **state)
+{
+    (void)state;
+    struct fixture f;
+    begin(&f, 4);
+    const struct probe leader = {.leader = true, .last_index = 700};
+    assert_int_equal(hear_data(&f, 2, 4, "1s234", leader), ADMISSION_WAIT);
+    assert_int_equal(hear_data(&f, 3, 4, "1s234", (struct probe){0}), ADMISSION_REJOIN);
+    assert_int_equal(f.decision.state.term, 4);
+    assert_int_equal(f.decision.state.rejoin_index, 700);
+}
+
+static void a_standby_that_may_have_been_promoted_waits_for_all_voters(void **state)
+{
+    (void)state;
+    struct fixture f;
+    begin(&f, 4);
+    hear_data(&f, 2, 4, "1s234", (struct probe){.leader = true});
+    assert_int_equal(hear_data(&f, 3, 5, "1s234", (struct probe){0}), ADMISSION_WAIT);
+    assert_int_equal(hear_data(&f, 3, 5, "1234", (struct probe){.leader = true}), ADMISSION_WAIT);
+    assert_int_equal(hear_data(&f, 4, 5, "1234", (struct probe){0}), ADMISSION_REJOIN);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -205,6 +232,8 @@ int main(void)
         cmocka_unit_test(two_lost_disks_of_three_wait_for_a_person),
         cmocka_unit_test(a_newcomer_joins_when_a_majority_knows_that_it_is_none_of_them),
         cmocka_unit_test(the_newest_membership_counts_and_names_whom_to_ask),
+        cmocka_unit_test(a_standby_needs_only_the_leader_and_a_majority),
+        cmocka_unit_test(a_standby_that_may_have_been_promoted_waits_for_all_voters),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
