@@ -102,7 +102,7 @@ static void reader_main(void *argument)
         sim_violation("client", "no client for the audit: %s", error.remark);
     }
     for (size_t node = 0; node < sim_node_count(); node++) {
-        for (size_t group = 0; group < ledger_group_count() && sim_node_up(node); group++) {
+        for (size_t group = 0; group < sim_group_count() && sim_node_up(node); group++) {
             if (reader.members[node][group]) {
                 read_group(node, group);
             }

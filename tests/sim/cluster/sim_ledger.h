@@ -12,7 +12,7 @@
 #include "common/base/name.h"
 #include "raft-glue/replica_machine.h"
 
-enum { LEDGER_GROUPS_MAX = 8 };
+enum { LEDGER_GROUPS_MAX = 16 };
 
 /* Transfers that nobody consumes, so that the topic can be deleted: they arrive with their commit.
  */

@@ -16,13 +16,14 @@ enum {
     NAMESERVER_ADDRESS = 0x0A000200,
     TEXT_SIZE = 256,
     PORT_STEP = 10,
-    SETTINGS_MAX = 32,
+    SETTINGS_MAX = 40,
 };
 
 struct node {
     size_t number;
     struct sim_host *host;
     bool wanted;
+    bool buried;
     bool stopping;
     uint64_t rest_us;
     struct sim_event restart;
@@ -42,6 +43,8 @@ static struct {
     const struct sim_plan *plan;
     struct node nodes[SIM_NODES_MAX];
     struct server servers[SIM_NAMESERVERS_MAX];
+    size_t group_count;
+    bool retired[SIM_GROUPS_MAX];
     char group_list[TEXT_SIZE];
     char server_list[TEXT_SIZE];
     struct sim_deaths deaths;
@@ -57,13 +60,28 @@ static void start_server(struct sim_event *event);
 
 const char *sim_group_name(size_t group)
 {
-    static const char *const names[SIM_GROUPS_MAX] = {"broker-a", "broker-b", "broker-c"};
+    static const char *const names[SIM_METADATA + 1] = {
+        "broker-a", "broker-b", "broker-c", "broker-d", "broker-e",    "broker-f",
+        "broker-g", "broker-h", "broker-i", "broker-j", "broker-k",    "broker-l",
+        "broker-m", "broker-n", "broker-o", "broker-p", METADATA_GROUP};
     return names[group];
 }
 
 size_t sim_group_count(void)
 {
-    return cluster.plan->groups;
+    return cluster.group_count;
+}
+
+void sim_group_note(size_t group, bool retired)
+{
+    ASSERT(group < SIM_GROUPS_MAX && group <= cluster.group_count);
+    cluster.group_count += group == cluster.group_count;
+    cluster.retired[group] = retired;
+}
+
+bool sim_group_retired(size_t group)
+{
+    return cluster.retired[group];
 }
 
 static void add_text(char *list, const char *text)
@@ -76,7 +94,10 @@ static void make_names(void)
 {
     char text[64];
     for (uint32_t i = 0; i < cluster.plan->groups; i++) {
-        add_text(cluster.group_list, sim_group_name(i));
+        uint32_t nodes = cluster.plan->nodes;
+        snprintf(text, sizeof text, "%s@%u,%u,%u", sim_group_name(i), 1 + (i % nodes),
+                 1 + ((i + 1) % nodes), 1 + ((i + 2) % nodes));
+        add_text(cluster.group_list, cluster.plan->operations ? text : sim_group_name(i));
     }
     for (uint32_t i = 0; i < cluster.plan->nameservers; i++) {
         snprintf(text, sizeof text, "10.0.2.%u:%d", i + 1, SIM_NAMESERVER_PORT);
@@ -106,6 +127,7 @@ void sim_nodes_open(const struct sim_plan *plan)
     char name[SIM_HOST_NAME_SIZE];
     memset(&cluster, 0, sizeof cluster);
     cluster.plan = plan;
+    cluster.group_count = plan->groups;
     make_names();
     for (uint32_t i = 0; i < plan->nameservers; i++) {
         snprintf(name, sizeof name, "names-%u", i + 1);
@@ -148,12 +170,20 @@ void sim_nodes_close(void)
 
 /* ---- Nodes ---- */
 
+/* Such a node knows only itself, has no group, and finds the cluster through the nameservers. */
+static bool joins(const struct node *node)
+{
+    return cluster.plan->operations && node->number >= cluster.plan->nodes;
+}
+
 /* As `nodes` is for a process that has only this group. */
 static void list_nodes_of_group(const struct node *node, size_t group, char list[TEXT_SIZE])
 {
     size_t count = node->number < cluster.plan->nodes ? cluster.plan->nodes : sim_node_count();
     list[0] = '\0';
-    for (size_t i = 1; i <= count; i++) {
+    size_t first = joins(node) ? node->number + 1 : 1;
+    count = joins(node) ? first : count;
+    for (size_t i = first; i <= count; i++) {
         char text[64];
         snprintf(text, sizeof text, "%zu@10.0.1.%zu:%zu:%zu", i, i,
                  SIM_CLIENT_PORT + (PORT_STEP * group), SIM_RAFT_PORT + (PORT_STEP * group));
@@ -175,7 +205,11 @@ static enum status load(struct settings *settings, const struct node *node, size
     char nodes[TEXT_SIZE];
     list_nodes_of_group(node, group, nodes);
     SET("nodes=%s", nodes);
-    SET("groups=%s", plan->by_route ? sim_group_name(group) : cluster.group_list);
+    const char *groups = plan->by_route ? sim_group_name(group) : cluster.group_list;
+    SET("groups=%s", joins(node) ? "" : groups);
+    if (plan->operations) {
+        SET("rack=rack-%zu", sim_node_rack(node->number));
+    }
     SET("namesrvAddr=%s", cluster.server_list);
     SET("storePathRootDir=/data");
     // Separate settings share one directory here, and reports do not follow a slow time scale.
@@ -318,8 +352,8 @@ bool sim_node_up(size_t node)
 void sim_node_want(size_t number, bool wanted)
 {
     struct node *node = &cluster.nodes[number];
-    node->wanted = wanted;
-    if (wanted && node->host->process == NULL) {
+    node->wanted = wanted && !node->buried;
+    if (node->wanted && node->host->process == NULL) {
         sim_event_set(&node->restart, sim_now_us());
     } else if (!wanted) {
         sim_event_cancel(&node->restart);
@@ -329,6 +363,33 @@ void sim_node_want(size_t number, bool wanted)
 bool sim_node_wanted(size_t node)
 {
     return cluster.nodes[node].wanted;
+}
+
+void sim_node_bury(size_t number)
+{
+    struct node *node = &cluster.nodes[number];
+    node->buried = true;
+    sim_node_want(number, false);
+    sim_trace(node->host->name, "is gone for good", 0, 0);
+    if (node->host->process != NULL) {
+        sim_process_kill(node->host->process, SIM_POWER_CUT);
+    }
+}
+
+bool sim_node_buried(size_t node)
+{
+    return cluster.nodes[node].buried;
+}
+
+size_t sim_node_rack(size_t node)
+{
+    return node % cluster.plan->racks;
+}
+
+uint64_t sim_node_revision(size_t number)
+{
+    const struct node *node = &cluster.nodes[number];
+    return node->ready ? node_replicas_revision(steward_replicas(node->stewards[0])) : 0;
 }
 
 void sim_node_rest(size_t node, uint64_t us)

@@ -5,7 +5,9 @@
 #include "broker/core/broker.h"
 #include "tests/sim/cluster/sim_plan.h"
 
-enum { SIM_NODES_MAX = 7, SIM_NAMESERVERS_MAX = 3, SIM_GROUPS_MAX = 3 };
+enum { SIM_NODES_MAX = 40, SIM_NAMESERVERS_MAX = 3, SIM_GROUPS_MAX = 16 };
+/* Names the metadata group where a function here takes a group. */
+enum { SIM_METADATA = SIM_GROUPS_MAX };
 
 enum { SIM_CLIENT_PORT = 10911, SIM_RAFT_PORT = 20911, SIM_NAMESERVER_PORT = 9876 };
 
@@ -22,6 +24,13 @@ struct sim_host *sim_node_host(size_t node);
 bool sim_node_up(size_t node);
 /* Start it if it is down. It comes back by itself after any death as long as it is wanted. */
 void sim_node_want(size_t node, bool wanted);
+/* Cut its power, and never start it again. */
+void sim_node_bury(size_t node);
+bool sim_node_buried(size_t node);
+/* From 0. Only for a plan with operations. */
+size_t sim_node_rack(size_t node);
+/* Of the topology that it has carried out; 0 if it is down. */
+uint64_t sim_node_revision(size_t node);
 /* How long a death lasts. */
 void sim_node_rest(size_t node, uint64_t us);
 /* No relapses any more. */
@@ -34,7 +43,11 @@ struct sim_host *sim_nameserver_host(size_t nameserver);
 
 /* "10.0.2.1:9876;10.0.2.2:9876" */
 const char *sim_nameserver_addresses(void);
+/* With those that were added, and those that were retired. */
 size_t sim_group_count(void);
+/* The record has this group. */
+void sim_group_note(size_t group, bool retired);
+bool sim_group_retired(size_t group);
 /* "broker-a" */
 const char *sim_group_name(size_t group);
 

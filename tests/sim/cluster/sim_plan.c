@@ -199,6 +199,33 @@ void sim_plan_draw(struct sim_plan *plan, uint64_t chaos_ms, bool glacial)
     }
 }
 
+/* No disk loses anything: the atlas knows only groups that are on all nodes. */
+static bool suits_operations(enum sim_fault fault)
+{
+    return fault <= SIM_FAULT_SLOW_DISK || fault >= SIM_FAULT_KILL_CLIENT;
+}
+
+void sim_plan_draw_operations(struct sim_plan *plan, uint32_t nodes, uint64_t chaos_ms)
+{
+    nodes = nodes > 0 ? nodes : between(SIM_OPERATIONS_NODES_MIN, 10);
+    plan->operations = true;
+    plan->nodes = between(3, 5);
+    plan->spares = nodes - plan->nodes;
+    plan->groups = nodes > 10 ? (nodes + 2) / 4 : between(2, 3);
+    plan->racks = between(3, 4);
+    plan->operate_every_us = between(200, 1200) * (uint64_t)SIM_MS;
+    plan->chaos_us = (chaos_ms > 0 ? chaos_ms : between(25000, 45000)) * SIM_MS;
+    plan->fault_every_us = between(800, 4000) * (uint64_t)SIM_MS;
+    plan->think_us = between(100, 300) * SIM_MS; // Operations need time, not load.
+    plan->check_max = CHECK_MAX_USUAL; // An expired transaction would hold up a retirement.
+    plan->orderly_consumers = plan->poppers = 0;
+    plan->by_route = plan->stores_twins = plan->resizes = plan->recognises = false;
+    plan->crowded = plan->lasting_fault = plan->bare_majority = false;
+    for (int i = 0; i < SIM_FAULTS; i++) {
+        plan->weights[i] = suits_operations((enum sim_fault)i) && likely(60) ? between(1, 10) : 0;
+    }
+}
+
 void sim_plan_print(const struct sim_plan *plan)
 {
     sim_tell("plan",

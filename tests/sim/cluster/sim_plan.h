@@ -55,10 +55,15 @@ enum sim_fault {
         SIM_FAULTS
 };
 
+enum { SIM_OPERATIONS_NODES_MIN = 7 };
+
 struct sim_plan {
     uint32_t nodes;  /* Those that the groups begin with. */
     uint32_t spares; /* Nodes that can be added. */
     uint32_t groups;
+    bool operations; /* An operator changes the cluster, and the spares join by themselves. */
+    uint32_t racks;
+    uint64_t operate_every_us; /* On average. */
     uint32_t nameservers;
     uint32_t plain_clients;
     uint32_t bank_clients;
@@ -107,6 +112,8 @@ struct sim_plan {
 
 /* Draw it. `chaos_ms` 0: drawn too. `glacial`: on a time scale on which a run takes an hour. */
 void sim_plan_draw(struct sim_plan *plan, uint64_t chaos_ms, bool glacial);
+/* Turn a drawn plan into one with operations. `nodes` and `chaos_ms` 0: drawn too. */
+void sim_plan_draw_operations(struct sim_plan *plan, uint32_t nodes, uint64_t chaos_ms);
 void sim_plan_print(const struct sim_plan *plan);
 const char *sim_fault_name(enum sim_fault fault);
 

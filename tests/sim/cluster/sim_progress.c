@@ -193,7 +193,7 @@ static void help_replica(size_t node, size_t group, bool overdue)
         }
         // It lost its log too, or does not know that it is a voter.
         bool cannot_stand = (atlas_hurt() == (int)other && !atlas_has(other, group, 0)) ||
-                            progress.plan->spares > 0;
+                            (progress.plan->spares > 0 && !progress.plan->operations);
         if (!sim_node_wanted(other) && other < progress.plan->nodes) {
             sim_node_want(other, true);
         } else if (overdue && cannot_stand) {
