@@ -5,6 +5,8 @@
     seeds.py corpus BINARY                          the seeds that once failed (corpus/seeds.txt)
     seeds.py repeat BINARY [--count N] [--like B]   each seed twice: must come out the same,
                                                     and count the same as in another build
+    seeds.py operations BINARY [--count N] [--first N]
+                                                    clusters that grow and shrink, one of 32 nodes
     seeds.py long BINARY [--years Y] [--transactions N] [--faults N]
                                                     until all of these are reached
 
@@ -58,6 +60,13 @@ LEAST_AT_ALL = ["recalls", "calls of unknown outcome", "halves sent again", "mes
                 "visible messages relocated"]
 # These come from about one seed in a hundred, so only a large sample is sure to have them.
 LEAST_IN_THOUSANDS = ["members promoted", "members removed", "messages recognised", "early cuts"]
+# And in a sample of clusters that grow and shrink.
+LEAST_OF_OPERATIONS = ["nodes decommissioned", "lost nodes decommissioned", "groups added",
+                       "groups retired", "replicas moved", "rebalances", "operations canceled",
+                       "moves reverted", "metadata replicas moved", "memberships checked",
+                       "users changed", "nodes killed", "nodes cut from power",
+                       "fault: cluster partitioned", "commits"]
+LARGE_CLUSTER = ["--operations", "--nodes", 32]
 
 
 def run(binary, arguments):
@@ -152,6 +161,19 @@ def fresh(options):
     return 1 if lacks else status
 
 
+def operations(options):
+    started = time.monotonic()
+    totals = Totals()
+    first = options.first if options.first is not None else 1
+    run_chunks(options.binary, first, options.count or 20, ["--operations"], totals)
+    run_chunks(options.binary, first, 1, LARGE_CLUSTER, totals)
+    status = finish(totals, started)
+    lacks = [name for name in LEAST_OF_OPERATIONS if totals.get(name) == 0]
+    for name in lacks:
+        print(f"idle: {name}: none")
+    return 1 if lacks else status
+
+
 def read_corpus():
     """Lines of "seed options... # why"."""
     with open(CORPUS, encoding="utf-8") as lines:
@@ -205,13 +227,14 @@ def long_run(options):
 
 
 def main():
-    modes = {"fresh": fresh, "corpus": corpus, "repeat": repeat, "long": long_run}
+    modes = {"fresh": fresh, "corpus": corpus, "repeat": repeat, "operations": operations,
+             "long": long_run}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("mode", choices=modes)
     parser.add_argument("binary", help="sim_cluster")
     parser.add_argument("--count", type=int, help="seeds")
-    parser.add_argument("--first", type=int, help="the first seed; by default from the clock")
+    parser.add_argument("--first", type=int, help="the first seed; by default from the clock, or 1 for operations")
     parser.add_argument("--like", help="another build of sim_cluster")
     parser.add_argument("--years", type=float, default=1, help="of simulated time")
     parser.add_argument("--transactions", type=int, default=1000000, help="decided")

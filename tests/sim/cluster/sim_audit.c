@@ -154,8 +154,8 @@ bool sim_audit_at_rest(const char **why)
         *why = "a store that rots is not built again";
         return false;
     }
-    for (size_t i = 0; i < ledger_group_count(); i++) {
-        if (!group_at_rest(i, why)) {
+    for (size_t i = 0; i < sim_group_count(); i++) {
+        if (!sim_group_retired(i) && !group_at_rest(i, why)) {
             return false;
         }
     }
@@ -324,10 +324,9 @@ static void audit_group(size_t place)
 void sim_audit_state(void)
 {
     bool missing;
-    for (size_t i = 0; i < ledger_group_count(); i++) {
+    for (size_t i = 0; i < sim_group_count(); i++) {
         audit_group(i);
     }
-    sim_members_audit();
     bank_audit(excused_amount(&missing));
     for (size_t i = 0; i < sim_host_count(); i++) {
         const struct sim_process *process = sim_host_at(i)->process;

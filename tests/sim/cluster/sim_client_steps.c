@@ -9,6 +9,7 @@
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_order.h"
+#include "tests/sim/cluster/sim_record.h"
 #include "tests/sim/cluster/sim_twins.h"
 #include "tests/sim/os/sim_thread.h"
 
@@ -67,8 +68,9 @@ static struct ledger_group *group_named(const char *broker)
 void sim_client_some_replica(const struct sim_client *client, const char *broker, char *address,
                              size_t size)
 {
-    uint32_t node = (uint32_t)sim_draw(SIM_LOAD, client->plan->nodes);
     int group = broker[strlen(broker) - 1] - 'a';
+    uint32_t node = client->plan->operations ? (uint32_t)sim_record_some_replica((size_t)group)
+                                             : (uint32_t)sim_draw(SIM_LOAD, client->plan->nodes);
     snprintf(address, size, "10.0.1.%u:%d", node + 1, SIM_CLIENT_PORT + PORT_STEP * group);
 }
 

@@ -3,6 +3,8 @@
  *   sim_cluster --seed N [--count N]   run seeds N, N + 1, ...
  *               [--chaos-ms N]         so long until all is healed, instead of what the seed draws
  *               [--glacial]            on a slow time scale: an hour of little work each
+ *               [--operations]         an operator grows and shrinks the cluster meanwhile
+ *               [--nodes N]            with so many nodes, instead of what the seed draws
  *               [--trace]              print all that happens
  *               [--hash]               run each seed twice and compare; print the trace's hash
  *               [--quiet]              no statistics
@@ -57,6 +59,17 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("members added", r->added)                                                                   \
     X("members promoted", r->promoted)                                                             \
     X("members removed", r->removed)                                                               \
+    X("nodes decommissioned", r->record.done[KIND_DECOMMISSION])                                   \
+    X("lost nodes decommissioned", r->record.dead_removed)                                         \
+    X("groups added", r->record.done[KIND_ADD_GROUP])                                              \
+    X("groups retired", r->record.done[KIND_RETIRE_GROUP])                                         \
+    X("replicas moved", r->record.done[KIND_MOVE])                                                 \
+    X("rebalances", r->record.done[KIND_REBALANCE])                                                \
+    X("operations canceled", r->record.canceled)                                                   \
+    X("moves reverted", r->record.reverted)                                                        \
+    X("metadata replicas moved", r->record.metadata_moves)                                         \
+    X("memberships checked", r->record.memberships)                                                \
+    X("users changed", r->users_changed)                                                           \
     X("copies", r->copies)                                                                         \
     X("frames repaired", r->frames_repaired)                                                       \
     X("stores fetched", r->stores_fetched)                                                         \
@@ -132,6 +145,21 @@ static bool number(int argc, char **argv, int *at, uint64_t *out)
     return true;
 }
 
+static bool options_fit(const struct sim_run_options *run)
+{
+    if (run->operations && run->glacial) {
+        fprintf(stderr, "--operations does not run on the slow time scale\n");
+        return false;
+    }
+    if (run->nodes != 0 &&
+        (!run->operations || run->nodes < SIM_OPERATIONS_NODES_MIN || run->nodes > SIM_NODES_MAX)) {
+        fprintf(stderr, "--nodes wants --operations, and a number from %d to %d\n",
+                SIM_OPERATIONS_NODES_MIN, SIM_NODES_MAX);
+        return false;
+    }
+    return true;
+}
+
 static bool read_options(int argc, char **argv, struct program *program)
 {
     bool good = true;
@@ -145,6 +173,10 @@ static bool read_options(int argc, char **argv, struct program *program)
             good = number(argc, argv, &i, &program->run.chaos_ms);
         } else if (slice_equals_text(option, "--glacial")) {
             program->run.glacial = true;
+        } else if (slice_equals_text(option, "--operations")) {
+            program->run.operations = true;
+        } else if (slice_equals_text(option, "--nodes")) {
+            good = number(argc, argv, &i, &program->run.nodes);
         } else if (slice_equals_text(option, "--trace")) {
             program->run.trace = true;
         } else if (slice_equals_text(option, "--hash")) {
@@ -158,7 +190,7 @@ static bool read_options(int argc, char **argv, struct program *program)
             good = false;
         }
     }
-    return good;
+    return good && options_fit(&program->run);
 }
 
 /* Does it come out the same? */

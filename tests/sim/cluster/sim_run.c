@@ -5,10 +5,12 @@
 #include "tests/sim/cluster/sim_bank.h"
 #include "tests/sim/cluster/sim_faults.h"
 #include "tests/sim/cluster/sim_members.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/sim_order.h"
 #include "tests/sim/cluster/sim_policy.h"
 #include "tests/sim/cluster/sim_progress.h"
 #include "tests/sim/cluster/sim_twins.h"
+#include "tests/sim/cluster/sim_users.h"
 #include "tests/sim/cluster/sim_watch.h"
 
 #include <inttypes.h>
@@ -18,6 +20,7 @@ enum {
     LOOK_US = 100 * SIM_MS,
     REST_MAX_US = 180 * SIM_SECOND, /* After healing; a stalled disk may take 30 s of it. */
     READ_MAX_US = 900 * SIM_SECOND, // Three at a time, over a slow network; each pull ends sooner.
+    CONVERGE_MAX_US = 300 * SIM_SECOND, /* Many moves may wait, and few run at a time. */
     STOP_MAX_US = 60 * SIM_SECOND,
 };
 
@@ -112,6 +115,7 @@ static void collect(struct sim_result *result)
     result->readers_kept = sim_watch_readers_kept();
     result->ledger = *ledger_counts();
     result->clients = *sim_client_counts();
+    result->record = *sim_record_counts();
     result->in_order = order_consumed();
     for (size_t i = 0; i < sim_host_count(); i++) {
         result->processes += sim_host_at(i)->starts;
@@ -122,20 +126,70 @@ static void collect(struct sim_result *result)
     }
 }
 
+static void describe_replay(const struct sim_run_options *options, char *text, size_t size)
+{
+    char chaos_ms[40] = "";
+    char nodes[40] = "";
+    if (options->chaos_ms > 0) {
+        snprintf(chaos_ms, sizeof chaos_ms, " --chaos-ms %" PRIu64, options->chaos_ms);
+    }
+    if (options->nodes > 0) {
+        snprintf(nodes, sizeof nodes, " --nodes %" PRIu64, options->nodes);
+    }
+    snprintf(text, size, "sim_cluster --seed %" PRIu64 "%s%s%s%s --trace", options->seed,
+             options->glacial ? " --glacial" : "", options->operations ? " --operations" : "",
+             nodes, chaos_ms);
+}
+
+static bool converged(const char **why)
+{
+    *why = "the operator's request never ends";
+    return sim_operator_hushed() && sim_record_converged(why) && sim_users_converged(why);
+}
+
+static bool converged_at_rest(const char **why)
+{
+    return converged(why) && sim_audit_at_rest(why);
+}
+
+static void run_operations(const struct sim_plan *plan)
+{
+    sim_operator_open(plan);
+    sim_users_open();
+    chaos(plan);
+    sim_clients_hush();
+    sim_operator_hush();
+    sim_users_hush();
+    sim_faults_heal();
+    wait_for(converged, 1, CONVERGE_MAX_US, "convergence");
+    wait_for(hushed, 1, REST_MAX_US, "progress");
+    wait_for(converged_at_rest, 1, REST_MAX_US, "progress");
+    sim_operator_close();
+    sim_record_audit_retired();
+}
+
+static void run_faults(const struct sim_plan *plan)
+{
+    chaos(plan);
+    sim_clients_hush();
+    sim_faults_heal();
+    wait_for(hushed, plan->scale, REST_MAX_US, "progress");
+    wait_for(order_done, plan->scale, REST_MAX_US, "progress");
+    wait_for(sim_audit_at_rest, plan->scale, REST_MAX_US, "progress");
+    sim_members_audit();
+}
+
 void sim_run(const struct sim_run_options *options, struct sim_result *result)
 {
-    char replay[128];
+    char replay[160];
     struct sim_plan plan;
-    snprintf(replay, sizeof replay, "sim_cluster --seed %" PRIu64 "%s --trace", options->seed,
-             options->glacial ? " --glacial" : "");
-    if (options->chaos_ms > 0) {
-        snprintf(replay, sizeof replay,
-                 "sim_cluster --seed %" PRIu64 "%s --chaos-ms %" PRIu64 " --trace", options->seed,
-                 options->glacial ? " --glacial" : "", options->chaos_ms);
-    }
+    describe_replay(options, replay, sizeof replay);
     *result = (struct sim_result){0};
     sim_world_open(&(struct sim_world_options){options->seed, options->trace, replay});
     sim_plan_draw(&plan, options->chaos_ms, options->glacial);
+    if (options->operations) {
+        sim_plan_draw_operations(&plan, (uint32_t)options->nodes, options->chaos_ms);
+    }
     sim_plan_print(&plan);
     sim_network_open(&plan.network);
     sim_watch_open(plan.cache_size);
@@ -147,22 +201,20 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     atlas_open();
     progress_open(&plan);
     sim_members_open(&plan);
+    sim_record_open(&plan);
     sim_nodes_open(&plan);
     sim_clients_open(&plan);
     sim_faults_open(&plan);
 
-    chaos(&plan);
-    sim_clients_hush();
-    sim_faults_heal();
-    wait_for(hushed, plan.scale, REST_MAX_US, "progress");
-    wait_for(order_done, plan.scale, REST_MAX_US, "progress");
-    wait_for(sim_audit_at_rest, plan.scale, REST_MAX_US, "progress");
+    (plan.operations ? run_operations : run_faults)(&plan);
     sim_audit_state();
     sim_audit_read_begin();
     wait_for(read_done, plan.scale, READ_MAX_US, "readable");
     stop_all(plan.scale);
     collect(result);
+    result->users_changed = plan.operations ? sim_users_changed() : 0;
 
+    sim_record_close();
     sim_faults_close();
     sim_clients_close();
     sim_nodes_close();

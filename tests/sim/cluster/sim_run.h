@@ -5,11 +5,14 @@
 #include "tests/sim/cluster/sim_clients.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
+#include "tests/sim/cluster/sim_record.h"
 
 struct sim_run_options {
     uint64_t seed;
     uint64_t chaos_ms; /* 0: as the seed has it. */
     bool glacial;      /* On a slow time scale: much time for little work. */
+    bool operations;   /* An operator grows and shrinks the cluster. */
+    uint64_t nodes;    /* Of such a cluster; 0: as the seed has it. */
     bool trace;
 };
 
@@ -33,6 +36,8 @@ struct sim_result {
     struct sim_deaths deaths;
     struct ledger_counts ledger;
     struct sim_client_counts clients;
+    struct sim_record_counts record;
+    uint64_t users_changed;
     uint64_t in_order; /* Messages consumed in order. */
 };
 

@@ -8,6 +8,7 @@
 #include "raft-glue/log/segment_log_internal.h"
 #include "raft-glue/net/fetch.h"
 #include "tests/sim/cluster/sim_ledger.h"
+#include "tests/sim/cluster/sim_record.h"
 #include "tests/sim/os/sim_process.h"
 
 static size_t cache_size;
@@ -63,6 +64,9 @@ void __wrap_broker_apply(struct broker *broker, const struct replica_entry *entr
         ledger_apply(group_of(broker), who(), entry);
     }
     __real_broker_apply(broker, entry, proposal);
+    if (broker->group->metadata) {
+        sim_record_applied(broker, entry->index);
+    }
 }
 
 void __wrap_broker_on_state(struct broker *broker, const struct replica_state *state)
