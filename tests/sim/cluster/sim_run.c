@@ -162,10 +162,10 @@ static void run_operations(const struct sim_plan *plan)
     sim_users_hush();
     sim_faults_heal();
     wait_for(converged, 1, CONVERGE_MAX_US, "convergence");
+    sim_record_audit_retired();
     wait_for(hushed, 1, REST_MAX_US, "progress");
     wait_for(converged_at_rest, 1, REST_MAX_US, "progress");
     sim_operator_close();
-    sim_record_audit_retired();
 }
 
 static void run_faults(const struct sim_plan *plan)
