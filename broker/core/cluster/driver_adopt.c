@@ -123,6 +123,8 @@ void driver_adopt(struct driving *driving)
 static unsigned find_homes(const struct topology *topology, struct node_set *homes)
 {
     unsigned wanted = REPLICAS_USUAL;
+    // A leaving node counts, because another node is about to get its replicas.
+    struct node_set holders = {0};
     *homes = (struct node_set){0};
     for (size_t i = 1; i < topology->group_count; i++) {
         const struct topology_group *group = &topology->groups[i];
@@ -136,9 +138,10 @@ static unsigned find_homes(const struct topology *topology, struct node_set *hom
         NODE_SET_FOREACH(id, &group->replicas)
         {
             node_set_put(homes, id, topology->nodes[id].state == NODE_ACTIVE);
+            node_set_put(&holders, id, true);
         }
     }
-    return node_set_count(homes) < wanted ? node_set_count(homes) : wanted;
+    return node_set_count(&holders) < wanted ? node_set_count(&holders) : wanted;
 }
 
 /* A voter without a home, or else one that shares a rack while another rack has none. */
