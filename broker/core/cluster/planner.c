@@ -30,6 +30,18 @@ void plan_note(struct planning *planning, enum note_kind kind, const char *forma
     }
 }
 
+/* The operation that is adding a replica to the group; 0 if there is none. */
+static uint32_t grown_by(const struct topology *topology, const struct topology_group *group)
+{
+    for (size_t i = 0; i < topology->move_count; i++) {
+        const struct topology_move *move = &topology->moves[i];
+        if (move->group == group->number && move->from == 0 && move->phase != MOVE_REVERTING) {
+            return move->operation;
+        }
+    }
+    return 0;
+}
+
 bool plan_move(struct planning *planning, struct topology_group *group, unsigned from, unsigned to)
 {
     struct topology *topology = planning->topology;
@@ -37,6 +49,13 @@ bool plan_move(struct planning *planning, struct topology_group *group, unsigned
     if (topology->move_count >= PLANNED_MOVES_MAX) {
         plan_note(planning, NOTE_STEP, "At most %d moves can wait. Repeat the command afterwards.",
                   PLANNED_MOVES_MAX);
+        return false;
+    }
+    if (to == 0 && grown_by(topology, group) != 0) {
+        // If that one is canceled, the group would end with fewer replicas than the warning names.
+        plan_note(planning, NOTE_BLOCKER,
+                  "Operation %u is adding a replica to %s. Wait for it, or cancel it.",
+                  grown_by(topology, group), group->name.text);
         return false;
     }
     if (to == 0) {

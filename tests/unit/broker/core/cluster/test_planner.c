@@ -1,3 +1,4 @@
+#include "broker/core/cluster/driver_internal.h"
 #include "broker/core/cluster/placement.h"
 #include "broker/core/cluster/planner.h"
 #include "tests/support/test.h"
@@ -186,12 +187,55 @@ static void a_topology_with_operations_survives_its_json(void **state)
     buf_close(&again);
 }
 
+static void the_metadata_group_keeps_three_voters_while_a_node_leaves(void **state)
+{
+    (void)state;
+    start_nodes(1, 3, 0);
+    add_groups(1);
+    start_nodes(4, 5, 0);
+    struct node_set *voters = &topology->groups[0].replicas;
+    node_set_put(voters, 2, true);
+    node_set_put(voters, 5, true);
+    topology->nodes[3].state = NODE_LEAVING;
+    struct driving driving = {.topology = topology, .sightings = &sightings};
+    driver_place_metadata(&driving);
+    assert_int_equal(topology->move_count, 0);
+
+    topology->groups[1].replicas = placement_after(topology->groups[1].replicas, 3, 4);
+    driver_place_metadata(&driving);
+    assert_int_equal(topology->move_count, 1);
+    assert_int_equal(topology->moves[0].from, 5);
+    assert_int_equal(topology->moves[0].to, 4);
+}
+
+/* If the first operation were canceled, the second would do more than its warning said. */
+static void a_replica_is_not_removed_on_the_strength_of_one_that_is_yet_to_come(void **state)
+{
+    (void)state;
+    start_nodes(1, 3, 0);
+    add_groups(1);
+    start_nodes(4, 4, 0);
+    const struct change removal = {.action = CHANGE_MOVE, .group = slice_text("g1"), .node = 1};
+    change((struct change){.action = CHANGE_MOVE, .group = slice_text("g1"), .to = 4});
+    struct topology *before = topology_copy(topology);
+    change(removal);
+    assert_int_equal(plan.blockers, 1);
+    free(topology);
+    topology = before;
+    finish_operations();
+    change(removal);
+    assert_int_equal(plan.blockers, 0);
+    assert_int_equal(plan.warnings, 1);
+}
+
 #define PLAN_TEST(test) cmocka_unit_test_setup_teardown(test, open_cluster, close_cluster)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         PLAN_TEST(four_groups_on_four_nodes_have_four_leaders),
+        PLAN_TEST(the_metadata_group_keeps_three_voters_while_a_node_leaves),
+        PLAN_TEST(a_replica_is_not_removed_on_the_strength_of_one_that_is_yet_to_come),
         PLAN_TEST(a_rebalance_spreads_128_groups_over_100_nodes_and_keeps_the_racks),
         PLAN_TEST(a_plan_warns_before_it_lowers_fault_tolerance),
         PLAN_TEST(a_repeated_command_follows_the_running_operation),
