@@ -5,6 +5,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "raft-glue/replica_host.h"
+#include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_record.h"
 #include "tests/sim/os/sim_thread.h"
@@ -285,6 +286,19 @@ static void remove_lost_node(void)
     }
 }
 
+/* A retirement rightly waits for a transaction that only a person can decide. */
+static void give_up_retirement(void)
+{
+    const struct topology *topology = sim_record_topology();
+    for (size_t i = 0; i < topology->operation_count; i++) {
+        const struct topology_operation *operation = &topology->operations[i];
+        if (operation->kind == KIND_RETIRE_GROUP && operation->state == OPERATION_RUNNING) {
+            ask_cancel(operation->id);
+            return;
+        }
+    }
+}
+
 static void take_step(void)
 {
     static void (*const steps[])(void) = {
@@ -296,6 +310,9 @@ static void take_step(void)
     }
     if (has_lost_node()) {
         remove_lost_node();
+    }
+    if (ledger_counts()->claims_in_doubt > 0) {
+        give_up_retirement();
     }
     if (!op.hushed) {
         steps[sim_draw(SIM_LOAD, sizeof steps / sizeof steps[0])]();

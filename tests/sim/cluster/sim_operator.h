@@ -9,7 +9,8 @@
 
 /* Borrows plan. */
 void sim_operator_open(const struct sim_plan *plan);
-/* Start the remaining nodes. From now on the operator only sees to it that a lost node goes. */
+/* Start the remaining nodes. From now on the operator only clears away what cannot end by itself.
+ */
 void sim_operator_hush(void);
 /* Has its last request of any other kind ended? */
 bool sim_operator_hushed(void);

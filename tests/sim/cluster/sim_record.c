@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/sim_record.h"
 
+#include "broker/core/cluster/controller_internal.h"
 #include "broker/core/cluster/planner.h"
 #include "broker/machine/items.h"
 #include "raft-glue/replica_host.h"
@@ -215,19 +216,28 @@ PRINTF_LIKE(1, 2) static bool differs(const char *format, ...)
     return false;
 }
 
+static const char *waits_for(uint32_t operation)
+{
+    int leader = sim_group_leader(SIM_METADATA);
+    return leader < 0 ? "a leader of the metadata group"
+                      : waits_of(&sim_node_broker((size_t)leader, SIM_METADATA)->controller->waits,
+                                 operation);
+}
+
 static bool work_has_ended(const struct topology *topology)
 {
     if (topology->move_count > 0) {
         const struct topology_move *move = &topology->moves[0];
-        return differs("operation %u still moves group %d from node %u to %u: %s", move->operation,
-                       move->group, move->from, move->to, move_phase_name(move->phase));
+        return differs("operation %u still moves group %d from node %u to %u: %s, waiting for %s",
+                       move->operation, move->group, move->from, move->to,
+                       move_phase_name(move->phase), waits_for(move->operation));
     }
     for (size_t i = 0; i < topology->operation_count; i++) {
         const struct topology_operation *operation = &topology->operations[i];
         if (operation_is_running(operation)) {
-            return differs("operation %u, %s %d, is still %s", operation->id,
+            return differs("operation %u, %s %d, is still %s, waiting for %s", operation->id,
                            operation_kind_name(operation->kind), operation->subject,
-                           operation_state_name(operation->state));
+                           operation_state_name(operation->state), waits_for(operation->id));
         }
     }
     return true;
