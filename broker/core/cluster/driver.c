@@ -91,7 +91,9 @@ static void decommission(struct driving *driving, struct topology_operation *ope
         bool planned = sightings_settled(driving->sightings) &&
                        plan_evacuation(topology, driving->sightings, operation) > 0;
         driving->changed |= planned;
-        driver_wait(driving, operation->id, "another node that can take the replicas of node %u",
+        driver_wait(driving, operation->id,
+                    "another node that can take the replicas of node %u; repeat the command to "
+                    "plan with fewer racks or replicas",
                     id);
     } else if (node_set_has(&topology->groups[0].replicas, id)) {
         const char *reason = waits_of(driving->waits, 0);

@@ -266,8 +266,15 @@ static void plan_decommission(struct planning *planning)
         plan_note(planning, NOTE_STEP, "Node %u is decommissioned already.", id);
         return;
     }
-    if (follows_running(planning, KIND_DECOMMISSION, (int32_t)id) || !all_groups_known(planning) ||
-        !begin(planning, KIND_DECOMMISSION, (int32_t)id)) {
+    if (follows_running(planning, KIND_DECOMMISSION, (int32_t)id)) {
+        // Its targets may be gone, and only an operator may settle for worse ones.
+        size_t before = topology->move_count;
+        evacuate(planning, true);
+        planning->plan->changed = topology->move_count > before;
+        planning->operation->force |= planning->plan->warnings > 0;
+        return;
+    }
+    if (!all_groups_known(planning) || !begin(planning, KIND_DECOMMISSION, (int32_t)id)) {
         return;
     }
     topology->nodes[id].state = planning->projected->nodes[id].state = NODE_LEAVING;

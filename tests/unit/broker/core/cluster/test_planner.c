@@ -150,6 +150,27 @@ static void a_repeated_command_follows_the_running_operation(void **state)
     assert_int_equal(topology->move_count, moves);
 }
 
+static void a_decommission_that_lost_its_target_is_planned_again(void **state)
+{
+    (void)state;
+    start_nodes(1, 3, 3);
+    add_groups(1);
+    start_nodes(4, 6, 3);
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 3});
+    uint32_t first = plan.operation;
+    assert_int_equal(topology->moves[0].to, 6);
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 6}); // The rack is gone.
+    topology->move_count = 0; // As the driver does with a move to a node that leaves.
+    assert_int_equal(plan_evacuation(topology, &sightings, topology_operation(topology, first)), 0);
+
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 3});
+    assert_true(plan.changed);
+    assert_int_equal(plan.operation, first);
+    assert_int_equal(plan.warnings, 1);
+    assert_int_equal(topology->move_count, 1);
+    assert_true(topology_operation(topology, first)->force);
+}
+
 static void a_group_with_the_only_copy_of_a_topic_is_not_retired(void **state)
 {
     (void)state;
@@ -239,6 +260,7 @@ int main(void)
         PLAN_TEST(a_rebalance_spreads_128_groups_over_100_nodes_and_keeps_the_racks),
         PLAN_TEST(a_plan_warns_before_it_lowers_fault_tolerance),
         PLAN_TEST(a_repeated_command_follows_the_running_operation),
+        PLAN_TEST(a_decommission_that_lost_its_target_is_planned_again),
         PLAN_TEST(a_group_with_the_only_copy_of_a_topic_is_not_retired),
         PLAN_TEST(a_topology_with_operations_survives_its_json),
     };
