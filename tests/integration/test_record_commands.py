@@ -1,10 +1,12 @@
 """The CLI shows the cluster record, leaves changes with it, and repairs its group."""
 
 import json
+import shutil
 import unittest
 
 from cluster import METADATA_GROUP, Cluster, wait_for
 from secured import SecuredCluster
+from tier import LONG
 
 
 def listed(cluster):
@@ -71,6 +73,19 @@ class RecordCommands(unittest.TestCase):
             wait_for("the record to follow", lambda: [
                 row["nodes"] for row in listed(cluster).values()] == [[1], [1]])
             cluster.cli("cluster", "status")
+            if LONG:
+                self.bring_back(cluster)
+
+    def bring_back(self, cluster):
+        for node in (2, 3):
+            shutil.rmtree(f"{cluster.directory}/node-{node}/{METADATA_GROUP}")
+            shutil.rmtree(f"{cluster.directory}/node-{node}/broker-a")
+            cluster.start(node)
+        for node in ("2", "3"):
+            wait_for("the move", lambda node=node: "is done" in cluster.cli(
+                "broker-group", "move", "broker-a", "--to", node, "-W", "60", expect=None), 90)
+        wait_for("three replicas of both groups", lambda: [
+            row.get("healthy") for row in listed(cluster).values()] == [[1, 2, 3]] * 2)
 
     def test_cancel_and_remove(self):
         with Cluster(groups=2) as cluster:

@@ -117,7 +117,7 @@ void group_watch_faults(struct group_host *host, uint64_t now)
         host->faults.waiting_told_ms = now;
         log_error(&host->log, "waiting for a node that may hold acknowledged entries",
                   "member=%" PRIu64
-                  "; start it, or if it is lost run 'raftmq group accept-loss %s'",
+                  "; start it, or if it is lost run 'raftmq broker-group accept-loss %s'",
                   awaited, host->group->name.text);
     }
 }
