@@ -163,7 +163,9 @@ static bool on_removed(void *context, uint64_t by)
     if (!host->removed) {
         log_error(
             host->options.log, "this replica was removed from the group",
-            "says member=%" PRIu64 "; stop this node, or name those that are left in groups "
+            "says member=%" PRIu64
+            "; if a move or a decommission did that, nothing is to be done; otherwise stop this "
+            "node, or name those that are left in groups "
             "(broker-a@1,2), on all nodes; to bring it back, empty its data directory and use "
             "'raftmq node add'",
             by);
