@@ -121,7 +121,8 @@ json_t *findings_shared_settings(struct slice text)
     struct config_line line;
     while (config_reader_next(&reader, &line)) {
         char *key = mem_copy_text(line.key);
-        if (!is_per_node(key)) {
+        bool joined = strcmp(key, "groups") == 0 && line.value.size == 0; // By `node init`.
+        if (!is_per_node(key) && !joined) {
             json_object_set_new(settings, key, json_slice(line.value));
         }
         free(key);

@@ -1,5 +1,6 @@
 #include "admin/cluster/users.h"
 
+#include "admin/cluster/record.h"
 #include "admin/format/output.h"
 #include "common/base/config_syntax.h"
 #include "common/base/json_string.h"
@@ -68,6 +69,23 @@ static void add_configured(struct slice settings, json_t *names)
     config_reader_close(&reader);
 }
 
+/* The record knows the groups that were added or retired since the configuration was written. */
+static void follow_record(struct cli *cli, const char *address, json_t *names)
+{
+    struct cli quiet = *cli;
+    struct record record = {0};
+    bool known = record_open_at(&quiet, address, &record) == STATUS_OK;
+    for (size_t i = 1; known && i < record.topology->group_count; i++) {
+        const struct topology_group *group = &record.topology->groups[i];
+        if (!group_state_is_listed(group->state)) {
+            json_object_del(names, group->name.text);
+        } else if (node_set_count(&group->placed) > 0) {
+            json_object_set_new(names, group->name.text, json_true());
+        }
+    }
+    record_close(&record);
+}
+
 /* The groups to reach, as the keys of a new object. The nameserver forgets a group that is down,
  * and a revocation must not miss that one silently, so the brokers' configurations count too. */
 static enum cli_exit find_groups(struct cli *cli, const char *only, struct brokers *brokers,
@@ -89,7 +107,10 @@ static enum cli_exit find_groups(struct cli *cli, const char *only, struct broke
         command_init_request(&request, REQUEST_GET_BROKER_CONFIG, 1);
         if (only == NULL && broker_host(group, &host) &&
             cli_call(cli, host_text(host, address), &request, &reply)) {
-            add_configured(reply.command.body, *names);
+            json_t *expected = json_object();
+            add_configured(reply.command.body, expected);
+            follow_record(cli, address, expected);
+            json_object_update_new(*names, expected);
         }
         cli_reply_close(&reply);
     }

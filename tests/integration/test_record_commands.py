@@ -87,6 +87,17 @@ class RecordCommands(unittest.TestCase):
         wait_for("three replicas of both groups", lambda: [
             row.get("healthy") for row in listed(cluster).values()] == [[1, 2, 3]] * 2)
 
+    def test_a_retired_group_is_not_missed_although_it_is_configured(self):
+        with SecuredCluster(nodes=1, groups=2) as cluster:
+            cluster.wait_ready()
+            wait_current(cluster)
+            cluster.cli("broker-group", "retire", "broker-b", "--force", "--yes", "--grace", "0")
+            wait_for("its route to go", lambda: not cluster.routed_leader("broker-b"))
+            cluster.cli("user", "create", "app", "--file", cluster.credentials("app"))
+            for command in ("user list", "topic create T", "group create G", "cluster status",
+                            "topic delete T", "config list"):
+                self.assertNotIn("broker-b", cluster.cli(*command.split()))
+
     def test_cancel_and_remove(self):
         with Cluster(groups=2) as cluster:
             cluster.wait_ready()

@@ -72,6 +72,9 @@ class Scaling(unittest.TestCase):
             "broker-a": [],
             **dict.fromkeys((METADATA_GROUP, "broker-b", "broker-c", "broker-d"), [3, 4, 5])})
         cluster.cli("cluster", "status")
+        # The disk and the limits of the machine under test may be problems.
+        self.assertEqual([row for row in cluster.json("doctor") if "remedy" in row and
+                          row["check"] not in ("disk", "fsync", "descriptors", "clock")], [])
 
     def audit(self, load):
         load.sending = False
