@@ -9,10 +9,13 @@ from secured import SecuredCluster
 from tier import LONG
 
 
+def document(cluster, *command):
+    output = cluster.cli(*command, "-o", "json", expect=None)
+    return json.JSONDecoder().raw_decode(output)[0] if output.startswith("[") else []
+
+
 def listed(cluster):
-    output = cluster.cli("broker-group", "list", "-o", "json", expect=None)
-    rows = json.JSONDecoder().raw_decode(output)[0] if output.startswith("[") else []
-    return {row["group"]: row for row in rows}
+    return {row["group"]: row for row in document(cluster, "broker-group", "list")}
 
 
 def wait_current(cluster):
@@ -97,6 +100,17 @@ class RecordCommands(unittest.TestCase):
             for command in ("user list", "topic create T", "group create G", "cluster status",
                             "topic delete T", "config list"):
                 self.assertNotIn("broker-b", cluster.cli(*command.split()))
+
+    def test_a_group_that_left_the_configuration_is_not_missed(self):
+        with Cluster(nodes=1, groups=2) as cluster:
+            wait_current(cluster)
+            cluster.stop(1)
+            cluster.settings["groups"] = "broker-a"
+            cluster.start(1)
+            wait_for("one healthy group", lambda: [
+                (group["group"], group["healthy"], "sync" in group.get("record", {}))
+                for group in document(cluster, "cluster", "status")] == [("broker-a", True, True)])
+            cluster.cli("cluster", "status")
 
     def test_cancel_and_remove(self):
         with Cluster(groups=2) as cluster:

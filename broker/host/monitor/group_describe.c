@@ -73,6 +73,16 @@ static bool is_listed(const struct topology *topology, const struct name *name)
            (group->number != METADATA_NUMBER && group_state_is_listed(group->state));
 }
 
+/* The record keeps a group that an operator has taken out of `groups`. */
+static bool is_unconfigured(const struct settings *settings, const struct topology_group *group)
+{
+    bool gone = node_set_count(&group->placed) == 0 && settings->listed_count > 0;
+    for (size_t i = 0; gone && i < settings->listed_count; i++) {
+        gone = !slice_equals(name_slice(&settings->listed[i].name), name_slice(&group->name));
+    }
+    return gone;
+}
+
 /* A nameserver forgets a group of which nothing is up: who wants to know whether all is well asks
  * here what there should be. */
 static void put_groups(struct json_writer *json, const struct settings *settings,
@@ -82,7 +92,8 @@ static void put_groups(struct json_writer *json, const struct settings *settings
     json_begin(json, '[');
     for (size_t i = 0; topology != NULL && i < topology->group_count; i++) {
         const struct topology_group *group = &topology->groups[i];
-        if (group->number != METADATA_NUMBER && group_state_is_listed(group->state)) {
+        if (group->number != METADATA_NUMBER && group_state_is_listed(group->state) &&
+            !is_unconfigured(settings, group)) {
             json_text(json, name_slice(&group->name));
         }
     }
