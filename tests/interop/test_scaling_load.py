@@ -30,7 +30,8 @@ class Scaling(unittest.TestCase):
     def test_no_call_fails_while_nodes_and_groups_come_and_go(self):
         """Only the topic Spread changes its queues."""
         require("java")
-        cluster = self.enterContext(ScalingCluster(spare_groups=1))
+        cluster = self.enterContext(ScalingCluster(
+            spare_groups=1, settings={"autoCreateTopicEnable": "false"}))
         sdk = self.enterContext(Sdk("java", cluster.directory))
         cluster.wait_ready()
         cluster.create_topic("Spread")
