@@ -59,7 +59,8 @@ class Scaling(unittest.TestCase):
         cluster.group_names.append(D)
         wait_for("a route", lambda: cluster.routed_leader(D))
         cluster.cli("topic", "expand", "Spread", "-b", D, "--move-keys")
-        operations = [cluster.change("decommission", node=1), cluster.change("retire-group", group=A)]
+        operations = [cluster.change("decommission", node=1),
+                      cluster.change("retire-group", group=A)]
         for operation in operations:
             cluster.wait_operation(operation, seconds=400)
         cluster.group_names.remove(A)

@@ -230,6 +230,7 @@ enum status controller_group_sync(struct controller *controller, struct request 
     if (status != STATUS_OK) {
         return status;
     }
+    ASSERT(sighting != NULL);
     bool continues = sighting->session != 0 && report.session == sighting->session &&
                      report.term == sighting->report.term;
     sighting->report = report;

@@ -248,17 +248,16 @@ static void retire_group(struct driving *driving, struct topology_operation *ope
     uint64_t elapsed = step_timer_elapsed(&sighting->retire_timer, operation->revision,
                                           driving->sightings->now_ms);
     bool scanned = sighting->report.scanned_revision >= operation->revision;
+    bool refilled =
+        group->state == GROUP_UNLISTED && scanned && !is_empty(driving, operation, sighting);
     if (group->state == GROUP_DRAINING) {
         if (is_empty(driving, operation, sighting)) {
             take_step(driving, operation, group, GROUP_UNLISTED);
         }
-    } else if (group->state == GROUP_UNLISTED && scanned &&
-               !is_empty(driving, operation, sighting)) {
-        take_step(driving, operation, group, GROUP_DRAINING);
-    } else if (elapsed < operation->grace_ms) {
+    } else if (elapsed < operation->grace_ms && !refilled) {
         driver_wait(driving, operation->id, "clients to leave %s (%" PRIu64 " s)", group->name.text,
                     (operation->grace_ms - elapsed + 999) / 1000);
-    } else if (group->state == GROUP_CLOSING) {
+    } else if (group->state == GROUP_CLOSING || refilled) {
         take_step(driving, operation, group, GROUP_DRAINING);
     } else if (is_empty(driving, operation, sighting) && has_no_twins(driving, operation)) {
         set_state(driving, group, GROUP_RETIRED);
