@@ -63,7 +63,6 @@ class Scaling(unittest.TestCase):
                       cluster.change("retire-group", group=A)]
         for operation in operations:
             cluster.wait_operation(operation, seconds=400)
-        cluster.group_names.remove(A)
 
         sdk.run("unload")
         committed = collections.Counter(remoting("stop").split())
