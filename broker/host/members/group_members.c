@@ -74,7 +74,8 @@ static enum status promote(struct group_host *host, const struct replica_view *v
     if (member->role == REPLICA_MEMBER_VOTER) {
         return STATUS_OK;
     }
-    if (!is_well(host, view, member)) {
+    // A voter that lacks even the entry that added it cannot vote, but raises the quorum.
+    if (!is_well(host, view, member) || member->match_index < view->change_index) {
         *why = "it is still catching up; try again";
         return STATUS_BUSY;
     }
