@@ -168,7 +168,8 @@ uint64_t group_ready_member(const struct group_host *host)
     replica_host_view(host->replica, &view);
     for (size_t i = 0; i < view.member_count; i++) {
         const struct replica_member_view *member = &view.members[i];
-        if (member->id != host->settings->node_id && is_ready(host, member)) {
+        if (member->id != host->settings->node_id && is_ready(host, member) &&
+            !group_member_leaves(host->broker.topology, host->group->number, member->id)) {
             return member->id;
         }
     }

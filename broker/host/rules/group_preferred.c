@@ -26,6 +26,17 @@ uint64_t group_preferred_leader(const struct replica_view *view, const struct to
     return group->metadata ? 0 : group_preferred_member(view, (uint32_t)group->number);
 }
 
+bool group_member_leaves(const struct topology *topology, int32_t number, uint64_t id)
+{
+    for (size_t i = 0; topology != NULL && i < topology->move_count; i++) {
+        const struct topology_move *move = &topology->moves[i];
+        if (move->group == number && move->phase >= MOVE_HANDING) {
+            return id == (move->phase == MOVE_REVERTING ? move->to : move->from);
+        }
+    }
+    return false;
+}
+
 bool group_member_ready(const struct replica_member_view *member, uint64_t committed,
                         uint32_t election_timeout_ms)
 {

@@ -21,4 +21,8 @@ uint64_t group_preferred_leader(const struct replica_view *view, const struct to
 bool group_member_ready(const struct replica_member_view *member, uint64_t committed,
                         uint32_t election_timeout_ms);
 
+/* Is a move taking this member out of the group? It would only hand leadership back. The topology
+ * may be NULL. */
+bool group_member_leaves(const struct topology *topology, int32_t number, uint64_t id);
+
 #endif

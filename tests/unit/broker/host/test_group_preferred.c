@@ -98,6 +98,23 @@ static void the_topology_names_the_leader_if_that_is_a_voter(void **state)
     assert_int_equal(group_preferred_leader(&view, &topology, &group), 0);
 }
 
+static void a_member_leaves_from_the_hand_over_on(void **state)
+{
+    (void)state;
+    static struct topology topology = {.move_count = 1};
+    topology.moves[0] =
+        (struct topology_move){.group = 2, .from = 1, .to = 4, .phase = MOVE_COPYING};
+    assert_false(group_member_leaves(NULL, 2, 1));
+    assert_false(group_member_leaves(&topology, 2, 1));
+    topology.moves[0].phase = MOVE_HANDING;
+    assert_true(group_member_leaves(&topology, 2, 1));
+    assert_false(group_member_leaves(&topology, 2, 4));
+    assert_false(group_member_leaves(&topology, 3, 1));
+    topology.moves[0].phase = MOVE_REVERTING;
+    assert_false(group_member_leaves(&topology, 2, 1));
+    assert_true(group_member_leaves(&topology, 2, 4));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -105,6 +122,7 @@ int main(void)
         cmocka_unit_test(groups_spread_over_the_voters),
         cmocka_unit_test(what_else_a_member_knows_does_not_count),
         cmocka_unit_test(a_member_may_lead_that_has_what_was_committed_a_moment_ago),
+        cmocka_unit_test(a_member_leaves_from_the_hand_over_on),
     };
     return cmocka_run_group_tests_name("group_preferred", tests, NULL, NULL);
 }
