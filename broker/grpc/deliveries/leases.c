@@ -209,8 +209,10 @@ static void on_checked(void *context, enum status status, const struct command *
 {
     struct grant *grant = context;
     bool denied = status == STATUS_OK && response_status(response) == STATUS_DENIED;
-    while (denied && grant->owner != NULL) {
-        struct lease *lease = CONTAINER_OF(grant->leases.next, struct lease, in_grant);
+    // The grant outlives its last lease here, because it is being checked.
+    for (struct list *at = grant->leases.next; denied && at != &grant->leases;) {
+        struct lease *lease = CONTAINER_OF(at, struct lease, in_grant);
+        at = at->next;
         receipt_return(&lease->receipt);
         end(lease);
     }
