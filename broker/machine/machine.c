@@ -21,6 +21,7 @@ enum status machine_open(struct kv *kv, const struct machine_events *events, str
     machine->meta.next_id = 1;
     machine->identities.kind = INDEX_BY_IDENTITY;
     machine->deletes = kv_batch_new();
+    machine->paged = paged_open();
     struct list *const heads[] = {
         &machine->topics_dirty,       &machine->queues_dirty,          &machine->queues_grown,
         &machine->parts_dirty,        &machine->parts_writing,         &machine->parts_clean,
@@ -43,6 +44,9 @@ enum status machine_open(struct kv *kv, const struct machine_events *events, str
     if (status != STATUS_OK) {
         machine_close(machine);
         return status;
+    }
+    if (machine->feature_level < FEATURE_LEVEL_3) {
+        paged_know_empty(machine->paged);
     }
     *out = machine;
     return STATUS_OK;
@@ -71,6 +75,7 @@ void machine_close(struct machine *machine)
     pins_close(machine);
     relocations_close(machine);
     segments_close(machine);
+    paged_close(machine->paged);
     kv_batch_free(machine->deletes);
     free(machine->batch);
     free(machine);
@@ -213,6 +218,7 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
     }
     machine->entry_index = index;
     machine->entry_position = position;
+    paged_apply_begin(machine->paged);
     segments_enter(machine);
     status = status == STATUS_OK ? entry_reader_next(&reader, &operations[0]) : status;
     for (uint32_t ordinal = 0; status == STATUS_OK; ordinal++) {
@@ -239,6 +245,7 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
     uniques_forget(machine);
     relocations_forget(machine);
     segments_leave(machine);
+    paged_apply_end(machine->paged);
     machine->meta.applied_index = index;
 }
 
@@ -396,6 +403,7 @@ struct kv_batch *machine_checkpoint_begin(struct machine *machine)
     peers_checkpoint(machine, batch);
     delayed_checkpoint(machine, batch);
     uniques_checkpoint(machine, batch);
+    paged_checkpoint(machine->paged, batch);
     keys_freeze(machine, batch);
     segments_checkpoint(machine, batch);
     feature_level_checkpoint(machine, batch);
@@ -429,6 +437,7 @@ void machine_checkpoint_written(struct machine *machine)
     queue_indexes_written(machine);
     keys_checkpoint_written(machine);
     segments_checkpoint_written(machine);
+    paged_checkpoint_written(machine->paged);
 }
 
 /* --- Hash --------------------------------------------------------------------------------- */

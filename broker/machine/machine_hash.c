@@ -1,7 +1,7 @@
 /* The part of the state hash that reads the store.
  *
- * The job needs no snapshot: stored index entries, key runs and queue ends never change. They are
- * only deleted, by a CUT or with their topic, and state_hash_end() detects both. */
+ * Only paged rows need a snapshot: stored index entries, key runs and queue ends never change. They
+ * are only deleted, by a CUT or with their topic, and state_hash_end() detects both. */
 #include "broker/machine/machine_internal.h"
 
 #include <stdlib.h>
@@ -35,6 +35,7 @@ struct state_hash {
     size_t queue_count;
     struct segment_capture *segments;
     size_t segment_count;
+    struct paged_hash *paged;
 };
 
 static void capture_queues(const struct machine *machine, struct state_hash *job)
@@ -82,6 +83,7 @@ struct state_hash *state_hash_begin(struct machine *machine)
         .cut_position = machine->meta.cut_position,
         .topics_version = machine->meta.topics_version.counter,
         .unstored_index = keys_unstored_index(machine),
+        .paged = paged_hash_begin(machine),
     };
     capture_queues(machine, job);
     capture_segments(machine, job);
@@ -126,6 +128,7 @@ static void hash_queue(struct state_hash *job, const struct queue_capture *queue
 void state_hash_run(struct state_hash *job)
 {
     job->status = stored_keys_hash(job->kv, job->cut_position, job->unstored_index, &job->sum);
+    job->status = job->status == STATUS_OK ? paged_hash_run(job->paged, &job->sum) : job->status;
     for (size_t i = 0; i < job->queue_count && job->status == STATUS_OK; i++) {
         hash_queue(job, &job->queues[i]);
     }
@@ -158,6 +161,7 @@ enum status state_hash_end(struct machine *machine, struct state_hash *job, uint
     for (size_t i = 0; i < job->segment_count; i++) {
         buf_close(&job->segments[i].value);
     }
+    paged_hash_free(job->paged);
     free(job->queues);
     free(job->segments);
     free(job);

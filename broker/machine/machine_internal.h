@@ -12,6 +12,7 @@
 #include "broker/machine/items/item_table.h"
 #include "broker/machine/machine.h"
 #include "broker/machine/operations/operation_fields.h"
+#include "broker/machine/paged_life.h"
 #include "broker/machine/relocation.h"
 #include "broker/machine/state/keys.h"
 #include "broker/machine/state/rows.h"
@@ -249,7 +250,8 @@ struct machine {
     struct early_deletion early_deletion;
     struct clock_steps clock_steps;
 
-    struct index_scope *index_scope; /* NULL: index reads block. */
+    struct paged *paged;
+    struct index_scope *index_scope; /* NULL: reads of indexes and paged rows block. */
 
     struct loader *loader; /* Only within machine_open(). */
 
@@ -267,6 +269,8 @@ uint64_t machine_memory_hash(struct machine *machine);
 
 /* What the store gave contradicts what was written to it. Returns STATUS_CORRUPT. */
 enum status machine_note_damage(struct machine *machine);
+/* Apply cannot go on, because a read of the store failed. */
+_Noreturn void machine_give_up(const struct machine *machine, enum status status);
 
 /* Commutative hash of one item of the state. */
 uint64_t machine_item_hash(enum key_family family, struct slice key, struct slice value);

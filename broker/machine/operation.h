@@ -494,6 +494,9 @@ WARN_UNUSED enum status entry_reader_next(struct entry_reader *reader, struct op
  * at anything malformed. */
 bool entry_reader_find(struct entry_reader *reader, enum operation_type type,
                        struct operation *operation);
+/* The same for any type that `wanted` accepts. */
+bool entry_reader_find_if(struct entry_reader *reader, bool (*wanted)(enum operation_type type),
+                          struct operation *operation);
 
 /* Decode the single operation at the start of bytes (as read back from a position of the log). */
 WARN_UNUSED enum status operation_decode(struct slice bytes, struct operation *operation);

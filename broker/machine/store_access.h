@@ -1,8 +1,8 @@
 /* Reading the machine's store without blocking the loop.
  *
- * Old index chunks, key runs and segment ends live only in the store. Each way to read them has
- * three steps: the loop describes the read, any thread runs it (the *_run functions, which block
- * and touch nothing but their job and the store), and the loop takes the result. */
+ * Old index chunks, key runs, segment ends and paged rows live only in the store. Each way to read
+ * them has three steps: the loop describes the read, any thread runs it (the *_run functions, which
+ * block and touch nothing but their job and the store), and the loop takes the result. */
 #ifndef BROKER_MACHINE_STORE_ACCESS_H
 #define BROKER_MACHINE_STORE_ACCESS_H
 
@@ -13,11 +13,13 @@
 /* The index entries that one request missed in memory and, once loaded, their values. They stay
  * with the request, so it makes progress even if it needs more than the index cache holds. */
 struct index_fetch;
+struct paged_fetch;
 
 /* Within a scope, machine_queue_read() and the searches built on it never read the store. They
  * record a miss in `fetch` and return STATUS_BUSY. Outside any scope they block. */
 struct index_scope {
     struct index_fetch *fetch; /* NULL until the first miss; then the caller's to free. */
+    struct paged_fetch *rows;  /* The same, of paged rows (paged.h). */
     enum status refusal;       /* If not STATUS_OK, a miss fails with this instead. */
     enum status status;        /* Out: STATUS_OK, STATUS_BUSY after a miss, or a read's error. */
 };
@@ -35,6 +37,21 @@ bool index_fetch_end(struct machine *machine, struct index_fetch *fetch);
 size_t index_fetch_size(const struct index_fetch *fetch);
 /* Accepts NULL. */
 void index_fetch_free(struct index_fetch *fetch);
+
+/* --- Paged rows: as index_fetch_*() ---------------------------------------------------------- */
+
+void paged_fetch_run(struct paged_fetch *fetch);
+bool paged_fetch_end(struct paged_fetch *fetch);
+size_t paged_fetch_size(const struct paged_fetch *fetch);
+/* Its rows may be evicted from now on, but not before the next entry is applied or the loop goes
+ * on. Before machine_close(); accepts NULL. */
+void paged_fetch_free(struct paged_fetch *fetch);
+
+/* Are the paged rows resident that machine_apply() of this entry will read? *fetch is NULL at
+ * first, and the caller's to free. Errors: STATUS_BUSY  run and end *fetch, then ask again;
+ * STATUS_IO, STATUS_CORRUPT. */
+WARN_UNUSED enum status machine_foresee(struct machine *machine, struct slice payload,
+                                        struct paged_fetch **fetch);
 
 /* --- Key searches: machine_key_search() in two halves ---------------------------------------- */
 

@@ -70,7 +70,7 @@ LAYERS = [
 # Sub-folders by level, lowest first. A sub-folder may include itself, lower levels and the headers
 # of its parent folder.
 LEVELS = {
-    "broker/machine/": ["items", "operations state", "segments", "queues", "consumers delays",
+    "broker/machine/": ["items", "operations state", "paged", "segments", "queues", "consumers delays",
                         "transactions", "metadata retention"],
     "broker/host/": ["rules storage links clients", "health", "members", "recovery", "monitor"],
     "broker/grpc/": ["format links", "transport deliveries", "sessions", "methods"],

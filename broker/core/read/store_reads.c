@@ -82,20 +82,41 @@ static bool run_attempt(struct broker *broker, struct index_scope *scope, store_
     ASSERT(finished || scope->status == STATUS_BUSY);
     if (finished) {
         index_fetch_free(scope->fetch);
+        paged_fetch_free(scope->rows);
     }
     return finished;
 }
 
 static void fetch(struct store_job *job)
 {
-    index_fetch_run(CONTAINER_OF(job, struct waiting_attempt, job)->scope.fetch);
+    const struct index_scope *scope = &CONTAINER_OF(job, struct waiting_attempt, job)->scope;
+    if (scope->fetch != NULL) {
+        index_fetch_run(scope->fetch);
+    }
+    if (scope->rows != NULL) {
+        paged_fetch_run(scope->rows);
+    }
+}
+
+static size_t fetch_size(const struct index_scope *scope)
+{
+    return (scope->fetch == NULL ? 0 : index_fetch_size(scope->fetch)) +
+           (scope->rows == NULL ? 0 : paged_fetch_size(scope->rows));
+}
+
+/* Returns true if another run is needed. */
+static bool fetch_end(struct broker *broker, const struct index_scope *scope)
+{
+    bool entries = scope->fetch != NULL && index_fetch_end(broker->machine, scope->fetch);
+    bool rows = scope->rows != NULL && paged_fetch_end(scope->rows);
+    return entries || rows;
 }
 
 static void wait_for_fetch(struct broker *broker, struct waiting_attempt *waiting)
 {
     struct store_reads *reads = &broker->store_reads;
     bool alone = reads->held == 0;
-    waiting->counted = waiting->held + index_fetch_size(waiting->scope.fetch);
+    waiting->counted = waiting->held + fetch_size(&waiting->scope);
     reads->held += waiting->counted;
     if (alone || reads->held <= STORE_READS_HELD_MAX) {
         store_reads_submit(broker, &waiting->job);
@@ -109,7 +130,7 @@ static void on_fetched(struct broker *broker, struct store_job *job, enum status
     struct waiting_attempt *waiting = CONTAINER_OF(job, struct waiting_attempt, job);
     broker->store_reads.held -= waiting->counted;
     waiting->scope.refusal = status;
-    bool more = status == STATUS_OK && index_fetch_end(broker->machine, waiting->scope.fetch);
+    bool more = status == STATUS_OK && fetch_end(broker, &waiting->scope);
     if (more || !run_attempt(broker, &waiting->scope, waiting->attempt, waiting->context)) {
         wait_for_fetch(broker, waiting);
     } else {
@@ -148,5 +169,6 @@ bool store_probe_end(struct broker *broker, struct store_probe *probe)
 {
     machine_index_scope(broker->machine, probe->outer);
     index_fetch_free(probe->scope.fetch);
+    paged_fetch_free(probe->scope.rows);
     return probe->scope.status == STATUS_OK;
 }

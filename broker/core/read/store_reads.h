@@ -1,7 +1,8 @@
 /* Reads of the state machine's store, which never run on the loop.
  *
- * Code that reads queue indexes runs as an attempt. If an entry is not in memory, the attempt backs
- * out, another thread loads the entry, and the attempt runs again. Loop thread only. */
+ * Code that reads queue indexes or paged rows runs as an attempt. If an entry is not in memory, the
+ * attempt backs out, another thread loads the entry, and the attempt runs again. Loop thread only.
+ */
 #ifndef BROKER_CORE_READ_STORE_READS_H
 #define BROKER_CORE_READ_STORE_READS_H
 

@@ -111,6 +111,20 @@ bool entry_reader_find(struct entry_reader *reader, enum operation_type type,
     return false;
 }
 
+bool entry_reader_find_if(struct entry_reader *reader, bool (*wanted)(enum operation_type type),
+                          struct operation *operation)
+{
+    while (reader->left > 0 &&
+           header_decode(slice_from(reader->payload, reader->at), operation) == STATUS_OK) {
+        if (wanted(operation->type)) {
+            return entry_reader_next(reader, operation) == STATUS_OK;
+        }
+        reader->at += OPERATION_HEADER_SIZE + operation->body.size;
+        reader->left--;
+    }
+    return false;
+}
+
 enum status operation_decode(struct slice bytes, struct operation *operation)
 {
     enum status status = header_decode(bytes, operation);

@@ -130,12 +130,7 @@ static uint64_t queues_cut(struct machine *machine, uint64_t number)
     struct buf packed = {0};
     enum status status = segment_ends_read(machine, number, &packed);
     if (status != STATUS_OK) {
-        // Whatever it is: the next start would end here again.
-        kv_note_damage(machine->kv);
-        kv_give_up(machine->kv);
-        FATAL("the state machine's store cannot be read (%s); the next start rebuilds a corrupt "
-              "store; check the disk",
-              status_text(status));
+        machine_give_up(machine, status);
     }
     uint64_t messages = 0;
     struct topic *topic = NULL;

@@ -66,7 +66,12 @@ enum key_family {
     KEY_HISTORY = 'A',
     KEY_PEER = 'B',
     KEY_ITEM = 'I',
+    KEY_SCHEDULE = 'D',
+    KEY_DELAY_PLACE = 'E',
 };
+
+/* The families whose rows are paged (paged.h). */
+#define PAGED_FAMILIES "DE"
 
 enum { KEY_NAMES_MAX = 1 + 255 + 1 + 255, KEY_BYTES_MAX = KEY_NAMES_MAX + 1 + 4 + 8 };
 

@@ -10,6 +10,16 @@ enum status machine_note_damage(struct machine *machine)
     return STATUS_CORRUPT;
 }
 
+void machine_give_up(const struct machine *machine, enum status status)
+{
+    // Whatever it is: the next start would end here again.
+    kv_note_damage(machine->kv);
+    kv_give_up(machine->kv);
+    FATAL("the state machine's store cannot be read (%s); the next start rebuilds a corrupt "
+          "store; check the disk",
+          status_text(status));
+}
+
 uint64_t machine_item_hash(enum key_family family, struct slice key, struct slice value)
 {
     uint64_t hash = XXH3_64bits_withSeed(key.data, key.size, (uint64_t)family);

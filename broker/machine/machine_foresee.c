@@ -1,0 +1,36 @@
+/* Reads the paged rows that an entry will need, so that its apply finds them resident. */
+#include "broker/machine/machine_internal.h"
+
+/* Does the reads of an operation's apply, on the state before its entry. It is repeated until none
+ * misses, so it may give up at STATUS_BUSY. It must not stop at a check that an earlier operation
+ * of the entry can change. */
+typedef void foresee_cb(const struct machine *machine, const struct operation *operation);
+
+static foresee_cb *const foresees[UINT8_MAX + 1] = {
+    [OPERATION_TICK] = NULL,
+};
+
+static bool reads_paged_rows(enum operation_type type)
+{
+    return foresees[type] != NULL;
+}
+
+enum status machine_foresee(struct machine *machine, struct slice payload,
+                            struct paged_fetch **fetch)
+{
+    struct entry_reader reader;
+    struct operation operation;
+    if (machine->feature_level < FEATURE_LEVEL_3 ||
+        entry_reader_init(&reader, payload) != STATUS_OK) {
+        return STATUS_OK;
+    }
+    struct index_scope scope = {.rows = *fetch};
+    struct index_scope *outer = machine_index_scope(machine, &scope);
+    while (entry_reader_find_if(&reader, reads_paged_rows, &operation)) {
+        foresees[operation.type](machine, &operation);
+    }
+    machine_index_scope(machine, outer);
+    ASSERT(scope.fetch == NULL);
+    *fetch = scope.rows;
+    return scope.status;
+}
