@@ -1,5 +1,6 @@
 /* A group follows its node's view: the topology, its members, and its share of the node. */
 #include "broker/host/group_internal.h"
+#include "broker/machine/paged.h"
 
 static void adopt(struct group_settings *own, const struct group_settings *planned)
 {
@@ -8,6 +9,7 @@ static void adopt(struct group_settings *own, const struct group_settings *plann
     own->heartbeat_interval_ms = planned->heartbeat_interval_ms;
     own->connection_memory = planned->connection_memory;
     own->log_cache_size = planned->log_cache_size;
+    own->paged_cache_size = planned->paged_cache_size;
     own->store_cache_size = planned->store_cache_size;
     own->checkpoint_size = planned->checkpoint_size;
 }
@@ -30,6 +32,7 @@ void group_follow_view(struct group_host *host, bool open)
     }
     if (open && host->group->log_cache_size != log_cache_size) {
         replica_host_set_cache_size(host->replica, host->group->log_cache_size);
+        paged_set_cache_size(host->machine, host->group->paged_cache_size);
         kv_set_cache_size(host->kv, host->group->store_cache_size);
     }
 }

@@ -1,7 +1,8 @@
 #include "broker/core/config/memory_budget.h"
+#include "common/base/limits.h"
 
-/* A share has twelve parts: 4 log cache, 1 block cache, 4 write buffers, and 3 for a checkpoint,
- * which exists as changes, as a batch and as RocksDB's copy. */
+/* A share has twelve parts: 3.5 log cache, 0.5 paged rows, 1 block cache, 4 write buffers, and 3
+ * for a checkpoint, which exists as changes, as a batch and as RocksDB's copy. */
 enum { PARTS = 12, PART_USUAL = 8 * 1024 * 1024 };
 
 struct memory_share memory_budget_share(uint64_t budget, uint64_t available, size_t groups)
@@ -17,7 +18,8 @@ struct memory_share memory_budget_share(uint64_t budget, uint64_t available, siz
     size_t part = share < usual ? share / PARTS : PART_USUAL;
     size_t extra = share - PARTS * part;
     return (struct memory_share){
-        .log_cache = 4 * part + extra / 4 * 3,
+        .log_cache = 4 * part - part / 2 + extra / 8 * 5,
+        .paged_cache = LIMITS_PICK(part / 2 + extra / 8, 1024),
         .store_cache = part + extra / 4,
         .checkpoint = part,
     };

@@ -10,6 +10,7 @@ enum { MEMORY_SHARE_MIN = 6 * 1024 * 1024 };
 /* Of one group. RocksDB's two write buffers are each twice its cache, up to 16 MiB. */
 struct memory_share {
     size_t log_cache;
+    size_t paged_cache;
     size_t store_cache;
     size_t checkpoint;
 };

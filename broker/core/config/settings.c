@@ -467,6 +467,7 @@ void settings_tune_replica(const struct settings *settings, size_t hosted,
         (uint64_t)config_integer(config, "connectionMemory"), settings->memory_size);
     group->connection_memory = group->metadata || hosted == 0 ? 0 : connections / hosted;
     group->log_cache_size = share.log_cache;
+    group->paged_cache_size = share.paged_cache;
     group->store_cache_size = config_is_set(config, "storeCacheSize") && !group->metadata
                                   ? (size_t)config_integer(config, "storeCacheSize")
                                   : share.store_cache;

@@ -38,6 +38,7 @@ struct group_settings {
     uint32_t heartbeat_interval_ms;
     size_t log_cache_size;    /* Bytes of the newest log entries in memory. */
     size_t connection_memory; /* Bytes; the host raises it to its minimum. */
+    size_t paged_cache_size;  /* Bytes of resident paged rows that the store has too. */
     size_t store_cache_size;  /* Bytes of RocksDB block cache. */
     size_t checkpoint_size;   /* Bytes of change that start a checkpoint. */
 };

@@ -4,6 +4,7 @@
  * a member wants a copy) closes the group, and its opening sets the store aside. */
 #include "broker/core/metadata/setting_changes.h"
 #include "broker/host/group_internal.h"
+#include "broker/machine/paged.h"
 
 enum {
     /* Between two times that the store is built again: at first, and at most. */
@@ -56,6 +57,7 @@ enum status group_open_store(struct group_host *host)
     if (status != STATUS_OK) {
         return group_data_fail(&host->data, "cannot load the state machine", status, error);
     }
+    paged_set_cache_size(host->machine, host->group->paged_cache_size);
     host->rebuild.postponed = false;
     host->data.store_log_first = machine_cut_done(host->machine).log_first;
     if (may_rebuild(host)) {
@@ -75,6 +77,7 @@ void group_close_store(struct group_host *host)
 {
     if (host->machine != NULL) {
         store_scrub_close(host);
+        apply_gate_close(&host->apply_gate);
         machine_close(host->machine);
         host->machine = NULL;
     }

@@ -27,6 +27,48 @@ static void after_fetch(uv_work_t *work, int status)
     }
 }
 
+static void run_paging(uv_work_t *work)
+{
+    paged_fetch_run(CONTAINER_OF(work, struct apply_gate, work)->rows);
+}
+
+static void after_paging(uv_work_t *work, int status)
+{
+    struct group_host *host = work->data;
+    (void)status; // Work is never canceled.
+    if (paged_fetch_end(host->apply_gate.rows)) {
+        int failed = uv_queue_work(&host->loop, work, run_paging, after_paging);
+        ASSERT(failed == 0);
+    } else {
+        resume(host);
+    }
+}
+
+static bool admits_rows(struct group_host *host, struct slice payload)
+{
+    struct apply_gate *gate = &host->apply_gate;
+    enum status status = machine_foresee(host->machine, payload, &gate->rows);
+    if (status == STATUS_BUSY) {
+        gate->state = GATE_PAGING;
+        gate->work.data = host;
+        int failed = uv_queue_work(&host->loop, &gate->work, run_paging, after_paging);
+        ASSERT(failed == 0);
+        return false;
+    }
+    apply_gate_close(gate);
+    if (status != STATUS_OK) {
+        kv_note_damage(host->kv);
+        gate->state = GATE_FAILED;
+    }
+    return status == STATUS_OK;
+}
+
+void apply_gate_close(struct apply_gate *gate)
+{
+    paged_fetch_free(gate->rows);
+    gate->rows = NULL;
+}
+
 static bool needs_checkpoint(const struct group_host *host)
 {
     return machine_dirty_size(host->machine) >= DIRTY_SIZE_MAX &&
@@ -44,7 +86,7 @@ bool apply_gate_admits(void *context, struct slice payload)
     }
     gate->fetch = ends_fetch_begin(host->machine, payload);
     if (gate->fetch == NULL) {
-        return true;
+        return admits_rows(host, payload);
     }
     gate->state = GATE_FETCHING;
     gate->work.data = host;

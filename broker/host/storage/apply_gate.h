@@ -15,16 +15,20 @@ struct apply_gate {
     enum {
         GATE_OPEN,
         GATE_FETCHING,   /* What a CUT needs. */
+        GATE_PAGING,     /* The paged rows that the entry reads. */
         GATE_CHECKPOINT, /* Until a checkpoint takes the changes. */
         GATE_FAILED,     /* The fetch found the store damaged. */
     } state;
     uint64_t closed_ms; /* Counted in ticks, so that a pause of the process does not count. */
     struct ends_fetch *fetch;
+    struct paged_fetch *rows; /* Keeps them resident until the entry is admitted. */
     uv_work_t work;
 };
 
 /* The replica's `ready` callback; context is the group_host. */
 bool apply_gate_admits(void *context, struct slice payload);
+/* Before the machine is closed. */
+void apply_gate_close(struct apply_gate *gate);
 /* After the checkpointer's tick. */
 void apply_gate_tick(struct group_host *host);
 /* Has the store kept the gate closed for so long that another member should lead? */

@@ -13,10 +13,10 @@
 static void the_default_follows_the_available_memory_up_to_the_usual_share(void **state)
 {
     (void)state;
-    assert_int_equal(memory_budget_share(0, 0, 3).log_cache, 32 * MIB);
-    assert_int_equal(memory_budget_share(0, 65536 * MIB, 3).log_cache, 32 * MIB);
-    assert_int_equal(memory_budget_share(0, 288 * MIB, 3).log_cache, 8 * MIB);
-    assert_int_equal(memory_budget_share(0, 288 * MIB, 64).log_cache, 2 * MIB);
+    assert_int_equal(memory_budget_share(0, 0, 3).log_cache, 28 * MIB);
+    assert_int_equal(memory_budget_share(0, 65536 * MIB, 3).log_cache, 28 * MIB);
+    assert_int_equal(memory_budget_share(0, 288 * MIB, 3).log_cache, 7 * MIB);
+    assert_int_equal(memory_budget_share(0, 288 * MIB, 64).log_cache, 7 * MIB / 4);
 }
 
 static void a_budget_is_divided_and_explicit_sizes_win(void **state)
@@ -27,7 +27,8 @@ static void a_budget_is_divided_and_explicit_sizes_win(void **state)
     assert_int_equal(settings_load(&settings, NULL, keys, 3, NULL), STATUS_OK);
     settings.memory_size = 65536 * MIB;
     settings_tune_replica(&settings, 2, &settings.groups[0]);
-    assert_int_equal(settings.groups[0].log_cache_size, 8 * MIB);
+    assert_int_equal(settings.groups[0].log_cache_size, 7 * MIB);
+    assert_int_equal(settings.groups[0].paged_cache_size, MIB);
     assert_int_equal(settings.groups[0].store_cache_size, 2 * MIB);
     assert_int_equal(settings.groups[0].checkpoint_size, MIB);
     settings_close(&settings);
