@@ -2,6 +2,8 @@
 
 #include "tests/support/test.h"
 
+#include "broker/machine/paged.h"
+#include "broker/machine/store_access.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
 
@@ -31,6 +33,21 @@ void driver_close(struct driver *driver)
     buf_close(&driver->entry);
 }
 
+/* As the host does it, so every test shows that apply finds its paged rows resident. */
+static void apply(struct driver *driver, const struct driver_entry *entry)
+{
+    struct slice payload = slice_of(entry->payload, entry->size);
+    struct paged_fetch *fetch = NULL;
+    while (machine_foresee(driver->machine, payload, &fetch) == STATUS_BUSY) {
+        do {
+            paged_fetch_run(fetch);
+        } while (paged_fetch_end(fetch));
+    }
+    paged_fetch_free(fetch);
+    machine_apply(driver->machine, entry->index, entry->position, payload);
+    assert_int_equal(paged_unforeseen_count(driver->machine), 0);
+}
+
 struct operation_result driver_apply(struct driver *driver)
 {
     driver->time_ms += ENTRY_TIME_STEP_MS;
@@ -46,8 +63,7 @@ struct operation_result driver_apply(struct driver *driver)
     driver->log[driver->log_count++] = entry;
     entry_begin(&driver->entry);
     driver->result_count = 0;
-    machine_apply(driver->machine, entry.index, entry.position,
-                  slice_of(entry.payload, entry.size));
+    apply(driver, &entry);
     return driver->results[0];
 }
 
@@ -85,8 +101,7 @@ void driver_reopen(struct driver *driver)
         const struct driver_entry *entry = &driver->log[i];
         if (entry->index > machine_applied_index(driver->machine)) {
             driver->result_count = 0;
-            machine_apply(driver->machine, entry->index, entry->position,
-                          slice_of(entry->payload, entry->size));
+            apply(driver, entry);
         }
     }
 }
@@ -133,6 +148,7 @@ static void machine_start(struct driver *driver)
     if (machine_open(driver->kv, &events, &driver->machine, &error) != STATUS_OK) {
         fail_msg("%s", error);
     }
+    paged_set_cache_size(driver->machine, 0);
 }
 
 static void on_result(void *context, uint32_t ordinal, const struct operation *operation,

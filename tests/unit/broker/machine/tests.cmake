@@ -23,3 +23,4 @@ raftmq_unit_test(broker/machine/consumption LINK raftmq_machine SOURCES ${MACHIN
 raftmq_unit_test(broker/machine/users LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/remains LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/items LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
+raftmq_unit_test(broker/machine/paged LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
