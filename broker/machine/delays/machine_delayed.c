@@ -5,6 +5,7 @@
  */
 #include "broker/machine/machine_internal.h"
 
+#include "broker/machine/delays.h"
 #include "common/remoting/message.h"
 
 #include <stdlib.h>
@@ -356,5 +357,14 @@ uint32_t machine_delayed_due(const struct machine *machine, uint64_t now_ms, uin
         positions[i] = CONTAINER_OF(nodes[i], struct delayed, due)->position;
     }
     free(nodes);
+    return count;
+}
+
+uint64_t topic_delayed_count(const struct topic *topic)
+{
+    uint64_t count = 0;
+    for (uint32_t id = 0; id < topic->queue_count; id++) {
+        count += topic->waits[id].delayed;
+    }
     return count;
 }
