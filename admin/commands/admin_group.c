@@ -20,11 +20,9 @@ static const struct cli_flag list_flags[] = {
     {0},
 };
 
-static const struct column list_columns[] = {{"GROUP", "group"},
-                                             {"BROKER", "broker"},
-                                             {"ENABLED", "enabled"},
-                                             {"RETRIES", "retriesMax"},
-                                             {"ORDERLY", "orderly"}};
+static const struct column list_columns[] = {{"GROUP", "group"},     {"BROKER", "broker"},
+                                             {"ENABLED", "enabled"}, {"RETRIES", "retriesMax"},
+                                             {"ORDERLY", "orderly"}, {"ATTRIBUTES", "attributes"}};
 
 static const struct column queue_columns[] = {{"TOPIC", "topic"},
                                               {"BROKER", "broker"},
@@ -38,6 +36,18 @@ static const struct column member_columns[] = {{"CLIENT", "clientId"},
                                                {"ADDRESS", "clientAddr"},
                                                {"LANGUAGE", "language"},
                                                {"VERSION", "version"}};
+
+static json_t *attributes_of(const struct group_config *group)
+{
+    struct buf text = {0};
+    for (size_t i = 0; i < group->attribute_count; i++) {
+        buf_printf(&text, "%s%.*s=%.*s", i == 0 ? "" : ",", SLICE_ARGS(group->attributes[i].name),
+                   SLICE_ARGS(group->attributes[i].value));
+    }
+    json_t *json = json_slice(buf_slice(&text));
+    buf_close(&text);
+    return json;
+}
 
 static enum cli_exit list_broker(struct cli *cli, const struct broker_data *broker, bool all,
                                  json_t *rows)
@@ -58,9 +68,10 @@ static enum cli_exit list_broker(struct cli *cli, const struct broker_data *brok
             }
             json_array_append_new(
                 rows,
-                json_pack("{s:o, s:o, s:b, s:i, s:b}", "group", json_slice(group->name), "broker",
-                          json_slice(broker->name), "enabled", group->consume_enable, "retriesMax",
-                          group->retry_times_max, "orderly", group->consume_orderly));
+                json_pack("{s:o, s:o, s:b, s:i, s:b, s:o}", "group", json_slice(group->name),
+                          "broker", json_slice(broker->name), "enabled", group->consume_enable,
+                          "retriesMax", group->retry_times_max, "orderly", group->consume_orderly,
+                          "attributes", attributes_of(group)));
         }
     }
     body_close(&body);

@@ -7,6 +7,7 @@
 
 struct edit_options {
     const char *broker;
+    const char *attributes;
     int64_t retries; /* -1: unchanged. */
     bool orderly;
     bool concurrent;
@@ -41,6 +42,45 @@ static enum cli_exit submit(struct edit *edit, const struct broker_data *broker,
     return code;
 }
 
+/* The next of "+KEY=VALUE,-KEY", with the sign in its name. False at the end. */
+static bool next_change(struct slice *rest, struct text_pair *change)
+{
+    if (rest->size == 0) {
+        return false;
+    }
+    size_t size = strcspn((const char *)rest->data, ",");
+    size_t name_size = strcspn((const char *)rest->data, ",=");
+    change->name = slice_of(rest->data, name_size);
+    change->value = slice_from(slice_of(rest->data, size), name_size + (name_size < size));
+    *rest = slice_from(*rest, size + (size < rest->size));
+    return true;
+}
+
+/* The changes, and for a new group the attributes of its model that they do not name. */
+static void change_attributes(struct group_config *config, bool exists, const char *changes,
+                              struct arena *arena)
+{
+    struct slice rest = slice_text(changes == NULL ? "" : changes);
+    struct text_pair *pairs =
+        arena_array(arena, rest.size + config->attribute_count + 1, sizeof *pairs);
+    size_t count = 0;
+    while (next_change(&rest, &pairs[count])) {
+        count++;
+    }
+    for (size_t i = 0, named = count; !exists && i < config->attribute_count; i++) {
+        size_t at = 0;
+        while (at < named &&
+               !slice_equals(slice_from(pairs[at].name, 1), config->attributes[i].name)) {
+            at++;
+        }
+        if (at == named) {
+            pairs[count++] = config->attributes[i];
+        }
+    }
+    config->attributes = pairs;
+    config->attribute_count = count;
+}
+
 static enum cli_exit create_on(struct edit *edit, const struct broker_data *broker,
                                const struct group_config *existing)
 {
@@ -54,7 +94,10 @@ static enum cli_exit create_on(struct edit *edit, const struct broker_data *brok
     if (options->orderly || options->concurrent) {
         config.consume_orderly = options->orderly;
     }
+    struct arena arena = {0};
+    change_attributes(&config, existing != NULL, options->attributes, &arena);
     group_config_encode(&config, &body);
+    arena_close(&arena);
     command_init_request(&request, REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, 1);
     request.body = buf_slice(&body);
     enum cli_exit code = submit(edit, broker, &request, existing != NULL ? "updated" : "created");
@@ -171,6 +214,14 @@ static enum cli_exit run_create(struct cli *cli, const void *options, char **arg
     if (edit.options->orderly && edit.options->concurrent) {
         return cli_fail(cli, CLI_USAGE, "use only one of --orderly and --no-orderly");
     }
+    struct slice rest =
+        slice_text(edit.options->attributes == NULL ? "" : edit.options->attributes);
+    for (struct text_pair change; next_change(&rest, &change);) {
+        if (!slice_starts_with(change.name, "+") && !slice_starts_with(change.name, "-")) {
+            return cli_fail(cli, CLI_USAGE,
+                            "--attributes takes +KEY=VALUE and -KEY, separated by commas");
+        }
+    }
     return edit_everywhere(&edit);
 }
 
@@ -193,6 +244,8 @@ static const struct cli_flag create_flags[] = {
      offsetof(struct edit_options, orderly), 0, 0},
     {'N', "no-orderly", CLI_SWITCH, NULL, "remove that mark",
      offsetof(struct edit_options, concurrent), 0, 0},
+    {'A', "attributes", CLI_TEXT, "CHANGES", "+KEY=VALUE,-KEY, such as +priority.factor=90",
+     offsetof(struct edit_options, attributes), 0, 0},
     {0},
 };
 

@@ -255,6 +255,7 @@ static void consumer_operation_apply(struct machine *machine, const struct opera
     switch (operation->type) {
     case OPERATION_GROUP_PUT:
     case OPERATION_GROUP_PUT_POLICY:
+    case OPERATION_GROUP_PUT_ATTRIBUTES:
         apply_group_put(machine, &operation->group_put, result);
         return;
     case OPERATION_GROUP_DELETE:

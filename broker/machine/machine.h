@@ -95,7 +95,8 @@ struct topic {
 struct group {
     struct map_node node; /* By name. */
     struct name name;
-    struct group_spec config; /* name points to this->name */
+    struct group_spec config; /* Borrows its name and attributes from here. */
+    struct buf attributes;    /* private */
     uint64_t id;              /* private */
     struct list dirty;        /* private */
 };

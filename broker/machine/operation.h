@@ -57,7 +57,8 @@ enum operation_type {
     OPERATION_ITEM = 34,             /* Level 3: changes an item (items.h). */
     OPERATION_CLOCK = 40,            /* Level 3: the log's time stepped (clock_steps.h). */
     OPERATION_RELEASE = 47,          /* Level 3: a popped message did not reach a consumer. */
-    OPERATION_LAST = OPERATION_RELEASE,
+    OPERATION_GROUP_PUT_ATTRIBUTES = 54, /* Level 3: GROUP_PUT that changes attributes. */
+    OPERATION_LAST = OPERATION_GROUP_PUT_ATTRIBUTES,
 };
 
 /* A log that is applied again must come to what it came to at first: so a new meaning is a new
@@ -226,10 +227,12 @@ struct group_spec {
     int32_t sys_flag;
     int32_t consume_timeout_minutes;
     struct retry_policy retry_policy; /* Other than the default: feature level 2. */
+    struct slice attributes;          /* As kept (group_attributes.h). Any: feature level 3. */
 };
 
 struct operation_group_put {
-    struct group_spec config;
+    struct group_spec config; /* Its attributes are changes to those that the group has. */
+    bool replaces_attributes; /* They are all that it keeps. Not encoded: an ITEM sets it. */
     bool create_only;
 };
 

@@ -114,6 +114,7 @@ static void encode(const struct operation *operation, struct buf *entry)
         return;
     case OPERATION_GROUP_PUT:
     case OPERATION_GROUP_PUT_POLICY:
+    case OPERATION_GROUP_PUT_ATTRIBUTES:
         entry_put_group_put(entry, &operation->group_put);
         return;
     case OPERATION_GROUP_DELETE:

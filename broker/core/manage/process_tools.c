@@ -30,12 +30,13 @@ static void propose_groups(struct broker *broker, const struct request *request,
     enum status status = STATUS_OK;
     for (size_t i = 0; i < table->count; i++) {
         struct buf *entry;
-        const struct operation_group_put put = {.config = group_spec_of(&table->groups[i])};
-        status = proposer_begin(&broker->proposer, 512, &entry);
+        status =
+            proposer_begin(&broker->proposer,
+                           table->groups[i].attribute_count > 0 ? GROUP_PUT_SIZE_MAX : 512, &entry);
         if (status != STATUS_OK) {
             break;
         }
-        entry_put_group_put(entry, &put);
+        group_config_put(entry, &table->groups[i]);
         const struct waiter waiter = several_waiter(several);
         proposer_add(&broker->proposer, &waiter);
     }

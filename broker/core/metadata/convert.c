@@ -1,6 +1,7 @@
 #include "broker/core/metadata/convert.h"
 
 #include "broker/core/metadata/topic_attributes.h"
+#include "common/remoting/group_attributes.h"
 #include "common/remoting/json_text.h"
 
 struct topic_config topic_config_of(const struct topic *topic, struct body *body)
@@ -36,7 +37,7 @@ struct topic_spec topic_spec_of(const struct topic_config *config, struct slice 
     };
 }
 
-struct group_config group_config_of(const struct group_spec *spec)
+struct group_config group_config_of(const struct group_spec *spec, struct arena *arena)
 {
     struct group_config config = group_config_default(spec->name);
     config.consume_enable = spec->consume_enable;
@@ -51,6 +52,7 @@ struct group_config group_config_of(const struct group_spec *spec)
     config.sys_flag = spec->sys_flag;
     config.consume_timeout_min = spec->consume_timeout_minutes;
     config.retry_policy = spec->retry_policy;
+    config.attributes = group_attributes_list(spec->attributes, arena, &config.attribute_count);
     return config;
 }
 

@@ -12,8 +12,9 @@ struct topic_config topic_config_of(const struct topic *topic, struct body *body
 /* Borrows both; the attributes are those of config, or what they change, as they are kept. */
 struct topic_spec topic_spec_of(const struct topic_config *config, struct slice attributes);
 
-/* Both borrow. */
-struct group_config group_config_of(const struct group_spec *spec);
+/* Borrows; the list of attributes lives in the arena. */
+struct group_config group_config_of(const struct group_spec *spec, struct arena *arena);
+/* Borrows, and leaves the attributes out. */
 struct group_spec group_spec_of(const struct group_config *config);
 
 /* SubscriptionGroupConfig's defaults. Borrows name. */

@@ -6,6 +6,7 @@
 #include "broker/core/metadata/processors.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/group_attributes.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -36,10 +37,26 @@ enum status group_config_check(const struct broker *broker, struct request *requ
                             "groupRetryPolicy needs feature level 2; until all nodes are upgraded, "
                             "messageDelayLevel applies");
     }
-    if (config->attribute_count > 0) {
-        return request_fail(request, STATUS_INVALID_ARGUMENT, "groups have no attributes");
+    struct buf changes = {0};
+    const char *trouble =
+        group_attributes_parse(config->attributes, config->attribute_count, &changes);
+    buf_close(&changes);
+    if (trouble == NULL && config->attribute_count > 0 &&
+        machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+        trouble = "attributes of consumer groups need feature level 3; upgrade all nodes";
     }
-    return STATUS_OK;
+    return trouble == NULL ? STATUS_OK
+                           : request_fail(request, STATUS_INVALID_ARGUMENT, "%s", trouble);
+}
+
+void group_config_put(struct buf *entry, const struct group_config *config)
+{
+    struct buf changes = {0};
+    struct operation_group_put put = {.config = group_spec_of(config)};
+    ASSERT(group_attributes_parse(config->attributes, config->attribute_count, &changes) == NULL);
+    put.config.attributes = buf_slice(&changes);
+    entry_put_group_put(entry, &put);
+    buf_close(&changes);
 }
 
 enum status process_put_group(struct broker *broker, struct request *request)
@@ -53,11 +70,10 @@ enum status process_put_group(struct broker *broker, struct request *request)
     }
     status = group_config_check(broker, request, &config);
     if (status == STATUS_OK) {
-        status = proposer_begin(&broker->proposer, 512, &entry);
+        status = proposer_begin(&broker->proposer, GROUP_PUT_SIZE_MAX, &entry);
     }
     if (status == STATUS_OK) {
-        const struct operation_group_put put = {.config = group_spec_of(&config)};
-        entry_put_group_put(entry, &put);
+        group_config_put(entry, &config);
         const struct waiter waiter = {.done = reply_with_status, .to = request->to};
         proposer_add(&broker->proposer, &waiter);
         status = STATUS_PENDING;
@@ -102,8 +118,10 @@ enum status process_get_group(struct broker *broker, struct request *request)
         return request_fail(request, STATUS_GROUP_UNKNOWN, "consumer group %.*s does not exist",
                             SLICE_ARGS(name));
     }
-    const struct group_config config = group_config_of(spec);
+    struct arena arena = {0};
+    const struct group_config config = group_config_of(spec, &arena);
     group_config_encode(&config, &request->body);
+    arena_close(&arena);
     return STATUS_OK;
 }
 
@@ -118,16 +136,18 @@ enum status process_all_groups(struct broker *broker, struct request *request)
                     .counter = (int64_t)version.counter},
         .groups = configs,
     };
+    struct arena arena = {0};
     struct slice only;
     bool all = !command_find(request->command, FIELD_ONLY_GROUP, &only);
     MAP_FOREACH(node, groups)
     {
         const struct group *group = CONTAINER_OF(node, struct group, node);
         if (all || slice_equals(group->config.name, only)) {
-            configs[table.count++] = group_config_of(&group->config);
+            configs[table.count++] = group_config_of(&group->config, &arena);
         }
     }
     group_table_encode(&table, &request->body);
+    arena_close(&arena);
     free(configs);
     return STATUS_OK;
 }

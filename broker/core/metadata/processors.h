@@ -17,6 +17,9 @@ struct group_config;
 /* May a group be so? Errors: STATUS_GROUP_INVALID, STATUS_INVALID_ARGUMENT. */
 enum status group_config_check(const struct broker *broker, struct request *request,
                                const struct group_config *config);
+/* Append the operation for a configuration that has passed that check. */
+enum { GROUP_PUT_SIZE_MAX = 1536 };
+void group_config_put(struct buf *entry, const struct group_config *config);
 enum status process_put_group(struct broker *broker, struct request *request);
 enum status process_delete_group(struct broker *broker, struct request *request);
 enum status process_get_group(struct broker *broker, struct request *request);

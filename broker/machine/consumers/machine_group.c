@@ -1,5 +1,6 @@
 /* Consumer groups: create, change, delete. */
 #include "broker/machine/machine_internal.h"
+#include "common/remoting/group_attributes.h"
 
 #include <stdlib.h>
 
@@ -12,11 +13,11 @@ static bool config_equals(const struct group_spec *a, const struct group_spec *b
 static void groups_changed(struct machine *machine);
 static void group_free(struct group *group);
 
-void apply_group_put(struct machine *machine, const struct operation_group_put *put,
-                     struct operation_result *result)
+/* With the attributes as they are to be kept. */
+static void group_put(struct machine *machine, struct group *group,
+                      const struct operation_group_put *put, struct operation_result *result)
 {
     struct name name;
-    struct group *group = group_find(machine, put->config.name);
     result->status = STATUS_OK;
     if (group != NULL && (put->create_only || config_equals(&group->config, &put->config))) {
         return;
@@ -38,6 +39,26 @@ void apply_group_put(struct machine *machine, const struct operation_group_put *
         machine->dirty_size += GROUP_ROW_OVERHEAD;
     }
     groups_changed(machine);
+}
+
+void apply_group_put(struct machine *machine, const struct operation_group_put *put,
+                     struct operation_result *result)
+{
+    struct group *group = group_find(machine, put->config.name);
+    struct operation_group_put whole = *put;
+    struct buf attributes = {0};
+    bool keeps = group != NULL && !put->replaces_attributes;
+    group_attributes_change(keeps ? group->config.attributes : slice_text(""),
+                            put->config.attributes, &attributes);
+    whole.config.attributes = buf_slice(&attributes);
+    if (put->config.attributes.size > 0 && machine->feature_level < FEATURE_LEVEL_3) {
+        result->status = STATUS_NOT_SUPPORTED;
+    } else if (attributes.size > GROUP_ATTRIBUTES_MAX) {
+        result->status = STATUS_LIMIT;
+    } else {
+        group_put(machine, group, &whole, result);
+    }
+    buf_close(&attributes);
 }
 
 void apply_group_delete(struct machine *machine, const struct operation *operation,
@@ -84,6 +105,9 @@ static void config_set(struct group *group, const struct group_spec *config)
 {
     group->config = *config;
     group->config.name = name_slice(&group->name);
+    buf_clear(&group->attributes);
+    buf_put_slice(&group->attributes, config->attributes);
+    group->config.attributes = buf_slice(&group->attributes);
 }
 
 static bool config_equals(const struct group_spec *a, const struct group_spec *b)
@@ -97,6 +121,7 @@ static bool config_equals(const struct group_spec *a, const struct group_spec *b
            a->broker_id_when_slow == b->broker_id_when_slow &&
            a->notify_changes == b->notify_changes && a->sys_flag == b->sys_flag &&
            a->consume_timeout_minutes == b->consume_timeout_minutes &&
+           slice_equals(a->attributes, b->attributes) &&
            retry_policy_equals(&a->retry_policy, &b->retry_policy);
 }
 
@@ -109,6 +134,7 @@ static void groups_changed(struct machine *machine)
 static void group_free(struct group *group)
 {
     list_remove(&group->dirty);
+    buf_close(&group->attributes);
     free(group);
 }
 

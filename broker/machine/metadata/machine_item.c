@@ -141,6 +141,7 @@ void items_follow(struct machine *machine, const struct operation *operation,
         break;
     case OPERATION_GROUP_PUT:
     case OPERATION_GROUP_PUT_POLICY:
+    case OPERATION_GROUP_PUT_ATTRIBUTES:
         follow(machine, ITEM_CONSUMER_GROUP, operation->group_put.config.name, true,
                operation->group_put.create_only);
         break;
@@ -206,7 +207,7 @@ static enum status take_consumer_group(struct machine *machine, struct slice nam
                                        struct slice value)
 {
     struct operation_result result = {0};
-    struct operation_group_put put = {0};
+    struct operation_group_put put = {.replaces_attributes = true};
     if (value.size == 0) {
         struct operation *deletion = mem_zalloc(sizeof *deletion);
         deletion->version = VERSION_SECOND;

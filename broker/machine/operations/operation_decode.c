@@ -3,6 +3,7 @@
 #include "broker/machine/operations/map_reader.h"
 #include "broker/machine/operations/operation_fields.h"
 #include "common/base/feature_level.h"
+#include "common/remoting/group_attributes.h"
 
 static enum status half_decode(struct operation *operation)
 {
@@ -300,23 +301,30 @@ static bool group_switch_read(struct map_reader *reader, uint32_t key, struct gr
     }
 }
 
-static void retry_policy_read(struct map_reader *reader, struct retry_policy *policy)
+static void retry_policy_read(struct map_reader *reader, bool needed, struct retry_policy *policy)
 {
     uint32_t places = map_reader_array(reader, 1 + RETRY_POLICY_VALUES_MAX);
     policy->type = (enum retry_policy_type)map_reader_i32(reader);
     for (policy->count = 0; policy->count + 1 < places; policy->count++) {
         policy->values[policy->count] = (uint32_t)map_reader_i32(reader);
     }
-    if (policy->type == RETRY_POLICY_DEFAULT || !retry_policy_valid(policy)) {
+    if ((needed && policy->type == RETRY_POLICY_DEFAULT) || !retry_policy_valid(policy)) {
         map_reader_fail(reader);
     }
+}
+
+static uint32_t group_put_fields(enum operation_type type)
+{
+    return type == OPERATION_GROUP_PUT          ? GROUP_PUT_FIELDS
+           : type == OPERATION_GROUP_PUT_POLICY ? GROUP_PUT_POLICY
+                                                : GROUP_PUT_ATTRIBUTES;
 }
 
 static enum status group_put_decode(struct slice body, uint32_t fields,
                                     struct operation_group_put *put)
 {
     struct group_spec *config = &put->config;
-    config->retry_policy = (struct retry_policy){0};
+    *put = (struct operation_group_put){0};
     struct map_reader reader;
     map_reader_init(&reader, body);
     uint32_t key;
@@ -347,7 +355,10 @@ static enum status group_put_decode(struct slice body, uint32_t fields,
             config->consume_timeout_minutes = map_reader_i32(&reader);
             break;
         case GROUP_PUT_POLICY:
-            retry_policy_read(&reader, &config->retry_policy);
+            retry_policy_read(&reader, fields == GROUP_PUT_POLICY, &config->retry_policy);
+            break;
+        case GROUP_PUT_ATTRIBUTES:
+            config->attributes = map_reader_text(&reader, GROUP_ATTRIBUTES_MAX);
             break;
         case GROUP_PUT_CREATE_ONLY:
             put->create_only = map_reader_bool(&reader);
@@ -578,9 +589,9 @@ enum status operation_body_decode(struct operation *operation)
     case OPERATION_TOPIC_DELETE:
         return topic_delete_decode(body, &operation->topic_delete);
     case OPERATION_GROUP_PUT:
-        return group_put_decode(body, GROUP_PUT_FIELDS, &operation->group_put);
     case OPERATION_GROUP_PUT_POLICY:
-        return group_put_decode(body, GROUP_PUT_POLICY, &operation->group_put);
+    case OPERATION_GROUP_PUT_ATTRIBUTES:
+        return group_put_decode(body, group_put_fields(operation->type), &operation->group_put);
     case OPERATION_GROUP_DELETE:
         return group_delete_decode(body, &operation->group_delete);
     case OPERATION_TICK:

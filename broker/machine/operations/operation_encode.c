@@ -3,6 +3,7 @@
 
 #include "broker/machine/operations/operation_fields.h"
 #include "common/base/name.h"
+#include "common/remoting/group_attributes.h"
 
 #include <msgpack.h>
 
@@ -168,12 +169,14 @@ void entry_put_group_put(struct buf *entry, const struct operation_group_put *pu
 {
     const struct group_spec *config = &put->config;
     const struct retry_policy *policy = &config->retry_policy;
-    bool plain = policy->type == RETRY_POLICY_DEFAULT;
+    bool attributed = config->attributes.size > 0;
+    bool plain = policy->type == RETRY_POLICY_DEFAULT && !attributed;
     ASSERT(retry_policy_valid(policy));
-    size_t begin =
-        entry_operation_begin(entry, plain ? OPERATION_GROUP_PUT : OPERATION_GROUP_PUT_POLICY);
+    size_t begin = entry_operation_begin(entry, attributed ? OPERATION_GROUP_PUT_ATTRIBUTES
+                                                : plain    ? OPERATION_GROUP_PUT
+                                                           : OPERATION_GROUP_PUT_POLICY);
     struct msgpack_packer packer = packer_of(entry);
-    msgpack_pack_map(&packer, plain ? GROUP_PUT_FIELDS : GROUP_PUT_POLICY);
+    msgpack_pack_map(&packer, GROUP_PUT_FIELDS + (size_t)!plain + attributed);
     put_text(&packer, GROUP_PUT_NAME, config->name, GROUP_NAME_MAX);
     put_bool(&packer, GROUP_PUT_CONSUME_ENABLE, config->consume_enable);
     put_bool(&packer, GROUP_PUT_FROM_MIN_ENABLE, config->consume_from_min_enable);
@@ -194,6 +197,9 @@ void entry_put_group_put(struct buf *entry, const struct operation_group_put *pu
         for (uint32_t i = 0; i < policy->count; i++) {
             msgpack_pack_uint32(&packer, policy->values[i]);
         }
+    }
+    if (attributed) {
+        put_text(&packer, GROUP_PUT_ATTRIBUTES, config->attributes, GROUP_ATTRIBUTES_MAX);
     }
     entry_operation_end(entry, begin);
 }

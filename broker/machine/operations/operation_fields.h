@@ -64,7 +64,8 @@ enum group_put_field {
     GROUP_PUT_TIMEOUT,
     GROUP_PUT_CREATE_ONLY,
     GROUP_PUT_FIELDS = GROUP_PUT_CREATE_ONLY,
-    GROUP_PUT_POLICY, /* GROUP_PUT_POLICY only: an array of the type and the values. */
+    GROUP_PUT_POLICY,     /* GROUP_PUT_POLICY only: an array of the type and the values. */
+    GROUP_PUT_ATTRIBUTES, /* GROUP_PUT_ATTRIBUTES only, where the policy may be the default. */
 };
 
 enum group_delete_field {

@@ -1,4 +1,5 @@
 #include "broker/machine/state/rows.h"
+#include "common/remoting/group_attributes.h"
 
 /* Reads forward; once it has run over the end, everything is zero and `failed` is set. */
 struct cursor {
@@ -207,7 +208,8 @@ enum {
     GROUP_BROADCAST = 4,
     GROUP_ORDERLY = 8,
     GROUP_NOTIFY = 16,
-    GROUP_FLAGS_END = 32,
+    GROUP_HAS_ATTRIBUTES = 32,
+    GROUP_FLAGS_END = 64,
 };
 
 void group_row_encode(const struct group_spec *config, struct buf *out)
@@ -217,13 +219,17 @@ void group_row_encode(const struct group_spec *config, struct buf *out)
                               (config->consume_from_min_enable ? GROUP_FROM_MIN : 0) |
                               (config->consume_broadcast_enable ? GROUP_BROADCAST : 0) |
                               (config->consume_orderly ? GROUP_ORDERLY : 0) |
-                              (config->notify_changes ? GROUP_NOTIFY : 0)));
+                              (config->notify_changes ? GROUP_NOTIFY : 0) |
+                              (config->attributes.size > 0 ? GROUP_HAS_ATTRIBUTES : 0)));
     buf_put_le32(out, (uint32_t)config->retry_queue_count);
     buf_put_le32(out, (uint32_t)config->retry_max_times);
     buf_put_le64(out, (uint64_t)config->broker_id);
     buf_put_le64(out, (uint64_t)config->broker_id_when_slow);
     buf_put_le32(out, (uint32_t)config->sys_flag);
     buf_put_le32(out, (uint32_t)config->consume_timeout_minutes);
+    if (config->attributes.size > 0) {
+        put_text(out, config->attributes);
+    }
     const struct retry_policy *policy = &config->retry_policy;
     if (policy->type != RETRY_POLICY_DEFAULT) {
         buf_put_u8(out, (uint8_t)policy->type);
@@ -260,6 +266,11 @@ enum status group_row_decode(struct slice value, struct group_spec *config)
     config->broker_id_when_slow = (int64_t)take_u64(&cursor);
     config->sys_flag = (int32_t)take_u32(&cursor);
     config->consume_timeout_minutes = (int32_t)take_u32(&cursor);
+    if ((flags & GROUP_HAS_ATTRIBUTES) != 0) {
+        config->attributes = take_text(&cursor);
+        cursor.failed |=
+            config->attributes.size == 0 || config->attributes.size > GROUP_ATTRIBUTES_MAX;
+    }
     if (cursor.bytes.size > 0) {
         take_retry_policy(&cursor, &config->retry_policy);
     }

@@ -526,6 +526,7 @@ static void apply_operation(struct ledger_group *group, const struct operation *
         return;
     case OPERATION_GROUP_PUT:
     case OPERATION_GROUP_PUT_POLICY:
+    case OPERATION_GROUP_PUT_ATTRIBUTES:
     case OPERATION_GROUP_DELETE:
     case OPERATION_TICK:
     case OPERATION_CLOCK:
