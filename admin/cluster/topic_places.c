@@ -176,7 +176,7 @@ bool topic_may_have_keys(const struct topic_config *config)
     struct slice type = topic_attribute(config, "message.type");
     return config->order ||
            !(slice_equals_text(type, "NORMAL") || slice_equals_text(type, "DELAY") ||
-             slice_equals_text(type, "TRANSACTION"));
+             slice_equals_text(type, "TRANSACTION") || slice_equals_text(type, "PRIORITY"));
 }
 
 enum cli_exit topic_write(struct cli *cli, const struct broker_data *broker,

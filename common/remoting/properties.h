@@ -38,6 +38,8 @@ enum { PROPERTY_NAME_END = 0x01, PROPERTY_END = 0x02 };
 #define PROPERTY_TIMER_DELIVER_MS "TIMER_DELIVER_MS"
 #define PROPERTY_TIMER_OUT_MS "TIMER_OUT_MS"
 #define PROPERTY_ORIGIN_MESSAGE_ID "ORIGIN_MESSAGE_ID"
+#define PROPERTY_MESSAGE_GROUP "__SHARDINGKEY"
+#define PROPERTY_PRIORITY "_SYS_MSG_PRIORITY_"
 
 /* Walk the pieces: *rest starts as the whole string. False at the end. Borrows. */
 bool properties_next(struct slice *rest, struct slice *name, struct slice *value);

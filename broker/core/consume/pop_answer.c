@@ -3,6 +3,7 @@
 #include "broker/core/channel/response_room.h"
 #include "broker/core/consume/pop_release.h"
 #include "broker/core/stats/delivered.h"
+#include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/message.h"
 #include "common/remoting/pop_handle.h"
@@ -118,11 +119,16 @@ static void send(struct broker *broker, const struct reply_to *to, const struct 
     buf_close(&lists.counts);
 }
 
-static void tell(struct broker *broker, const struct pop *pop, bool some, bool full)
+/* queue_id is negative if there is nothing. */
+static void tell(struct broker *broker, const struct pop *pop, int32_t queue_id, bool full)
 {
     struct command response;
+    char rank[DECIMAL_SIZE_MAX];
     reply_init(&response, &pop->to, RESPONSE_SUCCESS);
-    command_add(&response, "hasMsg", slice_text(some ? "true" : "false"));
+    command_add(&response, "hasMsg", slice_text(queue_id >= 0 ? "true" : "false"));
+    if (pop->ranked && queue_id >= 0) {
+        command_add(&response, POP_FIELD_RANK, slice_of(rank, decimal_format(queue_id, rank)));
+    }
     command_add(&response, "pollingFull", slice_text(full ? "true" : "false"));
     add_replayed(broker, &pop->group, &pop->topic, &response);
     broker_reply(broker, &pop->to, &response);
@@ -131,15 +137,15 @@ static void tell(struct broker *broker, const struct pop *pop, bool some, bool f
 void pop_answer_none(struct broker *broker, const struct pop *pop, int32_t code)
 {
     if (pop->purpose == POP_TO_TELL) {
-        tell(broker, pop, false, code == RESPONSE_POLLING_FULL);
+        tell(broker, pop, -1, code == RESPONSE_POLLING_FULL);
     } else {
         send(broker, &pop->to, &pop->group, &pop->topic, code, NULL, slice_of(NULL, 0));
     }
 }
 
-void pop_answer_some(struct broker *broker, const struct pop *pop)
+void pop_answer_some(struct broker *broker, const struct pop *pop, int32_t queue_id)
 {
-    tell(broker, pop, true, false);
+    tell(broker, pop, queue_id, false);
 }
 
 /* A message that comes again says how often it came, and when it first did. */

@@ -21,7 +21,7 @@ void pop_batch_add(struct pop_batch *batch, const struct broker *broker, const s
 void pop_answer_none(struct broker *broker, const struct pop *pop, int32_t code);
 
 /* To one who is only to be told: there is something. */
-void pop_answer_some(struct broker *broker, const struct pop *pop);
+void pop_answer_some(struct broker *broker, const struct pop *pop, int32_t queue_id);
 
 /* The messages of a batch, delivered at pop_ms (0: only shown): they are read now. If that fails or
  * the client has gone, they are released. Copies. */

@@ -13,6 +13,7 @@ enum pop_found {
     POP_MOVE,  /* None, but the group is to stand elsewhere: it begins, or all were filtered. */
     POP_SIEVE, /* New ones must be read to know whether they pass. */
     POP_DEAD_LETTER, /* The one message has used up its retries. */
+    POP_BEHIND,      /* It goes by priority, and must wait for another pop of this queue to end. */
 };
 
 struct pop_message {
@@ -49,6 +50,8 @@ struct pop {
     struct name group;
     struct name topic;
     int32_t queue_id; /* Negative: any. */
+    bool ranked;      /* The highest queue comes first, */
+    int32_t rank_min; /* and those below this one are left alone. */
     uint32_t messages_max;
     uint32_t bytes_max; /* One message may be larger. */
     uint64_t origin;    /* pop_origin() of the topic whose retried messages it wants; 0: any. */

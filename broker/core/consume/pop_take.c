@@ -60,6 +60,13 @@ bool pop_lane_busy(const struct map *lanes, const struct pop *pop, int32_t queue
     return map_find(lanes, lane_key(pop, queue_id, key)) != NULL;
 }
 
+bool pop_lane_leaves_more(const struct map *lanes, const struct pop *pop, const struct queue *queue)
+{
+    uint8_t key[LANE_KEY_MAX];
+    struct map_node *node = map_find(lanes, lane_key(pop, queue->id, key));
+    return node != NULL && CONTAINER_OF(node, struct part, lane)->choice.next < queue->offset_next;
+}
+
 static struct part *add_part(struct taking *taking, const struct pop_choice *choice)
 {
     struct part *part = mem_zalloc(sizeof *part);
@@ -255,8 +262,13 @@ static bool choose_further(struct broker *broker, struct taking *taking, struct 
     rest.messages_max -= taking->messages;
     rest.bytes_max -= (uint32_t)taking->bytes;
     while (taking->queues_tried < queues) {
-        uint32_t id =
-            ((uint32_t)taking->parts[0]->choice.queue_id + taking->queues_tried++) % queues;
+        int32_t first = taking->parts[0]->choice.queue_id;
+        int32_t step = (int32_t)taking->queues_tried++;
+        uint32_t id = (uint32_t)(rest.ranked ? first - step : first + step) % queues;
+        if (rest.ranked && (first - step < rest.rank_min ||
+                            pop_lane_leaves_more(taking->lanes, &rest, &topic->queues[id]))) {
+            return false;
+        }
         if (pop_lane_busy(taking->lanes, &rest, (int32_t)id)) {
             continue;
         }

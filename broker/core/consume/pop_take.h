@@ -18,6 +18,9 @@ typedef void take_cb(struct broker *broker, struct pop *pop, enum take_outcome o
 
 /* Whether a pop of this group is under way in the queue. */
 bool pop_lane_busy(const struct map *lanes, const struct pop *pop, int32_t queue_id);
+/* Is one under way there that leaves new messages behind? */
+bool pop_lane_leaves_more(const struct map *lanes, const struct pop *pop,
+                          const struct queue *queue);
 
 /* Carries out a choice in a free lane. Takes the pop and copies the choice. `done` is called once,
  * maybe before this returns. */

@@ -100,7 +100,8 @@ static uint32_t next_turn(struct pops *pops, const struct pop *pop)
     return pop->queue_id < 0 ? pops->turn++ : 0;
 }
 
-/* The first queue with something for it, beginning with another one each time. */
+/* The first queue with something for it, beginning with another one each time, or with the
+ * highest if it goes by priority. */
 static bool choose(struct pops *pops, const struct pop *pop, uint32_t turn,
                    struct pop_choice *choice, bool *full)
 {
@@ -112,8 +113,16 @@ static bool choose(struct pops *pops, const struct pop *pop, uint32_t turn,
     uint32_t first = pop->queue_id < 0 ? turn : (uint32_t)pop->queue_id;
     uint32_t looks = pop->queue_id < 0 || queues == 0 ? queues : 1;
     for (uint32_t i = 0; i < looks; i++) {
-        int32_t queue_id = (int32_t)((first + i) % queues);
+        int32_t queue_id = (int32_t)(pop->ranked ? queues - 1 - i : (first + i) % queues);
         const struct queue *queue = machine_queue_find(broker->machine, name, queue_id);
+        if (pop->ranked && queue_id < pop->rank_min) {
+            return false;
+        }
+        if (pop->ranked && pop->purpose != POP_TO_SHOW && queue != NULL &&
+            pop_lane_leaves_more(&pops->lanes, pop, queue)) {
+            *choice = (struct pop_choice){.found = POP_BEHIND, .queue_id = queue_id};
+            return true;
+        }
         if (queue == NULL || lane_busy(pops, pop, queue_id)) {
             continue;
         }
@@ -138,9 +147,13 @@ static bool has_place(const struct pops *pops, const struct pop *pop)
                            SHARE_POPS, pops->count + 1, broker->settings->held_pulls_max);
 }
 
+/* Whether it can be served now. */
 static bool has_room(const struct pops *pops, const struct pop *pop,
                      const struct pop_choice *choice)
 {
+    if (choice->found == POP_BEHIND) {
+        return pop->purpose == POP_TO_TELL;
+    }
     size_t size = choice->found == POP_SIEVE ? pop->bytes_max : 0;
     for (uint32_t i = 0; choice->found == POP_TAKE && i < choice->count; i++) {
         size += choice->messages[i].ref.entry.size;
@@ -193,12 +206,12 @@ static void serve_choice(struct pops *pops, struct pop *pop, const struct pop_ch
         pop_batch_add(&batch, broker, pop, choice);
         pop_answer(broker, pop, &batch, 0);
     } else {
-        pop_answer_some(broker, pop);
+        pop_answer_some(broker, pop, choice->queue_id);
     }
     message_filter_release(pop->filter);
 }
 
-/* There is something for it that its connection cannot take yet. Takes the pop. */
+/* There is something for it that it cannot take yet. Takes the pop. */
 static void wait_for_room(struct pops *pops, struct pop *pop)
 {
     if (pop->deadline_ms == 0) {
@@ -461,7 +474,8 @@ static void look_again(struct pops *pops, struct parked_topic *topic)
             continue;
         }
         topic->again |= full;
-        if (parked->pop.queue_id < 0 && parked->pop.origin == 0 && !topic->ordered) {
+        if (parked->pop.queue_id < 0 && parked->pop.origin == 0 && parked->pop.rank_min <= 0 &&
+            !topic->ordered) {
             group->nothing = look;
         }
     }

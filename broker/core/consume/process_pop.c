@@ -7,7 +7,9 @@
 #include "broker/core/consume/pop_look.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/metadata/auto_create.h"
+#include "broker/core/metadata/topic_attributes.h"
 #include "broker/machine/feature.h"
+#include "common/remoting/group_attributes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/pop_handle.h"
 
@@ -176,6 +178,24 @@ static uint64_t ordered_attempt_of(const struct command *command)
     return map_hash(id) | (POP_ORDERED_NO_ID + 1);
 }
 
+/* Whether this pop goes by priority. */
+static void choose_rank(struct broker *broker, const struct command *command, struct pop *pop)
+{
+    const struct topic *topic = machine_topic_find(broker->machine, name_slice(&pop->topic));
+    if (pop->queue_id >= 0 || pop->attempt != POP_UNORDERED ||
+        !topic_attributes_have(buf_slice(&topic->attributes), TOPIC_TYPE_PRIORITY)) {
+        return;
+    }
+    if (command_i32(command, POP_FIELD_RANK, true, &pop->rank_min) == STATUS_OK) {
+        pop->ranked = pop->rank_min >= 0;
+        return;
+    }
+    const struct group *group = machine_group_find(broker->machine, name_slice(&pop->group));
+    pop->rank_min = 0;
+    pop->ranked = group == NULL || (int32_t)random_below(&broker->random, 100) <
+                                       group_priority_factor(group->config.attributes);
+}
+
 /* The request is well: serve it, now or later. */
 static enum status serve(struct broker *broker, struct request *request, enum pop_purpose purpose,
                          const struct pop_header *header)
@@ -202,6 +222,7 @@ static enum status serve(struct broker *broker, struct request *request, enum po
     pop.bytes_max = broker->settings->pull_bytes_max;
     pop.origin = topic_is_retry(header->topic) ? pop_origin(header->origin) : 0;
     pop.deadline_ms = deadline_of(broker, request, header);
+    choose_rank(broker, request->command, &pop);
     pops_serve(&broker->pops, &pop);
     return STATUS_PENDING;
 }

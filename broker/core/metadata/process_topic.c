@@ -11,6 +11,7 @@
 #include "broker/core/metadata/topic_changes.h"
 #include "broker/core/metadata/topic_tables.h"
 #include "broker/core/replication/several.h"
+#include "broker/machine/feature.h"
 #include "common/remoting/body_list.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
@@ -28,6 +29,16 @@ static bool asks_to_close(const struct request *request)
 {
     bool close = false;
     return command_bool(request->command, FIELD_CLOSE_TOPIC, &close) == STATUS_OK && close;
+}
+
+/* A node of an earlier release would ignore the type. A topic that has it already keeps it. */
+static bool needs_level_3(const struct broker *broker, const struct topic_spec *spec,
+                          const char *type)
+{
+    const struct topic *known = machine_topic_find(broker->machine, spec->name);
+    return machine_feature_level(broker->machine) < FEATURE_LEVEL_3 &&
+           topic_attributes_have(spec->attributes, type) &&
+           (known == NULL || !topic_attributes_have(buf_slice(&known->attributes), type));
 }
 
 static enum status check_spec(const struct broker *broker, struct request *request,
@@ -53,6 +64,10 @@ static enum status check_spec(const struct broker *broker, struct request *reque
                             "what is tried again keeps its UNIQ_KEY, so %.*s can have no "
                             "unique.key.window",
                             SLICE_ARGS(spec->name));
+    }
+    if (needs_level_3(broker, spec, TOPIC_TYPE_PRIORITY)) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "that message.type needs feature level 3; upgrade all nodes");
     }
     bool queues = spec->read_queue_count >= 0 && spec->write_queue_count >= 0 &&
                   spec->read_queue_count <= QUEUES_PER_TOPIC_MAX &&
@@ -96,11 +111,12 @@ static enum status refuse_attributes(struct request *request, enum status why)
             "compaction, batch queues and retention by topic are not supported: cleanup.policy "
             "must be DELETE, queue.type SimpleCQ and reserve.time -1");
     }
-    return request_fail(request, STATUS_INVALID_ARGUMENT,
-                        "attributes are +key=value,-key with keys queue.type, cleanup.policy, "
-                        "message.type (NORMAL, FIFO, DELAY, TRANSACTION, MIXED or UNSPECIFIED), "
-                        "reserve.time, unique.key.window (1 to %d seconds)",
-                        UNIQUE_WINDOW_MAX_S);
+    return request_fail(
+        request, STATUS_INVALID_ARGUMENT,
+        "attributes are +key=value,-key with keys queue.type, cleanup.policy, "
+        "message.type (NORMAL, FIFO, DELAY, TRANSACTION, PRIORITY, MIXED or UNSPECIFIED), "
+        "reserve.time, unique.key.window (1 to %d seconds)",
+        UNIQUE_WINDOW_MAX_S);
 }
 
 enum status process_put_topic(struct broker *broker, struct request *request)

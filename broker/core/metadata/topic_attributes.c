@@ -61,6 +61,12 @@ int32_t topic_attributes_unique_window(struct slice json)
     return window_s;
 }
 
+bool topic_attributes_have(struct slice json, const char *member)
+{
+    // The text is as topic_attributes_change() wrote it, and a quote within a value is escaped.
+    return json.size > 0 && memmem(json.data, json.size, member, strlen(member)) != NULL;
+}
+
 /* Does the broker behave as this attribute says? */
 static bool is_supported(struct slice key, struct slice value)
 {
@@ -77,8 +83,8 @@ static bool is_supported(struct slice key, struct slice value)
 /* Source: TopicMessageType. */
 static bool is_message_type(struct slice value)
 {
-    static const char *const types[] = {"UNSPECIFIED", "NORMAL",      "FIFO",
-                                        "DELAY",       "TRANSACTION", "MIXED"};
+    static const char *const types[] = {"UNSPECIFIED", "NORMAL", "FIFO",    "DELAY",
+                                        "TRANSACTION", "MIXED",  "PRIORITY"};
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
         if (slice_equals_text(value, types[i])) {
             return true;

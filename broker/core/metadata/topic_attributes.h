@@ -21,4 +21,8 @@ WARN_UNUSED enum status topic_attributes_change(struct slice json, struct slice 
  * kept text; 0 without. */
 int32_t topic_attributes_unique_window(struct slice json);
 
+#define TOPIC_TYPE_PRIORITY "\"message.type\":\"PRIORITY\""
+/* Whether the kept text has such a member. It parses nothing, so each send and pop may ask. */
+bool topic_attributes_have(struct slice json, const char *member);
+
 #endif

@@ -12,6 +12,7 @@
 #include "broker/core/produce/retry.h"
 #include "broker/core/produce/send_batch.h"
 #include "broker/core/produce/send_delay.h"
+#include "broker/core/produce/send_priority.h"
 #include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
 #include "broker/machine/feature.h"
@@ -174,6 +175,11 @@ static enum status check_queue(struct broker *broker, struct request *request, s
     if (header->queue_id < 0) {
         uint64_t choice = write_count > 0 ? (uint64_t)write_count : 1;
         send->queue_id = (int32_t)random_below(&broker->random, choice);
+    }
+    if (!header->batch &&
+        !send_priority_place(topic, write_count, send_priority_read(header->properties), false,
+                             &send->queue_id)) {
+        return request_fail(request, STATUS_MESSAGE_ILLEGAL, "a priority is a number from 0 on");
     }
     return STATUS_OK;
 }
@@ -433,7 +439,7 @@ static enum status append_batch(struct broker *broker, struct request *request,
                                 const struct send *send)
 {
     struct stored_context *context = NULL;
-    const struct message common = {
+    struct message common = {
         .queue_id = send->queue_id,
         .sys_flag = stored_sys_flag(&send->header),
         .born_time_ms = send->header.born_time_ms,
@@ -445,6 +451,12 @@ static enum status append_batch(struct broker *broker, struct request *request,
     enum status status = send_batch_measure(request->command->body, &common, &shape);
     if (status != STATUS_OK) {
         return request_fail(request, status, "%s", shape.trouble);
+    }
+    const struct topic *topic = machine_topic_find(broker->machine, common.topic);
+    if (topic != NULL && !send_priority_place(topic, topic->write_queue_count, shape.priority, true,
+                                              &common.queue_id)) {
+        return request_fail(request, STATUS_MESSAGE_ILLEGAL,
+                            "the messages of a batch must have one priority, a number from 0 on");
     }
     if (shape.stored_size > MESSAGE_SIZE_MAX - MESSAGE_BODY_MAX + MESSAGE_BODY_LEVEL_1_MAX &&
         machine_feature_level(broker->machine) < FEATURE_LEVEL_2) {

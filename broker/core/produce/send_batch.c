@@ -1,6 +1,7 @@
 #include "broker/core/produce/send_batch.h"
 
 #include "broker/core/produce/send_delay.h"
+#include "broker/core/produce/send_priority.h"
 #include "common/base/limits.h"
 #include "common/remoting/properties.h"
 
@@ -66,6 +67,9 @@ enum status send_batch_measure(struct slice body, const struct message *common,
             shape->trouble = "a message within a batch cannot be delayed";
             return STATUS_MESSAGE_ILLEGAL;
         }
+        int32_t priority = send_priority_read(message.properties);
+        shape->priority =
+            shape->count == 0 || shape->priority == priority ? priority : PRIORITY_INVALID;
         shape->stored_size += message_size(&message);
         shape->count++;
         if (shape->count > BATCH_MESSAGES_MAX || shape->stored_size > MESSAGE_SIZE_MAX) {

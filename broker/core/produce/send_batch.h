@@ -9,6 +9,7 @@
 struct batch_shape {
     uint32_t count;
     size_t stored_size;  /* Of all messages when stored, at most. */
+    int32_t priority;    /* As send_priority_read(); PRIORITY_INVALID if the messages differ. */
     const char *trouble; /* On error: what is wrong, for the client. */
 };
 
