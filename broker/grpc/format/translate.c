@@ -8,7 +8,6 @@
 
 #include <openssl/evp.h>
 
-#define PROPERTY_MESSAGE_GROUP "__SHARDINGKEY"
 #define PROPERTY_BORN_HOST "__BORNHOST"
 #define PROPERTY_TRACE_CONTEXT "TRACE_CONTEXT"
 
@@ -44,6 +43,7 @@ static bool is_reserved(struct slice name)
         PROPERTY_ORIGIN_MESSAGE_ID,
         PROPERTY_MESSAGE_GROUP,
         PROPERTY_TRACE_CONTEXT,
+        PROPERTY_PRIORITY,
         "RECONSUME_TIME",
         "MAX_RECONSUME_TIMES",
         "CONSUME_START_TIME",
@@ -58,6 +58,11 @@ static bool is_reserved(struct slice name)
     return false;
 }
 
+static bool has_priority(const Pb__SystemProperties *system)
+{
+    return system->has_priority_case == PB__SYSTEM_PROPERTIES__HAS_PRIORITY_PRIORITY;
+}
+
 Pb__MessageType translate_type(const Pb__SystemProperties *system)
 {
     if (system->message_type == PB__MESSAGE_TYPE__TRANSACTION) {
@@ -66,7 +71,10 @@ Pb__MessageType translate_type(const Pb__SystemProperties *system)
     if (system->delivery_timestamp != NULL) {
         return PB__MESSAGE_TYPE__DELAY;
     }
-    return system->message_group.len > 0 ? PB__MESSAGE_TYPE__FIFO : PB__MESSAGE_TYPE__NORMAL;
+    if (system->message_group.len > 0) {
+        return PB__MESSAGE_TYPE__FIFO;
+    }
+    return has_priority(system) ? PB__MESSAGE_TYPE__PRIORITY : PB__MESSAGE_TYPE__NORMAL;
 }
 
 static bool is_clean(ProtobufCBinaryData text)
@@ -107,8 +115,15 @@ static Pb__Status *check_system(struct arena *arena, const Pb__SystemProperties 
              (system->delivery_timestamp == NULL &&
               system->message_type != PB__MESSAGE_TYPE__DELAY),
          PB__CODE__ILLEGAL_DELIVERY_TIME, "the delivery time is missing or out of range"},
-        {(unsigned)system->message_type <= PB__MESSAGE_TYPE__TRANSACTION, PB__CODE__NOT_IMPLEMENTED,
-         "lite and priority messages are not implemented"},
+        {(unsigned)system->message_type <= PB__MESSAGE_TYPE__TRANSACTION ||
+             system->message_type == PB__MESSAGE_TYPE__PRIORITY,
+         PB__CODE__NOT_IMPLEMENTED, "lite messages are not implemented"},
+        {has_priority(system) ? system->priority >= 0
+                              : system->message_type != PB__MESSAGE_TYPE__PRIORITY,
+         PB__CODE__BAD_REQUEST, "a priority is a number from 0 on"},
+        {!has_priority(system) || translate_type(system) == PB__MESSAGE_TYPE__PRIORITY,
+         PB__CODE__MESSAGE_PROPERTY_CONFLICT_WITH_TYPE,
+         "a message with a priority cannot be FIFO, delayed or transactional"},
         {(unsigned)system->body_encoding <= PB__ENCODING__GZIP, PB__CODE__NOT_IMPLEMENTED,
          "the body encoding must be IDENTITY or GZIP"},
     };
@@ -162,6 +177,9 @@ static void put_properties(const Pb__Message *message, struct buf *out)
             buf_put_slice(out, proto_slice(system->keys[i]));
         }
         buf_put_u8(out, PROPERTY_END);
+    }
+    if (has_priority(system)) {
+        put_number(out, PROPERTY_PRIORITY, system->priority);
     }
     if (system->delivery_timestamp != NULL) {
         put_number(out, PROPERTY_TIMER_DELIVER_MS, proto_ms(system->delivery_timestamp));
@@ -305,6 +323,7 @@ static void set_property(struct arena *arena, struct slice name, struct slice va
 {
     Pb__SystemProperties *system = message->system_properties;
     int64_t ms;
+    int64_t priority;
     if (slice_equals_text(name, PROPERTY_UNIQUE_KEY)) {
         system->message_id = proto_text(arena, value);
     } else if (slice_equals_text(name, PROPERTY_TAGS)) {
@@ -324,6 +343,10 @@ static void set_property(struct arena *arena, struct slice name, struct slice va
                 slice_equals_text(name, PROPERTY_TIMER_OUT_MS)) &&
                decimal_parse(value, &ms)) {
         system->delivery_timestamp = proto_time(arena, ms);
+    } else if (slice_equals_text(name, PROPERTY_PRIORITY) && decimal_parse(value, &priority) &&
+               priority >= 0 && priority <= INT32_MAX) {
+        system->has_priority_case = PB__SYSTEM_PROPERTIES__HAS_PRIORITY_PRIORITY;
+        system->priority = (int32_t)priority;
     } else if (!is_reserved(name)) {
         Pb__Property *property = PROTO_NEW(arena, property);
         property->key = proto_text(arena, name);

@@ -2,11 +2,15 @@
  *
  * A push consumer has a call open for each assignment, which long-polls that broker group. A simple
  * consumer makes one call at a time, which tries every group and then watches them all. Now and
- * then a round also tries the group's retry topic, where `raftmq dlq replay` puts messages. */
+ * then a round also tries the group's retry topic, where `raftmq dlq replay` puts messages.
+ *
+ * A round of a PRIORITY topic begins at the group with the most urgent message, whatever the
+ * assignment, and takes nothing there that is less urgent than what another group holds. */
 #include "broker/grpc/deliveries/leases.h"
 #include "broker/grpc/methods/handover.h"
 #include "broker/grpc/methods/methods.h"
 #include "broker/grpc/sessions/consumer_group.h"
+#include "broker/grpc/sessions/ranking.h"
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/sessions/watch.h"
@@ -26,6 +30,8 @@ enum {
     RETRY_TOPIC_PERIOD_MS = 3000,
     /* In a row, while they bring only messages of other topics. */
     RETRY_TOPIC_POPS_MAX = 8,
+    /* In a round, while other consumers take the most urgent messages first. */
+    RANKINGS_MAX = 4,
     INIT_FROM_FIRST = 0,
     INIT_FROM_LAST = 1,
 };
@@ -47,10 +53,14 @@ struct receiving {
     size_t visited;
     bool from_retry_topic;
     uint32_t retry_topic_pops;
+    bool ranked; /* It goes by priority. */
+    uint32_t rankings;
+    struct ranking ranking;
 };
 
 static void begin_round(struct call *call);
 static void pop_next(struct call *call);
+static void rank_groups(struct call *call);
 
 static bool abandoned(const struct call *call)
 {
@@ -97,6 +107,17 @@ static void on_messages(struct call *call, const struct command *response)
     handover(call, response, receiving->from_retry_topic, abandoned, on_released);
 }
 
+/* For the next pop, as POP_FIELD_RANK. */
+static int32_t rank_min(const struct receiving *receiving)
+{
+    if (!receiving->ranked) {
+        return -1;
+    }
+    return receiving->visited == 0 && receiving->rankings < RANKINGS_MAX
+               ? receiving->ranking.next_rank
+               : 0;
+}
+
 static void on_popped(struct call *call, const struct command *response)
 {
     struct receiving *receiving = call->work;
@@ -118,6 +139,10 @@ static void on_popped(struct call *call, const struct command *response)
         return;
     }
     receiving->reached = receiving->reached || empty;
+    if (!receiving->from_retry_topic && rank_min(receiving) > 0) {
+        call_wait(call, NULL, 0, rank_groups); // That group may still have less urgent ones.
+        return;
+    }
     receiving->visited += !receiving->from_retry_topic || upstream_unavailable(response);
     call_wait(call, NULL, 0, pop_next);
 }
@@ -164,6 +189,7 @@ static void pop(struct call *call, struct target *target)
     draft_number(&draft, "pollTime",
                  receiving->assigned == NULL || retry ? 0 : (int64_t)wait_ms(call));
     draft_number(&draft, "attemptId", receiving->attempt_id);
+    draft_number(&draft, POP_FIELD_RANK, rank_min(receiving));
     upstream_ask(call, target, &draft, on_popped);
 }
 
@@ -245,6 +271,44 @@ static void pop_next(struct call *call)
     end_round(call, view);
 }
 
+static void on_ranked(struct call *call)
+{
+    struct receiving *receiving = call->work;
+    const struct catalog *catalog = &call->gateway->catalog;
+    for (size_t i = 0; i < catalog->count; i++) {
+        receiving->first = catalog->groups[i] == receiving->ranking.best ? i : receiving->first;
+    }
+    receiving->rankings++;
+    pop_next(call);
+}
+
+static void rank_groups(struct call *call)
+{
+    struct receiving *receiving = call->work;
+    const struct topic_view *view =
+        topics_require(call, receiving->topic, TOPIC_CACHED, rank_groups);
+    if (view == NULL) {
+        return;
+    }
+    if (receiving->fifo || !topic_is_ranked(view)) {
+        receiving->ranked = false;
+        pop_next(call);
+        return;
+    }
+    receiving->assigned = NULL;
+    if (receiving->rankings == 0) {
+        receiving->ranked = (int32_t)random_below(&call->gateway->random, 100) <
+                            call->session->group.priority_factor;
+    }
+    if (!receiving->ranked) {
+        pop_next(call);
+        return;
+    }
+    struct draft draft;
+    draft_source(call, REQUEST_NOTIFICATION, &draft);
+    ranking_ask(call, view, &draft, &receiving->ranking, on_ranked);
+}
+
 static void begin_round(struct call *call)
 {
     const Pb__ReceiveMessageRequest *request = call->request;
@@ -255,7 +319,8 @@ static void begin_round(struct call *call)
         receiving->first = random_below(&call->gateway->random, call->gateway->catalog.count);
         receiving->visited = 0;
         receiving->retry_topic_pops = 0;
-        pop_next(call);
+        receiving->rankings = 0;
+        rank_groups(call);
     } else if (wait_ms(call) > 0) {
         call_wait(call, NULL, ROUND_MIN_MS, begin_round);
     } else {

@@ -142,6 +142,11 @@ static void send_next(struct call *call)
     upstream_ask(call, outgoing->target, &draft, on_sent);
 }
 
+static const char *type_name(Pb__MessageType type)
+{
+    return protobuf_c_enum_descriptor_get_value(&pb__message_type__descriptor, (int)type)->name;
+}
+
 /* NULL if a queue takes the message. */
 static Pb__Status *choose(struct call *call, struct topic_view *view, struct outgoing *outgoing)
 {
@@ -155,12 +160,15 @@ static Pb__Status *choose(struct call *call, struct topic_view *view, struct out
     }
     Pb__MessageType type = translate_type(message->system_properties);
     Pb__MessageType accepted = view->shards[outgoing->target->index].type;
+    if (accepted == PB__MESSAGE_TYPE__MESSAGE_TYPE_UNSPECIFIED &&
+        type > PB__MESSAGE_TYPE__TRANSACTION) {
+        return proto_status(arena, PB__CODE__MESSAGE_PROPERTY_CONFLICT_WITH_TYPE,
+                            "topic %s needs message.type=%s for this message", view->name.text,
+                            type_name(type));
+    }
     if (accepted != PB__MESSAGE_TYPE__MESSAGE_TYPE_UNSPECIFIED && accepted != type) {
-        return proto_status(
-            arena, PB__CODE__MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "topic %s has message.type=%s",
-            view->name.text,
-            protobuf_c_enum_descriptor_get_value(&pb__message_type__descriptor, (int)accepted)
-                ->name);
+        return proto_status(arena, PB__CODE__MESSAGE_PROPERTY_CONFLICT_WITH_TYPE,
+                            "topic %s has message.type=%s", view->name.text, type_name(accepted));
     }
     return NULL;
 }

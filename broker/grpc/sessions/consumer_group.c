@@ -3,6 +3,7 @@
 #include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/sessions/upstream.h"
 #include "common/remoting/body_group.h"
+#include "common/remoting/group_attributes.h"
 #include "common/remoting/names.h"
 
 enum {
@@ -39,11 +40,20 @@ static bool is_cached(const struct call *call)
            slice_equals(name_slice(&cached->name), call->group_load->group);
 }
 
+static void take_attributes(struct cached_group *group, const struct group_config *config)
+{
+    struct buf text = {0};
+    (void)group_attributes_parse(config->attributes, config->attribute_count, &text);
+    group->priority_factor = group_priority_factor(buf_slice(&text));
+    buf_close(&text);
+}
+
 static void merge(struct group_load *load, const struct group_config *config)
 {
     load->merged.fifo |= config->consume_orderly;
     if (!load->chosen) {
         load->merged.retries_max = config->retry_times_max;
+        take_attributes(&load->merged, config);
         if (retry_policy_valid(&config->retry_policy)) {
             load->merged.retry_policy = config->retry_policy;
         }

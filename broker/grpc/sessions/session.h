@@ -12,6 +12,7 @@ struct cached_group {
     struct name name;
     bool fifo;
     int32_t retries_max;
+    int32_t priority_factor;
     struct retry_policy retry_policy;
     uint64_t holders; /* A digest of the broker groups that it came from. */
     uint64_t expires_ms;

@@ -39,6 +39,7 @@ set(GATEWAY_WORLD ${HARNESS} ${CMAKE_CURRENT_LIST_DIR}/grpc/world.c
 raftmq_unit_test(broker/grpc/receive SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/consumer_group SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/send SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
+raftmq_unit_test(broker/grpc/priority SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/catalog LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/isolation SOURCES ${GATEWAY_WORLD} ${WORK_COUNT} LINK raftmq_gateway)
 target_link_options(test_broker_grpc_isolation PRIVATE ${WORK_COUNT_OPTIONS})

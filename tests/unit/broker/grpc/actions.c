@@ -65,6 +65,34 @@ void put_consumer_group(const char *name, int retries, bool fifo)
     }
 }
 
+void put_typed_topic(const char *topic, int queues, const char *members)
+{
+    char attributes[256];
+    snprintf(attributes, sizeof attributes, "{%s}", members);
+    const struct operation_topic_put put = {.config = {.name = slice_text(topic),
+                                                       .read_queue_count = queues,
+                                                       .write_queue_count = queues,
+                                                       .perm = 6,
+                                                       .attributes = slice_text(attributes)}};
+    for (size_t i = 0; i < world.group_count; i++) {
+        entry_put_topic_put(begin_operation(i), &put);
+        commit_operation(i);
+    }
+}
+
+void put_attributed_group(const char *name, int retries, const char *attributes)
+{
+    const struct operation_group_put put = {.config = {.name = slice_text(name),
+                                                       .consume_enable = true,
+                                                       .retry_queue_count = 1,
+                                                       .retry_max_times = retries,
+                                                       .attributes = slice_text(attributes)}};
+    for (size_t i = 0; i < world.group_count; i++) {
+        entry_put_group_put(begin_operation(i), &put);
+        commit_operation(i);
+    }
+}
+
 static const char *text_of(int number)
 {
     char *text = arena_alloc(&world.arena, 16);
