@@ -10,6 +10,7 @@ from remoting import message_position, messages, pull, send_fields
 from secured import SecuredCluster
 
 UPDATE_OFFSET, UPDATE_TOPIC, ROUTE, TOPIC_CONFIG, SET_MODE, ALL_MODES = 15, 17, 105, 351, 401, 402
+PRIORITY = "_SYS_MSG_PRIORITY_"
 A, B, C = "broker-a", "broker-b", "broker-c"
 
 
@@ -133,6 +134,36 @@ class Secured(Places, unittest.TestCase):
         self.assertEqual(self.settings("Few"), {A: (True, 6), B: (True, 16)})
         cli("group", "create", "Few", "-r", "5")
         self.assertEqual(self.settings("Few"), dict.fromkeys((A, B, C), (True, 5)))
+
+    def test_attributes_of_a_consumer_group_stay_and_travel(self):
+        def attributes():
+            return {row["broker"]: row["attributes"] for row in self.rows("group", "list")
+                    if row["group"] == "Fair"}
+
+        cli = self.cluster.cli
+        wait_for("feature level 3", lambda: all(
+            self.cluster.status(1, group)["featureLevel"] >= 3 for group in (A, B, C)))
+        cli("topic", "create", "Ranked", "-b", B, "-A", "+message.type=PRIORITY")
+        cli("group", "create", "Fair", "-b", B, "-A", "+priority.factor=90")
+        for bad in "+priority.factor=101", "+priority.factor=", "+colour=red":
+            cli("group", "create", "Fair", "-b", B, "-A", bad, expect=1)
+        self.ask(B, 200, {"groupName": "Fair", "retryMaxTimes": 4})
+        cli("group", "create", "Fair", "-b", A, "-r", "2")
+        cli("topic", "expand", "Ranked")
+        self.assertEqual(attributes(), dict.fromkeys((A, B, C), "priority.factor=90"))
+        cli("group", "create", "Fair", "--attributes=-priority.factor")
+        self.assertEqual(attributes(), dict.fromkeys((A, B, C), ""))
+
+    def test_a_remoting_pop_goes_by_priority(self):
+        wait_for("feature level 3", lambda: self.cluster.status(1, A)["featureLevel"] >= 3)
+        self.cluster.cli("topic", "create", "Urgent", "-b", A, "-q4", "-A+message.type=PRIORITY")
+        with self.cluster.connect(A) as connection:
+            for priority in "0", "3", "1", "99", "2":
+                connection.send(send_fields("Urgent", 1, {PRIORITY: priority}), priority.encode())
+            connection.invoke(310, send_fields("Urgent", 1, {PRIORITY: "high"}), b"x", expect=13)
+            frame = call(connection, 200050, consumerGroup="G", topic="Urgent", queueId=-1,
+                         maxMsgNums=32, invisibleTime=60000, pollTime=0, initMode=0)
+        self.assertEqual([m.body for m in messages(frame.body)], [b"3", b"99", b"2", b"1", b"0"])
 
     def test_a_topic_is_deleted_in_one_broker_group(self):
         self.cluster.create_topic("Gone")

@@ -81,8 +81,8 @@ class Sdk:
         send TOPIC BODY           event: sent BODY ID
         simple|push GROUP TOPIC   events: got GROUP BODY ID TAG KEYS PROPERTY TIME
 
-    The body selects the type: fifo:KEY, delay:TIME, recall:TIME, commit, rollback, or orphan-commit
-    and orphan-rollback, which only the checker resolves. Consumers fail on "poison".
+    The body selects the type: fifo:KEY, rank:PRIORITY, delay:TIME, recall:TIME, commit, rollback, or
+    orphan-commit and orphan-rollback, which only the checker resolves. Consumers fail on "poison".
     """
 
     def __init__(self, name, home, jvm=QUICK_JVM):

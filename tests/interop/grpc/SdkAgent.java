@@ -59,6 +59,8 @@ public class SdkAgent {
             .setTag("tag").setKeys("k1", "k2").addProperty("color", "blue");
         if (kind.equals("fifo")) {
             message.setMessageGroup(parts[1]);
+        } else if (kind.equals("rank")) {
+            message.setPriority(Integer.parseInt(parts[1]));
         } else if (kind.equals("delay") || kind.equals("recall")) {
             message.setDeliveryTimestamp(Long.parseLong(parts[1]) * 1000);
         }

@@ -162,6 +162,29 @@ def batches(side):
     yield "sizes of batches", [len(peer.ask(A)[1]) for _ in range(4)]
 
 
+def priorities(side):
+    peer = side.prepare("ranked", kind="PRIORITY", on=[A], read=4, write=4)
+    yield "route of a priority topic", peer.route()
+    yield "send plain on a priority topic", peer.attempt(peer.message())
+    for number, priority in enumerate((0, 3, 1, 99, 2)):
+        peer.send(b"%d" % number, message_type=pb.PRIORITY, priority=priority)
+    probe = side.peer("ranked", "ranked-probe")
+    probe.subscribe()
+    probe.collect(5, brokers=[A])
+    yield "order by priority", [
+        (m.body.decode(), m.system_properties.priority, m.system_properties.queue_id,
+         pb.MessageType.Name(m.system_properties.message_type))
+        for m in peer.collect(5, brokers=[A])]
+    plain = side.prepare("unranked", on=[A])
+    yield "send a priority on a normal topic", plain.attempt(
+        plain.message(message_type=pb.PRIORITY, priority=1))
+    side.put_group("ranked", on=[A], attributes={"+priority.factor": "70"})
+    side.put_group("ranked", on=[A], retryMaxTimes=3)
+    yield "attributes after another change", side.group("ranked")["attributes"]
+    side.put_group("ranked", on=[A], attributes={"-priority.factor": ""})
+    yield "attributes after a removal", side.group("ranked")["attributes"]
+
+
 def filters(side):
     draw = random.Random(1)
     side.put_topic("filters")
@@ -410,7 +433,8 @@ PHASES = [
     [invalid_messages, typed_topics, routes, settings, round_trip, invalid_receives, batches,
      filters, acknowledgements, redelivery, late_ack, change_invisibility, dead_letters, delays,
      transactions, fifo_blocks, fifo_repeats_its_head, fifo_joins_new_messages, permissions,
-     partial_permissions, partial_topic, partial_group, fewer_queues, deleted_topic],
+     partial_permissions, partial_topic, partial_group, fewer_queues, deleted_topic,
+     priorities],
     [retention],
     [wiped_broker],
 ]

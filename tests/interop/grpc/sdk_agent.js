@@ -52,6 +52,8 @@ const commands = {
       properties: new Map([["color", "blue"]]) };
     if (kind === "fifo") {
       message.messageGroup = argument;
+    } else if (kind === "rank") {
+      message.priority = Number(argument);
     } else if (kind === "delay" || kind === "recall") {
       message.deliveryTimestamp = new Date(argument * 1000);
     }

@@ -61,6 +61,8 @@ class Agent:
         message.add_property("color", "blue")
         if kind == "fifo":
             message.message_group = rest[0]
+        elif kind == "rank":
+            message.priority = int(rest[0])
         elif kind in ("delay", "recall"):
             message.delivery_timestamp = int(rest[0])
         transactional = kind.endswith(("commit", "rollback"))

@@ -14,6 +14,7 @@ from remoting import send_fields
 
 BROKERS = ("broker-a", "broker-b")
 UPDATE_TOPIC, UPDATE_GROUP, DELETE_TOPIC, DELETE_ROUTE, MIN_OFFSET = 17, 200, 215, 216, 31
+GET_GROUP = 352
 READ, WRITE = 4, 2
 PATIENCE = 90  # Seconds that a case waits for something that must happen.
 
@@ -160,6 +161,10 @@ class Side:
 
     def put_group(self, name, on=BROKERS, **config):
         self.on(on, UPDATE_GROUP, {"groupName": name, **config})
+
+    def group(self, name):
+        with self.system.connect(BROKERS[0]) as connection:
+            return json.loads(call(connection, GET_GROUP, group=name).body)
 
     def peer(self, name, group=None):
         return Peer(self, name, group)
