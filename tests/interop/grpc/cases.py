@@ -379,7 +379,8 @@ def partial_group(side):
 
 def fewer_queues(side):
     peer = side.prepare("shrinks", read=8, write=8)
-    peer.send()
+    peer.send()  # The server now has the old route.
+    peer.acknowledge(*peer.collect(1))  # raftmq routes a removed queue until it has been read.
     side.put_topic("shrinks", read=1, write=1)
     wait_for("the new route", lambda: len(peer.route()) == 2, PATIENCE)
     yield "sends after queues were removed", {peer.attempt(peer.message()) for _ in range(16)}
