@@ -324,6 +324,10 @@ static void merge_topics(struct route_table *table, struct broker *broker,
             };
             table->generation++;
         }
+        // The broker is about to delete the topic, and a deletion itself changes no route.
+        if (config->read_queues == 0 && config->write_queues == 0 && config->perm == 0) {
+            drop_entry(table, entry);
+        }
     }
     if (registration->drop_absent && changed && !registration->changes_only) {
         LIST_FOREACH(at, &broker->entries)

@@ -60,7 +60,7 @@ struct registration {
  *
  * An address has one id of one broker: registering it under another moves it. Topics are taken from
  * id 0 only, and only if their version differs from that address' last one, or for topics not yet
- * known; they are merged.
+ * known; they are merged. A topic without queues and permissions leaves that broker's routes.
  *
  * Errors (the table is unchanged):
  *   STATUS_STALE             id 0 is claimed with a lower stateVersion than was seen before

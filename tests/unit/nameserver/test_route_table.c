@@ -284,6 +284,23 @@ static void topics_change_with_the_version_and_are_merged(void **state)
     route_table_free(table);
 }
 
+static void a_topic_without_queues_and_permissions_leaves_the_route(void **state)
+{
+    (void)state;
+    struct route_table *table = route_table_new();
+    struct topic_config closed = {.name = S("T"), .perm = 6};
+    struct registration registration = of("a", "10.0.0.1:1", 0, 1);
+    assert_int_equal(route_table_register(table, &registration, 0), STATUS_OK);
+    registration.topics = (struct topic_table){{1, 1700000000000, 2}, 1, &closed};
+    assert_int_equal(route_table_register(table, &registration, 0), STATUS_OK);
+    assert_int_equal(route_table_topic_count(table), 2);
+    closed.perm = 0;
+    registration.topics.version.counter++;
+    assert_int_equal(route_table_register(table, &registration, 0), STATUS_OK);
+    assert_route(table, "T", NULL);
+    route_table_free(table);
+}
+
 static void a_wiped_permission_holds_until_a_changed_registration(void **state)
 {
     (void)state;
@@ -543,6 +560,7 @@ int main(void)
         cmocka_unit_test(an_address_that_moves_away_takes_its_last_topics_along),
         cmocka_unit_test(one_topic_alone_is_no_first_registration),
         cmocka_unit_test(topics_change_with_the_version_and_are_merged),
+        cmocka_unit_test(a_topic_without_queues_and_permissions_leaves_the_route),
         cmocka_unit_test(a_wiped_permission_holds_until_a_changed_registration),
         cmocka_unit_test(topics_are_deleted_by_cluster_or_everywhere),
         cmocka_unit_test(lists_tell_units_and_system_names),
