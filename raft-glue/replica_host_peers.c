@@ -161,7 +161,7 @@ static bool on_removed(void *context, uint64_t by)
         return false; // It waits to be added, and hears of the addition of another.
     }
     if (!host->removed) {
-        log_error(
+        log_warn(
             host->options.log, "this replica was removed from the group",
             "says member=%" PRIu64
             "; if a move or a decommission did that, nothing is to be done; otherwise stop this "
