@@ -132,7 +132,8 @@ static bool routed_at(struct cli *cli, const char *topic, const struct broker_da
 /* A place that takes writes shows best what the topic is meant to be. */
 static int rank_of(const struct topic_place *place)
 {
-    if (place->state != PLACE_PRESENT || topic_place_closed(place)) {
+    if (place->state != PLACE_PRESENT || topic_place_closed(place) ||
+        topic_attribute(&place->config, ATTRIBUTE_WITHDRAW).size > 0) {
         return 0;
     }
     return place->config.write_queues > 0 && (place->config.perm & PERM_WRITE) != 0 ? 2 : 1;

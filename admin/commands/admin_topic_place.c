@@ -1,7 +1,6 @@
 /* raftmq topic expand|resize|withdraw|remains: change where a topic is, without losing messages.
  *
- * Every step is a topic configuration in a broker group, so a command that was interrupted
- * continues when it is repeated. */
+ * Each change is one topic configuration in a broker group, which does the rest by itself. */
 #include "admin/cluster/topic_places.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
@@ -283,6 +282,11 @@ static enum cli_exit run_remains(struct cli *cli, const void *opaque, char **arg
 
 /* --- withdraw ----------------------------------------------------------------------------- */
 
+static bool is_withdrawn(const struct topic_place *place)
+{
+    return topic_attribute(&place->config, ATTRIBUTE_WITHDRAW).size > 0;
+}
+
 static void describe_remains(const json_t *remains, struct buf *text)
 {
     for (size_t i = 1; i + 1 < OUTPUT_COUNT(remains_columns); i++) {
@@ -299,9 +303,9 @@ static void describe_remains(const json_t *remains, struct buf *text)
     }
 }
 
-/* One look at a closed topic. `told` is the last progress that was reported. */
-static enum cli_exit poll_closed(const struct change *change, struct topic_place *place,
-                                 struct buf *told, bool *drained)
+/* One look at a topic that is being withdrawn. `told` is the last progress that was reported. */
+static enum cli_exit poll_withdrawal(const struct change *change, struct topic_place *place,
+                                     struct buf *told, bool *gone)
 {
     struct cli *cli = change->cli;
     const char *topic = change->places.topic;
@@ -309,12 +313,11 @@ static enum cli_exit poll_closed(const struct change *change, struct topic_place
     json_t *remains;
     enum cli_exit code = remains_read(cli, place->broker, topic, &remains);
     code = code == CLI_OK ? topic_place_read(cli, topic, place) : code;
-    if (code == CLI_OK && place->state == PLACE_PRESENT && !topic_place_closed(place)) {
+    if (code == CLI_OK && place->state == PLACE_PRESENT && !is_withdrawn(place)) {
         code = cli_fail(cli, CLI_FAILED, "cancelled: %s has queues on %s again", topic,
                         change->options->broker);
     }
-    *drained = code == CLI_OK &&
-               (place->state == PLACE_ABSENT || json_is_true(json_object_get(remains, "empty")));
+    *gone = code == CLI_OK && place->state == PLACE_ABSENT;
     describe_remains(remains, &text);
     if (text.size > 0 && !slice_equals(buf_slice(&text), buf_slice(told))) {
         cli_fail(cli, CLI_OK, "waiting for %s", buf_text(&text));
@@ -327,20 +330,21 @@ static enum cli_exit poll_closed(const struct change *change, struct topic_place
 }
 
 /* It waits through elections. */
-static enum cli_exit await_drained(const struct change *change, struct topic_place *place)
+static enum cli_exit await_gone(const struct change *change, struct topic_place *place)
 {
     int64_t wait_s = change->options->wait_s;
     uint64_t began_ms = clock_monotonic_ms(clock_system());
     struct buf told = {0};
-    bool drained;
+    bool gone;
     enum cli_exit code;
-    while (code = poll_closed(change, place, &told, &drained),
-           !drained && (code == CLI_OK || code == CLI_UNREACHABLE)) {
+    while (code = poll_withdrawal(change, place, &told, &gone),
+           !gone && (code == CLI_OK || code == CLI_UNREACHABLE)) {
         if (wait_s != NOT_GIVEN &&
             clock_monotonic_ms(clock_system()) - began_ms >= (uint64_t)wait_s * 1000) {
-            code = cli_fail(change->cli, code == CLI_OK ? CLI_FAILED : code,
-                            "%s is not drained on %s yet; repeat the command to go on",
-                            change->places.topic, change->options->broker);
+            code = cli_fail(
+                change->cli, code == CLI_OK ? CLI_FAILED : code,
+                "%s is still on %s; the withdrawal goes on, and repeating the command follows it",
+                change->places.topic, change->options->broker);
             break;
         }
         usleep(POLL_MS * 1000);
@@ -350,26 +354,23 @@ static enum cli_exit await_drained(const struct change *change, struct topic_pla
 }
 
 /* Read queues still accept sends, so producers do not fail while they learn the new route. */
-static enum cli_exit close_topic(const struct change *change, struct topic_place *place)
+static enum cli_exit begin_withdrawal(const struct change *change, const struct topic_place *place)
 {
     struct cli *cli = change->cli;
     struct topic_config config = place->config;
     config.read_queues =
         config.read_queues > writable(place) ? config.read_queues : writable(place);
     config.write_queues = 0;
-    enum cli_exit code = topic_write(cli, place->broker, &config, NULL);
-    if (code == CLI_OK && change->options->grace_s > 0) {
-        cli_fail(cli, CLI_OK, "waiting %lld s for producers to learn the route",
+    char mark[64];
+    snprintf(mark, sizeof mark, "+" ATTRIBUTE_WITHDRAW "=%lld",
+             (long long)change->options->grace_s);
+    enum cli_exit code = topic_write(cli, place->broker, &config, mark);
+    if (code == CLI_OK) {
+        cli_fail(cli, CLI_OK,
+                 "producers have %lld s to learn the route; the withdrawal goes on after Ctrl-C",
                  (long long)change->options->grace_s);
-        sleep((unsigned)change->options->grace_s);
     }
-    code = code == CLI_OK ? topic_place_read(cli, change->places.topic, place) : code;
-    if (code != CLI_OK || place->state == PLACE_ABSENT || writable(place) > 0) {
-        return code; // If it was deleted or cancelled meanwhile, the next poll says so.
-    }
-    config = place->config;
-    config.read_queues = 0;
-    return topic_write(cli, place->broker, &config, NULL);
+    return code;
 }
 
 static enum cli_exit withdraw(struct change *change)
@@ -400,9 +401,8 @@ static enum cli_exit withdraw(struct change *change)
     if (code != CLI_OK || change->options->dry_run) {
         return code;
     }
-    code = topic_place_closed(place) ? CLI_OK : close_topic(change, place);
-    code = code == CLI_OK ? await_drained(change, place) : code;
-    return code == CLI_OK && place->state == PLACE_PRESENT ? topic_delete_at(cli, place) : code;
+    code = is_withdrawn(place) ? CLI_OK : begin_withdrawal(change, place);
+    return code == CLI_OK ? await_gone(change, place) : code;
 }
 
 /* --- The commands ------------------------------------------------------------------------- */
@@ -473,8 +473,8 @@ static const struct cli_flag resize_flags[] = {
 static const struct cli_flag withdraw_flags[] = {
     BROKER_FLAG("the broker group to leave (required)"),
     {'g', "grace", CLI_NUMBER, "SECONDS", "time for producers to learn the route",
-     offsetof(struct place_options, grace_s), 0, 86400},
-    {'w', "wait", CLI_NUMBER, "SECONDS", "longest wait for consumers (default: no limit)",
+     offsetof(struct place_options, grace_s), 0, WITHDRAW_GRACE_MAX_S},
+    {'w', "wait", CLI_NUMBER, "SECONDS", "stop following after this time (default: no limit)",
      offsetof(struct place_options, wait_s), 0, INT32_MAX},
     DRY_RUN_FLAG,
     MOVE_KEYS_FLAG,
@@ -519,7 +519,7 @@ const struct cli_command topic_place_commands[] = {
         .summary = "Take a topic off a broker group without losing messages",
         .notes =
             "Stops writes there, waits for consumers, delays and transactions, and deletes the\n"
-            "topic there. After an interruption, repeat the command.\n",
+            "topic there. The broker group does that by itself, also after Ctrl-C.\n",
         .flags = withdraw_flags,
         .defaults = &defaults,
         .options_size = sizeof defaults,

@@ -5,8 +5,10 @@
 #include "broker/core/cluster/controller.h"
 #include "broker/core/cluster/record_sync.h"
 #include "broker/core/consume/processors.h"
+#include "broker/core/consume/untracked_readers.h"
 #include "broker/core/dispatch.h"
 #include "broker/core/manage/process_client.h"
+#include "broker/core/manage/withdrawals.h"
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/core/metadata/remains_requests.h"
 #include "broker/core/metadata/route_changes.h"
@@ -75,6 +77,7 @@ void broker_init(struct broker *broker, const struct settings *settings,
     route_waits_init(&broker->route_waits);
     broker->route_changes = mem_zalloc(sizeof *broker->route_changes);
     broker->queue_drains = queue_drains_new();
+    broker->withdrawals = withdrawals_new();
     broker->remains_requests = remains_requests_new();
     scheduler_init(&broker->scheduler, broker);
     balancer_init(&broker->balancer, broker);
@@ -115,6 +118,7 @@ void broker_close(struct broker *broker)
     route_waits_close(&broker->route_waits);
     topic_changes_close(&broker->topic_changes);
     queue_drains_free(broker->queue_drains);
+    withdrawals_free(broker->withdrawals);
     broker->queue_drains = NULL;
     free(broker->route_changes);
     broker->route_changes = NULL;
@@ -264,10 +268,12 @@ void broker_on_state(struct broker *broker, const struct replica_state *state)
              "term=%" PRIu64 " leader=%" PRIu64, state->term, state->leader_id);
     broker->ports->register_soon(broker->ports->context);
     if (!led) {
+        broker->led_since_ms = clock_monotonic_ms(broker->ports->clock);
         timekeeper_on_leading(broker);
         queue_locks_extend(broker);
         system_topics_propose(broker);
         queue_drains_on_leading(broker);
+        withdrawals_on_leading(broker);
         relay_on_leading(broker->relay);
         proposer_turn(&broker->proposer);
     } else {
@@ -330,6 +336,7 @@ static void on_topic_changed(void *context, const struct topic *topic, bool dele
     }
     count_grown(broker); // It may be about to go.
     queue_drains_on_topic_changed(broker, topic, deleted);
+    withdrawals_on_topic_changed(broker, topic);
     route_changes_note(broker, &topic->name, ROUTE_CHANGE_LOGGED);
 }
 
@@ -398,6 +405,8 @@ void broker_tick(struct broker *broker)
     commit_searches_tick(broker);
     scheduler_tick(&broker->scheduler);
     queue_drains_tick(broker);
+    withdrawals_tick(broker);
+    untracked_readers_tick(broker);
     balancer_tick(&broker->balancer);
     retention_tick(&broker->retention);
     count_day(broker);

@@ -171,9 +171,12 @@ struct broker {
     struct record_sync *record_sync;
     struct controller *controller; /* NULL in a broker group. */
     enum group_state group_state;  /* As of the last tick; active without a record. */
-    unsigned record_node;          /* The metadata group's replica to ask first. */
-    bool record_reached;           /* It has responded to this leader's last report. */
-    size_t record_requests;        /* Of clients, passed on to it. */
+    uint64_t led_since_ms;         /* Monotonic, as the next. */
+    uint64_t readers_look_ms;      /* See untracked_readers.h. */
+    bool readers_finished;
+    unsigned record_node;   /* The metadata group's replica to ask first. */
+    bool record_reached;    /* It has responded to this leader's last report. */
+    size_t record_requests; /* Of clients, passed on to it. */
     struct commit_searches commit_searches;
     struct settle_waits settle_waits;
     struct scheduler scheduler;
@@ -197,6 +200,7 @@ struct broker {
     struct topic_changes topic_changes;
     struct route_changes *route_changes;
     struct queue_drains *queue_drains;
+    struct withdrawals *withdrawals;
     struct remains_requests *remains_requests;
     bool stopping;
     struct send_scratch send_scratch;

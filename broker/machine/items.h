@@ -45,6 +45,7 @@ enum {
 };
 
 struct machine;
+struct topic;
 
 /* Valid until the next apply. */
 struct item {
@@ -82,5 +83,7 @@ struct item *machine_item_next(const struct machine *machine, enum item_class cl
                                uint64_t after);
 /* Append the value as an ITEM operation takes it; nothing for a tombstone. */
 void machine_item_value(const struct machine *machine, const struct item *item, struct buf *out);
+/* Append the value that leaves a topic without queues, and with this permission. */
+void topic_item_value_closed(const struct topic *topic, int32_t perm, struct buf *out);
 
 #endif

@@ -128,6 +128,10 @@ enum {
 
 /* In UPDATE_AND_CREATE_TOPIC, "true": both queue counts may be 0, which closes the topic here. */
 #define FIELD_CLOSE_TOPIC "raftmqClose"
+/* A topic attribute, in seconds. The broker group closes a topic that has it and no write queues
+ * after that time, and deletes it when it is drained. Write queues remove the attribute. */
+#define ATTRIBUTE_WITHDRAW "withdraw.grace"
+enum { WITHDRAW_GRACE_MAX_S = 86400 };
 /* In the response to GET_TOPIC_CONFIG: the read queues of the route, with those that drain. */
 #define FIELD_ROUTED_QUEUES "raftmqRoutedQueues"
 

@@ -1,7 +1,6 @@
 """Where topics and consumer groups are: changing that keeps their settings and loses no message."""
 
 import json
-import threading
 import unittest
 
 from cluster import Cluster, wait_for
@@ -180,12 +179,15 @@ class Secured(Places, unittest.TestCase):
         cli("topic", "create", "Leaves", "-b", A)
         half = self.fill("Leaves", C, 2)
         self.assertIn("1 pending", cli(*command, "--wait", "0", expect=1))
+        wait_for("a closed topic", lambda: self.places("Leaves")[C] == (0, 0))
         self.await_route("Leaves", {A: (2, 2), C: (2, 0)})
         cli("topic", "expand", "Leaves", "-b", C, "--move-keys")  # This cancels it.
         self.await_route("Leaves", {A: (2, 2), C: (2, 2)})
-        withdrawal = threading.Thread(target=cli, args=command)
-        withdrawal.start()
-        self.addCleanup(withdrawal.join)
+        cli(*command, "--wait", "0", expect=1)  # It goes on without the CLI and this leader.
+        leader = self.cluster.wait_leader(C)
+        self.cluster.kill(leader)
+        self.cluster.start(leader)
+        self.cluster.wait_ready()
         found = set()
         wait_for("all but the half message", lambda: len(self.consume("Leaves", C, found)) == 4)
         (remains,) = self.rows("topic", "remains", "Leaves", "-b", C)
@@ -195,6 +197,9 @@ class Secured(Places, unittest.TestCase):
             end(connection, half)
         wait_for("the commit", lambda: b"half" in self.consume("Leaves", C, found))
         self.await_route("Leaves", {A: (2, 2)})
+        wait_for("its deletion", lambda: self.places("Leaves") == {A: (2, 2)})
+        cli("topic", "expand", "Leaves", "-b", C, "--move-keys")
+        cli(*command)
         self.assertEqual(self.places("Leaves"), {A: (2, 2)})
 
 

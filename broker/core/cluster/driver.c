@@ -136,9 +136,26 @@ static void start_group(struct driving *driving, struct topology_group *group, u
                 group->name.text);
 }
 
+/* A new group starts only with all its nodes, and a replica moves only once the group has started.
+ */
+static bool has_lost_founder(const struct driving *driving, const struct topology_group *group)
+{
+    const struct sightings *sightings = driving->sightings;
+    bool lost = false;
+    NODE_SET_FOREACH(id, &group->replicas)
+    {
+        lost |=
+            driving->topology->nodes[id].state == NODE_LEAVING && !node_set_has(&sightings->up, id);
+    }
+    return lost && sightings_settled(sightings) && sightings_group_up(sightings, group) == NULL;
+}
+
 static void add_group(struct driving *driving, struct topology_operation *operation,
                       struct topology_group *group)
 {
+    if (group->state == GROUP_STARTING && has_lost_founder(driving, group)) {
+        operation->state = OPERATION_CANCELING;
+    }
     if (group->state == GROUP_STARTING && operation->state == OPERATION_CANCELING) {
         set_state(driving, group, GROUP_RETIRED);
     } else if (group->state == GROUP_STARTING) {
@@ -174,6 +191,11 @@ static bool is_empty(struct driving *driving, const struct topology_operation *o
                         sighting->name.text, remains[i].count);
             return false;
         }
+    }
+    if (report->readers_behind) {
+        driver_wait(driving, operation->id, "any broadcasting consumers to finish reading %s",
+                    sighting->name.text);
+        return false;
     }
     return report->scanned_revision >= operation->revision;
 }

@@ -283,6 +283,14 @@ static void plan_decommission(struct planning *planning)
     if (node_set_has(&topology->groups[0].replicas, id)) {
         plan_note(planning, NOTE_STEP, "Node %u also leaves the metadata group.", id);
     }
+    for (size_t i = 1; i < topology->group_count; i++) {
+        const struct topology_group *group = &topology->groups[i];
+        if (group->state == GROUP_STARTING && node_set_has(&group->placed, id)) {
+            plan_note(planning, NOTE_STEP,
+                      "If %s cannot start because node %u is down, its addition is canceled.",
+                      group->name.text, id);
+        }
+    }
     plan_note(planning, NOTE_STEP, "Node %u deletes each replica that has moved.", id);
 }
 

@@ -155,6 +155,9 @@ static void describe_remains(const struct record_sync *sync, struct group_report
     report->delayed = found->delayed;
     report->undecided = found->pending + found->expired + found->claims;
     report->dead_letters = found->dead_letters;
+    // Once it has left the routes, they stop pulling, so only a draining group can tell.
+    report->readers_behind =
+        sync->broker->group_state == GROUP_DRAINING && !sync->broker->readers_finished;
 }
 
 static void scan_remains(struct record_sync *sync)

@@ -41,7 +41,8 @@ struct group_report {
     uint64_t delayed;
     uint64_t undecided;
     uint64_t dead_letters;
-    uint64_t guards; /* 1: it acknowledges half messages only for published topics. */
+    uint64_t guards;         /* 1: it acknowledges half messages only for published topics. */
+    uint64_t readers_behind; /* 1: a consumer without stored offsets may still be reading. */
 };
 
 enum member_order { ORDER_NONE, ORDER_ADD, ORDER_PROMOTE, ORDER_HAND_OVER, ORDER_REMOVE };

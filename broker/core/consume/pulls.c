@@ -372,6 +372,26 @@ static struct slice queue_key(struct slice topic, int32_t queue_id, uint8_t *key
     return slice_of(key, topic.size + 4);
 }
 
+size_t pulls_parked_at_end(const struct pulls *pulls, const struct name *group,
+                           const struct queue *queue, size_t *steps)
+{
+    uint8_t key[NAME_MAX_SIZE + 4];
+    size_t count = 0;
+    struct map_node *node =
+        map_find(&pulls->queues, queue_key(name_slice(&queue->topic->name), queue->id, key));
+    if (node == NULL) {
+        return 0;
+    }
+    LIST_FOREACH(at, &CONTAINER_OF(node, struct parked_queue, node)->parked)
+    {
+        const struct pull *pull = &CONTAINER_OF(at, struct parked, at_queue)->pull;
+        count += pull->offset >= queue->offset_next &&
+                 slice_equals(name_slice(&pull->group), name_slice(group));
+        ++*steps;
+    }
+    return count;
+}
+
 /* Takes the pull. */
 static void park(struct pulls *pulls, struct pull *pull)
 {

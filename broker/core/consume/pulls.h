@@ -70,6 +70,10 @@ enum { FOLLOWER_HOLD_MS = 1000 };
  * False if it is to fail: readers are not sent here, we lead, or it cannot be held. */
 bool pulls_send_home(struct pulls *pulls, const struct pull *pull);
 
+/* How many pulls of a consumer group wait at the end of a queue. Adds those it saw to *steps. */
+size_t pulls_parked_at_end(const struct pulls *pulls, const struct name *group,
+                           const struct queue *queue, size_t *steps);
+
 /* A queue has new messages. */
 void pulls_on_queue_grown(struct pulls *pulls, const struct queue *queue);
 /* A topic is about to go: the offsets of the pulls that wait there become stale. */

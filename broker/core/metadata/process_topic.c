@@ -12,6 +12,7 @@
 #include "broker/core/metadata/topic_tables.h"
 #include "broker/core/replication/several.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/items.h"
 #include "common/remoting/body_list.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
@@ -69,6 +70,13 @@ static enum status check_spec(const struct broker *broker, struct request *reque
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "that message.type needs feature level 3; upgrade all nodes");
     }
+    int32_t grace_s;
+    if (topic_attributes_withdrawn(spec->attributes, &grace_s) &&
+        (machine_feature_level(broker->machine) < FEATURE_LEVEL_3 || !topic_has_item(spec->name))) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "a withdrawal needs feature level 3, and a topic that is no retry or "
+                            "dead-letter topic");
+    }
     bool queues = spec->read_queue_count >= 0 && spec->write_queue_count >= 0 &&
                   spec->read_queue_count <= QUEUES_PER_TOPIC_MAX &&
                   spec->write_queue_count <= QUEUES_PER_TOPIC_MAX &&
@@ -80,6 +88,21 @@ static enum status check_spec(const struct broker *broker, struct request *reque
                             QUEUES_PER_TOPIC_MAX);
     }
     return STATUS_OK;
+}
+
+/* Write queues cancel a withdrawal. The spec may borrow from the buffer, before and after. */
+static void follow_write_queues(struct topic_spec *spec, struct buf *attributes)
+{
+    struct buf kept = {0};
+    int32_t grace_s;
+    if (spec->write_queue_count > 0 && topic_attributes_withdrawn(spec->attributes, &grace_s)) {
+        enum status status =
+            topic_attributes_change(spec->attributes, slice_text("-" ATTRIBUTE_WITHDRAW), &kept);
+        ASSERT(status == STATUS_OK);
+        buf_close(attributes);
+        *attributes = kept;
+        spec->attributes = buf_slice(attributes);
+    }
 }
 
 static enum status propose(struct broker *broker, const struct topic_spec *spec,
@@ -161,6 +184,7 @@ enum status process_put_topic(struct broker *broker, struct request *request)
         buf_close(&attributes);
         return refuse_attributes(request, status);
     }
+    follow_write_queues(&spec, &attributes);
     spec.unique_window_s = topic_attributes_unique_window(spec.attributes);
     status = check_spec(broker, request, &spec);
     if (status == STATUS_OK) {
@@ -194,6 +218,7 @@ static enum status listed_spec(struct broker *broker, struct request *request,
     }
     buf_close(&changes);
     *spec = topic_spec_of(config, now);
+    follow_write_queues(spec, attributes);
     return status == STATUS_OK ? check_spec(broker, request, spec)
                                : refuse_attributes(request, status);
 }

@@ -3,10 +3,11 @@
 #include "broker/machine/operation.h"
 #include "common/base/decimal.h"
 #include "common/remoting/body_json.h"
+#include "common/remoting/extension.h"
 
 static const char unique_window_key[] = "unique.key.window";
-static const char *const known_keys[] = {"queue.type", "cleanup.policy", "message.type",
-                                         "reserve.time", unique_window_key};
+static const char *const known_keys[] = {"queue.type",   "cleanup.policy",  "message.type",
+                                         "reserve.time", unique_window_key, ATTRIBUTE_WITHDRAW};
 enum { KNOWN_COUNT = sizeof known_keys / sizeof known_keys[0], VALUE_SIZE_MAX = 1024 };
 
 const struct text_pair *topic_attributes_read(struct slice json, struct body *body, size_t *count)
@@ -67,6 +68,28 @@ bool topic_attributes_have(struct slice json, const char *member)
     return json.size > 0 && memmem(json.data, json.size, member, strlen(member)) != NULL;
 }
 
+static bool read_grace(struct slice value, int32_t *grace_s)
+{
+    int64_t seconds = -1;
+    bool valid = decimal_parse(value, &seconds) && seconds >= 0 && seconds <= WITHDRAW_GRACE_MAX_S;
+    *grace_s = valid ? (int32_t)seconds : 0;
+    return valid;
+}
+
+bool topic_attributes_withdrawn(struct slice json, int32_t *grace_s)
+{
+    struct body body = {0};
+    size_t count = 0;
+    bool found = false;
+    const struct text_pair *pairs = topic_attributes_read(json, &body, &count);
+    for (size_t i = 0; i < count; i++) {
+        found |= slice_equals_text(pairs[i].name, ATTRIBUTE_WITHDRAW) &&
+                 read_grace(pairs[i].value, grace_s);
+    }
+    body_close(&body);
+    return found;
+}
+
 /* Does the broker behave as this attribute says? */
 static bool is_supported(struct slice key, struct slice value)
 {
@@ -113,6 +136,10 @@ static enum status apply_one(struct slice change, struct slice *values)
         return STATUS_INVALID_ARGUMENT;
     }
     if (adds && known_keys[index] == unique_window_key && window_of(value) == 0) {
+        return STATUS_INVALID_ARGUMENT;
+    }
+    int32_t grace_s;
+    if (adds && slice_equals_text(key, ATTRIBUTE_WITHDRAW) && !read_grace(value, &grace_s)) {
         return STATUS_INVALID_ARGUMENT;
     }
     // A topic keeps a value that an earlier release accepted.

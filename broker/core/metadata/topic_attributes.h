@@ -25,4 +25,7 @@ int32_t topic_attributes_unique_window(struct slice json);
 /* Whether the kept text has such a member. It parses nothing, so each send and pop may ask. */
 bool topic_attributes_have(struct slice json, const char *member);
 
+/* Does the kept text mark the topic as being withdrawn? Then it sets the grace in seconds. */
+bool topic_attributes_withdrawn(struct slice json, int32_t *grace_s);
+
 #endif

@@ -46,6 +46,14 @@ static void put_topic(const struct topic *topic, struct buf *out)
     topic_row_encode(&row, out);
 }
 
+void topic_item_value_closed(const struct topic *topic, int32_t perm, struct buf *out)
+{
+    struct topic_row row = {.config = topic_current_spec(topic)};
+    row.config.read_queue_count = row.config.write_queue_count = 0;
+    row.config.perm = perm;
+    topic_row_encode(&row, out);
+}
+
 void machine_item_value(const struct machine *machine, const struct item *item, struct buf *out)
 {
     struct slice name = slice_from(item->node.key, 1);

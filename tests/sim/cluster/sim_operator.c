@@ -266,22 +266,25 @@ static void spread_topics(void)
     }
 }
 
+/* The topic has no messages, so each withdrawal must end, unless the next one cancels it. */
+static void withdraw_topic(void)
+{
+    size_t group = any_group();
+    for (uint64_t withdraws = 0; withdraws <= 1; withdraws++) {
+        struct order order = {0};
+        put(&order, "topic", SIM_WITHDRAWN_TOPIC);
+        put_number(&order, "readQueueNums", 1);
+        put_number(&order, "writeQueueNums", 1 - withdraws);
+        put(&order, "attributes", withdraws ? "+" ATTRIBUTE_WITHDRAW "=1" : "");
+        invoke(group, REQUEST_UPDATE_AND_CREATE_TOPIC, &order);
+    }
+}
+
 /* ---- The process ---- */
 
-/* For the same reason, a new group that has lost a founder may never start. */
 static void remove_lost_node(void)
 {
-    const struct topology *topology = sim_record_topology();
-    for (size_t i = 0; i < topology->operation_count; i++) {
-        const struct topology_operation *operation = &topology->operations[i];
-        if (operation->kind == KIND_ADD_GROUP && operation->state == OPERATION_RUNNING &&
-            node_set_has(&topology_group_numbered(topology, operation->subject)->replicas,
-                         op.lost)) {
-            ask_cancel(operation->id);
-            return;
-        }
-    }
-    if (topology->nodes[op.lost].state == NODE_ACTIVE) {
+    if (sim_record_topology()->nodes[op.lost].state == NODE_ACTIVE) {
         ask_decommission(op.lost);
     }
 }
@@ -301,9 +304,10 @@ static void give_up_retirement(void)
 
 static void take_step(void)
 {
-    static void (*const steps[])(void) = {
-        join,         join,      move,      move,   move,      move,         decommission,
-        decommission, rebalance, rebalance, cancel, add_group, retire_group, spread_topics};
+    static void (*const steps[])(void) = {join,         join,          move,          move,
+                                          move,         move,          decommission,  decommission,
+                                          rebalance,    rebalance,     cancel,        add_group,
+                                          retire_group, spread_topics, withdraw_topic};
     op.hushed = op.hush;
     if (sim_record_topology() == NULL) {
         return;

@@ -303,6 +303,14 @@ static bool group_agrees(const struct topology_group *entry)
         return differs("%s is %s, or has no leader", entry->name.text,
                        group_state_name(entry->state));
     }
+    const struct topic *passing =
+        entry->state == GROUP_RETIRED
+            ? NULL
+            : machine_topic_find(sim_node_broker((size_t)sim_group_leader(group), group)->machine,
+                                 slice_text(SIM_WITHDRAWN_TOPIC));
+    if (passing != NULL && passing->write_queue_count == 0) {
+        return differs("%s has not finished a withdrawal", entry->name.text);
+    }
     bool agrees = true;
     for (size_t node = 0; agrees && node < sim_node_count(); node++) {
         agrees = replica_agrees(entry, group, node);

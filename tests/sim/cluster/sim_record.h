@@ -9,6 +9,8 @@
 #include "common/remoting/topology.h"
 #include "tests/sim/cluster/sim_plan.h"
 
+#define SIM_WITHDRAWN_TOPIC "passing"
+
 struct sim_record_counts {
     uint64_t done[KIND_REBALANCE + 1]; /* Operations, by kind. */
     uint64_t canceled;

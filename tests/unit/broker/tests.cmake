@@ -58,6 +58,7 @@ raftmq_unit_test(broker/core/parts SOURCES ${HARNESS} ${CMAKE_SOURCE_DIR}/tests/
                  LINK raftmq_core)
 raftmq_unit_test(broker/core/metadata/retention SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/metadata/queue_drains SOURCES ${HALVES} LINK raftmq_core)
+raftmq_unit_test(broker/core/manage/withdrawals SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/metadata/relocation SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/read/store_reads SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/filter/sql_filter LINK raftmq_filter)

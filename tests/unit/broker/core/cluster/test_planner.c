@@ -229,6 +229,31 @@ static void the_metadata_group_keeps_three_voters_while_a_node_leaves(void **sta
     assert_int_equal(topology->moves[0].to, 4);
 }
 
+static void a_dead_founder_does_not_block_its_decommission(void **state)
+{
+    (void)state;
+    struct waits *waits = mem_zalloc(sizeof *waits);
+    start_nodes(1, 4, 0);
+    struct change add = {.action = CHANGE_ADD_GROUP, .group = slice_text("new")};
+    for (unsigned id = 2; id <= 4; id++) {
+        node_set_put(&add.nodes, id, true);
+    }
+    change(add);
+    uint32_t addition = plan.operation;
+    sightings.nodes[4].seen_ms = 0;
+    sightings_advance(&sightings, SILENCE_MS + 1);
+    driver_step(topology, &sightings, 1, waits);
+    assert_int_equal(topology_operation(topology, addition)->state, OPERATION_RUNNING);
+
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 4});
+    assert_int_equal(plan.blockers, 0);
+    while (driver_step(topology, &sightings, 1, waits)) {
+    }
+    assert_int_equal(topology_operation(topology, addition)->state, OPERATION_CANCELED);
+    assert_int_equal(topology->nodes[4].state, NODE_REMOVED);
+    free(waits);
+}
+
 /* If the first operation were canceled, the second would do more than its warning said. */
 static void a_replica_is_not_removed_on_the_strength_of_one_that_is_yet_to_come(void **state)
 {
@@ -261,6 +286,7 @@ int main(void)
         PLAN_TEST(a_plan_warns_before_it_lowers_fault_tolerance),
         PLAN_TEST(a_repeated_command_follows_the_running_operation),
         PLAN_TEST(a_decommission_that_lost_its_target_is_planned_again),
+        PLAN_TEST(a_dead_founder_does_not_block_its_decommission),
         PLAN_TEST(a_group_with_the_only_copy_of_a_topic_is_not_retired),
         PLAN_TEST(a_topology_with_operations_survives_its_json),
     };
