@@ -25,8 +25,8 @@ def retried(action, *arguments):
     return action(*arguments)
 
 
-def probe(cluster, topic, profile="stock"):
-    main = LIBRARIES[profile][1] if profile in LIBRARIES else "Stock"
+def probe(cluster, topic, profile="stock", main="Stock", hosts=None):
+    main = LIBRARIES[profile][1] if profile in LIBRARIES else main
     place = os.path.join(os.environ.get("RAFTMQ_INTEROP", ""), f"library-{profile}")
     if not os.path.exists(f"{place}/{main}.class" if main else place):
         raise unittest.SkipTest(f"the {profile} client could not be built")
@@ -34,9 +34,10 @@ def probe(cluster, topic, profile="stock"):
     if main is None:
         return Agent([place, cluster.namesrv, topic], log, cluster.directory)
     # Some libraries fall back to their vendor's discovery service: no outside name may resolve.
-    hosts = os.path.join(cluster.directory, "hosts")
-    with open(hosts, "w", encoding="utf-8") as file:
-        file.write(f"127.0.0.1 localhost {socket.gethostname()}\n")
+    if hosts is None:
+        hosts = os.path.join(cluster.directory, "hosts")
+        with open(hosts, "w", encoding="utf-8") as file:
+            file.write(f"127.0.0.1 localhost {socket.gethostname()}\n")
     return retried(Agent, [
         "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m", f"-Dtopic={topic}",
         f"-Duser.home={cluster.directory}", f"-Djdk.net.hosts.file={hosts}",

@@ -1,92 +1,241 @@
-"""Stock Java clients, over remoting and gRPC, while the cluster grows and shrinks."""
+"""Stock Java clients, over remoting and gRPC, while a secured cluster grows from three nodes and
+groups to six and shrinks again. Each host has a network namespace, and the operator types only
+the commands of docs/scaling.md."""
 
 import collections
+import contextlib
+import json
 import os
+import signal
 import unittest
+from pathlib import Path
 from unittest import mock
 
-from grpc_cluster import GrpcCluster, Sdk, require
+from grpc_cluster import QUICK_JVM, Sdk, require
 from probes import probe
 
 # isort: split
-from cluster import wait_for
-from ports import port_run
-from record import RecordCluster
-from remoting import read_queue
+from cluster import METADATA_GROUP, wait_for
+from network import Network
 from secured import secret_of
 from tier import long_only
 
-A, B, C, D = "broker-a", "broker-b", "broker-c", "broker-d"
-GRACE_MS = 35000  # The default, since the clients refresh their routes every 30 seconds.
+OLD, NEW = (1, 2, 3), (4, 5, 6)
+ADDED = "broker-d", "broker-e", "broker-f"
+RETIRED = "broker-a", "broker-b", "broker-d"
+KEYED_GROUP = "broker-c"
 
 
-class ScalingCluster(GrpcCluster, RecordCluster):
-    def change(self, action, **fields):
-        return self.start_change(action, GRACE_MS, **fields)
+class Operator:
+    def __init__(self, network):
+        self.network = network
+        self.hosts = {node: network.add(f"mq{node}") for node in OLD + NEW}
+        self.desk = network.add("desk")
+        self.brokers = {}
+        network.init_cluster(*(self.hosts[node].name for node in OLD), secure=True)
+        for node in OLD:
+            network.start_nameserver(self.hosts[node])
+            self.start(node)
+        self.desk.wait_healthy()
+
+    def start(self, node):
+        self.brokers[node] = self.network.start_broker(self.hosts[node])
+
+    def cli(self, *arguments):
+        return self.desk.cli(*map(str, arguments))
+
+    def attempt(self, *arguments):
+        return self.desk.attempt("raftmq", *map(str, arguments), "-n", self.network.namesrv)
+
+    def json(self, *arguments):
+        output = self.attempt(*arguments, "-o", "json").stdout
+        return json.loads(output) if output else None
+
+    def groups(self):
+        return {row["group"]: row for row in self.json("broker-group", "list") or []}
+
+    def begin(self, *command):
+        """Starts an operation as soon as nothing blocks it."""
+        return wait_for(command, lambda: (self.json(*command, "--no-wait") or {}).get("operation"))
+
+    def finish(self, *operations):
+        for operation in operations:
+            wait_for(f"operation {operation}", lambda number=operation: self.attempt(
+                "operation", "wait", number, "--within", 60).returncode == 0, 900)
+
+    def wait_well(self):
+        wait_for("a healthy cluster", lambda: self.attempt("cluster", "status").returncode == 0, 120)
+
+    def join(self, node):
+        self.cli("node", "init", self.hosts[node].name, "--from", f"{self.network.directory}/mq1",
+                 "--directory", self.network.directory)
+        self.start(node)
+        wait_for(f"node {node}", lambda: "blocked" not in self.attempt(
+            "broker-group", "move", KEYED_GROUP, "--to", node, "--dry-run").stdout)
+
+
+class Application:
+    """Transactions go to Orders, whose queues change. Keys go to Keyed, whose queues stay."""
+
+    def __init__(self, stack, operator):
+        network = operator.network
+        credentials = Path(network.directory, "shop.credentials")
+        credentials.write_text(f"accessKey=shop\nsecretKey={secret_of('shop')}\n")
+        operator.cli("user", "create", "shop", "--file", credentials)
+        operator.cli("acl", "grant", "shop", "Pub,Sub", "Topic:*", "Group:*")
+        operator.cli("topic", "create", "Orders", "-q", 2)
+        operator.cli("topic", "create", "Keyed", "-q", 4, "-b", KEYED_GROUP)
+        operator.cli("group", "create", "ordered", "--orderly")
+        with (network.add("shop").entered(),
+              mock.patch.dict(os.environ, ACCESS_KEY="shop", SECRET_KEY=secret_of("shop"))):
+            self.grpc = stack.enter_context(Sdk("java", network.directory, (
+                *QUICK_JVM, f"-Djdk.net.hosts.file={network.hosts_file}")))
+            self.remoting = stack.enter_context(probe(network, "Audit", main="Audit",
+                                                      hosts=network.hosts_file))
+        endpoints = ";".join(f"{host.address}:8081" for host in operator.hosts.values())
+        self.grpc.run("connect", endpoints, 3, "shop", secret_of("shop"))
+        for command in (("producer", "Orders"), ("push", "ordered", "Keyed"),
+                        ("simple", "plain", "Orders")):
+            wait_for("the start", lambda command=command: not self.grpc.attempt(*command), 90)
+        self.remoting("consume", "Audited", "Orders")
+        self.remoting("orderly", "Ordered", "Keyed")
+        self.remoting("transactions", "Orders")
+        self.remoting("keyed", "Keyed")
+        for topic, kind in (("Orders", "normal"), ("Orders", "commit"), ("Keyed", "fifo:a"),
+                            ("Keyed", "fifo:z")):
+            self.grpc.run("load", topic, kind)
+        self.excused = 0, 0
+        self.failures = []
+
+    def progress(self):
+        return (len(self.grpc.events["sent"]), len(self.remoting("sent").split()),
+                len(self.remoting("committed").split()))
+
+    def note_failures(self):
+        """Returns those since the last call."""
+        failed = [list(self.grpc.events["failed"]), self.remoting("failed").split()]
+        news = [each for found, seen in zip(failed, self.excused, strict=True)
+                for each in found[seen:]]
+        self.excused = [len(found) for found in failed]
+        return news
+
+    @contextlib.contextmanager
+    def disturbed(self, what):
+        """Calls may fail within the block, and until each load has gone on without a failure."""
+        self.failures += self.note_failures()
+        yield
+        excused = []
+
+        def steady():
+            begun = self.progress()
+            wait_for("sends", lambda: all(
+                now > then + 200 for now, then in zip(self.progress(), begun, strict=True)), 120)
+            news = self.note_failures()
+            excused.extend(news)
+            return not news
+
+        wait_for("a steady load", steady, 180)
+        print(f"\n{what}: {len(excused)} calls failed")
+
+    def stop(self):
+        self.grpc.run("unload")
+        self.remoting("stop")
+        self.failures += self.note_failures()
+
+    def places(self):
+        """Where the remoting consumers found each body, in the order of first delivery."""
+        found = collections.defaultdict(set)
+        for delivery in self.remoting("received").split():
+            body, place = delivery.split("@")
+            found[body].add(place)
+        return found
 
 
 class Scaling(unittest.TestCase):
+    def kill_during_moves(self, operator, application, choose):
+        def moving():
+            return any(row["state"] == "running" for row in operator.json("operation", "list"))
+
+        node = wait_for("a node to kill", choose, 120)
+        self.assertTrue(moving())
+        with application.disturbed(f"node {node} killed"):
+            operator.brokers[node].kill()
+            operator.brokers[node].wait()
+            wait_for("new leaders", lambda: (groups := operator.groups()) and all(
+                row.get("leaderId") not in (None, 0, node) for row in groups.values()
+                if row["state"] != "retired"), 60)
+            operator.start(node)
+            operator.wait_well()
+
+    def grow(self, operator, application):
+        for node in NEW:
+            operator.join(node)
+        rebalance = operator.begin("cluster", "rebalance")
+        self.kill_during_moves(operator, application, lambda: next(
+            (node for row in operator.groups().values() for node in row["nodes"] if node in NEW),
+            None))
+        operator.finish(rebalance)
+        for group in ADDED:
+            operator.finish(operator.begin("broker-group", "add", group))
+            wait_for("its route", lambda group=group: operator.attempt(
+                "topic", "expand", "Orders", "-b", group, "--move-keys").returncode == 0)
+        replicas = collections.Counter(node for name, row in operator.groups().items()
+                                       if name != METADATA_GROUP for node in row["nodes"])
+        self.assertEqual(replicas, dict.fromkeys(OLD + NEW, 3))
+        wait_for("messages from all groups", lambda: len({
+            place.split("/")[0] for places in application.places().values()
+            for place in places}) == 6, 120)
+
+    def shrink(self, operator, application):
+        operations = [operator.begin("node", "decommission", node) for node in OLD]
+        self.kill_during_moves(operator, application,
+                               lambda: operator.groups()[METADATA_GROUP].get("leaderId"))
+        operator.finish(*operations)
+        for node in OLD:
+            operator.brokers[node].send_signal(signal.SIGTERM)
+            self.assertEqual(operator.brokers[node].wait(), 0)
+        operator.finish(*[operator.begin("broker-group", "retire", group, "--yes")
+                          for group in RETIRED])
+        operator.wait_well()
+        self.assertEqual(
+            {name: row["nodes"] for name, row in operator.groups().items() if row["nodes"]},
+            dict.fromkeys((METADATA_GROUP, KEYED_GROUP, "broker-e", "broker-f"), list(NEW)))
+
+    def audit(self, application):
+        grpc, remoting = application.grpc, application.remoting
+        sent = [body for body, _ in grpc.events["sent"]] + remoting("sent").split()
+        committed = {body for body, _ in grpc.events["decided"]} | set(
+            remoting("committed").split())
+        keyed = [body for body in sent if body.startswith(("fifo:", "keyed:"))]
+        wait_for("everything over remoting",
+                 lambda: {*sent, *committed} <= application.places().keys(), 180)
+        # The gRPC consumers subscribe to the tag of the gRPC producer.
+        grpc.wait_received("plain", [body for body in {*sent, *committed}
+                                     if body.startswith(("normal:", "commit:"))], 180)
+        grpc.wait_received("ordered", [body for body in keyed if body.startswith("fifo:")], 180)
+        places = application.places()
+        self.assertEqual({body: len(found) for body, found in places.items()
+                          if body.startswith(("txn:", "commit:"))}, dict.fromkeys(committed, 1))
+        acknowledged = set(keyed)
+        for key in {body.rpartition(":")[0] + ":" for body in keyed}:
+            for received in places, *([grpc.received("ordered")] if "fifo" in key else []):
+                self.assertEqual([body for body in dict.fromkeys(received)
+                                  if body.startswith(key) and body in acknowledged],
+                                 [body for body in keyed if body.startswith(key)])
+        self.assertEqual(application.failures, [])
+        print(f"{len(sent)} sends and {len(committed)} commits are accounted for")
+
     @long_only
-    def test_no_call_fails_while_nodes_and_groups_come_and_go(self):
-        """Only the topic Spread changes its queues."""
+    def test_grow_to_six_and_shrink_to_three(self):
         require("java")
-        cluster = self.enterContext(ScalingCluster(
-            spare_groups=1, settings={"autoCreateTopicEnable": "false"}))
-        sdk = self.enterContext(Sdk("java", cluster.directory))
-        cluster.wait_ready()
-        cluster.create_topic("Spread")
-        for topic in "Keyed", "Payments":
-            for group in B, C:
-                cluster.cli("topic", "create", topic, "-q", "4", "-b", group)
-        cluster.cli("group", "create", "ordered", "--orderly")
-        cluster.add_user("shop", "Pub,Sub", "Topic:*", "Group:*")
-        sdk.run("connect", cluster.endpoints(2, 3), 10, "shop", secret_of("shop"))
-        for command in (("producer", "Spread"), ("push", "ordered", "Keyed"),
-                        ("simple", "plain", "Spread")):
-            wait_for("the start", lambda command=command: not sdk.attempt(*command), 90)
-        with mock.patch.dict(os.environ, ACCESS_KEY="shop", SECRET_KEY=secret_of("shop")):
-            remoting = self.enterContext(probe(cluster, "Payments"))
-        remoting("transactions")
-        for topic, kind in (("Spread", "normal"), ("Spread", "commit"), ("Keyed", "fifo:a"),
-                            ("Keyed", "fifo:z")):
-            sdk.run("load", topic, kind)
-        wait_for("warm clients", lambda: len(sdk.events["sent"]) > 200
-                 and int(remoting("counts").split()[0]) > 200, 120)
-        failed_cold = len(sdk.events["failed"]), remoting("counts").split()[1]
-
-        cluster.join(grpcServerPort=port_run(1))
-        cluster.wait_operation(cluster.change("add-group", group=D))
-        cluster.group_names.append(D)
-        wait_for("a route", lambda: cluster.routed_leader(D))
-        cluster.cli("topic", "expand", "Spread", "-b", D, "--move-keys")
-        operations = [cluster.change("decommission", node=1),
-                      cluster.change("retire-group", group=A)]
-        for operation in operations:
-            cluster.wait_operation(operation, seconds=400)
-
-        sdk.run("unload")
-        committed = collections.Counter(remoting("stop").split())
-        self.assertEqual(sdk.events["failed"][failed_cold[0]:], [])
-        self.assertEqual(remoting("counts").split()[1], failed_cold[1])
-        self.verify_grpc(sdk)
-        wait_for("every payment, once", lambda: self.payments(cluster) == committed, 120)
-
-    def verify_grpc(self, sdk):
-        sent = [body for body, _ in sdk.events["sent"]]
-        sdk.wait_received("plain", [body for body in sent if not body.startswith("fifo")], 180)
-        for key in "fifo:a:", "fifo:z:":
-            keyed = [body for body in sent if body.startswith(key)]
-            sdk.wait_received("ordered", keyed, 180)
-            self.assertEqual([body for body in dict.fromkeys(sdk.received("ordered"))
-                              if body.startswith(key)], keyed)
-
-    def payments(self, cluster):
-        found = collections.Counter()
-        for group in B, C:
-            with cluster.connect(group) as connection:
-                for queue in range(4):
-                    found.update(m.body.decode() for m in read_queue(connection, "Payments", queue))
-        return found
+        operator = Operator(self.enterContext(Network()))
+        application = Application(self.enterContext(contextlib.ExitStack()), operator)
+        with application.disturbed("cold clients"):
+            pass
+        self.grow(operator, application)
+        self.shrink(operator, application)
+        application.stop()
+        self.audit(application)
 
 
 if __name__ == "__main__":
