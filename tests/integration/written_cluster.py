@@ -19,8 +19,10 @@ READ, WRITE = 4, 2
 class WrittenCluster(Cluster):
     """Each node has a loopback address of its own, and the default ports."""
 
-    def __init__(self, groups=3):
+    def __init__(self, groups=3, founders=3):
         super().__init__(nodes=0, nameservers=0)
+        self.founders = range(1, founders + 1)
+        self.nameserver_program = os.path.join(BINARIES, "raftmq-nameserver")
         self.files = Path(self.directory, "files")
         self.network = f"127.0.{20 + int(os.environ.get('RAFTMQ_LANE', '0'))}"
         self.group_count = groups
@@ -32,18 +34,25 @@ class WrittenCluster(Cluster):
     def namesrv(self):
         return ";".join(f"{self.host(node)}:9876" for node in (1, 2, 3))
 
-    def __enter__(self):
-        self._spawn("init", [self.cli_program, "cluster", "init", "-D", self.files,
-                             "-g", str(self.group_count), *map(self.host, (1, 2, 3))])
+    def write_files(self, cli_program):
+        self._spawn("init", [cli_program, "cluster", "init", "-D", self.files,
+                             "-g", str(self.group_count), *map(self.host, self.founders)])
         assert self.processes.pop("init").wait() == 0
-        for node in (1, 2, 3):
+
+    def start_nameserver(self, number):
+        self._spawn(f"nameserver-{number}", [
+            self.nameserver_program, "-c", self.files / self.host(number) / "namesrv.conf",
+            "--set", f"kvConfigPath={self.directory}/kv-{number}.json"])
+
+    def __enter__(self):
+        self.write_files(self.cli_program)
+        for node in self.founders:
             directory = self.files / self.host(node)
             with open(directory / "broker.conf", "a") as file:
                 file.write("diskReserveSize=0\ncleanFileForciblyEnable=false\n"
                            "leaderBalanceDelayMs=1000\n")
-            self._spawn(f"nameserver-{node}", [
-                os.path.join(BINARIES, "raftmq-nameserver"), "-c", directory / "namesrv.conf",
-                "--set", f"kvConfigPath={self.directory}/kv-{node}.json"])
+            if (directory / "namesrv.conf").exists():
+                self.start_nameserver(node)
             self.start(node)
         return self
 
