@@ -1,6 +1,7 @@
 #include "admin/cluster/topic_places.h"
 
 #include "admin/cluster/group_copies.h"
+#include "admin/cluster/record.h"
 #include "common/base/name.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -129,6 +130,8 @@ static bool routed_at(struct cli *cli, const char *topic, const struct broker_da
     return found;
 }
 
+enum { HOLDERS_PATIENCE_MS = 3000 /* An election of the metadata group. */ };
+
 /* A place that takes writes shows best what the topic is meant to be. */
 static int rank_of(const struct topic_place *place)
 {
@@ -137,6 +140,50 @@ static int rank_of(const struct topic_place *place)
         return 0;
     }
     return place->config.write_queues > 0 && (place->config.perm & PERM_WRITE) != 0 ? 2 : 1;
+}
+
+static bool is_down(const struct topic_places *places, const char *group)
+{
+    const struct topic_place *place = topic_places_find(places, group);
+    return place == NULL || place->state == PLACE_UNKNOWN;
+}
+
+/* Routes forget a broker group that is wholly down, and the record does not. Without a response
+ * from the record the topic counts as new, so that an outage of both blocks no creation. */
+static enum cli_exit check_silent_holders(struct cli *cli, const struct topic_places *places)
+{
+    struct cli quiet = *cli;
+    struct record record = {0};
+    struct command request;
+    struct cli_reply reply = {0};
+    bool asks = false;
+    quiet.err = NULL;
+    for (size_t i = 0; i < places->count && record.topology == NULL; i++) {
+        if (places->places[i].state == PLACE_ABSENT) {
+            (void)record_open_in(&quiet, places->places[i].broker, &record);
+        }
+    }
+    for (size_t i = 1; record.topology != NULL && i < record.topology->group_count; i++) {
+        const struct topology_group *group = &record.topology->groups[i];
+        asks |= group->state == GROUP_ACTIVE && is_down(places, group->name.text);
+    }
+    command_init_request(&request, REQUEST_RAFTMQ_CLUSTER_STATUS, 1);
+    command_add(&request, "topic", slice_text(places->topic));
+    asks = asks && record_call(&quiet, &record, &request, HOLDERS_PATIENCE_MS, &reply) == CLI_OK &&
+           record_take_status(&record, reply.command.body);
+    const json_t *holders = asks ? json_object_get(record.status, "holders") : NULL;
+    enum cli_exit code = CLI_OK;
+    for (size_t i = 0; code == CLI_OK && i < json_array_size(holders); i++) {
+        const char *group = json_string_value(json_array_get(holders, i));
+        if (group != NULL && is_down(places, group)) {
+            code = cli_fail(cli, CLI_UNREACHABLE,
+                            "%s is on %s, which is down; repeat the command when it is back",
+                            places->topic, group);
+        }
+    }
+    cli_reply_close(&reply);
+    record_close(&record);
+    return code;
 }
 
 enum cli_exit topic_places_model(struct cli *cli, const struct topic_places *places,
@@ -159,7 +206,7 @@ enum cli_exit topic_places_model(struct cli *cli, const struct topic_places *pla
             *model = rank_of(place) > 0 ? place : NULL;
         }
     }
-    return CLI_OK;
+    return *model == NULL ? check_silent_holders(cli, places) : CLI_OK;
 }
 
 struct slice topic_attribute(const struct topic_config *config, const char *name)

@@ -45,7 +45,8 @@ void topic_places_survey(struct cli *cli, struct topic_places *places);
 struct topic_place *topic_places_find(const struct topic_places *places, const char *broker);
 
 /* After a survey: the place whose configuration a further broker group gets, NULL if the topic is
- * new. Fails if the route has the topic only on broker groups that did not respond. */
+ * new. Fails if the route or the record has the topic only on broker groups that did not respond.
+ */
 enum cli_exit topic_places_model(struct cli *cli, const struct topic_places *places,
                                  const struct topic_place **model);
 

@@ -38,7 +38,14 @@ class RecordCommands(unittest.TestCase):
             wait_for("routes", lambda: all(map(cluster.routed_leader, cluster.group_names)))
             cluster.create_topic("Old")
             cluster.cli("group", "create", "Gone")
+            cluster.cli("topic", "create", "OnlyThere", "-b", "broker-b")
+            with cluster.connect("broker-a") as broker:
+                wait_for("the record", lambda: json.loads(
+                    broker.invoke(7171, {"topic": "OnlyThere"}).body)["holders"] == ["broker-b"])
             cluster.kill(3)
+            wait_for("a route without it", lambda: not cluster.routed_leader("broker-b"))
+            self.assertIn("OnlyThere is on broker-b, which is down",
+                          cluster.cli("topic", "create", "OnlyThere", "-q", "16", expect=4))
             for command in (("topic", "delete", "Old"), ("group", "delete", "Gone"),
                             ("group", "create", "New", "-r", "7")):
                 self.assertIn("broker-b is down; the cluster record",

@@ -64,7 +64,7 @@ class Operator:
                 "operation", "wait", number, "--within", 60).returncode == 0, 900)
 
     def wait_well(self):
-        wait_for("a healthy cluster", lambda: self.attempt("cluster", "status").returncode == 0, 120)
+        wait_for("good health", lambda: self.attempt("cluster", "status").returncode == 0, 120)
 
     def join(self, node):
         self.cli("node", "init", self.hosts[node].name, "--from", f"{self.network.directory}/mq1",

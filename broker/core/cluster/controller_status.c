@@ -78,11 +78,36 @@ static void put_conflicts(struct json_writer *json, const struct conflicts *conf
     json_end(json, ']');
 }
 
+static void put_holders(struct json_writer *json, const struct controller *controller,
+                        struct slice topic)
+{
+    struct item_key key = item_key(ITEM_TOPIC, topic);
+    json_key(json, "holders");
+    json_begin(json, '[');
+    for (size_t i = 1; i < controller->topology->group_count; i++) {
+        const struct topology_group *group = &controller->topology->groups[i];
+        const struct item *item =
+            record_mirror(controller->broker->machine, group->number, item_key_slice(&key));
+        struct item_key intent = record_key(ITEM_INTENT, group->number, item_key_slice(&key));
+        const struct item *change =
+            machine_item_find(controller->broker->machine, item_key_slice(&intent));
+        bool doomed = change != NULL && change->present && change->value.size == 1;
+        if (group->state == GROUP_ACTIVE && item != NULL && item->present && !doomed) {
+            json_text(json, name_slice(&group->name));
+        }
+    }
+    json_end(json, ']');
+}
+
 enum status controller_status(struct controller *controller, struct request *request)
 {
     const struct topology *topology = controller->topology;
     struct item_key key = item_key(ITEM_TOPOLOGY, (struct slice){0});
     struct json_writer json = {.out = &request->body};
+    struct slice topic = {0};
+    if (command_find(request->command, "topic", &topic) && topic.size > NAME_MAX_SIZE) {
+        return STATUS_TOPIC_INVALID;
+    }
     json_begin(&json, '{');
     json_key(&json, "topology");
     json_raw(&json, machine_item_find(controller->broker->machine, item_key_slice(&key))->value);
@@ -107,6 +132,9 @@ enum status controller_status(struct controller *controller, struct request *req
     }
     json_end(&json, ']');
     put_conflicts(&json, &controller->conflicts);
+    if (topic.size > 0) {
+        put_holders(&json, controller, topic);
+    }
     json_end(&json, '}');
     return STATUS_OK;
 }
