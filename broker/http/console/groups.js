@@ -41,7 +41,8 @@ export async function groups(route) {
         ["Group", (row) => link("groups", row.group)],
         ["Members", (row) => h("div", "row", row.members,
           row.brokers.some(({ enabled }) => !enabled) && badge("Disabled", "warn"))],
-        ["Retry limit", (row) => count(row.brokers[0].retriesMax), "number"],
+        ["Retry limit", (row) => [...new Set(row.brokers.map((each) => count(each.retriesMax)))].join(" / "),
+          "number"],
         ["Lag", (row) => row.lag, "number"],
       ], filter ? empty("No matching groups", "Try a shorter part of the name.")
         : empty("No consumer groups", "A group appears here when its first consumer connects.")),
