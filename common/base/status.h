@@ -80,7 +80,11 @@ enum retry {
     X(DENIED, 62, 16, RETRY_NEVER, "access denied")                                                \
     X(BODY_TOO_LARGE, 63, 29, RETRY_NEVER, "the body is too large or too deeply nested")           \
     X(NO_PLACE, 64, 14, RETRY_ELSEWHERE,                                                           \
-      "this replica has too many connections; the remaining places are reserved")
+      "this replica has too many connections; the remaining places are reserved")                  \
+    X(THROTTLED, 65, 2, RETRY_LATER, "a quota is exceeded, try again later")                       \
+    X(FETCH_THROTTLED, 66, 215, RETRY_LATER,                                                       \
+      "a quota on consumption is exceeded, try again later")                                       \
+    X(QUOTA_EXCEEDED, 67, 16, RETRY_NEVER, "a quota on topics or consumer groups is used up")
 
 enum status {
 #define STATUS_ENUM(name, number, response, retry, text) STATUS_##name = number,

@@ -102,6 +102,18 @@ enum {
     REQUEST_RAFTMQ_HOLDER_NOTICE = 7177,
 };
 
+/* Quotas (docs/protocol.md). Leader only. */
+enum {
+    /* ext scope, name (absent: the default), limits: "limit=value" or "limit", separated by commas,
+     * or "*" to remove all. */
+    REQUEST_RAFTMQ_SET_QUOTA = 7180,
+    /* ext scope and name, or neither for all. Response: limits and their use, as JSON. */
+    REQUEST_RAFTMQ_LIST_QUOTAS = 7181,
+};
+
+/* Of a send, pull or pop: a quota may delay it by at most so many milliseconds. */
+#define FIELD_DELAY_MAX "rmqDelayMaxMs"
+
 /* Of GET_ALL_SUBSCRIPTIONGROUP_CONFIG: list only this consumer group, without creating it. */
 #define FIELD_ONLY_GROUP "rmqOnlyGroup"
 
