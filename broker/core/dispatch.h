@@ -28,4 +28,9 @@ const struct processor *dispatch_table(size_t *count);
 void dispatch_request(struct broker *broker, struct channel *channel,
                       const struct command *command);
 
+/* Process a request again that a quota has held since that monotonic time, unless its channel is
+ * gone. Takes the copy, which is from command_copy(). */
+void dispatch_held(struct broker *broker, uint64_t channel_id, struct command *copy,
+                   uint64_t since_ms);
+
 #endif

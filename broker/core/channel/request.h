@@ -23,6 +23,8 @@ struct request {
     const struct command *command;
     struct channel *channel; /* The client's, also when it is behind another replica. */
     struct reply_to to;
+    bool was_held;           /* A quota has delayed it, */
+    uint64_t held_since_ms;  /* from this monotonic time on. */
     struct command response; /* Fields and body added by the processor; they may borrow from scratch
                                 and body, which live as long. */
     struct buf body;         /* If not empty: the response's body. */

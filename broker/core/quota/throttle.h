@@ -1,0 +1,42 @@
+/* Requests that wait because of a quota, and rejections that are sent late.
+ *
+ * No remoting producer backs off, so a prompt rejection would only make it send faster. Times are
+ * monotonic milliseconds. Loop thread only. */
+#ifndef BROKER_CORE_QUOTA_THROTTLE_H
+#define BROKER_CORE_QUOTA_THROTTLE_H
+
+#include "broker/core/channel/request.h"
+#include "common/base/heap.h"
+#include "common/base/limits.h"
+
+enum { THROTTLE_BYTES_MAX = LIMITS_PICK(32768, 256) * 1024 };
+
+/* A zeroed one is empty. */
+struct throttle {
+    struct heap due;
+    struct map lanes; /* The held sends of one connection to one topic. */
+    size_t size;      /* Bytes. */
+    uint64_t sequence;
+};
+
+/* Responds to all that wait with STATUS_SHUTTING_DOWN, or with their rejection. */
+void throttle_close(struct broker *broker, struct throttle *throttle);
+
+/* Whether a send must wait behind earlier ones of its connection to that topic. */
+bool throttle_is_behind(const struct throttle *throttle, const struct request *request,
+                        struct slice topic);
+
+/* Copy a request and dispatch it again at due_ms, with request->held_since_ms set. With a `topic`
+ * it is a send, which does not overtake others. False if memory does not allow that. */
+WARN_UNUSED bool throttle_hold(struct broker *broker, struct throttle *throttle,
+                               const struct request *request, struct slice topic, uint64_t due_ms);
+
+/* Reject a request at due_ms with request->remark. Returns STATUS_PENDING, or the status if it must
+ * be rejected at once. */
+enum status throttle_reject(struct broker *broker, struct throttle *throttle,
+                            const struct request *request, enum status status, uint64_t due_ms);
+
+/* Each loop iteration: release what is due, or everything if this replica no longer leads. */
+void throttle_turn(struct broker *broker, struct throttle *throttle);
+
+#endif
