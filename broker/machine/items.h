@@ -25,6 +25,7 @@ enum item_kind {
     ITEM_MIRROR = 'm',    /* In the record: an item as one broker group has reported it. */
     ITEM_PUBLISHED = 'p', /* Its stamp: the last of ITEMS_OWN of which other groups can learn. */
     ITEM_HOLDER = 'h',    /* Another broker group has said that it holds a topic. */
+    ITEM_TALLY = 'q',     /* What counts against a user's quota (broker/core/quota/tally.h). */
 };
 
 enum item_class {

@@ -29,6 +29,7 @@ enum item_class item_class_of(struct slice key)
     case ITEM_MIRROR:
     case ITEM_PUBLISHED:
     case ITEM_HOLDER:
+    case ITEM_TALLY:
         return ITEMS_PRIVATE;
     default:
         return ITEM_CLASSES;
