@@ -154,6 +154,7 @@ struct broker {
     struct proposer proposer;
     struct relay *relay;
     struct access *access;
+    struct quotas *quotas;
     uint64_t leader_connection; /* Number of the newest one. */
     struct announcer announcer;
     struct spare spare;

@@ -91,6 +91,11 @@ static const struct named_family {
     {"rocketmq_messages_out_total", METER_OUT, METERED_MESSAGES, "Messages sent to consumers."},
     {"rocketmq_throughput_out_total", METER_OUT, METERED_BYTES, "Bytes sent to consumers."},
     {"rocketmq_send_to_dlq_messages_total", METER_DEAD_LETTERED, 0, "Messages dead-lettered."},
+    {"raftmq_quota_delays_total", METER_QUOTA, METERED_DELAYED,
+     "Times that a quota delayed a request."},
+    {"raftmq_quota_delay_seconds_total", METER_QUOTA, METERED_DELAY_MS, "Sum of those delays."},
+    {"raftmq_quota_rejections_total", METER_QUOTA, METERED_REJECTED,
+     "Requests that a quota rejected."},
     {"rocketmq_consumer_lag_messages", METER_LAG, 0, "Messages not yet consumed."},
     {"rocketmq_consumer_connections", METER_CONSUMERS, 0, "Connections of consumers."},
     {"raftmq_dead_letter_messages", METER_DEAD_LETTERS, 0,
@@ -152,10 +157,25 @@ static void put_family(struct scrape *scrape, const struct family *family)
     }
 }
 
+static void put_quota_row(struct prometheus *writer, size_t value, const struct series_row *row)
+{
+    prometheus_label(writer, "scope", row->group);
+    prometheus_label(writer, "subject", row->topic);
+    if (value == METERED_DELAY_MS) {
+        prometheus_seconds(writer, row->values[value] * 1000);
+    } else {
+        prometheus_sample(writer, row->values[value]);
+    }
+}
+
 static void put_row(struct prometheus *writer, const struct named_family *family,
                     const struct series_row *row)
 {
     static const char *const types[METERED_TYPES] = {"normal", "transaction", "delay"};
+    if (family->meter == METER_QUOTA) {
+        put_quota_row(writer, family->value, row);
+        return;
+    }
     if (row->topic.size > 0) {
         prometheus_label(writer, "topic", row->topic);
     }

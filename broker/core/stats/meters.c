@@ -136,7 +136,7 @@ static void begin_scan(struct meters *meters, const struct broker *broker)
     for (size_t i = 0; i < METER_COUNT; i++) {
         if (i >= METER_LAG) {
             series_clear(&meters->tables[i]);
-        } else if (prunes) {
+        } else if (prunes && i != METER_QUOTA) {
             series_prune(&meters->tables[i], exists, broker->machine);
         }
     }

@@ -12,6 +12,7 @@ enum meter {
     METER_IN,            /* By topic; a pair of values for each enum metered_type. */
     METER_OUT,           /* By group and topic; one pair. */
     METER_DEAD_LETTERED, /* By group. */
+    METER_QUOTA,         /* By scope, in place of the group, and name, in place of the topic. */
     /* Gauges, which each scan computes anew on the leader. */
     METER_LAG,          /* By group and topic. */
     METER_DEAD_LETTERS, /* By group. */
@@ -21,6 +22,7 @@ enum meter {
 
 enum metered_type { METERED_NORMAL, METERED_TRANSACTION, METERED_DELAY, METERED_TYPES };
 enum { METERED_MESSAGES, METERED_BYTES, METERED_PAIR };
+enum { METERED_DELAYED, METERED_DELAY_MS, METERED_REJECTED }; /* Of METER_QUOTA. */
 
 struct meters {
     struct series tables[METER_COUNT];
