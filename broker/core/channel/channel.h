@@ -48,6 +48,9 @@ enum channel_place {
     CHANNEL_TURNED_AWAY, /* The host is to close it. */
 };
 
+/* How a follower passes on the sends of a connection; see quota/admission.c. */
+enum send_path { SENDS_NONE, SENDS_BATCHED, SENDS_RELAYED };
+
 /* What a channel has proposed beyond the proposer's limits, in one period. */
 struct overdraft {
     uint64_t period;
@@ -74,6 +77,8 @@ struct channel {
     bool from_gateway;          /* A gRPC client is behind it, so its cluster key does not count. */
     struct principal principal; /* Of its last authenticated request. */
     struct holder *holder;      /* NULL until channel_holder(). */
+    struct account *account;    /* Of the user for whose quota it counts; NULL: for none. */
+    enum send_path send_path;
     struct overdraft overdraft;
     enum channel_place place;
     uint64_t failed_logins;

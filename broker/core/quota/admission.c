@@ -1,0 +1,440 @@
+/* Whether a request is within its quotas, and what happens to it if not. */
+#include "broker/core/broker.h"
+#include "broker/core/quota/accounts.h"
+#include "broker/core/quota/quotas.h"
+#include "broker/core/replication/relay.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/names.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum { SEND_SUBJECTS = 2, FETCH_SUBJECTS = 3 };
+
+/* The limit that stands in a request's way. */
+struct obstacle {
+    const struct subject *subject; /* NULL: none does. */
+    enum quota_limit limit;
+    uint64_t wait_ms; /* For a rate. */
+};
+
+static uint64_t monotonic_ms(const struct broker *broker)
+{
+    return clock_monotonic_ms(broker->ports->clock);
+}
+
+static bool is_limited(const struct subject *subjects, size_t count, enum quota_limit limit)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (subject_limit(&subjects[i], limit) != QUOTA_UNLIMITED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --- Rates -------------------------------------------------------------------------------- */
+
+/* `first` is a limit on messages, and the one on bytes follows it. */
+static bool has_rate(const struct subject *subjects, size_t count, enum quota_limit first)
+{
+    return is_limited(subjects, count, first) || is_limited(subjects, count, first + 1);
+}
+
+static struct obstacle longest_wait(struct broker *broker, const struct subject *subjects,
+                                    size_t count, enum quota_limit first)
+{
+    struct obstacle longest = {0};
+    for (const struct subject *subject = subjects; subject < subjects + count; subject++) {
+        for (enum quota_limit limit = first; limit <= first + 1; limit++) {
+            int64_t rate = subject_limit(subject, limit);
+            uint64_t wait_ms = rate == QUOTA_UNLIMITED
+                                   ? 0
+                                   : bucket_wait_ms(&account_of(broker, subject)->buckets[limit],
+                                                    (uint64_t)rate, monotonic_ms(broker));
+            if (wait_ms > longest.wait_ms) {
+                longest = (struct obstacle){subject, limit, wait_ms};
+            }
+        }
+    }
+    return longest;
+}
+
+static void charge(struct broker *broker, const struct subject *subjects, size_t count,
+                   enum quota_limit first, uint64_t messages, uint64_t bytes)
+{
+    for (const struct subject *subject = subjects; subject < subjects + count; subject++) {
+        for (enum quota_limit limit = first; limit <= first + 1; limit++) {
+            int64_t rate = subject_limit(subject, limit);
+            if (rate != QUOTA_UNLIMITED) {
+                bucket_charge(&account_of(broker, subject)->buckets[limit], (uint64_t)rate,
+                              monotonic_ms(broker), limit == first ? messages : bytes);
+            }
+        }
+    }
+}
+
+/* --- Waiting and rejecting ---------------------------------------------------------------- */
+
+/* How long a request may be held in all. A follower waits for a bounded time for what it relays. */
+static uint64_t patience_ms(const struct broker *broker, const struct request *request)
+{
+    uint64_t ms = QUOTA_DELAY_MAX_MS;
+    int64_t stated = -1;
+    if (request->channel->via != NULL && broker->settings->hold_ms < ms) {
+        ms = broker->settings->hold_ms;
+    }
+    bool valid = command_i64(request->command, FIELD_DELAY_MAX, true, &stated) == STATUS_OK;
+    return valid && stated >= 0 && (uint64_t)stated < ms ? (uint64_t)stated : ms;
+}
+
+static uint64_t arrival_ms(const struct broker *broker, const struct request *request)
+{
+    return request->was_held ? request->held_since_ms : monotonic_ms(broker);
+}
+
+static enum status describe(struct broker *broker, struct request *request, enum status status,
+                            struct obstacle obstacle)
+{
+    const struct subject *subject = obstacle.subject;
+    subject_note_rejection(broker, subject);
+    return request_fail(request, status, "quota exceeded: %s=%" PRId64 " of %s %.*s on %s",
+                        quota_limit_name(obstacle.limit), subject_limit(subject, obstacle.limit),
+                        quota_scope_name(subject->scope), SLICE_ARGS(subject->name),
+                        broker->group->name.text);
+}
+
+static enum status reject_late(struct broker *broker, struct request *request, enum status status,
+                               struct obstacle obstacle, uint64_t delay_ms)
+{
+    uint64_t patience = patience_ms(broker, request);
+    uint64_t due_ms = arrival_ms(broker, request) + (delay_ms < patience ? delay_ms : patience);
+    return throttle_reject(broker, &broker->quotas->throttle, request,
+                           describe(broker, request, status, obstacle), due_ms);
+}
+
+static enum status pass_to_leader(struct broker *broker, struct request *request)
+{
+    return request->channel->via != NULL ? STATUS_NOT_LEADER
+                                         : relay_request(broker->relay, request, RELAY_REQUEST);
+}
+
+/* --- Topics and consumer groups ----------------------------------------------------------- */
+
+static bool is_new(const struct broker *broker, enum quota_limit limit, struct slice name)
+{
+    bool absent = limit == QUOTA_TOPICS ? machine_topic_find(broker->machine, name) == NULL
+                                        : machine_group_find(broker->machine, name) == NULL;
+    return absent && !tallies_have_name(&broker->quotas->tallies, limit, name);
+}
+
+/* Counts all the new names for the user, or none. */
+static bool take_names(struct broker *broker, const struct subject *user, enum quota_limit limit,
+                       const struct slice *names, size_t count)
+{
+    struct tallies *tallies = &broker->quotas->tallies;
+    uint64_t fresh = 0;
+    uint64_t held = subject_count(broker, user, limit);
+    for (size_t i = 0; i < count; i++) {
+        fresh += is_new(broker, limit, names[i]);
+    }
+    if (fresh > 0 && held + fresh > (uint64_t)subject_limit(user, limit)) {
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (is_new(broker, limit, names[i])) {
+            tally_add_name(broker, tallies, tally_of(broker, tallies, user->name), limit, names[i]);
+        }
+    }
+    return true;
+}
+
+enum status quota_admit_creation(struct broker *broker, struct request *request,
+                                 enum quota_limit limit, const struct slice *names, size_t count)
+{
+    if (!quotas_in_force(broker)) {
+        return STATUS_OK;
+    }
+    const struct subject user = subject_of_user(broker, request->channel);
+    if (!is_limited(&user, 1, limit)) {
+        return STATUS_OK;
+    }
+    if (!broker_leads(broker)) {
+        return pass_to_leader(broker, request);
+    }
+    return take_names(broker, &user, limit, names, count)
+               ? STATUS_OK
+               : describe(broker, request, STATUS_QUOTA_EXCEEDED,
+                          (struct obstacle){.subject = &user, .limit = limit});
+}
+
+bool quota_allows_group(struct broker *broker, struct slice name)
+{
+    if (!quotas_in_force(broker)) {
+        return true;
+    }
+    const struct subject user = subject_of_user(broker, broker->proposer.requester);
+    if (!is_limited(&user, 1, QUOTA_GROUPS)) {
+        return true;
+    }
+    bool allowed = broker_leads(broker) && take_names(broker, &user, QUOTA_GROUPS, &name, 1);
+    if (!allowed && broker_leads(broker)) {
+        subject_note_rejection(broker, &user);
+    }
+    return allowed;
+}
+
+/* --- Sends -------------------------------------------------------------------------------- */
+
+/* A consumer sends to its retry topic what it could not send back, which is no new work. */
+static bool adds_to(const struct quota_send *send, enum quota_limit limit)
+{
+    return limit == QUOTA_TRANSACTIONS ? send->half
+                                       : send->delay.ms > 0 && !topic_is_retry(send->topic);
+}
+
+static bool counts_for(const struct quota_send *send, const struct subject *subject,
+                       enum quota_limit limit)
+{
+    return adds_to(send, limit) && is_limited(subject, 1, limit);
+}
+
+static bool counts_for_any(const struct quota_send *send, const struct subject *subjects)
+{
+    return (adds_to(send, QUOTA_TRANSACTIONS) &&
+            is_limited(subjects, SEND_SUBJECTS, QUOTA_TRANSACTIONS)) ||
+           (adds_to(send, QUOTA_DELAYS) && is_limited(subjects, SEND_SUBJECTS, QUOTA_DELAYS));
+}
+
+static struct obstacle full_count(struct broker *broker, const struct quota_send *send,
+                                  const struct subject *subjects)
+{
+    for (const struct subject *subject = subjects; subject < subjects + SEND_SUBJECTS; subject++) {
+        for (enum quota_limit limit = QUOTA_TRANSACTIONS; limit <= QUOTA_DELAYS; limit++) {
+            if (counts_for(send, subject, limit) &&
+                subject_count(broker, subject, limit) >= (uint64_t)subject_limit(subject, limit)) {
+                return (struct obstacle){.subject = subject, .limit = limit};
+            }
+        }
+    }
+    return (struct obstacle){0};
+}
+
+/* A relayed send would overtake those in an open batch, and one in a batch those that the leader
+ * holds. So a connection changes from batches to relaying once, and never back. */
+static enum status route_from_follower(struct broker *broker, struct request *request, bool limited)
+{
+    struct channel *channel = request->channel;
+    if (!limited && channel->send_path != SENDS_RELAYED) {
+        channel->send_path = SENDS_BATCHED;
+        return STATUS_OK;
+    }
+    if (channel->send_path == SENDS_BATCHED) {
+        proposer_turn(&broker->proposer);
+        if (!list_empty(&broker->proposer.ready)) {
+            return STATUS_OVERLOADED;
+        }
+    }
+    channel->send_path = SENDS_RELAYED;
+    return pass_to_leader(broker, request);
+}
+
+/* A send pays when it arrives, so those that wait form a line and each knows its time. */
+static enum status pace_send(struct broker *broker, struct request *request,
+                             const struct quota_send *send, const struct subject *subjects)
+{
+    struct throttle *throttle = &broker->quotas->throttle;
+    struct obstacle rate = longest_wait(broker, subjects, SEND_SUBJECTS, QUOTA_MESSAGES_IN);
+    bool waits = rate.wait_ms > 0 || throttle_is_behind(throttle, request, send->topic);
+    if (waits && (rate.wait_ms > patience_ms(broker, request) ||
+                  !throttle_hold(broker, throttle, request, send->topic,
+                                 monotonic_ms(broker) + rate.wait_ms))) {
+        return rate.subject == NULL
+                   ? STATUS_OVERLOADED
+                   : reject_late(broker, request, STATUS_THROTTLED, rate, QUOTA_REJECTION_DELAY_MS);
+    }
+    if (rate.subject != NULL) {
+        subject_note_delay(broker, rate.subject, rate.wait_ms);
+    }
+    charge(broker, subjects, SEND_SUBJECTS, QUOTA_MESSAGES_IN, send->messages, send->bytes);
+    return waits ? STATUS_PENDING : STATUS_OK;
+}
+
+enum status quota_admit_send(struct broker *broker, struct request *request,
+                             const struct quota_send *send)
+{
+    struct throttle *throttle = &broker->quotas->throttle;
+    bool behind = !request->was_held && throttle_is_behind(throttle, request, send->topic);
+    if (!quotas_in_force(broker) && !behind) {
+        return broker_leads(broker) ? STATUS_OK : route_from_follower(broker, request, false);
+    }
+    const struct subject subjects[SEND_SUBJECTS] = {
+        subject_of_user(broker, request->channel), subject_named(broker, QUOTA_TOPIC, send->topic)};
+    bool creates = send->creates_topic && topic_has_item(send->topic);
+    if (!broker_leads(broker) && behind) { // Just deposed: the earlier ones are about to follow.
+        return throttle_hold(broker, throttle, request, send->topic, 0) ? STATUS_PENDING
+                                                                        : STATUS_OVERLOADED;
+    }
+    if (!broker_leads(broker)) {
+        return route_from_follower(broker, request,
+                                   has_rate(subjects, SEND_SUBJECTS, QUOTA_MESSAGES_IN) ||
+                                       counts_for_any(send, subjects) ||
+                                       (creates && is_limited(subjects, 1, QUOTA_TOPICS)));
+    }
+    struct obstacle count = full_count(broker, send, subjects);
+    if (count.subject != NULL) {
+        return reject_late(broker, request, STATUS_THROTTLED, count, QUOTA_REJECTION_DELAY_MS);
+    }
+    enum status status = request->was_held ? STATUS_OK : pace_send(broker, request, send, subjects);
+    return status == STATUS_OK && creates
+               ? quota_admit_creation(broker, request, QUOTA_TOPICS, &send->topic, 1)
+               : status;
+}
+
+/* A half or delayed message between its proposal and its result. */
+struct watch {
+    struct waiter inner;
+    struct delay delay;
+    struct account *accounts[SEND_SUBJECTS][QUOTA_LIMITS]; /* Where it is pinned; else NULL. */
+};
+
+static void on_watched(struct broker *broker, const struct waiter *waiter,
+                       const struct operation *operation, const struct operation_result *result)
+{
+    struct watch *watch = waiter->context;
+    struct tallies *tallies = &broker->quotas->tallies;
+    bool stored = result->status == STATUS_OK && broker_leads(broker) && !broker->stopping;
+    for (size_t i = 0; i < SEND_SUBJECTS; i++) {
+        for (enum quota_limit limit = QUOTA_TRANSACTIONS; limit <= QUOTA_DELAYS; limit++) {
+            struct account *account = watch->accounts[i][limit];
+            if (account == NULL) {
+                continue;
+            }
+            ASSERT(account->pinned[limit] > 0);
+            account->pinned[limit]--;
+            if (!stored || account->key.bytes[0] != QUOTA_USER) {
+                continue;
+            }
+            struct tally *tally = tally_of(broker, tallies, slice_from(account->node.key, 1));
+            if (limit == QUOTA_TRANSACTIONS) {
+                tally_add_transaction(broker, tallies, tally, result->message.position);
+            } else if (!result->message.duplicate) {
+                tally_add_delay(broker, tally, watch->delay);
+            }
+        }
+    }
+    if (watch->inner.done != NULL) {
+        watch->inner.done(broker, &watch->inner, operation, result);
+    }
+    free(watch);
+}
+
+struct waiter quota_watch_send(struct broker *broker, const struct request *request,
+                               const struct quota_send *send, struct waiter inner)
+{
+    if ((!send->half && send->delay.ms == 0) || !quotas_in_force(broker)) {
+        return inner;
+    }
+    const struct subject subjects[SEND_SUBJECTS] = {
+        subject_of_user(broker, request->channel), subject_named(broker, QUOTA_TOPIC, send->topic)};
+    if (!counts_for_any(send, subjects)) {
+        return inner;
+    }
+    struct watch *watch = mem_zalloc(sizeof *watch);
+    watch->inner = inner;
+    watch->delay = send->delay;
+    for (size_t i = 0; i < SEND_SUBJECTS; i++) {
+        for (enum quota_limit limit = QUOTA_TRANSACTIONS; limit <= QUOTA_DELAYS; limit++) {
+            if (counts_for(send, &subjects[i], limit)) {
+                watch->accounts[i][limit] = account_of(broker, &subjects[i]);
+                watch->accounts[i][limit]->pinned[limit]++;
+            }
+        }
+    }
+    return (struct waiter){.done = on_watched, .to = inner.to, .context = watch};
+}
+
+/* --- Pulls and pops ----------------------------------------------------------------------- */
+
+static void fetch_subjects(const struct broker *broker, const struct channel *channel,
+                           struct slice group, struct slice topic,
+                           struct subject subjects[FETCH_SUBJECTS])
+{
+    subjects[0] = subject_of_user(broker, channel);
+    subjects[1] = subject_named(broker, QUOTA_TOPIC, topic);
+    subjects[2] = subject_named(broker, QUOTA_GROUP, group);
+}
+
+/* Its size is not known yet, so it pays afterwards and is checked again after each wait. */
+enum status quota_admit_fetch(struct broker *broker, struct request *request, struct slice group,
+                              struct slice topic)
+{
+    struct subject subjects[FETCH_SUBJECTS];
+    if (!quotas_in_force(broker)) {
+        return STATUS_OK;
+    }
+    fetch_subjects(broker, request->channel, group, topic, subjects);
+    if (!has_rate(subjects, FETCH_SUBJECTS, QUOTA_MESSAGES_OUT)) {
+        return STATUS_OK;
+    }
+    if (!broker_leads(broker)) {
+        return pass_to_leader(broker, request);
+    }
+    struct obstacle rate = longest_wait(broker, subjects, FETCH_SUBJECTS, QUOTA_MESSAGES_OUT);
+    if (rate.subject == NULL) {
+        return STATUS_OK;
+    }
+    // At least a tick, which bounds how often one request is dispatched.
+    uint64_t wait_ms = rate.wait_ms > BROKER_TICK_MS ? rate.wait_ms : BROKER_TICK_MS;
+    uint64_t due_ms = monotonic_ms(broker) + wait_ms;
+    if (due_ms > arrival_ms(broker, request) + patience_ms(broker, request) ||
+        !throttle_hold(broker, &broker->quotas->throttle, request, (struct slice){0}, due_ms)) {
+        return reject_late(broker, request, STATUS_FETCH_THROTTLED, rate, QUOTA_DELAY_MAX_MS);
+    }
+    subject_note_delay(broker, rate.subject, wait_ms);
+    return STATUS_PENDING;
+}
+
+void quota_count_fetched(struct broker *broker, const struct reply_to *to, const struct name *group,
+                         const struct name *topic, uint32_t messages, uint64_t bytes)
+{
+    struct subject subjects[FETCH_SUBJECTS];
+    if (messages > 0 && quotas_in_force(broker)) {
+        fetch_subjects(broker, channels_find(&broker->channels, to->channel_id), name_slice(group),
+                       name_slice(topic), subjects);
+        charge(broker, subjects, FETCH_SUBJECTS, QUOTA_MESSAGES_OUT, messages, bytes);
+    }
+}
+
+/* --- Connections -------------------------------------------------------------------------- */
+
+enum status quota_admit_connection(struct broker *broker, struct request *request)
+{
+    struct channel *channel = request->channel;
+    if (channel->account != NULL || channel->via != NULL ||
+        channel->principal.kind != PRINCIPAL_USER) {
+        return STATUS_OK;
+    }
+    // Counted without a quota too, so that a new one starts from the truth.
+    (void)quotas_in_force(broker);
+    const struct subject user = subject_of_user(broker, channel);
+    struct account *account = account_of(broker, &user);
+    if (account->pinned[QUOTA_CONNECTIONS] < (uint64_t)subject_limit(&user, QUOTA_CONNECTIONS)) {
+        account->pinned[QUOTA_CONNECTIONS]++;
+        channel->account = account;
+        return STATUS_OK;
+    }
+    // The gateway would take a lost connection for a failed broker group, and avoid that for all.
+    channel->place = channel->from_gateway ? channel->place : CHANNEL_TURNED_AWAY;
+    return describe(broker, request, STATUS_THROTTLED,
+                    (struct obstacle){.subject = &user, .limit = QUOTA_CONNECTIONS});
+}
+
+void quota_on_channel_closed(struct channel *channel)
+{
+    if (channel->account != NULL) {
+        ASSERT(channel->account->pinned[QUOTA_CONNECTIONS] > 0);
+        channel->account->pinned[QUOTA_CONNECTIONS]--;
+        channel->account = NULL;
+    }
+}
