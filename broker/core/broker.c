@@ -14,6 +14,7 @@
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/setting_changes.h"
 #include "broker/core/metadata/system_topics.h"
+#include "broker/core/quota/quotas.h"
 #include "broker/core/replication/record_link.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/stats/meters.h"
@@ -85,11 +86,13 @@ void broker_init(struct broker *broker, const struct settings *settings,
     log_clock_init(&broker->log_clock, ports->clock);
     broker->relay = relay_new(broker);
     broker->access = access_new(settings);
+    broker->quotas = quotas_new();
 }
 
 void broker_close(struct broker *broker)
 {
     broker->stopping = true;
+    quotas_stop(broker);
     checker_close(&broker->checker);
     client_calls_close(&broker->client_calls);
     store_reads_expire(broker);
@@ -112,6 +115,8 @@ void broker_close(struct broker *broker)
     controller_free(broker->controller);
     broker->controller = NULL;
     channels_close(&broker->channels);
+    quotas_free(broker->quotas);
+    broker->quotas = NULL;
     stale_offsets_close(&broker->stale_offsets);
     rates_close(&broker->rates);
     traffic_close(&broker->traffic);
@@ -149,6 +154,7 @@ void broker_channel_close(struct broker *broker, struct channel *channel)
     bool relayed = channel->relayed;
     uint64_t id = channel->id;
     channel->transport = NULL;
+    quota_on_channel_closed(channel);
     client_calls_drop(&broker->client_calls, channel);
     pulls_drop_channel(&broker->pulls, channel);
     pops_drop_channel(&broker->pops, channel);
@@ -278,6 +284,7 @@ void broker_on_state(struct broker *broker, const struct replica_state *state)
         proposer_turn(&broker->proposer);
     } else {
         pops_on_deposed(&broker->pops);
+        quotas_on_deposed(broker);
     }
 }
 
@@ -289,6 +296,7 @@ static void on_result(void *context, uint32_t ordinal, const struct operation *o
         pops_on_ack(&broker->pops, operation->ack.topic);
     }
     setting_changes_on_result(broker, operation);
+    quotas_on_result(broker, operation);
     if (broker->applying != NULL && broker->traffic.meters != NULL) {
         meters_count_stored(broker->traffic.meters, operation, result);
     }
@@ -344,6 +352,7 @@ static void on_topic_changed(void *context, const struct topic *topic, bool dele
 
 void broker_turn_end(struct broker *broker)
 {
+    quotas_turn(broker);
     cold_reads_turn(&broker->cold_reads);
     claimer_turn(broker);
     settle_waits_turn(broker);
@@ -407,6 +416,7 @@ void broker_tick(struct broker *broker)
     queue_drains_tick(broker);
     withdrawals_tick(broker);
     untracked_readers_tick(broker);
+    quotas_tick(broker);
     balancer_tick(&broker->balancer);
     retention_tick(&broker->retention);
     count_day(broker);

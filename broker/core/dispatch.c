@@ -12,6 +12,7 @@
 #include "broker/core/metadata/processors.h"
 #include "broker/core/metadata/remains_requests.h"
 #include "broker/core/produce/processors.h"
+#include "broker/core/quota/quotas.h"
 #include "broker/core/read/processors.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/stats/processors.h"
@@ -143,6 +144,8 @@ static const struct processor processors[] = {
     {REQUEST_RAFTMQ_GROUP_SYNC, PLACE_HERE, ACL_ALL, ON_NODE, process_record},
     {REQUEST_RAFTMQ_TOPIC_HOLDERS, PLACE_HERE, ACL_ALL, ON_NODE, process_record},
     {REQUEST_RAFTMQ_HOLDER_NOTICE, PLACE_LEADER, ACL_ALL, ON_NODE, process_holder_notice},
+    {REQUEST_RAFTMQ_SET_QUOTA, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_set_quota},
+    {REQUEST_RAFTMQ_LIST_QUOTAS, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_list_quotas},
     {REQUEST_POP_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_pop},
     {REQUEST_ACK_MESSAGE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_ack},
     {REQUEST_PEEK_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_peek},
@@ -268,6 +271,12 @@ static enum status admit(struct broker *broker, const struct processor *processo
     if (channel->place == CHANNEL_TURNED_AWAY) {
         return STATUS_NO_PLACE;
     }
+    // An administrator must be able to correct a quota that is too low.
+    status =
+        processor->resource == ON_CLUSTER ? STATUS_OK : quota_admit_connection(broker, request);
+    if (status != STATUS_OK) {
+        return status;
+    }
     return permission_allows(&broker->live, request->command->code)
                ? record_admits(broker, request)
                : request_fail(request, STATUS_NO_PERMISSION,
@@ -297,6 +306,8 @@ struct dispatch {
     struct channel *channel;
     struct command *copy; /* Once it has waited, */
     uint64_t speaker_id;  /* and whose it is. */
+    bool was_held;        /* As in struct request. */
+    uint64_t held_since_ms;
 };
 
 /* False if it has to wait. */
@@ -307,6 +318,8 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
     struct request request;
     request.command = command;
     request.channel = speaker_of(broker, channel, command);
+    request.was_held = dispatch->was_held;
+    request.held_since_ms = dispatch->held_since_ms;
     request.body = (struct buf){0};
     request.scratch_size = 0;
     request.remark[0] = '\0';
@@ -376,4 +389,15 @@ void dispatch_request(struct broker *broker, struct channel *channel, const stru
     broker->traffic.data_requests +=
         !channel->from_gateway && traffic_is_data_request(command->code);
     store_attempt(broker, attempt, &dispatch, sizeof dispatch, command_copy_size(command));
+}
+
+void dispatch_held(struct broker *broker, uint64_t channel_id, struct command *copy,
+                   uint64_t since_ms)
+{
+    struct dispatch dispatch = {.command = copy,
+                                .copy = copy,
+                                .speaker_id = channel_id,
+                                .was_held = true,
+                                .held_since_ms = since_ms};
+    store_attempt(broker, attempt, &dispatch, sizeof dispatch, command_copy_size(copy));
 }

@@ -2,6 +2,7 @@
 
 #include "broker/core/channel/response_room.h"
 #include "broker/core/consume/pop_release.h"
+#include "broker/core/quota/quotas.h"
 #include "broker/core/stats/delivered.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
@@ -230,6 +231,8 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
             delivered_count(broker, name_slice(&reading->group), name_slice(&reading->topic),
                             reading->batch.count, body.size);
         }
+        quota_count_fetched(broker, &reading->to, &reading->group, &reading->topic,
+                            reading->batch.count, body.size);
         broker->counters.messages_out += reading->batch.count;
         broker->counters.bytes_out += body.size;
         send(broker, &reading->to, &reading->group, &reading->topic, RESPONSE_SUCCESS, reading,

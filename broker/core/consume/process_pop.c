@@ -8,6 +8,7 @@
 #include "broker/core/consume/processors.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/topic_attributes.h"
+#include "broker/core/quota/quotas.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/group_attributes.h"
 #include "common/remoting/names.h"
@@ -203,9 +204,15 @@ static enum status serve(struct broker *broker, struct request *request, enum po
     struct pop pop = {.to = request->to, .purpose = purpose};
     struct sql_trouble trouble;
     struct slice all = slice_text("*");
-    enum status status = message_filter_new(&broker->channels.filters, header->expression_type,
-                                            header->expression.size == 0 ? all : header->expression,
-                                            &pop.filter, &trouble);
+    enum status status = purpose == POP_TO_TELL
+                             ? STATUS_OK
+                             : quota_admit_fetch(broker, request, header->group, header->topic);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = message_filter_new(&broker->channels.filters, header->expression_type,
+                                header->expression.size == 0 ? all : header->expression,
+                                &pop.filter, &trouble);
     if (status != STATUS_OK) {
         return request_fail(request, status, "%s", trouble.text);
     }

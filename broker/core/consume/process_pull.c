@@ -9,6 +9,7 @@
 #include "broker/core/consume/pull_look.h"
 #include "broker/core/consume/suggestion.h"
 #include "broker/core/metadata/auto_create.h"
+#include "broker/core/quota/quotas.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
 
@@ -286,12 +287,20 @@ enum status process_pull(struct broker *broker, struct request *request)
         return status;
     }
     status = take_note(broker, &pull);
-    if (status == STATUS_OK) {
+    if (status == STATUS_PENDING) {
+        return status;
+    }
+    // The commit is never delayed. Repeated later, it would undo a newer one.
+    if (status == STATUS_OK && !request->was_held) {
         commit_offset(broker, &header);
-        pulls_serve(&broker->pulls, &pull);
-    } else if (status != STATUS_PENDING) {
+    }
+    if (status == STATUS_OK) {
+        status = quota_admit_fetch(broker, request, header.group, header.topic);
+    }
+    if (status != STATUS_OK) {
         message_filter_release(pull.filter);
         return status;
     }
+    pulls_serve(&broker->pulls, &pull);
     return STATUS_PENDING;
 }

@@ -4,6 +4,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/consume/pull_look.h"
 #include "broker/core/consume/suggestion.h"
+#include "broker/core/quota/quotas.h"
 #include "broker/core/read/sieve.h"
 #include "broker/core/stats/delivered.h"
 
@@ -300,6 +301,7 @@ static void count_delivered(struct broker *broker, const struct pull *pull,
         bytes += refs[i].entry.size;
     }
     delivered_count(broker, name_slice(&pull->group), name_slice(&pull->topic), count, bytes);
+    quota_count_fetched(broker, &pull->to, &pull->group, &pull->topic, count, bytes);
     const struct queue *queue =
         machine_queue_find(broker->machine, name_slice(&pull->topic), pull->queue_id);
     if (queue != NULL) {
@@ -340,6 +342,8 @@ static void answer_sieved(struct broker *broker, const struct pull *pull, struct
     found->offset_next = sieved->offset_next;
     found->count = sieved->count;
     found->position = sieved->position;
+    quota_count_fetched(broker, &pull->to, &pull->group, &pull->topic, sieved->count,
+                        sieved->messages.size);
     send_messages(broker, pull, found, sieved->messages);
 }
 

@@ -6,6 +6,7 @@
 #include "broker/core/manage/processors.h"
 #include "broker/core/metadata/convert.h"
 #include "broker/core/metadata/processors.h"
+#include "broker/core/quota/quotas.h"
 #include "broker/core/replication/several.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/names.h"
@@ -43,6 +44,18 @@ static void propose_groups(struct broker *broker, const struct request *request,
     several_proposed(broker, several, status);
 }
 
+static enum status admit_groups(struct broker *broker, struct request *request,
+                                const struct group_table *table)
+{
+    struct slice *names = mem_alloc((table->count + 1) * sizeof *names);
+    for (size_t i = 0; i < table->count; i++) {
+        names[i] = table->groups[i].name;
+    }
+    enum status status = quota_admit_creation(broker, request, QUOTA_GROUPS, names, table->count);
+    free(names);
+    return status;
+}
+
 enum status process_put_groups(struct broker *broker, struct request *request)
 {
     struct body body = {0};
@@ -58,6 +71,7 @@ enum status process_put_groups(struct broker *broker, struct request *request)
     for (size_t i = 0; status == STATUS_OK && i < table.count; i++) {
         status = group_config_check(broker, request, &table.groups[i]);
     }
+    status = status == STATUS_OK ? admit_groups(broker, request, &table) : status;
     if (status == STATUS_OK) {
         propose_groups(broker, request, &table);
         status = STATUS_PENDING;

@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/metadata/convert.h"
+#include "broker/core/quota/quotas.h"
 #include "common/remoting/names.h"
 
 const struct group_spec *auto_create_group(struct broker *broker, struct slice name,
@@ -12,7 +13,8 @@ const struct group_spec *auto_create_group(struct broker *broker, struct slice n
         return &group->config;
     }
     bool system = group_is_system(name);
-    if ((!live_auto_create_group(&broker->live) && !system) || !group_name_valid(name)) {
+    if ((!live_auto_create_group(&broker->live) && !system) || !group_name_valid(name) ||
+        (!system && !quota_allows_group(broker, name))) {
         return NULL;
     }
     *fallback = group_spec_default(name);

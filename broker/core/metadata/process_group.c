@@ -4,6 +4,7 @@
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/convert.h"
 #include "broker/core/metadata/processors.h"
+#include "broker/core/quota/quotas.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/group_attributes.h"
@@ -69,6 +70,9 @@ enum status process_put_group(struct broker *broker, struct request *request)
         return request_fail(request, status, "the body is no SubscriptionGroupConfig");
     }
     status = group_config_check(broker, request, &config);
+    if (status == STATUS_OK) {
+        status = quota_admit_creation(broker, request, QUOTA_GROUPS, &config.name, 1);
+    }
     if (status == STATUS_OK) {
         status = proposer_begin(&broker->proposer, GROUP_PUT_SIZE_MAX, &entry);
     }

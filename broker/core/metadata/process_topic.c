@@ -10,6 +10,7 @@
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/metadata/topic_changes.h"
 #include "broker/core/metadata/topic_tables.h"
+#include "broker/core/quota/quotas.h"
 #include "broker/core/replication/several.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
@@ -188,6 +189,9 @@ enum status process_put_topic(struct broker *broker, struct request *request)
     spec.unique_window_s = topic_attributes_unique_window(spec.attributes);
     status = check_spec(broker, request, &spec);
     if (status == STATUS_OK) {
+        status = quota_admit_creation(broker, request, QUOTA_TOPICS, &spec.name, 1);
+    }
+    if (status == STATUS_OK) {
         const struct waiter waiter = {.done = reply_with_status, .to = request->to};
         status = propose(broker, &spec, &waiter);
     }
@@ -257,6 +261,18 @@ static enum status check_list_size(struct request *request, const struct topic_t
                               REQUEST_QUEUES_MAX);
 }
 
+static enum status admit_list(struct broker *broker, struct request *request,
+                              const struct topic_table *table)
+{
+    struct slice *names = mem_alloc((table->count + 1) * sizeof *names);
+    for (size_t i = 0; i < table->count; i++) {
+        names[i] = table->topics[i].name;
+    }
+    enum status status = quota_admit_creation(broker, request, QUOTA_TOPICS, names, table->count);
+    free(names);
+    return status;
+}
+
 enum status process_put_topics(struct broker *broker, struct request *request)
 {
     struct body body = {0};
@@ -273,6 +289,7 @@ enum status process_put_topics(struct broker *broker, struct request *request)
                      ? refuse_now(request, table.topics[i].name)
                      : listed_spec(broker, request, &table.topics[i], &attributes, &spec);
     }
+    status = status == STATUS_OK ? admit_list(broker, request, &table) : status;
     if (status == STATUS_OK) {
         propose_all(broker, request, &table, &attributes);
         status = STATUS_PENDING;

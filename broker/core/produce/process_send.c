@@ -13,6 +13,7 @@
 #include "broker/core/produce/send_batch.h"
 #include "broker/core/produce/send_delay.h"
 #include "broker/core/produce/send_priority.h"
+#include "broker/core/quota/quotas.h"
 #include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
 #include "broker/machine/feature.h"
@@ -387,9 +388,27 @@ static struct stored_context *context_new(const struct broker *broker, const str
     return context;
 }
 
+static struct quota_send usage_of(const struct request *request, const struct send *send,
+                                  uint32_t messages)
+{
+    return (struct quota_send){
+        .topic = send->header.topic,
+        .messages = messages,
+        .bytes = request->command->body.size + send->header.properties.size,
+        .creates_topic = send->create,
+        .half = send->half,
+        .delay = send->delay.delay,
+    };
+}
+
 static enum status append_single(struct broker *broker, struct request *request,
                                  const struct send *checked)
 {
+    const struct quota_send usage = usage_of(request, checked, 1);
+    enum status status = quota_admit_send(broker, request, &usage);
+    if (status != STATUS_OK) {
+        return status;
+    }
     struct send send = *checked;
     char key[33];
     struct buf *properties = &broker->send_scratch.properties;
@@ -412,7 +431,7 @@ static enum status append_single(struct broker *broker, struct request *request,
     }
     struct buf *entry;
     size_t size = message_size(&message);
-    enum status status = proposer_begin(&broker->proposer, size + 256, &entry);
+    status = proposer_begin(&broker->proposer, size + 256, &entry);
     if (status != STATUS_OK) {
         return status;
     }
@@ -431,6 +450,7 @@ static enum status append_single(struct broker *broker, struct request *request,
         waiter.context = context_new(broker, &send);
         waiter = send.half ? publication_guard(broker, send.header.topic, waiter) : waiter;
     }
+    waiter = quota_watch_send(broker, request, &usage, waiter);
     proposer_add(&broker->proposer, &waiter);
     return STATUS_PENDING;
 }
@@ -464,7 +484,11 @@ static enum status append_batch(struct broker *broker, struct request *request,
                             "a batch that is stored in more than 4 MiB needs feature level 2");
     }
     struct buf *entry;
-    status = proposer_begin(&broker->proposer, shape.stored_size + 256, &entry);
+    const struct quota_send usage = usage_of(request, send, shape.count);
+    status = quota_admit_send(broker, request, &usage);
+    if (status == STATUS_OK) {
+        status = proposer_begin(&broker->proposer, shape.stored_size + 256, &entry);
+    }
     if (status != STATUS_OK) {
         return status;
     }

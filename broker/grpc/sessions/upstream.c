@@ -4,7 +4,7 @@
 #include "common/remoting/response_status.h"
 #include "common/remoting/signature.h"
 
-enum { RETRY_PAUSE_MS = 50, SLOW_MS = 1000 };
+enum { RETRY_PAUSE_MS = 50, SLOW_MS = 1000, DELAY_DIVISOR = 3 };
 
 struct question {
     const char *actions;
@@ -31,6 +31,11 @@ static void on_response(void *context, enum status status, const struct command 
     call->on_response(call, response);
 }
 
+static bool is_throttled(int32_t code)
+{
+    return code == REQUEST_SEND_MESSAGE_V2 || code == REQUEST_POP_MESSAGE;
+}
+
 void upstream_ask(struct call *call, struct target *target, struct draft *draft,
                   call_response_step *step)
 {
@@ -49,6 +54,12 @@ void upstream_ask_within(struct call *call, struct target *target, struct draft 
         // The client may have retried already, and a late send would break its order.
         on_response(call, STATUS_TIMED_OUT, NULL);
         return;
+    }
+    // A request that outlasts its call would be a duplicate, or take messages for nobody.
+    char delay_ms[DECIMAL_SIZE_MAX];
+    if (is_throttled(draft->command.code)) {
+        size_t size = decimal_format((int64_t)(remaining_ms / DELAY_DIVISOR), delay_ms);
+        draft_text(draft, FIELD_DELAY_MAX, slice_of(delay_ms, size));
     }
     command_add_grpc_credential(&draft->command, call->authorization, call->date_time);
     link_request(&session_link(call->session, target)->link, draft, remaining_ms, on_response,
@@ -77,6 +88,7 @@ static Pb__Code code_of(const struct command *response)
         Pb__Code code;
     } codes[] = {
         {STATUS_OVERLOADED, PB__CODE__TOO_MANY_REQUESTS},
+        {STATUS_FETCH_THROTTLED, PB__CODE__TOO_MANY_REQUESTS},
         {STATUS_NOT_SUPPORTED, PB__CODE__NOT_IMPLEMENTED},
         {STATUS_MESSAGE_ILLEGAL, PB__CODE__BAD_REQUEST},
         {STATUS_INVALID_ARGUMENT, PB__CODE__BAD_REQUEST},

@@ -1,0 +1,274 @@
+/* RAFTMQ_SET_QUOTA (7180) and RAFTMQ_LIST_QUOTAS (7181); see docs/protocol.md. */
+#include "broker/core/broker.h"
+#include "broker/core/quota/accounts.h"
+#include "broker/core/quota/quotas.h"
+#include "broker/core/replication/several.h"
+#include "broker/machine/feature.h"
+#include "common/base/config_syntax.h"
+#include "common/base/utf8.h"
+#include "common/remoting/json_text.h"
+#include "common/remoting/names.h"
+
+#include <inttypes.h>
+
+enum { OPERATION_SIZE_MAX = 64 + NAME_MAX_SIZE, LISTED_BY_DEFAULT_MAX = 1024 };
+
+struct change {
+    enum quota_scope scope;
+    struct slice name; /* Empty: the default. */
+    bool named[QUOTA_LIMITS];
+    int64_t values[QUOTA_LIMITS];
+};
+
+static bool is_user_name(struct slice name)
+{
+    bool plain = name.size <= NAME_MAX_SIZE && utf8_valid(name);
+    for (size_t i = 0; plain && i < name.size; i++) {
+        plain = name.data[i] >= ' ';
+    }
+    return plain;
+}
+
+static enum status read_subject(struct request *request, enum quota_scope *scope,
+                                struct slice *name)
+{
+    struct slice text = {0};
+    command_find(request->command, "scope", &text);
+    command_find(request->command, "name", name);
+    *scope = quota_scope_find(text);
+    if (*scope == QUOTA_SCOPES) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "the scope must be user, topic or group");
+    }
+    bool valid = name->size == 0 || (*scope == QUOTA_USER    ? is_user_name(*name)
+                                     : *scope == QUOTA_TOPIC ? topic_name_valid(*name)
+                                                             : group_name_valid(*name));
+    return valid ? STATUS_OK
+                 : request_fail(request, STATUS_INVALID_ARGUMENT, "that is no valid name of a %s",
+                                quota_scope_name(*scope));
+}
+
+/* --- Setting ------------------------------------------------------------------------------ */
+
+static enum status reject_limit(struct request *request, enum quota_scope scope)
+{
+    struct buf names = {0};
+    for (enum quota_limit limit = 0; limit < QUOTA_LIMITS; limit++) {
+        int64_t min;
+        int64_t max;
+        if (quota_limit_range(scope, limit, &min, &max)) {
+            buf_printf(&names, "%s%s", names.size == 0 ? "" : ", ", quota_limit_name(limit));
+        }
+    }
+    enum status status = request_fail(request, STATUS_INVALID_ARGUMENT, "the limits of a %s are %s",
+                                      quota_scope_name(scope), buf_text(&names));
+    buf_close(&names);
+    return status;
+}
+
+/* "limit=value" sets, and "limit" removes. */
+static enum status read_assignment(struct request *request, struct slice text,
+                                   struct change *change)
+{
+    const uint8_t *equals = memchr(text.data, '=', text.size);
+    size_t size = equals == NULL ? text.size : (size_t)(equals - text.data);
+    enum quota_limit limit = quota_limit_find(slice_of(text.data, size));
+    int64_t min;
+    int64_t max;
+    if (limit == QUOTA_LIMITS || !quota_limit_range(change->scope, limit, &min, &max)) {
+        return reject_limit(request, change->scope);
+    }
+    if (change->named[limit]) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT, "%s is given twice",
+                            quota_limit_name(limit));
+    }
+    change->named[limit] = true;
+    change->values[limit] = QUOTA_UNSET;
+    if (equals != NULL && !quota_value_parse(change->scope, limit, slice_from(text, size + 1),
+                                             &change->values[limit])) {
+        bool bytes = limit == QUOTA_BYTES_IN || limit == QUOTA_BYTES_OUT;
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "%s of a %s must be %" PRId64 " to %" PRId64 "%s, or unlimited",
+                            quota_limit_name(limit), quota_scope_name(change->scope), min, max,
+                            bytes ? " (KiB, MiB or GiB may follow)" : "");
+    }
+    return STATUS_OK;
+}
+
+static enum status read_change(struct request *request, struct change *change)
+{
+    struct slice rest = {0};
+    struct slice item;
+    enum status status = read_subject(request, &change->scope, &change->name);
+    command_find(request->command, "limits", &rest);
+    // Also those that are not set here: another broker group may have them.
+    for (enum quota_limit limit = 0; status == STATUS_OK && limit < QUOTA_LIMITS; limit++) {
+        int64_t min;
+        int64_t max;
+        change->named[limit] =
+            slice_equals_text(rest, "*") && quota_limit_range(change->scope, limit, &min, &max);
+        change->values[limit] = QUOTA_UNSET;
+    }
+    if (status != STATUS_OK || slice_equals_text(rest, "*")) {
+        return status;
+    }
+    bool any = false;
+    while (status == STATUS_OK && config_next_item(&rest, ',', &item)) {
+        status = read_assignment(request, item, change);
+        any = true;
+    }
+    return any ? status : reject_limit(request, change->scope);
+}
+
+static enum status check_change(const struct broker *broker, struct request *request,
+                                const struct change *change)
+{
+    const struct quota_table *table = &broker->quotas->table;
+    bool sets = false;
+    for (size_t i = 0; i < QUOTA_LIMITS; i++) {
+        sets |= change->values[i] != QUOTA_UNSET;
+    }
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+        return request_fail(request, STATUS_NO_PERMISSION,
+                            "quotas need feature level 3: upgrade all nodes of this broker group");
+    }
+    if (sets && change->scope == QUOTA_USER && !broker->settings->security.authentication) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "a quota for users needs authentication; see docs/security.md");
+    }
+    if (sets && quotas_in_force(broker) && table->quotas.count >= QUOTAS_MAX &&
+        quota_table_find(table, change->scope, change->name) == NULL) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "there are %d quotas already; delete one, or use a default",
+                            QUOTAS_MAX);
+    }
+    return STATUS_OK;
+}
+
+enum status process_set_quota(struct broker *broker, struct request *request)
+{
+    struct change change = {0};
+    struct buf *entry;
+    enum status status = read_change(request, &change);
+    status = status == STATUS_OK ? check_change(broker, request, &change) : status;
+    if (status == STATUS_OK) { // In one entry, so that all limits change or none.
+        status =
+            proposer_begin(&broker->proposer, (size_t)QUOTA_LIMITS * OPERATION_SIZE_MAX, &entry);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    const struct quota_key key = quota_key(change.scope, change.name);
+    struct several *several = mem_alloc(sizeof *several);
+    several_begin(several, &request->to, several_answer);
+    for (enum quota_limit limit = 0; limit < QUOTA_LIMITS; limit++) {
+        if (change.named[limit]) {
+            const struct waiter waiter = several_waiter(several);
+            quota_put_operation(entry, &key, limit, change.values[limit]);
+            proposer_add(&broker->proposer, &waiter);
+        }
+    }
+    several_proposed(broker, several, STATUS_OK);
+    return STATUS_PENDING;
+}
+
+/* --- Listing ------------------------------------------------------------------------------ */
+
+static uint64_t use_of(struct broker *broker, const struct subject *subject,
+                       const struct account *account, enum quota_limit limit)
+{
+    if (limit > QUOTA_CONNECTIONS) {
+        return subject_count(broker, subject, limit);
+    }
+    if (account == NULL) {
+        return 0;
+    }
+    return limit == QUOTA_CONNECTIONS
+               ? account->pinned[limit]
+               : bucket_last_second(&account->buckets[limit],
+                                    clock_monotonic_ms(broker->ports->clock));
+}
+
+static void put_limit(struct broker *broker, const struct subject *subject,
+                      const struct account *account, enum quota_limit limit,
+                      struct json_writer *json)
+{
+    bool own = subject->own != NULL && subject->own->limits[limit] != QUOTA_UNSET;
+    int64_t value = subject_limit(subject, limit);
+    if (!own && value == QUOTA_UNLIMITED) {
+        return;
+    }
+    json_key(json, quota_limit_name(limit));
+    json_begin(json, '{');
+    json_member_bool(json, "own", own);
+    if (value != QUOTA_UNLIMITED) {
+        json_member_int(json, "value", value);
+    }
+    if (value != QUOTA_UNLIMITED && subject->name.size > 0) {
+        json_member_int(json, "used", (int64_t)use_of(broker, subject, account, limit));
+    }
+    json_end(json, '}');
+}
+
+static void put_subject(struct broker *broker, enum quota_scope scope, struct slice name,
+                        struct json_writer *json)
+{
+    struct subject subject = subject_named(broker, scope, name);
+    subject.own = quota_table_find(&broker->quotas->table, scope, name); // Of a default, too.
+    const struct account *account = account_find(broker, &subject);
+    json_begin(json, '{');
+    json_member_text(json, "scope", slice_text(quota_scope_name(scope)));
+    json_member_text(json, "name", name);
+    json_member_int(json, "delayed", account == NULL ? 0 : (int64_t)account->delayed);
+    json_member_int(json, "rejected", account == NULL ? 0 : (int64_t)account->rejected);
+    json_key(json, "limits");
+    json_begin(json, '{');
+    for (enum quota_limit limit = 0; limit < QUOTA_LIMITS; limit++) {
+        put_limit(broker, &subject, account, limit, json);
+    }
+    json_end(json, '}');
+    json_end(json, '}');
+}
+
+/* Those with a quota of their own, and those that a default has lately held back. */
+static void put_all(struct broker *broker, struct json_writer *json)
+{
+    const struct quotas *quotas = broker->quotas;
+    size_t listed = 0;
+    MAP_FOREACH(node, &quotas->table.quotas)
+    {
+        put_subject(broker, node->key.data[0], slice_from(node->key, 1), json);
+    }
+    MAP_FOREACH(node, &quotas->accounts)
+    {
+        const struct account *account = CONTAINER_OF(node, struct account, node);
+        if (account->delayed + account->rejected > 0 && listed < LISTED_BY_DEFAULT_MAX &&
+            map_find(&quotas->table.quotas, node->key) == NULL) {
+            put_subject(broker, node->key.data[0], slice_from(node->key, 1), json);
+            listed++;
+        }
+    }
+}
+
+enum status process_list_quotas(struct broker *broker, struct request *request)
+{
+    struct json_writer json = {.out = &request->body};
+    struct slice name = {0};
+    enum quota_scope scope = QUOTA_SCOPES;
+    struct slice text;
+    enum status status = command_find(request->command, "scope", &text)
+                             ? read_subject(request, &scope, &name)
+                             : STATUS_OK;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    bool any = quotas_in_force(broker);
+    json_begin(&json, '[');
+    if (any && scope == QUOTA_SCOPES) {
+        put_all(broker, &json);
+    } else if (any) {
+        put_subject(broker, scope, name, &json);
+    }
+    json_end(&json, ']');
+    return STATUS_OK;
+}
