@@ -56,7 +56,7 @@ static const struct cli_command *const nouns[] = {
     topic_place_commands, group_edit_commands,   group_commands,        leader_commands,
     txn_commands,         message_commands,      message_tail_commands, dlq_commands,
     offset_commands,      config_commands,       user_commands,         acl_commands,
-    bench_commands,
+    quota_commands,       bench_commands,
 };
 
 enum { NOUN_COUNT = sizeof nouns / sizeof nouns[0], FLAG_HELP = 'h' };

@@ -116,6 +116,7 @@ extern const struct cli_command offset_commands[];
 extern const struct cli_command bench_commands[];
 extern const struct cli_command cluster_init_commands[];
 extern const struct cli_command config_commands[];
+extern const struct cli_command quota_commands[];
 extern const struct cli_command dev_commands[];
 extern const struct cli_command doctor_commands[];
 extern const struct cli_command group_edit_commands[];

@@ -29,6 +29,7 @@ static const struct endpoint endpoints[] = {
     {group_commands, "describe", ENDPOINT_METADATA, .arguments = {"group"}},
     {offset_commands, "reset", ENDPOINT_ACTION,
      .flags = {"group", "topic", "time", "earliest", "latest", "offset", "queue", "broker"}},
+    {quota_commands, "list", ENDPOINT_METADATA, .flags = {"broker"}},
     {dlq_commands, "list", ENDPOINT_METADATA, .flags = {"broker"}},
     {dlq_commands, "show", ENDPOINT_MESSAGES, .arguments = {"group", "letter"},
      .flags = {"broker", "topic", "key", "all", "max"}},

@@ -143,6 +143,14 @@ class Console(unittest.TestCase):
         self.see("No dead letters")
         self.assertEqual(wait_for("the replay", lambda: self.bodies("%RETRY%mailer")), [b"poison"])
 
+    def test_quotas_are_listed(self):
+        self.visit("quotas")
+        self.see("No quotas")
+        self.cluster.cli("quota", "set", "--topic", "capped", "bytesIn=4KiB")
+        self.page.reload()
+        self.see("capped")
+        self.see("4,096")
+
     def test_markup_shows_as_text(self):
         self.cluster.create_topic("markup")
         send(self.broker, "markup", MARKUP.encode(), KEYS=MARKUP, TAGS=MARKUP)

@@ -4,6 +4,7 @@ import { deadLetters, deadLettersOfGroup } from "./dead-letters.js";
 import { field, form } from "./dialogs.js";
 import { group, groups } from "./groups.js";
 import { overview } from "./overview.js";
+import { quotas } from "./quotas.js";
 import { topic, topics } from "./topics.js";
 import { transaction, transactions } from "./transactions.js";
 import { banner, button, card, empty, h, refresh, twoLines, update } from "./ui.js";
@@ -15,6 +16,7 @@ const SECTIONS = new Map([
   ["topics", [topics, topic]],
   ["groups", [groups, group]],
   ["dead-letters", [deadLetters, deadLettersOfGroup]],
+  ["quotas", [quotas, quotas]],
 ]);
 
 const main = /** @type {HTMLElement} */ (document.getElementById("main"));

@@ -71,6 +71,11 @@ interface ConsumerGroup {
   }[];
 }
 
+interface Quota {
+  scope: "user" | "topic" | "group"; name: string; limit: string; value: number | "unlimited";
+  source: "own" | "default"; used?: number; delayed?: number; rejected?: number;
+}
+
 interface Results {
   "session": Session;
   "cluster/status": Page<BrokerGroup>;
@@ -82,6 +87,7 @@ interface Results {
   "message/query": Page<Message>;
   "group/list": Page<{ group: string; brokers: { enabled: boolean; retriesMax: number }[] }>;
   "group/describe": ConsumerGroup;
+  "quota/list": Page<Quota>;
   "dlq/list": Page<{ group: string; letters: number; exact: boolean; age: string }>;
   "dlq/show": Page<DeadLetter>;
 }
