@@ -1,6 +1,7 @@
 #include "tests/support/broker_harness.h"
 
 #include "broker/machine/feature.h"
+#include "common/remoting/signature.h"
 #include "tests/support/test.h"
 
 #include <stdio.h>
@@ -539,7 +540,10 @@ void harness_send(struct harness_pipe *pipe, int32_t code, int32_t opaque, int32
         command_add(&command, name, slice_text(va_arg(args, const char *)));
     }
     va_end(args);
+    struct signer signer = {0};
+    command_sign(&command, &pipe->credentials, &signer);
     command_encode(&command, &frame);
+    signer_close(&signer);
     enum status status = command_decode(buf_slice(&frame), &scratch, &decoded);
     assert_int_equal(status, STATUS_OK);
     broker_on_command(&pipe->replica->broker, pipe->channel, &decoded);

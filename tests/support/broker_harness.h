@@ -7,6 +7,7 @@
 #define TESTS_SUPPORT_BROKER_HARNESS_H
 
 #include "broker/core/broker.h"
+#include "common/base/credentials.h"
 
 enum {
     HARNESS_REPLICAS_MAX = 3,
@@ -23,6 +24,7 @@ struct harness_pipe {
     size_t read; /* Up to where frames were taken out. */
     struct buf scratch;
     bool congested;
+    struct credentials credentials; /* harness_send() signs with them; empty: it does not. */
 };
 
 struct harness_replica {
