@@ -1,0 +1,112 @@
+"""Quotas on the default cluster: the CLI, the cluster record, failover, metrics and the API."""
+
+import base64
+import json
+import unittest
+
+from cluster import wait_for
+from operations import end, send_half
+from remoting import RemotingError, encode, send_fields
+from secured import Signed, secret_of
+from web import SecuredWebCluster
+
+SEND, SET_QUOTA, SYSTEM_BUSY = 310, 7180, 2
+FAILED, USAGE, NOT_FOUND = 1, 2, 3
+GROUP = "broker-a"
+
+
+class Quotas(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(SecuredWebCluster(settings={
+            "leaderBalanceDelayMs": 0, "electionTimeoutMs": 1500}))
+        cls.cluster.wait_ready()
+        cls.cluster.create_topic("T")
+
+    def connect(self, user, node=None):
+        node = node or self.cluster.wait_leader(GROUP)
+        return self.enterContext(Signed(self.cluster.address(node, GROUP), user))
+
+    def quota(self, *arguments):
+        rows = json.loads(self.cluster.cli("quota", *arguments, "-o", "json"))
+        return {row["limit"]: row for row in rows}
+
+    def listed(self):
+        login = base64.b64encode(f"admin:{secret_of('admin')}".encode()).decode()
+        return self.cluster.get("quota/list", headers={"Authorization": f"Basic {login}"})["items"]
+
+    def add_user(self, user, *limits):
+        self.cluster.add_user(user, "Pub", "Topic:T")
+        self.quota("set", "--user", user, *limits)
+        self.cluster.wait_applied()
+
+    def test_set_get_and_delete(self):
+        self.quota("set", "--default", "group", "bytesOut=1MiB", "messagesOut=500")
+        rows = self.quota("set", "--group", "G", "messagesOut=unlimited")
+        self.assertEqual({name: (row["value"], row["source"], row["brokers"])
+                          for name, row in rows.items()},
+                         {"bytesOut": (2**20, "default", 3), "messagesOut": ("unlimited", "own", 3)})
+        self.assertRegex(self.cluster.cli("quota", "list"), r"group +\(default\) +bytesOut +1048576")
+        self.assertIn(rows["bytesOut"], self.listed())
+        self.assertEqual(self.quota("delete", "--group", "G", "messagesOut")["messagesOut"]["value"],
+                         500)
+        self.assertEqual(self.quota("delete", "--default", "group"), {})
+        self.cluster.cli("quota", "get", "--group", "G", expect=NOT_FOUND)
+        self.cluster.cli("quota", "set", "--group", "G", "messagesIn=1", expect=FAILED)
+        for wrong in (["messagesIn=1"], ["--user", "a", "--topic", "T", "delays=1"],
+                      ["--user", "", "delays=1"], ["--default", "all", "delays=1"],
+                      ["--topic", "T", "delays"]):
+            self.cluster.cli("quota", "set", *wrong, expect=USAGE)
+
+    def test_the_record_spreads_a_change_at_one_broker_group(self):
+        for limits, brokers in (("delays=7", [3]), ("*", [])):
+            self.connect("admin").invoke(SET_QUOTA, {"scope": "topic", "name": "S", "limits": limits})
+            wait_for("all broker groups", lambda brokers=brokers: brokers == [
+                row["brokers"] for row in self.listed() if row["name"] == "S"])
+
+    def test_a_flood_at_a_follower_is_stored_in_order_or_rejected(self):
+        self.add_user("flood", "messagesIn=10")
+        flood = self.connect("flood", self.cluster.wait_leader(GROUP) % 3 + 1)
+        fields = flood.sign(send_fields("T", 1, {}), b"x")
+        flood.send_raw(b"".join(encode(SEND, fields, b"x", opaque) for opaque in range(300)))
+        responses = sorted((flood.receive() for _ in range(300)), key=lambda frame: frame.opaque)
+        offsets = [int(frame.fields["queueOffset"]) for frame in responses if frame.code == 0]
+        self.assertEqual(offsets, list(range(len(offsets))))
+        self.assertGreaterEqual(len(offsets), 20)
+        self.assertEqual({frame.code for frame in responses}, {0, SYSTEM_BUSY})
+        rejected = len(responses) - len(offsets)
+        self.cluster.wait_metric("raftmq_quota_rejections_total", rejected, scope="user",
+                                 subject="flood")
+        self.assertEqual(self.quota("get", "--user", "flood")["messagesIn"]["rejected"], rejected)
+
+    def test_open_transactions_count_under_the_next_leader(self):
+        self.add_user("bank", "transactions=1")
+        old = self.cluster.wait_leader(GROUP)
+        index = self.cluster.status(old, GROUP)["appliedIndex"]
+        half = send_half(self.connect("bank"), "T", "A1")
+        wait_for("the saved tally",
+                 lambda: self.cluster.status(old, GROUP)["appliedIndex"] >= index + 2)
+        self.cluster.transfer(GROUP)
+        bank = self.connect("bank", self.cluster.wait_leader(GROUP, other_than=old))
+        fields = send_fields("T", 0, {"TRAN_MSG": "true", "PGROUP": "P"}) | {"f": "4"}
+        self.assertIn("transactions=1 of user bank",
+                      bank.invoke(SEND, fields, b"x", expect=SYSTEM_BUSY).remark)
+        end(bank, half)
+        bank.invoke(SEND, fields, b"x")
+
+    def test_a_connection_too_many_is_told_why_and_closed(self):
+        self.add_user("leaky", "connections=1")
+        fields = send_fields("T", 2, {})
+        first, second = self.connect("leaky"), self.connect("leaky")
+        first.invoke(SEND, fields, b"x")
+        with self.assertRaisesRegex(RemotingError, "connections=1 of user leaky"):
+            second.invoke(SEND, fields, b"x")
+        with self.assertRaises(ConnectionError):
+            second.receive()
+        first.close()
+        wait_for("a free place", lambda: self.connect("leaky").invoke(
+            SEND, fields, b"x", expect=None).code == 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
