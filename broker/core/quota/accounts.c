@@ -5,6 +5,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/stats/meters.h"
+#include "broker/machine/delays.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -87,10 +88,12 @@ int64_t subject_limit(const struct subject *subject, enum quota_limit limit)
 static uint64_t count_of_topic(const struct topic *topic, enum quota_limit limit)
 {
     uint64_t count = 0;
+    if (topic != NULL && limit == QUOTA_DELAYS) {
+        return topic_delayed_count(topic);
+    }
     for (uint32_t id = 0; topic != NULL && id < topic->queue_count; id++) {
         const struct queue_waits *waits = &topic->waits[id];
-        count += limit == QUOTA_DELAYS ? waits->delayed
-                                       : (uint64_t)waits->pending + waits->expired + waits->claims;
+        count += (uint64_t)waits->pending + waits->expired + waits->claims;
     }
     return count;
 }
