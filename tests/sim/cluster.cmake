@@ -19,7 +19,7 @@ set(SIM_WRAPPED_PRODUCT
     log_write broker_apply broker_on_state channel_send_request suggest_broker
     log_writer_patch segment_log_open fetch_run group_data_set_store_aside group_tell_drained)
 set(SIM_WRAPPED ${SIM_WRAPPED_PRODUCT}
-    malloc calloc realloc posix_memalign free
+    malloc calloc realloc posix_memalign free EVP_MAC_CTX_new EVP_MAC_CTX_free
     socket bind connect listen setsockopt getsockname close getpid mkdir statvfs)
 list(TRANSFORM SIM_WRAPPED PREPEND "-Wl,--wrap=" OUTPUT_VARIABLE SIM_WRAP_OPTIONS)
 
@@ -57,7 +57,7 @@ file(GLOB_RECURSE SIM_PRODUCT_SOURCES CONFIGURE_DEPENDS
      ${CMAKE_SOURCE_DIR}/broker/host/*.c
      ${CMAKE_SOURCE_DIR}/nameserver/*.c ${CMAKE_SOURCE_DIR}/client/*.c)
 list(FILTER SIM_PRODUCT_SOURCES EXCLUDE
-     REGEX "/(nameserver/main|nameserver/monitor|huge_page|kv_rocksdb|directory_posix|host/storage/tree)\\.c$")
+     REGEX "/(nameserver/main|nameserver/monitor|huge_page|net/tls|kv_rocksdb|directory_posix|host/storage/tree)\\.c$")
 # raftmq_simulated_product(NAME): the product, with the limits of limits.h that suit a simulator.
 function(raftmq_simulated_product name)
   add_library(${name} STATIC ${SIM_PRODUCT_SOURCES})
