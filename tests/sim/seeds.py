@@ -57,7 +57,8 @@ LEAST_AT_ALL = ["recalls", "calls of unknown outcome", "halves sent again", "mes
                 "fault: all nameservers lost", "twins in other groups", "claims by operators",
                 "readers sent to followers", "readers kept by followers",
                 "fault: one clock wrong", "fault: disk crawls", "fault: all disks slowed",
-                "visible messages relocated"]
+                "visible messages relocated", "intrusions denied", "sends of deleted users",
+                "sends within a quota", "sends beyond a quota", "tallies saved"]
 # These come from about one seed in a hundred, so only a large sample is sure to have them.
 LEAST_IN_THOUSANDS = ["members promoted", "members removed", "messages recognised", "early cuts"]
 # And in a sample of clusters that grow and shrink.

@@ -6,6 +6,7 @@
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_nodes.h"
+#include "tests/sim/cluster/sim_tenants.h"
 #include "tests/sim/os/sim_thread.h"
 
 #include <inttypes.h>
@@ -96,8 +97,11 @@ static void reader_main(void *argument)
 {
     (void)argument;
     struct raftmq_error error;
-    const struct raftmq_client_options options = {
-        .nameservers = sim_nameserver_addresses(), .instance_name = "audit", .worker_threads = 1};
+    const struct raftmq_client_options options = {.nameservers = sim_nameserver_addresses(),
+                                                  .instance_name = "audit",
+                                                  .worker_threads = 1,
+                                                  .access_key = sim_access_key(),
+                                                  .secret_key = sim_secret_key()};
     if (raftmq_client_new(&options, &reader.client, &error) != RAFTMQ_OK) {
         sim_violation("client", "no client for the audit: %s", error.remark);
     }

@@ -4,6 +4,7 @@
 #include "tests/sim/cluster/sim_client.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_order.h"
+#include "tests/sim/cluster/sim_tenants.h"
 #include "tests/sim/os/sim_thread.h"
 
 #include <stdio.h>
@@ -124,6 +125,8 @@ static void open_all(struct sim_client *client)
         .instance_name = client->host->name,
         .timeout_ms = sim_between(SIM_LOAD, 800, 4000),
         .worker_threads = 2,
+        .access_key = sim_access_key(),
+        .secret_key = sim_secret_key(),
         .poll_routes_ms = 1000 * client->plan->scale,
         .heartbeat_ms = 1000 * client->plan->scale,
         .rebalance_ms = 2000 * client->plan->scale,

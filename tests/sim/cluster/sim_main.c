@@ -70,6 +70,12 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("metadata replicas moved", r->record.metadata_moves)                                         \
     X("memberships checked", r->record.memberships)                                                \
     X("users changed", r->users_changed)                                                           \
+    X("secured seeds", r->tenants.secured)                                                         \
+    X("intrusions denied", r->tenants.intrusions_denied)                                           \
+    X("sends of deleted users", r->tenants.deleted_denied)                                         \
+    X("sends within a quota", r->tenants.limited_stored)                                           \
+    X("sends beyond a quota", r->tenants.throttled)                                                \
+    X("tallies saved", r->tenants.tallies_saved)                                                   \
     X("copies", r->copies)                                                                         \
     X("frames repaired", r->frames_repaired)                                                       \
     X("stores fetched", r->stores_fetched)                                                         \

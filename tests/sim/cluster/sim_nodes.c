@@ -5,6 +5,7 @@
 #include "nameserver/nameserver.h"
 #include "nameserver/settings.h"
 #include "tests/sim/cluster/sim_ledger.h"
+#include "tests/sim/cluster/sim_tenants.h"
 #include "tests/sim/os/sim_thread.h"
 
 #include <inttypes.h>
@@ -16,7 +17,7 @@ enum {
     NAMESERVER_ADDRESS = 0x0A000200,
     TEXT_SIZE = 256,
     PORT_STEP = 10,
-    SETTINGS_MAX = 40,
+    SETTINGS_MAX = 48,
 };
 
 struct node {
@@ -237,6 +238,13 @@ static enum status load(struct settings *settings, const struct node *node, size
         SET("slaveReadEnable=true");
         SET("slaveReadLagSize=%" PRIu64, plan->slave_read_lag);
         SET("maxTransferCountOnMessageInMemory=3"); // So that something is left behind a pull.
+    }
+    if (plan->secured) {
+        SET("clusterKeyPath=/cluster.key");
+        SET("authenticationEnabled=true");
+        SET("authorizationEnabled=true");
+        SET("initAuthenticationUser={\"username\":\"" SIM_ADMIN "\",\"password\":\"" SIM_SECRET
+            "\"}");
     }
     SET("logLevel=%s", sim_tracing() ? "info" : "error");
 #undef SET
@@ -475,6 +483,9 @@ static void server_main(void *argument)
     snprintf(address, sizeof address, "bindAddress=%u.%u.%u.%u", ip >> 24, ip >> 16 & 255,
              ip >> 8 & 255, ip & 255);
     ASSERT(config_set(settings, address) == STATUS_OK);
+    if (cluster.plan->secured) {
+        ASSERT(config_set(settings, "clusterKeyPath=/cluster.key") == STATUS_OK);
+    }
     ASSERT(uv_loop_init(&loop) == 0);
     const struct nameserver_options options = {&loop, settings, &log, clock_system()};
     ASSERT(nameserver_new(&options, &nameserver) == STATUS_OK);

@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_record.h"
+#include "tests/sim/cluster/sim_tenants.h"
 #include "tests/sim/os/sim_thread.h"
 
 #include <inttypes.h>
@@ -329,7 +330,9 @@ static void operator_main(void *argument)
     struct raftmq_error error;
     const struct raftmq_client_options options = {.nameservers = sim_nameserver_addresses(),
                                                   .instance_name = "operator",
-                                                  .worker_threads = 1};
+                                                  .worker_threads = 1,
+                                                  .access_key = sim_access_key(),
+                                                  .secret_key = sim_secret_key()};
     if (raftmq_client_new(&options, &op.client, &error) != RAFTMQ_OK) {
         sim_violation("client", "no client for the operator: %s", error.remark);
     }

@@ -147,6 +147,7 @@ void sim_plan_draw(struct sim_plan *plan, uint64_t chaos_ms, bool glacial)
     if (plan->fault_every_us / SIM_MS % 5 == 2) {
         plan->slave_read_lag = plan->think_us % 2 == 0 ? 1 : 16 * 1024;
     }
+    plan->secured = !glacial && plan->fault_every_us / SIM_MS % 11 < 4;
     plan->resizes = plan->fault_every_us / SIM_MS % 7 < 2;
     plan->poppers = plan->fault_every_us / SIM_MS % 4 == 1 ? 2 : 0; // Nor here.
     plan->trouble_us = between(100, 4000) * (uint64_t)SIM_MS;
@@ -249,6 +250,9 @@ void sim_plan_print(const struct sim_plan *plan)
     if (plan->slave_read_lag > 0) {
         sim_tell("plan", "consumers that lag by %" PRIu64 " bytes read from followers",
                  plan->slave_read_lag);
+    }
+    if (plan->secured) {
+        sim_tell("plan", "secured: a cluster key, users, access rules and quotas");
     }
     if (plan->by_route) {
         sim_tell("plan", "groups know each other only by route");

@@ -12,6 +12,7 @@
 #include "tests/sim/cluster/sim_twins.h"
 #include "tests/sim/cluster/sim_users.h"
 #include "tests/sim/cluster/sim_watch.h"
+#include "tests/sim/os/sim_signer.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -116,6 +117,7 @@ static void collect(struct sim_result *result)
     result->ledger = *ledger_counts();
     result->clients = *sim_client_counts();
     result->record = *sim_record_counts();
+    result->tenants = *sim_tenant_counts();
     result->in_order = order_consumed();
     for (size_t i = 0; i < sim_host_count(); i++) {
         result->processes += sim_host_at(i)->starts;
@@ -172,9 +174,11 @@ static void run_faults(const struct sim_plan *plan)
 {
     chaos(plan);
     sim_clients_hush();
+    sim_tenants_hush();
     sim_faults_heal();
     wait_for(hushed, plan->scale, REST_MAX_US, "progress");
     wait_for(order_done, plan->scale, REST_MAX_US, "progress");
+    wait_for(sim_tenants_at_rest, plan->scale, REST_MAX_US, "progress");
     wait_for(sim_audit_at_rest, plan->scale, REST_MAX_US, "progress");
     sim_members_audit();
 }
@@ -203,6 +207,7 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     sim_members_open(&plan);
     sim_record_open(&plan);
     sim_nodes_open(&plan);
+    sim_tenants_open(&plan);
     sim_clients_open(&plan);
     sim_faults_open(&plan);
 
@@ -224,5 +229,6 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     ledger_close();
     sim_network_close();
     sim_hosts_free();
+    sim_signers_free();
     sim_world_close();
 }

@@ -6,6 +6,7 @@
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_record.h"
+#include "tests/sim/cluster/sim_tenants.h"
 
 struct sim_run_options {
     uint64_t seed;
@@ -37,6 +38,7 @@ struct sim_result {
     struct ledger_counts ledger;
     struct sim_client_counts clients;
     struct sim_record_counts record;
+    struct sim_tenant_counts tenants;
     uint64_t users_changed;
     uint64_t in_order; /* Messages consumed in order. */
 };

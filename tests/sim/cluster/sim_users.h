@@ -1,5 +1,5 @@
 /* Users that are created and deleted at one broker group, and that the record must bring to all.
- * The simulated cluster has no key, so they are proposed at a leader instead of requested. */
+ * Most simulated clusters have no key, so they are proposed at a leader instead of requested. */
 #ifndef TESTS_SIM_CLUSTER_SIM_USERS_H
 #define TESTS_SIM_CLUSTER_SIM_USERS_H
 

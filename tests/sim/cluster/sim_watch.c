@@ -9,6 +9,7 @@
 #include "raft-glue/net/fetch.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_record.h"
+#include "tests/sim/cluster/sim_tenants.h"
 #include "tests/sim/os/sim_process.h"
 
 static size_t cache_size;
@@ -62,6 +63,7 @@ void __wrap_broker_apply(struct broker *broker, const struct replica_entry *entr
 {
     if (!broker->group->metadata) {
         ledger_apply(group_of(broker), who(), entry);
+        sim_tenants_on_entry(broker, entry);
     }
     __real_broker_apply(broker, entry, proposal);
     if (broker->group->metadata) {
@@ -74,6 +76,9 @@ void __wrap_broker_on_state(struct broker *broker, const struct replica_state *s
     if (!broker->group->metadata) {
         ledger_role(group_of(broker), who(), broker->self->id, state,
                     machine_applied_index(broker->machine));
+    }
+    if (!broker->group->metadata && state->role == REPLICA_LEADER && !broker_leads(broker)) {
+        sim_tenants_on_leading(broker);
     }
     __real_broker_on_state(broker, state);
 }
