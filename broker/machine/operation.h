@@ -57,6 +57,7 @@ enum operation_type {
     OPERATION_ITEM = 34,             /* Level 3: changes an item (items.h). */
     OPERATION_CLOCK = 40,            /* Level 3: the log's time stepped (clock_steps.h). */
     OPERATION_RELEASE = 47,          /* Level 3: a popped message did not reach a consumer. */
+    OPERATION_FIRE_DUE = 48,         /* Level 3: FIRE of a paged message. */
     OPERATION_GROUP_PUT_ATTRIBUTES = 54, /* Level 3: GROUP_PUT that changes attributes. */
     OPERATION_LAST = OPERATION_GROUP_PUT_ATTRIBUTES,
 };
@@ -286,6 +287,15 @@ struct operation_fire {
     uint64_t position; /* Of the stored message. */
 };
 
+/* FIRE_DUE body: the three numbers as u64, then the message. They are its key in the schedule. */
+enum { FIRE_DUE_PREFIX_SIZE = 24 };
+struct operation_fire_due {
+    uint64_t topic_id;
+    uint64_t due_ms;
+    uint64_t position;
+    struct slice message; /* Of a parked one, which is read from here afterwards; else empty. */
+};
+
 /* Who takes it back must know more of it than where it is. */
 struct operation_recall {
     uint64_t position;       /* Of the stored message. */
@@ -403,6 +413,7 @@ struct operation {
             struct slice message;
         } delayed;
         struct operation_fire fire;
+        struct operation_fire_due fire_due;
         struct operation_recall recall;
         struct operation_end end;
         struct operation_checked checked;
@@ -467,6 +478,7 @@ void entry_put_clock(struct buf *entry, const struct operation_clock *clock);
 void entry_put_relocate(struct buf *entry, const struct operation_relocate *relocate);
 void entry_put_lock(struct buf *entry, const struct operation_lock *lock);
 void entry_put_fire(struct buf *entry, const struct operation_fire *fire);
+void entry_put_fire_due(struct buf *entry, const struct operation_fire_due *fire);
 void entry_put_recall(struct buf *entry, const struct operation_recall *recall);
 void entry_put_pop(struct buf *entry, const struct operation_pop *pop);
 void entry_put_ack(struct buf *entry, const struct operation_ack *ack);

@@ -135,6 +135,9 @@ static void encode(const struct operation *operation, struct buf *entry)
     case OPERATION_FIRE:
         entry_put_fire(entry, &operation->fire);
         return;
+    case OPERATION_FIRE_DUE:
+        entry_put_fire_due(entry, &operation->fire_due);
+        return;
     case OPERATION_RECALL:
         entry_put_recall(entry, &operation->recall);
         return;

@@ -566,6 +566,25 @@ static enum status pop_family_decode(struct operation *operation)
     }
 }
 
+static enum status delay_family_decode(struct operation *operation)
+{
+    struct slice body = operation->body;
+    switch (operation->type) {
+    case OPERATION_DELAYED:
+        return delayed_decode(operation);
+    case OPERATION_FIRE:
+        return fire_decode(body, &operation->fire);
+    case OPERATION_FIRE_DUE:
+        return operation_fire_due_decode(body, &operation->fire_due);
+    case OPERATION_HALF_DELAYED:
+        return half_delayed_decode(operation);
+    case OPERATION_RECALL:
+        return recall_decode(body, &operation->recall);
+    default:
+        UNREACHABLE();
+    }
+}
+
 enum status operation_body_decode(struct operation *operation)
 {
     struct slice body = operation->body;
@@ -607,13 +626,11 @@ enum status operation_body_decode(struct operation *operation)
     case OPERATION_LOCK:
         return lock_decode(body, &operation->lock);
     case OPERATION_DELAYED:
-        return delayed_decode(operation);
     case OPERATION_FIRE:
-        return fire_decode(body, &operation->fire);
-    case OPERATION_HALF_DELAYED:
-        return half_delayed_decode(operation);
+    case OPERATION_FIRE_DUE:
     case OPERATION_RECALL:
-        return recall_decode(body, &operation->recall);
+    case OPERATION_HALF_DELAYED:
+        return delay_family_decode(operation);
     case OPERATION_POP:
     case OPERATION_POP_ORDERED:
     case OPERATION_ACK:

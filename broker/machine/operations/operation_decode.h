@@ -28,6 +28,10 @@ WARN_UNUSED enum status operation_resolve_decode(struct slice body,
                                                  struct operation_resolve *resolve);
 WARN_UNUSED enum status operation_peer_decode(struct slice body, struct operation_peer *peer);
 
+/* operation_fire.c */
+WARN_UNUSED enum status operation_fire_due_decode(struct slice body,
+                                                  struct operation_fire_due *fire);
+
 /* operation_item.c */
 WARN_UNUSED enum status operation_item_decode(struct slice body, struct operation_item *item);
 
