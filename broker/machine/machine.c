@@ -1,6 +1,7 @@
 /* Opening, applying and checkpointing: the frame around what the modules do. */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
+#include "broker/machine/segments/segment_tally.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,6 +23,7 @@ enum status machine_open(struct kv *kv, const struct machine_events *events, str
     machine->identities.kind = INDEX_BY_IDENTITY;
     machine->deletes = kv_batch_new();
     machine->paged = paged_open();
+    machine->delay_topics = delay_topics_open();
     struct list *const heads[] = {
         &machine->topics_dirty,       &machine->queues_dirty,          &machine->queues_grown,
         &machine->parts_dirty,        &machine->parts_writing,         &machine->parts_clean,
@@ -61,6 +63,7 @@ void machine_close(struct machine *machine)
     history_close(machine);
     peers_close(machine);
     delayed_close(machine);
+    delay_topics_close(machine->delay_topics);
     uniques_close(machine);
     popped_close(machine);
     modes_close(machine);
@@ -98,6 +101,22 @@ void machine_counters(const struct machine *machine, struct machine_counters *co
 
 /* --- Loading ------------------------------------------------------------------------------ */
 
+static enum status tally_load(struct machine *machine, struct slice key, struct slice value)
+{
+    enum tally_kind kind;
+    uint64_t id;
+    if (!key_tally_parse(key, &kind, &id)) {
+        return STATUS_CORRUPT;
+    }
+    switch (kind) {
+    case TALLY_DELAY_TOPIC:
+        return delay_topic_load(machine, id, value);
+    case TALLY_SEGMENT:
+        return segment_tally_load(machine, id, value);
+    }
+    return STATUS_CORRUPT;
+}
+
 /* The families in the order in which they refer to each other. */
 static const struct {
     enum key_family family;
@@ -123,6 +142,7 @@ static const struct {
     {KEY_HISTORY, "the commit history", history_load},
     {KEY_PEER, "another broker group", peer_load},
     {KEY_DELAYED, "a delayed message", delayed_load},
+    {KEY_TALLY, "a count of paged rows", tally_load},
     {KEY_UNIQUES, "a deduplication window", uniques_load},
     {KEY_ITEM, "an item", item_load},
 };
@@ -244,9 +264,29 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
     locks_forget(machine);
     uniques_forget(machine);
     relocations_forget(machine);
+    delayed_page_some(machine);
     segments_leave(machine);
     paged_apply_end(machine->paged);
     machine->meta.applied_index = index;
+}
+
+static void delay_operation_apply(struct machine *machine, const struct operation *operation,
+                                  struct operation_result *result)
+{
+    switch (operation->type) {
+    case OPERATION_DELAYED:
+        apply_delayed(machine, operation, result);
+        return;
+    case OPERATION_FIRE:
+    case OPERATION_FIRE_DUE:
+        apply_fire(machine, operation, result);
+        return;
+    case OPERATION_RECALL:
+        apply_recall(machine, operation, result);
+        return;
+    default:
+        UNREACHABLE();
+    }
 }
 
 static void consumer_operation_apply(struct machine *machine, const struct operation *operation,
@@ -344,17 +384,14 @@ static void operation_apply(struct machine *machine, const struct operation *ope
         apply_clock(machine, &operation->clock);
         return;
     case OPERATION_RELOCATE:
-        apply_relocate(machine, operation, result);
+        apply_relocate_or_park(machine, operation, result);
         return;
 
     case OPERATION_DELAYED:
-        apply_delayed(machine, operation, result);
-        return;
     case OPERATION_FIRE:
-        apply_fire(machine, operation, result);
-        return;
+    case OPERATION_FIRE_DUE:
     case OPERATION_RECALL:
-        apply_recall(machine, operation, result);
+        delay_operation_apply(machine, operation, result);
         return;
     case OPERATION_CLAIM:
         apply_claim(machine, &operation->claim, result);
@@ -403,6 +440,8 @@ struct kv_batch *machine_checkpoint_begin(struct machine *machine)
     history_checkpoint(machine, batch);
     peers_checkpoint(machine, batch);
     delayed_checkpoint(machine, batch);
+    delay_topics_checkpoint(machine, batch);
+    segment_tallies_checkpoint(machine, batch);
     uniques_checkpoint(machine, batch);
     paged_checkpoint(machine->paged, batch);
     keys_freeze(machine, batch);
@@ -456,6 +495,7 @@ uint64_t machine_memory_hash(struct machine *machine)
             uniques_hash(machine) + modes_hash(machine) + popped_hash(machine);
     hash += users_hash(machine) + items_hash(machine);
     hash += history_hash(machine) + peers_hash(machine);
+    hash += delay_topics_hash(machine) + segment_tallies_hash(machine);
     hash += pins_hash(machine) + clock_steps_hash(machine);
     hash += machine->feature_level - FEATURE_LEVEL_1;
     return hash + keys_hash(machine) + relocations_hash(machine) + early_deletion_hash(machine);

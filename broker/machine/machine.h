@@ -173,31 +173,6 @@ struct producer_group {
     struct list dirty;
 };
 
-/* A message that is not visible yet: sent with a delay, or a half committed that had one. */
-struct delayed {
-    struct heap_node due; /* In the schedule, by (due_ms, position). */
-    uint64_t position;    /* Of its stored message. */
-    struct topic *topic;
-    int32_t queue_id;
-    uint32_t size;
-    uint32_t crc;       /* As in struct index_entry. */
-    uint64_t stored_ms; /* When its delay began. */
-    bool recallable;    /* Not if it is a transaction's: what is committed is delivered. */
-    /* private from here */
-    struct map_node node; /* By position. */
-    struct list hold;     /* In its segment. */
-    struct list dirty;
-    bool stored; /* The store has a row for it. */
-    uint8_t key_count;
-    int32_t tags_hash;
-    uint64_t *keys; /* What is added to the key index when it fires. */
-    uint64_t keys_inline[2];
-};
-
-enum {
-    DELAYED_MAX = 1000000, /* Waiting, or halves that will when committed; more are refused. */
-};
-
 enum {
     POPPED_MAX = 1000000,         /* Popped and not acknowledged; more are not popped, */
     POPPED_PER_QUEUE_MAX = 10000, /* nor more by one group in one queue. */
@@ -510,12 +485,6 @@ uint32_t machine_transactions_due_if(const struct producer_group *group, uint64_
 const struct transaction *machine_transaction_next(const struct machine *machine,
                                                    enum transaction_state state,
                                                    const struct transaction *previous);
-
-/* A delayed message by its position, as long as it is not visible; NULL. */
-const struct delayed *machine_delayed_find(const struct machine *machine, uint64_t position);
-/* Positions of those that are due at now_ms, soonest first, at most max; how many. */
-uint32_t machine_delayed_due(const struct machine *machine, uint64_t now_ms, uint32_t max,
-                             uint64_t *positions);
 
 enum { KEY_FOUND_MAX = 64 };
 

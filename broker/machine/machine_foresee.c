@@ -7,7 +7,10 @@
 typedef void foresee_cb(const struct machine *machine, const struct operation *operation);
 
 static foresee_cb *const foresees[UINT8_MAX + 1] = {
-    [OPERATION_TICK] = NULL,
+    [OPERATION_FIRE] = delayed_foresee,
+    [OPERATION_FIRE_DUE] = delayed_foresee,
+    [OPERATION_RECALL] = delayed_foresee,
+    [OPERATION_RELOCATE] = delayed_foresee,
 };
 
 static bool reads_paged_rows(enum operation_type type)

@@ -8,6 +8,7 @@
 
 #include "broker/machine/claims.h"
 #include "broker/machine/clock_steps.h"
+#include "broker/machine/delay_table.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items/item_table.h"
 #include "broker/machine/machine.h"
@@ -110,9 +111,18 @@ static inline struct slice index_chunk_from(const struct index_chunk *chunk, int
 
 enum hold_kind { HOLD_HALF, HOLD_DELAYED, HOLD_KINDS };
 
+/* segments/segment_tally.h */
+struct segment_tally {
+    uint32_t held_count; /* Paged messages; the segment's own numbers include these two. */
+    uint64_t held_size;
+    uint64_t copied_size; /* Bytes that its entries have parked. */
+    bool dirty;
+};
+
 /* A segment of the log. */
 struct segment {
     struct segment_row row;
+    struct segment_tally tally;
     uint32_t held_count;  /* Pending halves and delayed messages in it. */
     uint64_t held_size;   /* Their bytes. */
     struct list *holds;   /* One list of them per hold_kind; allocated, because segments move. */
@@ -225,6 +235,7 @@ struct machine {
     struct map delayed;   /* By position. */
     struct heap schedule; /* struct delayed.due */
     struct list delayed_dirty;
+    struct delay_topics *delay_topics; /* Of the paged ones; the three above have the others. */
 
     struct map unique_keys; /* By hash. */
     struct unique *unique_ring;
@@ -582,29 +593,6 @@ void users_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t users_hash(const struct machine *machine);
 void users_close(struct machine *machine);
 
-/* --- machine_delayed.c -------------------------------------------------------------------- */
-
-void apply_delayed(struct machine *machine, const struct operation *operation,
-                   struct operation_result *result);
-void apply_fire(struct machine *machine, const struct operation *operation,
-                struct operation_result *result);
-void apply_recall(struct machine *machine, const struct operation *operation,
-                  struct operation_result *result);
-/* When a delay that begins now ends; the clock's time or less if there is nothing to wait for. */
-uint64_t delay_end_ms(const struct machine *machine, const struct delay *delay);
-bool delayed_has_room(const struct machine *machine);
-/* Into the schedule. */
-void delayed_add(struct machine *machine, struct topic *topic, int32_t queue_id,
-                 const struct hidden_message *message, uint64_t due_ms);
-/* It is due now, in queue 0 of another topic. */
-void delayed_redirect(struct machine *machine, struct delayed *delayed, struct topic *topic);
-/* A topic goes: so do its messages, visible or not. */
-void delayed_topic_deleted(struct machine *machine, const struct topic *topic);
-enum status delayed_load(struct machine *machine, struct slice key, struct slice value);
-void delayed_checkpoint(struct machine *machine, struct kv_batch *batch);
-uint64_t delayed_hash(const struct machine *machine);
-void delayed_close(struct machine *machine);
-
 /* --- machine_unique.c --------------------------------------------------------------------- */
 
 /* What became of a message of that UNIQ_KEY; NULL if the topic has no window or does not remember
@@ -679,6 +667,9 @@ struct segment *segment_of_body(const struct machine *machine, uint64_t position
 void segment_hold(struct machine *machine, enum hold_kind kind, struct list *link,
                   uint64_t position, uint32_t size);
 void segment_release(struct machine *machine, struct list *link, uint64_t position, uint32_t size);
+/* Up to max of the resident messages that hold it, as machine_held_messages(). */
+uint32_t segment_list_held(const struct machine *machine, const struct segment *segment,
+                           uint32_t max, struct index_entry *out);
 /* Drops some of the records whose copy has left the log. */
 void relocations_forget(struct machine *machine);
 enum status relocation_load(struct machine *machine, struct slice key, struct slice value);

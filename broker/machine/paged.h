@@ -44,6 +44,10 @@ void paged_walk_begin(struct paged_walk *walk, const struct machine *machine, st
 WARN_UNUSED enum status paged_walk_next(struct paged_walk *walk, struct slice *key,
                                         struct slice *value);
 
+/* A row is not what was written: marks the store as corrupt, and fails the scope. Returns
+ * STATUS_CORRUPT, except within apply, where it ends the process. */
+enum status paged_contradiction(const struct machine *machine);
+
 /* Writes are for apply only. They copy their arguments and read nothing. */
 void paged_put(struct machine *machine, struct slice key, struct slice value);
 /* The same for a row that does not exist. It costs no write if it goes before a checkpoint. */

@@ -1,7 +1,8 @@
 /* Pending halves and delayed messages hold their log segment, and pin it once they are visible.
  * RELOCATE copies one to the end of the log so that retention can delete the segment. The message
  * keeps its original position as its identity: END, FIRE, recall handles and message ids go on
- * naming that. Loop thread only. */
+ * naming that. From feature level 3 on, RELOCATE parks a delayed message in the store instead. Loop
+ * thread only. */
 #ifndef BROKER_MACHINE_RELOCATION_H
 #define BROKER_MACHINE_RELOCATION_H
 
@@ -23,7 +24,8 @@ uint64_t machine_original_position(const struct machine *machine, uint64_t body_
 uint64_t machine_relocated_size(const struct machine *machine);
 
 /* Lists up to `max` messages that hold the oldest held segment below `end`, and returns how many.
- * Sets position, body_position, size and crc. The order differs between replicas. */
+ * Sets position, body_position, size and crc. The order differs between replicas. Reads paged rows.
+ */
 uint32_t machine_held_messages(const struct machine *machine, uint64_t end, uint32_t max,
                                struct index_entry *out);
 /* The same for the visible messages that would pin a segment below `end` after a cut to

@@ -100,18 +100,9 @@ static uint32_t next_messages(const struct machine *machine, const struct cut_pl
     return pinning > 0 ? pinning : count;
 }
 
-bool relocator_tick(struct broker *broker, struct relocator *relocator)
+static void start_move(struct broker *broker, struct relocator *relocator,
+                       const struct index_entry *held, uint32_t count)
 {
-    if (relocator->plan.end == 0 || relocator->under_way > 0) {
-        return false;
-    }
-    struct index_entry held[READ_MESSAGES_MAX];
-    uint32_t count = next_messages(broker->machine, &relocator->plan, held);
-    if (count == 0 || !broker_leads(broker)) {
-        bool moved = relocator->moved;
-        stop(relocator);
-        return moved;
-    }
     relocator->moved = true;
     struct move *move = mem_zalloc(sizeof *move);
     move->relocator = relocator;
@@ -123,5 +114,34 @@ bool relocator_tick(struct broker *broker, struct relocator *relocator)
     }
     relocator->under_way++;
     read_messages(broker, move->refs, move->count, on_read, move);
-    return false;
+}
+
+static bool attempt_move(struct broker *broker, void *context)
+{
+    struct relocator *relocator = context;
+    struct index_entry held[READ_MESSAGES_MAX];
+    uint32_t count = next_messages(broker->machine, &relocator->plan, held);
+    if (store_missed(broker)) {
+        return false;
+    }
+    relocator->under_way--;
+    bool read = machine_index_status(broker->machine) == STATUS_OK;
+    if (count > 0 && read && broker_leads(broker) && !broker->stopping) {
+        start_move(broker, relocator, held, count);
+    } else {
+        relocator->completed = relocator->moved && read;
+        stop(relocator);
+    }
+    return true;
+}
+
+bool relocator_tick(struct broker *broker, struct relocator *relocator)
+{
+    if (relocator->plan.end != 0 && relocator->under_way == 0) {
+        relocator->under_way++;
+        store_attempt(broker, attempt_move, relocator, 0, 0);
+    }
+    bool completed = relocator->completed;
+    relocator->completed = false;
+    return completed;
 }

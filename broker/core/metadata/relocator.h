@@ -11,6 +11,7 @@ struct broker;
 struct relocator {
     struct cut_plan plan; /* What is to move; zeroed: nothing. */
     bool moved;           /* Something was, for this plan. */
+    bool completed;       /* For the next tick to tell. */
     uint32_t under_way;   /* Reads and operations. */
 };
 

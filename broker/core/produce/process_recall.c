@@ -7,6 +7,7 @@
 #include "broker/core/produce/processors.h"
 #include "broker/core/produce/recall_handle.h"
 #include "broker/core/read/position_reader.h"
+#include "broker/machine/delays.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -120,7 +121,27 @@ static bool gone_before_its_time(const struct broker *broker, const struct recal
 {
     uint64_t now_ms = machine_clock_ms(broker->machine);
     return now_ms < recalling->deliver_ms && recalling->deliver_ms - now_ms <= DELAY_MAX_MS &&
-           machine_delayed_find(broker->machine, recalling->position) == NULL;
+           !machine_delayed_find(broker->machine, recalling->position, NULL);
+}
+
+/* Apply found nothing to recall. */
+static bool attempt_explain(struct broker *broker, void *context)
+{
+    struct recalling *recalling = context;
+    bool gone = gone_before_its_time(broker, recalling);
+    enum status status = machine_index_status(broker->machine);
+    if (status == STATUS_BUSY) {
+        return false;
+    }
+    if (status != STATUS_OK) {
+        respond(broker, recalling, status);
+    } else if (!gone) {
+        respond(broker, recalling, STATUS_RECALL_REFUSED); // Fired, or another message.
+    } else {
+        // The handle's time is not enough: earlier releases gave a duplicate a later one.
+        read_position(broker, recalling->position, on_looked_up, recalling);
+    }
+    return true;
 }
 
 static void on_recalled(struct broker *broker, const struct waiter *waiter,
@@ -130,10 +151,7 @@ static void on_recalled(struct broker *broker, const struct waiter *waiter,
     (void)operation;
     if (result->status != STATUS_NOT_FOUND) {
         respond(broker, recalling, result->status);
-    } else if (!gone_before_its_time(broker, recalling)) {
-        respond(broker, recalling, STATUS_RECALL_REFUSED); // Fired, or another message.
     } else {
-        // The handle's time is not enough: earlier releases gave a duplicate a later one.
-        read_position(broker, recalling->position, on_looked_up, recalling);
+        store_attempt(broker, attempt_explain, recalling, 0, sizeof *recalling + KEY_SIZE_MAX);
     }
 }

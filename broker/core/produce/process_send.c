@@ -16,6 +16,7 @@
 #include "broker/core/quota/quotas.h"
 #include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
+#include "broker/machine/delays.h"
 #include "broker/machine/feature.h"
 #include "common/base/decimal.h"
 #include "common/remoting/names.h"
@@ -519,19 +520,6 @@ static void format_ids(const struct broker *broker, const struct stored_context 
     }
 }
 
-/* A duplicate's handle has the first message's time, by which a recall tells whether it has fired.
- */
-static void format_recall_handle(const struct broker *broker, struct buf *begun,
-                                 const struct operation_result *result, struct buf *out)
-{
-    if (result->message.duplicate) {
-        const struct delayed *first =
-            machine_delayed_find(broker->machine, result->message.position);
-        recall_handle_retime(begun, first != NULL ? first->due.due : 0);
-    }
-    recall_handle_end(buf_slice(begun), result->message.position, out);
-}
-
 static void answer_stored(struct broker *broker, const struct waiter *waiter,
                           const struct operation_result *result)
 {
@@ -555,7 +543,7 @@ static void answer_stored(struct broker *broker, const struct waiter *waiter,
     }
     struct buf handle = {0};
     if (context->recall.size > 0) {
-        format_recall_handle(broker, &context->recall, result, &handle);
+        recall_handle_end(buf_slice(&context->recall), result->message.position, &handle);
         command_add(&response, "recallHandle", buf_slice(&handle));
     }
     command_add(&response, "MSG_REGION", name_slice(&settings->region));
@@ -564,10 +552,41 @@ static void answer_stored(struct broker *broker, const struct waiter *waiter,
     buf_close(&handle);
 }
 
+struct duplicate_timer {
+    struct waiter waiter;
+    struct operation_result result;
+};
+
+/* A duplicate's handle has the first message's time, by which a recall tells whether it has fired.
+ */
+static bool attempt_answer_duplicate(struct broker *broker, void *context)
+{
+    const struct duplicate_timer *timer = context;
+    struct stored_context *stored = timer->waiter.context;
+    struct machine_delayed first;
+    bool waits = machine_delayed_find(broker->machine, timer->result.message.position, &first);
+    if (store_missed(broker)) {
+        return false;
+    }
+    if (machine_index_status(broker->machine) == STATUS_OK) {
+        recall_handle_retime(&stored->recall, waits ? first.due_ms : 0);
+    }
+    answer_stored(broker, &timer->waiter, &timer->result);
+    stored_context_free(stored);
+    return true;
+}
+
 static void on_stored(struct broker *broker, const struct waiter *waiter,
                       const struct operation *operation, const struct operation_result *result)
 {
+    const struct stored_context *context = waiter->context;
     (void)operation;
+    if (result->status == STATUS_OK && result->message.duplicate && !waiter->to.oneway &&
+        context->recall.size > 0) {
+        struct duplicate_timer timer = {*waiter, *result};
+        store_attempt(broker, attempt_answer_duplicate, &timer, sizeof timer, context->recall.size);
+        return;
+    }
     if (result->status != STATUS_OK) {
         broker_reply_status(broker, &waiter->to, result->status, NULL);
     } else if (!waiter->to.oneway) {

@@ -12,7 +12,9 @@ struct broker;
 
 struct scheduler {
     struct broker *broker;
-    uint32_t under_way; /* FIREs without a result: the next round waits for them. */
+    uint32_t
+        under_way;  /* FIREs without a result, or a look at the store: a round waits for them. */
+    uint32_t reads; /* Of the store, for this round. */
 };
 
 void scheduler_init(struct scheduler *scheduler, struct broker *broker);

@@ -1,5 +1,7 @@
 #include "broker/core/read/position_reader.h"
 
+#include "broker/core/read/parked_reader.h"
+#include "broker/machine/delays.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
@@ -62,6 +64,7 @@ struct position_reader {
     bool by_reference;
 };
 
+static void read_logged(struct broker *broker, uint64_t position, reader_cb *done, void *context);
 static void peek_at(struct position_reader *reader, uint64_t position, size_t size,
                     void (*done)(struct position_read *read, enum status status));
 static void position_go_on(struct position_reader *reader);
@@ -72,6 +75,11 @@ static void on_whole(struct position_read *read, enum status status);
 static void position_finish(struct position_reader *reader, enum status status);
 
 void read_position(struct broker *broker, uint64_t position, reader_cb *done, void *context)
+{
+    read_position_or_parked(broker, position, read_logged, done, context);
+}
+
+static void read_logged(struct broker *broker, uint64_t position, reader_cb *done, void *context)
 {
     struct position_reader *reader = mem_zalloc(sizeof *reader);
     reader->broker = broker;
@@ -142,7 +150,7 @@ static size_t operation_size(const struct position_reader *reader)
     uint32_t body = le32_get(reader->peek);
     uint8_t type = reader->peek[4];
     bool refers = type == OPERATION_END || type == OPERATION_SETTLE || type == OPERATION_EXPIRE ||
-                  type == OPERATION_FIRE || type == OPERATION_RESOLVE;
+                  type == OPERATION_FIRE || type == OPERATION_FIRE_DUE || type == OPERATION_RESOLVE;
     return refers && body <= OPERATION_READ_MAX - PEEK_SIZE ? PEEK_SIZE + (size_t)body : 0;
 }
 
@@ -165,6 +173,8 @@ static uint64_t shown_position_of(const struct position_reader *reader)
         return operation.expire.half_position;
     case OPERATION_FIRE:
         return operation.fire.position;
+    case OPERATION_FIRE_DUE:
+        return operation.fire_due.message.size == 0 ? operation.fire_due.position : 0;
     default:
         return 0;
     }
@@ -214,7 +224,7 @@ static enum status hidden_find(const struct position_reader *reader, struct mess
 {
     struct machine *machine = reader->broker->machine;
     const struct transaction *transaction = machine_transaction_find(machine, reader->position);
-    const struct delayed *delayed = machine_delayed_find(machine, reader->position);
+    struct machine_delayed delayed;
     if (transaction != NULL) {
         ref->entry.size = transaction->size;
         ref->entry.crc = transaction->crc;
@@ -222,13 +232,14 @@ static enum status hidden_find(const struct position_reader *reader, struct mess
         ref->queue_offset = transaction->half_offset;
         return STATUS_OK;
     }
-    if (delayed != NULL) {
-        ref->entry.size = delayed->size;
-        ref->entry.crc = delayed->crc;
-        ref->entry.store_time_ms = delayed->stored_ms;
+    if (machine_delayed_find(machine, reader->position, &delayed) && !delayed.parked) {
+        ref->entry.size = delayed.size;
+        ref->entry.crc = delayed.crc;
+        ref->entry.store_time_ms = delayed.stored_ms;
         return STATUS_OK;
     }
-    return STATUS_NOT_FOUND;
+    enum status status = machine_index_status(machine);
+    return status == STATUS_OK ? STATUS_NOT_FOUND : status;
 }
 
 /* One that was delayed and has fired. Its sender knows the position where it is stored, a queue
@@ -251,7 +262,7 @@ static void on_fired_searched(struct broker *broker, struct key_job *job, enum s
         status = STATUS_NOT_FOUND;
     }
     if (status == STATUS_OK) {
-        read_position(broker, found->position, search->done, search->context);
+        read_logged(broker, found->position, search->done, search->context);
     } else {
         search->done(broker, search->context, status, NULL, 0);
     }
@@ -305,11 +316,11 @@ static bool attempt_locate(struct broker *broker, void *context)
         .entry = {.position = reader->position, .body_position = reader->body_position},
     };
     enum status status = visible_find(broker, &message, reader->position, &ref);
+    if (status == STATUS_NOT_FOUND && !reader->by_reference && !store_missed(broker)) {
+        status = hidden_find(reader, &ref);
+    }
     if (store_missed(broker)) {
         return false;
-    }
-    if (status == STATUS_NOT_FOUND && !reader->by_reference) {
-        status = hidden_find(reader, &ref);
     }
     if (status == STATUS_NOT_FOUND && search_fired(reader, &message)) {
         return true;

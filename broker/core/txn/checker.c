@@ -3,6 +3,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/read/reader.h"
+#include "broker/machine/delays.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/codes.h"
@@ -439,7 +440,7 @@ const char *checker_reason(const struct checker *checker, const struct transacti
     }
     switch (transaction->state) {
     case TRANSACTION_COMMITTED:
-        if (machine_delayed_find(broker->machine, transaction->position) != NULL) {
+        if (machine_commit_waits(broker->machine, transaction)) {
             return "committed, and not yet visible: its delay has begun";
         }
         if (transaction->topic == NULL && transaction->delay.ms != 0 &&

@@ -273,6 +273,19 @@ enum status paged_miss(const struct machine *machine, struct slice from, struct 
     return status;
 }
 
+enum status paged_contradiction(const struct machine *machine)
+{
+    struct index_scope *scope = machine->index_scope;
+    if (scope == NULL && machine->paged->applying) {
+        machine_give_up(machine, STATUS_CORRUPT);
+    }
+    kv_note_damage(machine->kv);
+    if (scope != NULL && scope->status != STATUS_BUSY) {
+        scope->status = STATUS_CORRUPT;
+    }
+    return STATUS_CORRUPT;
+}
+
 uint64_t paged_unforeseen_count(const struct machine *machine)
 {
     return machine->paged->unforeseen;

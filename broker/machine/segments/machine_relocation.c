@@ -113,19 +113,14 @@ static struct index_entry held_entry(const struct machine *machine, enum hold_ki
     return entry;
 }
 
-uint32_t machine_held_messages(const struct machine *machine, uint64_t end, uint32_t max,
-                               struct index_entry *out)
+uint32_t segment_list_held(const struct machine *machine, const struct segment *segment,
+                           uint32_t max, struct index_entry *out)
 {
     uint32_t count = 0;
-    const struct segment *segment;
-    for (uint64_t at = machine->meta.log_first;
-         count == 0 && at < end && (segment = segment_at(machine, at)) != NULL;
-         at += SEGMENT_SIZE) {
-        for (enum hold_kind kind = 0; kind < HOLD_KINDS; kind++) {
-            struct list *head = &segment->holds[kind];
-            for (struct list *link = head->next; link != head && count < max; link = link->next) {
-                out[count++] = held_entry(machine, kind, link);
-            }
+    for (enum hold_kind kind = 0; kind < HOLD_KINDS; kind++) {
+        struct list *head = &segment->holds[kind];
+        for (struct list *link = head->next; link != head && count < max; link = link->next) {
+            out[count++] = held_entry(machine, kind, link);
         }
     }
     return count;

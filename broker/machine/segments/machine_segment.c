@@ -4,6 +4,7 @@
  * stands then is written down once. To cut that segment is to move just these queues there, without
  * looking at any index. A queue that did not grow in a segment costs nothing. */
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/segments/segment_tally.h"
 
 #include <stdlib.h>
 
@@ -190,6 +191,7 @@ void segments_drop(struct machine *machine, uint64_t log_first)
     kv_batch_delete_range(machine->deletes, key_slice(&from), key_slice(&to));
     for (size_t i = 0; i < count; i++) {
         ASSERT(machine->segments[i].held_count == 0 && list_empty(machine->segments[i].pins));
+        segment_tally_drop(machine, &machine->segments[i], first_number(machine) + i);
         free(machine->segments[i].holds);
     }
     machine->segment_count -= count;

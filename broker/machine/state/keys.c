@@ -150,6 +150,15 @@ struct key key_relocation(uint64_t body_position)
     return id_key(KEY_RELOCATION, body_position);
 }
 
+struct key key_tally(enum tally_kind kind, uint64_t id)
+{
+    struct key key = key_family_first(KEY_TALLY);
+    key.bytes[1] = (uint8_t)kind;
+    be64_put(key.bytes + 2, id);
+    key.size = 1 + ID_KEY_SIZE;
+    return key;
+}
+
 struct key key_pin(uint64_t from)
 {
     return id_key(KEY_PIN, from);
@@ -209,6 +218,16 @@ bool key_id_parse(struct slice key, uint64_t *id)
         return false;
     }
     *id = be64_get(key.data + 1);
+    return true;
+}
+
+bool key_tally_parse(struct slice key, enum tally_kind *kind, uint64_t *id)
+{
+    if (key.size != 1 + ID_KEY_SIZE) {
+        return false;
+    }
+    *kind = (enum tally_kind)key.data[1];
+    *id = be64_get(key.data + 2);
     return true;
 }
 

@@ -31,6 +31,11 @@
  *   B  group name                                       another broker group
  *   I                                                   last sequence number of items
  *   I  key of the item                                  item
+ *   D  topic id, due time, position                     delayed message, from feature level 3 on
+ *   E  0 (1), position of its body; or 1 (1), position  its key in D, in the log or parked
+ *   R  position                                         its body, if it is parked
+ *   F  0 (1), topic id                                  how many wait in a topic
+ *   F  1 (1), number of the segment                     how many hold a segment
  *
  * Ids are given in order of creation and never again, so what is left of a deleted topic cannot be
  * taken for its successor's. 8 bytes where nothing is said. */
@@ -68,10 +73,15 @@ enum key_family {
     KEY_ITEM = 'I',
     KEY_SCHEDULE = 'D',
     KEY_DELAY_PLACE = 'E',
+    KEY_PARKED_MESSAGE = 'R',
+    KEY_TALLY = 'F',
 };
 
+/* Resident counts of paged rows. */
+enum tally_kind { TALLY_DELAY_TOPIC = 0, TALLY_SEGMENT = 1 };
+
 /* The families whose rows are paged (paged.h). */
-#define PAGED_FAMILIES "DE"
+#define PAGED_FAMILIES "DER"
 
 enum { KEY_NAMES_MAX = 1 + 255 + 1 + 255, KEY_BYTES_MAX = KEY_NAMES_MAX + 1 + 4 + 8 };
 
@@ -103,6 +113,7 @@ struct key key_peer(struct slice name);
 struct key key_uniques(uint64_t row);
 struct key key_run(uint32_t stretch, uint16_t bucket, uint64_t time_ms, uint64_t applied_index);
 struct key key_relocation(uint64_t body_position);
+struct key key_tally(enum tally_kind kind, uint64_t id);
 struct key key_pin(uint64_t from);
 struct key key_segment(uint64_t number);
 struct key key_ends(uint64_t segment, uint32_t part);
@@ -119,6 +130,7 @@ struct key key_index_queue_end(uint64_t topic_id, int32_t queue_id);
 
 /* Take keys apart. False if the size is not that of the family. */
 bool key_id_parse(struct slice key, uint64_t *id); /* t, g, p, x, d, y, w, s */
+bool key_tally_parse(struct slice key, enum tally_kind *kind, uint64_t *id);
 bool key_queue_parse(struct slice key, uint64_t *topic_id, int32_t *queue_id);
 bool key_index_parse(struct slice key, uint64_t *topic_id, int32_t *queue_id,
                      int64_t *offset_first);

@@ -471,6 +471,9 @@ static void rescue_delayed_commits(struct machine *machine, const struct topic *
         slice_equals_text(name_slice(&topic->name), TOPIC_CHECK_EXPIRED)) {
         return;
     }
+    if (delay_topic_has_commits(machine, topic)) {
+        expired_topic_get(machine); // The scheduler fires them into it.
+    }
     MAP_FOREACH(node, &machine->delayed)
     {
         struct delayed *delayed = CONTAINER_OF(node, struct delayed, node);

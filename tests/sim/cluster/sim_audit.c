@@ -1,5 +1,7 @@
 #include "tests/sim/cluster/sim_audit.h"
 
+#include "broker/machine/delays.h"
+#include "broker/machine/state/keys.h"
 #include "common/store/kv.h"
 #include "raft-glue/replica_host.h"
 #include "tests/sim/cluster/sim_atlas.h"
@@ -212,7 +214,7 @@ static void compare_delays(const struct ledger_group *group, const char *who,
     MAP_FOREACH(node, &group->delayed)
     {
         const struct ledger_delayed *mine = CONTAINER_OF(node, struct ledger_delayed, by_position);
-        if (machine_delayed_find(machine, mine->position) != NULL) {
+        if (machine_delayed_find(machine, mine->position, NULL)) {
             sim_violation("delayed messages", "%s of %s waits with %" PRIu64 ", which has fired",
                           who, group->name.text, mine->position);
         }
@@ -275,6 +277,37 @@ static void compare(const struct ledger_group *group, const char *who, struct ma
     }
 }
 
+static uint64_t count_rows(struct kv *kv, enum key_family family)
+{
+    struct key from = key_family_first(family);
+    struct key to = key_family_end(family);
+    struct kv_iterator *iterator = kv_iterate(kv, key_slice(&from), key_slice(&to));
+    struct slice key;
+    struct slice value;
+    uint64_t count = 0;
+    while (kv_iterator_next(iterator, &key, &value)) {
+        count++;
+    }
+    ASSERT(kv_iterator_close(iterator) == STATUS_OK);
+    return count;
+}
+
+/* The counts are kept apart from the rows. Replicas have the same rows, by their hash. */
+static void check_paged_rows(const struct ledger_group *group, struct machine *machine,
+                             struct kv *kv)
+{
+    struct kv_batch *batch = machine_checkpoint(machine);
+    ASSERT(kv_write(kv, batch) == STATUS_OK);
+    kv_batch_free(batch);
+    machine_checkpoint_written(machine);
+    uint64_t waiting = group->delayed_waiting - machine_delayed_resident(machine);
+    if (count_rows(kv, KEY_SCHEDULE) != waiting || count_rows(kv, KEY_DELAY_PLACE) != waiting ||
+        count_rows(kv, KEY_PARKED_MESSAGE) > waiting) {
+        sim_violation("delayed messages", "the rows of %s are not those of %" PRIu64 " that wait",
+                      group->name.text, waiting);
+    }
+}
+
 /* A machine that never saw anything but the log. */
 static uint64_t replay(const struct ledger_group *group)
 {
@@ -293,6 +326,7 @@ static uint64_t replay(const struct ledger_group *group)
     }
     compare(group, "a replay", machine);
     uint64_t hash = machine_hash(machine);
+    check_paged_rows(group, machine, kv);
     machine_close(machine);
     kv_close(kv);
     return hash;

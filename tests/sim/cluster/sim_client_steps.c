@@ -21,6 +21,7 @@ enum {
     BATCH_SHARE = MESSAGE_BODY_MAX / BATCH_MAX, /* All together are no larger than one may be. */
     PORT_STEP = 10,
     LATER_MAX_MS = 5000,
+    LONG_LATER_MAX_MS = 30000, /* Some outlast their segment, and are parked. */
     HALF_DELAY_MS = 1500,
     LEVEL_MAX = 8, /* One more than there are: that counts as the highest. */
 };
@@ -181,7 +182,8 @@ static void send_later(struct sim_client *client)
     int64_t position = -1;
     uint64_t id = next_id(client);
     bool timed = sim_one_in(SIM_LOAD, 2);
-    uint64_t delay_ms = 1 + sim_draw(SIM_LOAD, LATER_MAX_MS);
+    uint64_t delay_ms =
+        1 + sim_draw(SIM_LOAD, sim_one_in(SIM_LOAD, 3) ? LONG_LATER_MAX_MS : LATER_MAX_MS);
     const struct raftmq_message message = {
         .topic = "later",
         .body = body,

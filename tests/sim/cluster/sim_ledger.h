@@ -86,6 +86,7 @@ struct ledger_delayed {
     uint64_t fired_at; /* 0: it waits. */
     bool recalled;
     bool recallable;
+    bool parked;             /* Its body has left the log. */
     struct slice unique_key; /* In the entry's payload. */
     struct ledger_item item;
 };
@@ -171,6 +172,8 @@ struct ledger_counts {
     uint64_t cuts; /* Segments that went. */
     uint64_t cut_messages;
     uint64_t relocations;
+    uint64_t parked;
+    uint64_t parked_fired;
     uint64_t pins_moved;
     uint64_t early_cuts;
     uint64_t duplicates; /* Plain messages that a client's retry stored again. */

@@ -76,16 +76,21 @@ void ledger_refer(struct ledger_group *group, uint64_t position, uint64_t from)
     }
 }
 
+/* With its body in the log. */
 static bool waits(const struct ledger_delayed *delayed)
 {
-    return delayed->fired_at == 0 && !delayed->recalled;
+    return delayed->fired_at == 0 && !delayed->recalled && !delayed->parked;
 }
 
 void ledger_relocate(struct ledger_group *group, const struct operation_relocate *relocate,
                      uint64_t position)
 {
     const struct ledger_half *half = ledger_half_find(group, relocate->position);
-    const struct ledger_delayed *delayed = ledger_delayed_find(group, relocate->position);
+    struct ledger_delayed *delayed = ledger_delayed_find(group, relocate->position);
+    if (delayed != NULL && waits(delayed) && group->feature_level >= FEATURE_LEVEL_3) {
+        delayed->parked = true;
+        ledger_counts()->parked++;
+    }
     bool pins = pair_get(&group->pins, relocate->position, 0) != 0;
     ledger_counts()->pins_moved += pins;
     if (pins || (half != NULL && half->state == LEDGER_PENDING) ||

@@ -1,5 +1,6 @@
 /* Delayed messages as the log alone decides them: looked up one by one, where the machine keeps a
  * schedule. */
+#include "broker/machine/operations/operation_fields.h"
 #include "common/base/crc32c.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
@@ -71,12 +72,11 @@ void ledger_apply_delayed(struct ledger_group *group, const struct operation *op
 }
 
 /* The first FIRE that is not early makes it visible; all others change nothing. */
-void ledger_apply_fire(struct ledger_group *group, const struct operation_fire *fire,
-                       uint64_t position)
+static void fire(struct ledger_group *group, uint64_t stored, bool with_body, uint64_t position)
 {
-    struct ledger_delayed *delayed = ledger_delayed_find(group, fire->position);
+    struct ledger_delayed *delayed = ledger_delayed_find(group, stored);
     if (delayed == NULL || delayed->fired_at != 0 || delayed->recalled ||
-        delayed->due_ms > group->clock_ms) {
+        delayed->due_ms > group->clock_ms || delayed->parked != with_body) {
         ledger_counts()->vain_fires++;
         return;
     }
@@ -87,7 +87,24 @@ void ledger_apply_fire(struct ledger_group *group, const struct operation_fire *
     }
     group->delayed_waiting--;
     ledger_counts()->fired++;
-    ledger_refer(group, fire->position, position);
+    ledger_counts()->parked_fired += with_body;
+    if (!with_body) {
+        ledger_refer(group, stored, position);
+    }
+}
+
+void ledger_apply_fire(struct ledger_group *group, const struct operation_fire *operation,
+                       uint64_t position)
+{
+    fire(group, operation->position, false, position);
+}
+
+void ledger_apply_fire_due(struct ledger_group *group, const struct operation_fire_due *operation,
+                           uint64_t position)
+{
+    bool with_body = operation->message.size > 0;
+    fire(group, operation->position, with_body,
+         position + (with_body ? OPERATION_HEADER_SIZE + FIRE_DUE_PREFIX_SIZE : 0));
 }
 
 /* Gone for good, unless it has fired. */

@@ -455,6 +455,27 @@ static void apply_offset_set(struct ledger_group *group, const struct operation_
     }
 }
 
+static void apply_delay_operation(struct ledger_group *group, const struct operation *operation,
+                                  uint64_t position)
+{
+    switch (operation->type) {
+    case OPERATION_DELAYED:
+        ledger_apply_delayed(group, operation, position + OPERATION_HEADER);
+        return;
+    case OPERATION_FIRE:
+        ledger_apply_fire(group, &operation->fire, position);
+        return;
+    case OPERATION_FIRE_DUE:
+        ledger_apply_fire_due(group, &operation->fire_due, position);
+        return;
+    case OPERATION_RECALL:
+        ledger_apply_recall(group, &operation->recall);
+        return;
+    default:
+        UNREACHABLE();
+    }
+}
+
 static void apply_consumer_operation(struct ledger_group *group, const struct operation *operation,
                                      uint64_t position)
 {
@@ -552,13 +573,10 @@ static void apply_operation(struct ledger_group *group, const struct operation *
         ledger_relocate(group, &operation->relocate, position + OPERATION_HEADER);
         return;
     case OPERATION_DELAYED:
-        ledger_apply_delayed(group, operation, position + OPERATION_HEADER);
-        return;
     case OPERATION_FIRE:
-        ledger_apply_fire(group, &operation->fire, position);
-        return;
+    case OPERATION_FIRE_DUE:
     case OPERATION_RECALL:
-        ledger_apply_recall(group, &operation->recall);
+        apply_delay_operation(group, operation, position);
         return;
     default:
         apply_consumer_operation(group, operation, position);

@@ -117,6 +117,8 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("popped messages acknowledged", r->ledger.acks)                                              \
     X("messages sent back", r->ledger.sent_back)                                                   \
     X("segments cut", r->ledger.cuts)                                                              \
+    X("delayed messages parked", r->ledger.parked)                                                 \
+    X("parked messages fired", r->ledger.parked_fired)                                             \
     X("visible messages relocated", r->ledger.pins_moved)                                          \
     X("messages relocated", r->ledger.relocations)                                                 \
     X("early cuts", r->ledger.early_cuts)                                                          \

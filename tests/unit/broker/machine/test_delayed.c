@@ -1,6 +1,7 @@
 /* Delayed messages in the machine: when they fire, what is left of them, and what holds the log. */
 #include "tests/support/machine_fixture.h"
 
+#include "broker/machine/delays.h"
 #include "broker/machine/state/keys.h"
 
 static const struct delay ten_seconds = {10000, false};
@@ -19,9 +20,9 @@ static struct machine_counters counters(void)
 
 static uint64_t due_of(uint64_t position)
 {
-    const struct delayed *delayed = machine_delayed_find(driver.machine, position);
-    assert_non_null(delayed);
-    return delayed->due.due;
+    struct machine_delayed delayed;
+    assert_true(machine_delayed_find(driver.machine, position, &delayed));
+    return delayed.due_ms;
 }
 
 static uint32_t keys_found(const char *key)
@@ -64,7 +65,7 @@ static void a_delayed_message_is_seen_once_fired_and_by_reference(void **state)
     assert_true(entry.size > 100);
     assert_int_equal(keys_found("k3"), 1);
     assert_int_equal(keys_found("u1"), 1);
-    assert_null(machine_delayed_find(driver.machine, sent.message.position));
+    assert_false(machine_delayed_find(driver.machine, sent.message.position, NULL));
 }
 
 static void what_is_not_due_or_has_fired_does_not_fire(void **state)
