@@ -1,4 +1,5 @@
 /* Delayed and half messages move forward instead of pinning the log, and keep their identity. */
+#include "broker/machine/delays.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/message.h"
 #include "tests/support/broker_expect.h"
@@ -86,6 +87,30 @@ static void a_delayed_message_moves_from_level_2_on_and_is_delivered(void **stat
     assert_int_equal(view(position).physical_offset, message.physical_offset);
     assert_int_equal(grow(3), 2);
     assert_int_equal(machine_relocated_size(leader->machine), 0);
+}
+
+static void a_long_delay_is_copied_once_however_often_the_log_turns(void **state)
+{
+    (void)state;
+    harness_raise_level(harness);
+    send_one("T", "TIMER_DELAY_SEC\00186400\002UNIQ_KEY\001U\002");
+    int64_t position = (int64_t)held().position;
+    assert_int_equal(grow(6), 2);
+    assert_int_equal(machine_parked_total(leader->machine), 1);
+    for (unsigned turn = 0; turn < 4; turn++) {
+        assert_int_equal(grow(1), 2);
+        assert_int_equal(machine_relocated_size(leader->machine), 0);
+    }
+    assert_true(slice_equals_text(view(position).body, "body"));
+
+    leader->block_store = true;
+    harness->now_ms += 86400 * 1000;
+    harness_advance(harness, 1000);
+    assert_int_equal(leader->store_job_count, 1);
+    leader->block_store = false;
+    harness_run_store_jobs(leader);
+    harness_advance(harness, 1000);
+    assert_int_equal(machine_queue_find(leader->machine, slice_text("T"), 0)->offset_next, 1);
 }
 
 static void a_parked_half_is_checked_and_committed_by_its_first_position(void **state)
@@ -275,6 +300,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_delayed_message_moves_from_level_2_on_and_is_delivered),
+        TEST(a_long_delay_is_copied_once_however_often_the_log_turns),
         TEST(a_parked_half_is_checked_and_committed_by_its_first_position),
         TEST(a_half_that_is_decided_while_it_is_read_stays),
         TEST(a_copy_with_other_bytes_is_rejected),
