@@ -13,10 +13,10 @@
 #include <stdlib.h>
 #include <uv.h>
 
-/* What a request carries into the log if it has any effect. */
+/* What a request carries into the log if it has any effect. None is part of a user's name. */
 #define FORBIDDEN "forbidden"
-#define LIMITED_BODY "limited#"
-#define PASSING_BODY "passing#"
+#define LIMITED_BODY "within a rate"
+#define PASSING_BODY "from a passer-by #"
 
 #define TOPIC "tenants"
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
