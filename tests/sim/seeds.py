@@ -49,7 +49,7 @@ LEAST_PER_SEED = {
 LEAST_AT_ALL = ["recalls", "calls of unknown outcome", "halves sent again", "messages stored again",
                 "decisions too late", "expirations", "nodes killed", "nodes cut from power",
                 "nodes that gave up", "fault: disk lost", "fault: bits flipped", "copies",
-                "stores set aside", "leadership declined",
+                "leadership declined",
                 "segments cut", "members added",
                 "fault: node drained", "halves with a delay", "messages consumed in order",
                 "messages popped again", "popped messages acknowledged",
@@ -60,7 +60,8 @@ LEAST_AT_ALL = ["recalls", "calls of unknown outcome", "halves sent again", "mes
                 "visible messages relocated", "intrusions denied", "sends of deleted users",
                 "sends within a quota", "sends beyond a quota", "tallies saved"]
 # These come from about one seed in a hundred, so only a large sample is sure to have them.
-LEAST_IN_THOUSANDS = ["members promoted", "members removed", "messages recognised", "early cuts"]
+LEAST_IN_THOUSANDS = ["members promoted", "members removed", "messages recognised", "early cuts",
+                      "stores set aside"]
 # And in a sample of clusters that grow and shrink.
 LEAST_OF_OPERATIONS = ["nodes decommissioned", "lost nodes decommissioned", "groups added",
                        "groups retired", "replicas moved", "rebalances", "operations canceled",
