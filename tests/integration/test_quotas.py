@@ -43,13 +43,14 @@ class Quotas(unittest.TestCase):
     def test_set_get_and_delete(self):
         self.quota("set", "--default", "group", "bytesOut=1MiB", "messagesOut=500")
         rows = self.quota("set", "--group", "G", "messagesOut=unlimited")
-        self.assertEqual({name: (row["value"], row["source"], row["brokers"])
-                          for name, row in rows.items()},
-                         {"bytesOut": (2**20, "default", 3), "messagesOut": ("unlimited", "own", 3)})
-        self.assertRegex(self.cluster.cli("quota", "list"), r"group +\(default\) +bytesOut +1048576")
+        self.assertEqual(
+            {name: (row["value"], row["source"], row["brokers"]) for name, row in rows.items()},
+            {"bytesOut": (2**20, "default", 3), "messagesOut": ("unlimited", "own", 3)})
+        self.assertRegex(self.cluster.cli("quota", "list"),
+                         r"group +\(default\) +bytesOut +1048576")
         self.assertIn(rows["bytesOut"], self.listed())
-        self.assertEqual(self.quota("delete", "--group", "G", "messagesOut")["messagesOut"]["value"],
-                         500)
+        rows = self.quota("delete", "--group", "G", "messagesOut")
+        self.assertEqual(rows["messagesOut"]["value"], 500)
         self.assertEqual(self.quota("delete", "--default", "group"), {})
         self.cluster.cli("quota", "get", "--group", "G", expect=NOT_FOUND)
         self.cluster.cli("quota", "set", "--group", "G", "messagesIn=1", expect=FAILED)
@@ -60,7 +61,8 @@ class Quotas(unittest.TestCase):
 
     def test_the_record_spreads_a_change_at_one_broker_group(self):
         for limits, brokers in (("delays=7", [3]), ("*", [])):
-            self.connect("admin").invoke(SET_QUOTA, {"scope": "topic", "name": "S", "limits": limits})
+            fields = {"scope": "topic", "name": "S", "limits": limits}
+            self.connect("admin").invoke(SET_QUOTA, fields)
             wait_for("all broker groups", lambda brokers=brokers: brokers == [
                 row["brokers"] for row in self.listed() if row["name"] == "S"])
 
