@@ -151,7 +151,7 @@ bool tallies_have_name(const struct tallies *tallies, enum quota_limit limit, st
 void tallies_on_result(struct broker *broker, struct tallies *tallies,
                        const struct operation *operation)
 {
-    uint8_t position[POSITION_SIZE];
+    uint8_t position[POSITION_SIZE] = {0};
     enum quota_limit limit = QUOTA_GROUPS;
     struct slice what = slice_of(position, sizeof position);
     if (tallies->holdings.count == 0) {
