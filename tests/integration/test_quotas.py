@@ -82,16 +82,14 @@ class Quotas(unittest.TestCase):
         self.assertEqual(self.quota("get", "--user", "flood")["messagesIn"]["rejected"], rejected)
 
     def test_open_transactions_count_under_the_next_leader(self):
-        self.add_user("bank", "transactions=1")
+        self.cluster.create_topic("Bank")
+        self.quota("set", "--topic", "Bank", "transactions=1")
         old = self.cluster.wait_leader(GROUP)
-        index = self.cluster.status(old, GROUP)["appliedIndex"]
-        half = send_half(self.connect("bank"), "T", "A1")
-        wait_for("the saved tally",
-                 lambda: self.cluster.status(old, GROUP)["appliedIndex"] >= index + 2)
+        half = send_half(self.connect("admin"), "Bank", "A1")
         self.cluster.transfer(GROUP)
-        bank = self.connect("bank", self.cluster.wait_leader(GROUP, other_than=old))
-        fields = send_fields("T", 0, {"TRAN_MSG": "true", "PGROUP": "P"}) | {"f": "4"}
-        self.assertIn("transactions=1 of user bank",
+        bank = self.connect("admin", self.cluster.wait_leader(GROUP, other_than=old))
+        fields = send_fields("Bank", 0, {"TRAN_MSG": "true", "PGROUP": "P"}) | {"f": "4"}
+        self.assertIn("transactions=1 of topic Bank",
                       bank.invoke(SEND, fields, b"x", expect=SYSTEM_BUSY).remark)
         end(bank, half)
         bank.invoke(SEND, fields, b"x")
