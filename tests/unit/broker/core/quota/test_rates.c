@@ -277,12 +277,12 @@ static void a_held_pull_commits_at_once_and_only_once(void **state)
     assert_true(machine_offset_find(leader->machine, slice_text("G"), slice_text("T"), 0, &offset));
     assert_int_equal(offset, 5);
     harness_send(ann, REQUEST_UPDATE_CONSUMER_OFFSET, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
-                 "T", "queueId", "0", "commitOffset", "10", NULL);
+                 "T", "queueId", "0", "commitOffset", "2", NULL);
     expect_code(ann, 0);
     harness_advance(harness, QUOTA_DELAY_MAX_MS);
     expect_code(ann, 0);
     assert_true(machine_offset_find(leader->machine, slice_text("G"), slice_text("T"), 0, &offset));
-    assert_int_equal(offset, 10);
+    assert_int_equal(offset, 2);
 }
 
 static void a_pop_in_deep_debt_is_rejected_after_the_delay(void **state)
