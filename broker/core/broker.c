@@ -413,6 +413,7 @@ void broker_tick(struct broker *broker)
     controller_tick(broker->controller);
     commit_searches_tick(broker);
     scheduler_tick(&broker->scheduler);
+    pop_sweeper_tick(broker);
     queue_drains_tick(broker);
     withdrawals_tick(broker);
     untracked_readers_tick(broker);

@@ -11,6 +11,7 @@
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/config/live_settings.h"
 #include "broker/core/config/settings.h"
+#include "broker/core/consume/pop_sweeper.h"
 #include "broker/core/consume/pops.h"
 #include "broker/core/consume/pulls.h"
 #include "broker/core/consume/stale_offsets.h"
@@ -181,6 +182,7 @@ struct broker {
     struct commit_searches commit_searches;
     struct settle_waits settle_waits;
     struct scheduler scheduler;
+    enum pop_sweep pop_sweep;
     struct balancer balancer;
     struct retention retention;
     struct log_clock log_clock;

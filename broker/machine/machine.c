@@ -30,7 +30,8 @@ enum status machine_open(struct kv *kv, const struct machine_events *events, str
         &machine->groups_dirty,       &machine->offsets_dirty,         &machine->outcomes,
         &machine->transactions_dirty, &machine->producer_groups_dirty, &machine->slabs,
         &machine->queues_touched,     &machine->locks_dirty,           &machine->delayed_dirty,
-        &machine->popped_dirty,       &machine->modes_dirty,           &machine->items.dirty,
+        &machine->popped_dirty,       &machine->spills_dirty,          &machine->spills_cut,
+        &machine->modes_dirty,        &machine->items.dirty,
     };
     for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++) {
         list_init(heads[i]);
@@ -113,6 +114,8 @@ static enum status tally_load(struct machine *machine, struct slice key, struct 
         return delay_topic_load(machine, id, value);
     case TALLY_SEGMENT:
         return segment_tally_load(machine, id, value);
+    case TALLY_POPPED:
+        return pop_spill_load(machine, key, value);
     }
     return STATUS_CORRUPT;
 }
@@ -436,6 +439,7 @@ struct kv_batch *machine_checkpoint_begin(struct machine *machine)
     users_checkpoint(machine, batch);
     items_checkpoint(machine, batch);
     popped_checkpoint(machine, batch);
+    pop_spills_checkpoint(machine, batch);
     transactions_checkpoint(machine, batch);
     history_checkpoint(machine, batch);
     peers_checkpoint(machine, batch);

@@ -174,9 +174,7 @@ struct producer_group {
 };
 
 enum {
-    POPPED_MAX = 1000000,         /* Popped and not acknowledged; more are not popped, */
-    POPPED_PER_QUEUE_MAX = 10000, /* nor more by one group in one queue. */
-    MODES_MAX = 65536,            /* Groups that pop, or were told not to, times topics. */
+    MODES_MAX = 65536, /* Groups that pop, or were told not to, times topics. */
 };
 
 enum {
@@ -388,60 +386,6 @@ bool machine_lock_find(const struct machine *machine, struct slice group, struct
  * orderly. */
 bool machine_group_holds_lock(const struct machine *machine, struct slice group, uint64_t now_ms);
 bool machine_has_locks(const struct machine *machine);
-
-/* The pop_ms of a message whose last delivery was released. No handle can name it. */
-#define POP_RELEASED UINT64_MAX
-
-/* A message that a group has popped and not acknowledged. */
-struct machine_popped {
-    int64_t offset;
-    uint64_t pop_ms; /* Of its last delivery, or POP_RELEASED. */
-    uint64_t due_ms; /* From then on it may be delivered again. */
-    uint64_t first_pop_ms;
-    uint32_t repeats; /* Deliveries but the first. */
-    uint64_t attempt; /* Of its last delivery, as in struct operation_pop. */
-    uint32_t excused; /* Deliveries behind an ordered message that failed, which are no attempts. */
-};
-/* One of them; false if it is not. Tests alone ask. */
-bool machine_popped_find(const struct machine *machine, struct slice group, struct slice topic,
-                         int32_t queue_id, int64_t offset, struct machine_popped *out);
-/* Those of a queue that are due at now_ms, soonest first, at most max (POP_OFFSETS_MAX); how many.
- */
-uint32_t machine_popped_due(const struct machine *machine, struct slice group, struct slice topic,
-                            int32_t queue_id, uint64_t now_ms, uint32_t max,
-                            struct machine_popped *out);
-/* The same by rising offset, without those that RELEASE marked with another origin. Takes time in
- * proportion to the queue's unacknowledged messages. */
-uint32_t machine_popped_due_for(const struct machine *machine, struct slice group,
-                                struct slice topic, int32_t queue_id, uint64_t origin,
-                                uint64_t now_ms, uint32_t max, struct machine_popped *out);
-/* What an ordered pop must deliver before new messages: the lowest unacknowledged offsets, rising,
- * at most max. False if the queue is blocked by a delivery of another attempt. */
-bool machine_popped_in_order(const struct machine *machine, const struct operation_pop *pop,
-                             uint64_t now_ms, uint32_t max, struct machine_popped *out,
-                             uint32_t *count);
-
-/* Does a pop repeat the request that made this delivery? It then does not count as a retry. */
-static inline bool pop_same_attempt(uint64_t attempt, uint64_t earlier)
-{
-    return attempt > POP_ORDERED_NO_ID && attempt == earlier;
-}
-
-/* Whether a pop of this attempt is one more delivery of the message, and not its last one again. */
-static inline bool pop_is_retry(uint64_t attempt, const struct machine_popped *popped)
-{
-    return popped->pop_ms != POP_RELEASED && !pop_same_attempt(attempt, popped->attempt);
-}
-
-/* Is any of a topic due? */
-bool machine_popped_any_due(const struct machine *machine, struct slice group, struct slice topic,
-                            uint64_t now_ms);
-/* How many of a queue are not acknowledged. */
-uint32_t machine_popped_count(const struct machine *machine, struct slice group, struct slice topic,
-                              int32_t queue_id);
-
-/* How many are not acknowledged, of all groups. */
-uint64_t machine_popped_total(const struct machine *machine);
 
 /* How a group gets the messages of a topic: PULL unless it was told otherwise. */
 struct machine_mode {

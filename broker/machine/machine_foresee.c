@@ -7,10 +7,13 @@
 typedef void foresee_cb(const struct machine *machine, const struct operation *operation);
 
 static foresee_cb *const foresees[UINT8_MAX + 1] = {
-    [OPERATION_FIRE] = delayed_foresee,
-    [OPERATION_FIRE_DUE] = delayed_foresee,
-    [OPERATION_RECALL] = delayed_foresee,
-    [OPERATION_RELOCATE] = delayed_foresee,
+    [OPERATION_FIRE] = delayed_foresee,        [OPERATION_FIRE_DUE] = delayed_foresee,
+    [OPERATION_RECALL] = delayed_foresee,      [OPERATION_RELOCATE] = delayed_foresee,
+    [OPERATION_POP] = popped_foresee,          [OPERATION_POP_ORDERED] = popped_foresee,
+    [OPERATION_ACK] = popped_foresee,          [OPERATION_INVISIBLE] = popped_foresee,
+    [OPERATION_RENEW] = popped_foresee,        [OPERATION_RELEASE] = popped_foresee,
+    [OPERATION_DEAD_LETTER] = popped_foresee,  [OPERATION_MODE_PUT] = popped_foresee,
+    [OPERATION_GROUP_DELETE] = popped_foresee,
 };
 
 static bool reads_paged_rows(enum operation_type type)

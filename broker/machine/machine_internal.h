@@ -14,6 +14,7 @@
 #include "broker/machine/machine.h"
 #include "broker/machine/operations/operation_fields.h"
 #include "broker/machine/paged_life.h"
+#include "broker/machine/pop_table.h"
 #include "broker/machine/relocation.h"
 #include "broker/machine/state/keys.h"
 #include "broker/machine/state/rows.h"
@@ -210,7 +211,10 @@ struct machine {
 
     struct map pop_places; /* By group and topic. */
     struct list popped_dirty;
-    uint64_t popped_count;
+    uint64_t popped_count; /* Resident ones. */
+    uint64_t popped_paged_count;
+    struct list spills_dirty; /* struct pop_spill */
+    struct list spills_cut;
 
     struct map modes;
     struct list modes_dirty;
@@ -543,35 +547,6 @@ enum status lock_load(struct machine *machine, struct slice key, struct slice va
 void locks_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t locks_hash(const struct machine *machine);
 void locks_close(struct machine *machine);
-
-/* --- machine_pop.c ------------------------------------------------------------------------ */
-
-void apply_pop(struct machine *machine, const struct operation *operation,
-               struct operation_result *result);
-void apply_ack(struct machine *machine, const struct operation_ack *ack,
-               struct operation_result *result);
-void apply_dead_letter(struct machine *machine, const struct operation *operation,
-                       struct operation_result *result);
-void apply_release(struct machine *machine, const struct operation_release *release,
-                   struct operation_result *result);
-void apply_invisible(struct machine *machine, const struct operation_invisible *invisible,
-                     struct operation_result *result);
-/* Messages of a queue before this offset are gone. */
-void popped_cut(struct machine *machine, const struct queue *queue, int64_t offset_first);
-/* The group begins anew in a queue. */
-void popped_reset(struct machine *machine, struct slice group, struct slice topic,
-                  int32_t queue_id);
-/* The group pulls from now on: it goes back to what is not acknowledged. */
-void popped_return(struct machine *machine, struct slice group, struct topic *topic);
-void popped_delete_topic(struct machine *machine, struct topic *topic);
-void popped_delete_group(struct machine *machine, struct slice group);
-
-/* --- machine_popped.c --------------------------------------------------------------------- */
-
-enum status popped_load(struct machine *machine, struct slice key, struct slice value);
-void popped_checkpoint(struct machine *machine, struct kv_batch *batch);
-uint64_t popped_hash(const struct machine *machine);
-void popped_close(struct machine *machine);
 
 /* --- machine_mode.c ----------------------------------------------------------------------- */
 

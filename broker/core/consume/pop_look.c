@@ -2,6 +2,7 @@
 
 #include "broker/core/consume/queue_start.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/pops.h"
 #include "common/remoting/names.h"
 
 enum {
@@ -47,9 +48,8 @@ static bool yields_to_new(struct broker *broker, const struct pop *pop, const st
 {
     return count > 0 && due[0].repeats > 0 && pop->purpose == POP_TO_TAKE &&
            choice->start < queue->offset_next &&
-           machine_popped_total(broker->machine) < POPPED_MAX &&
-           machine_popped_count(broker->machine, name_slice(&pop->group), name_slice(&pop->topic),
-                                queue->id) < POPPED_PER_QUEUE_MAX &&
+           machine_popped_room(broker->machine, name_slice(&pop->group), name_slice(&pop->topic),
+                               queue->id, false) > 0 &&
            random_below(&broker->random, 2) == 0;
 }
 
@@ -220,11 +220,8 @@ void pop_look(struct broker *broker, const struct pop *pop, const struct queue *
         choice->found = choice->count > 0 ? POP_TAKE : choice->found;
         return;
     }
-    uint32_t allowed = waiting < POPPED_PER_QUEUE_MAX ? POPPED_PER_QUEUE_MAX - waiting : 0;
-    uint64_t total = machine_popped_total(broker->machine);
-    if (total + allowed > POPPED_MAX) {
-        allowed = total < POPPED_MAX ? (uint32_t)(POPPED_MAX - total) : 0;
-    }
+    uint32_t allowed = machine_popped_room(broker->machine, group, topic, queue->id,
+                                           pop->attempt != POP_UNORDERED);
     uint32_t wanted = pop->messages_max - choice->count;
     bool more = choice->start < queue->offset_next;
     choice->room = wanted < allowed ? wanted : allowed;
@@ -242,6 +239,19 @@ void pop_look(struct broker *broker, const struct pop *pop, const struct queue *
     }
 }
 
+/* True also if only the store knows: the pop that follows reads it. */
+static bool may_be_due(const struct broker *broker, struct slice group, struct slice topic,
+                       int32_t queue_id, struct slice origin)
+{
+    struct machine_popped due;
+    struct index_scope scope = {.refusal = STATUS_BUSY};
+    struct index_scope *outer = machine_index_scope(broker->machine, &scope);
+    uint32_t count = machine_popped_due_for(broker->machine, group, topic, queue_id,
+                                            pop_origin(origin), broker_now_ms(broker), 1, &due);
+    machine_index_scope(broker->machine, outer);
+    return count > 0 || scope.status != STATUS_OK;
+}
+
 bool pop_replayed_waiting(const struct broker *broker, struct slice group, struct slice origin)
 {
     struct name retry;
@@ -253,11 +263,9 @@ bool pop_replayed_waiting(const struct broker *broker, struct slice group, struc
     const struct queue *queue;
     for (int32_t id = 0; (queue = machine_queue_find(broker->machine, topic, id)) != NULL; id++) {
         int64_t offset = POP_FROM_NOWHERE;
-        struct machine_popped due;
         machine_offset_find(broker->machine, group, topic, id, &offset);
         if ((offset < queue->offset_next && queue->offset_first < queue->offset_next) ||
-            machine_popped_due_for(broker->machine, group, topic, id, pop_origin(origin),
-                                   broker_now_ms(broker), 1, &due) > 0) {
+            may_be_due(broker, group, topic, id, origin)) {
             return true;
         }
     }

@@ -6,6 +6,7 @@
 #include "broker/core/consume/pop_answer.h"
 #include "broker/core/consume/pop_subscribe.h"
 #include "broker/core/consume/pop_take.h"
+#include "broker/machine/pops.h"
 #include "common/remoting/codes.h"
 
 #include <stdlib.h>

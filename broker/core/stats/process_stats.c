@@ -4,6 +4,7 @@
 #include "broker/core/stats/delivered.h"
 #include "broker/core/stats/processors.h"
 #include "broker/core/stats/runtime_load.h"
+#include "broker/machine/pops.h"
 #include "common/base/config.h"
 #include "common/remoting/body_list.h"
 #include "common/remoting/body_stats.h"

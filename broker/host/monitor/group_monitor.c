@@ -2,6 +2,7 @@
 
 #include "broker/host/group_internal.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/pops.h"
 #include "common/base/config.h"
 
 #include <stdatomic.h>

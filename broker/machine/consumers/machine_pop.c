@@ -4,7 +4,7 @@
  * has an entry here. It is delivered again from its queue once it is due, without a copy. A
  * delivery is named by (group, topic, queue, offset, time): one that is no longer the last of its
  * message can do nothing. Places hang off their topic, so that they move with its queues. */
-#include "broker/machine/consumers/machine_popped.h"
+#include "broker/machine/consumers/pop_spill.h"
 #include "common/base/feature_level.h"
 
 /* Which of the offsets were popped before: those below, [0, *again). False if one is out of order,
@@ -24,9 +24,15 @@ static bool offsets_fit(const struct machine *machine, const struct operation_po
         if (offset >= pop->from) {
             continue;
         }
-        const struct popped *popped = popped_find(place, pop->queue_id, offset);
+        struct popped copy;
+        const struct popped *popped = popped_find_any(machine, place, pop->queue_id, offset, &copy);
         if (popped == NULL || (popped->due.due > machine->meta.clock_ms &&
                                !pop_same_attempt(pop->attempt, popped->attempt))) {
+            return false;
+        }
+        // It becomes resident, and those are kept by rising offset.
+        if (popped->paged.is && pop->attempt != POP_UNORDERED &&
+            pop_queue_of(place, pop->queue_id)->popped.count > 0) {
             return false;
         }
         *again = i + 1;
@@ -34,12 +40,15 @@ static bool offsets_fit(const struct machine *machine, const struct operation_po
     return true;
 }
 
-/* An ordered pop overtakes no unacknowledged message. */
+/* An ordered pop overtakes no unacknowledged message that is resident. Paged ones were popped
+ * without order, and are left to the proposer. */
 static bool keeps_order(const struct machine *machine, const struct operation_pop *pop)
 {
     struct machine_popped first[POP_OFFSETS_MAX];
     uint32_t count;
-    if (pop->attempt == POP_UNORDERED) {
+    const struct pop_queue *queue =
+        pop_queue_of(pop_place_find(machine, pop->group, pop->topic), pop->queue_id);
+    if (pop->attempt == POP_UNORDERED || queue == NULL || queue->popped.count == 0) {
         return true;
     }
     bool kept =
@@ -76,11 +85,9 @@ static enum status pop_check(const struct machine *machine, const struct operati
         !keeps_order(machine, pop)) {
         return STATUS_STALE; // Somebody was quicker.
     }
-    uint32_t fresh = pop->count - *again;
-    uint32_t waiting = machine_popped_count(machine, pop->group, pop->topic, pop->queue_id);
-    return machine->popped_count + fresh > POPPED_MAX || waiting + fresh > POPPED_PER_QUEUE_MAX
-               ? STATUS_OVERLOADED
-               : STATUS_OK;
+    uint32_t room = machine_popped_room(machine, pop->group, pop->topic, pop->queue_id,
+                                        pop->attempt != POP_UNORDERED);
+    return pop->count - *again > room ? STATUS_OVERLOADED : STATUS_OK;
 }
 
 /* Its members that still pop have not heard of it yet. What they took and dropped then would be
@@ -91,25 +98,50 @@ static bool is_to_pull(const struct machine *machine, const struct operation *op
            machine_told_to_pull(machine, operation->pop.group, operation->pop.topic);
 }
 
-static uint32_t deliveries_of(const struct popped *popped)
+/* Ordered deliveries are resident, because each one can block the others. */
+static struct popped *make_resident(struct machine *machine, const struct popped *copy)
 {
-    return popped->repeats + (popped->pop_ms != POP_RELEASED);
+    struct popped *popped =
+        popped_add(machine, copy->place, copy->queue_id, copy->offset, copy->due.due);
+    popped->repeats = copy->repeats;
+    popped->pop_ms = copy->pop_ms;
+    popped->first_pop_ms = copy->first_pop_ms;
+    popped->origin = copy->origin;
+    popped->excused = copy->excused;
+    spill_remove(machine, copy);
+    return popped;
 }
 
-/* An ordered consumer has not acknowledged `first`, so it never got to the messages behind it. */
-static void excuse_followers(struct machine *machine, const struct popped *first)
+static struct popped *take_again(struct machine *machine, struct pop_place *place,
+                                 const struct operation_pop *pop, uint32_t i, struct popped *copy)
 {
-    if (machine->feature_level < FEATURE_LEVEL_3) {
-        return;
+    struct popped *popped = popped_find_any(machine, place, pop->queue_id, pop->offsets[i], copy);
+    if (popped->paged.is && pop->attempt != POP_UNORDERED) {
+        popped = make_resident(machine, popped);
     }
-    MAP_FOREACH(node, &pop_queue_of(first->place, first->queue_id)->popped)
-    {
-        struct popped *popped = CONTAINER_OF(node, struct popped, node);
-        if (popped->offset > first->offset) {
-            popped->excused = deliveries_of(popped);
-            popped_touch(machine, popped);
-        }
+    const struct machine_popped before = popped_view(popped);
+    bool retry = pop_is_retry(pop->attempt, &before);
+    if (retry && i == 0 && pop->attempt != POP_UNORDERED) {
+        popped_excuse_followers(machine, popped);
     }
+    popped->repeats += retry;
+    return popped;
+}
+
+static struct popped *take_new(struct machine *machine, struct pop_place *place,
+                               const struct operation_pop *pop, uint32_t i, struct popped *copy)
+{
+    struct popped *popped = copy;
+    if (machine->feature_level < FEATURE_LEVEL_3 || pop->attempt != POP_UNORDERED ||
+        (machine->popped_count < POPPED_NEAR_MAX &&
+         pop_queue_of(place, pop->queue_id)->popped.count < POPPED_NEAR_PER_QUEUE_MAX)) {
+        popped = popped_add(machine, place, pop->queue_id, pop->offsets[i], 0);
+    } else {
+        *copy = (struct popped){
+            .place = place, .queue_id = pop->queue_id, .offset = pop->offsets[i], .paged.is = true};
+    }
+    popped->first_pop_ms = machine->meta.clock_ms;
+    return popped;
 }
 
 void apply_pop(struct machine *machine, const struct operation *operation,
@@ -133,34 +165,35 @@ void apply_pop(struct machine *machine, const struct operation *operation,
     }
     struct pop_place *place = pop_place_get(machine, pop->group, topic);
     for (uint32_t i = 0; i < pop->count; i++) {
-        if (i < again) {
-            struct popped *popped = popped_find(place, pop->queue_id, pop->offsets[i]);
-            const struct machine_popped before = popped_view(popped);
-            bool retry = pop_is_retry(pop->attempt, &before);
-            if (retry && i == 0 && pop->attempt != POP_UNORDERED) {
-                excuse_followers(machine, popped);
-            }
-            popped->repeats += retry;
-            popped->attempt = pop->attempt;
-            popped_deliver(machine, popped, due_ms);
-        } else {
-            struct popped *popped =
-                popped_add(machine, place, pop->queue_id, pop->offsets[i], due_ms);
-            popped->first_pop_ms = machine->meta.clock_ms;
-            popped->attempt = pop->attempt;
-            popped_deliver(machine, popped, due_ms);
-        }
+        struct popped copy;
+        struct popped *popped = (i < again ? take_again : take_new)(machine, place, pop, i, &copy);
+        popped->attempt = pop->attempt;
+        popped_deliver(machine, popped, due_ms);
+        popped_touch(machine, popped);
     }
+}
+
+/* Retention has deleted its message, and the leader has not cleared it away yet. */
+static bool is_cut(const struct popped *popped)
+{
+    return popped->paged.is &&
+           popped->offset < popped->place->owner->queues[popped->queue_id].offset_first;
+}
+
+static bool is_last_delivery(const struct popped *popped, const struct delivery *delivery)
+{
+    return popped != NULL && popped->pop_ms != POP_RELEASED && popped->pop_ms == delivery->pop_ms &&
+           !is_cut(popped);
 }
 
 /* NULL if the delivery is not the last one of a message that waits. */
 static struct popped *delivered_find(const struct machine *machine, struct slice group,
-                                     struct slice topic, const struct delivery *delivery)
+                                     struct slice topic, const struct delivery *delivery,
+                                     struct popped *copy)
 {
-    struct popped *popped =
-        popped_find(pop_place_find(machine, group, topic), delivery->queue_id, delivery->offset);
-    bool held = popped != NULL && popped->pop_ms != POP_RELEASED;
-    return held && popped->pop_ms == delivery->pop_ms ? popped : NULL;
+    struct popped *popped = popped_find_any(machine, pop_place_find(machine, group, topic),
+                                            delivery->queue_id, delivery->offset, copy);
+    return is_last_delivery(popped, delivery) ? popped : NULL;
 }
 
 /* Deliveries of many messages share an operation: one that is stale does not harm the others. */
@@ -169,11 +202,16 @@ void apply_ack(struct machine *machine, const struct operation_ack *ack,
 {
     result->status = ack->count == 0 ? STATUS_OK : STATUS_NOT_FOUND;
     for (uint32_t i = 0; i < ack->count; i++) {
+        const struct delivery *delivery = &ack->deliveries[i];
+        struct popped copy;
         struct popped *popped =
-            delivered_find(machine, ack->group, ack->topic, &ack->deliveries[i]);
-        if (popped != NULL) {
+            popped_find_any(machine, pop_place_find(machine, ack->group, ack->topic),
+                            delivery->queue_id, delivery->offset, &copy);
+        if (is_last_delivery(popped, delivery)) {
             popped_remove(machine, popped);
             result->status = STATUS_OK;
+        } else if (popped != NULL && is_cut(popped)) {
+            popped_remove(machine, popped);
         }
     }
 }
@@ -181,8 +219,9 @@ void apply_ack(struct machine *machine, const struct operation_ack *ack,
 void apply_invisible(struct machine *machine, const struct operation_invisible *invisible,
                      struct operation_result *result)
 {
+    struct popped copy;
     struct popped *popped =
-        delivered_find(machine, invisible->group, invisible->topic, &invisible->delivery);
+        delivered_find(machine, invisible->group, invisible->topic, &invisible->delivery, &copy);
     if (popped == NULL) {
         result->status = STATUS_NOT_FOUND;
         return;
@@ -192,6 +231,7 @@ void apply_invisible(struct machine *machine, const struct operation_invisible *
     if (invisible->keep_handle || popped->attempt != POP_UNORDERED) {
         popped->pop_ms = invisible->delivery.pop_ms;
     }
+    popped_touch(machine, popped);
     result->pop_ms = popped->pop_ms;
 }
 
@@ -199,26 +239,29 @@ void apply_release(struct machine *machine, const struct operation_release *rele
                    struct operation_result *result)
 {
     const struct operation_invisible *invisible = &release->invisible;
+    struct popped copy;
     struct popped *popped =
-        delivered_find(machine, invisible->group, invisible->topic, &invisible->delivery);
+        delivered_find(machine, invisible->group, invisible->topic, &invisible->delivery, &copy);
     if (popped == NULL) {
         result->status = STATUS_NOT_FOUND;
         return;
     }
-    ASSERT(popped->excused <= deliveries_of(popped));
+    ASSERT(popped->excused <= popped_deliveries(popped));
     result->status = STATUS_OK;
     popped_deliver(machine, popped, machine->meta.clock_ms + invisible->invisible_ms);
     popped->pop_ms = POP_RELEASED;
     popped->excused = popped->excused < popped->repeats ? popped->excused : popped->repeats;
     popped->origin = release->origin != 0 ? release->origin : popped->origin;
+    popped_touch(machine, popped);
 }
 
 void apply_dead_letter(struct machine *machine, const struct operation *operation,
                        struct operation_result *result)
 {
     const struct operation_dead_letter *letter = &operation->dead_letter;
+    struct popped copy;
     struct popped *popped =
-        delivered_find(machine, letter->group, letter->topic, &letter->delivery);
+        delivered_find(machine, letter->group, letter->topic, &letter->delivery, &copy);
     if (popped == NULL || popped->due.due > machine->meta.clock_ms) {
         result->status = STATUS_STALE; // Acknowledged or extended meanwhile.
         return;
@@ -233,101 +276,45 @@ void apply_dead_letter(struct machine *machine, const struct operation *operatio
         return;
     }
     if (popped->attempt != POP_UNORDERED) {
-        excuse_followers(machine, popped);
+        popped_excuse_followers(machine, popped);
     }
     popped_remove(machine, popped);
 }
 
-/* --- What takes them along ---------------------------------------------------------------- */
-
-static void queue_drop(struct machine *machine, struct pop_place *place, int32_t queue_id,
-                       int64_t below)
+void popped_foresee(const struct machine *machine, const struct operation *operation)
 {
-    struct pop_queue *queue = pop_queue_of(place, queue_id);
-    if (queue == NULL) {
+    const struct operation_pop *pop = &operation->pop;
+    const struct operation_ack *ack = &operation->ack;
+    const struct operation_dead_letter *letter = &operation->dead_letter;
+    const struct operation_invisible *invisible = operation->type == OPERATION_RELEASE
+                                                      ? &operation->release.invisible
+                                                      : &operation->invisible;
+    if (machine->popped_paged_count == 0) {
         return;
     }
-    size_t left = queue->popped.count; // The last one takes the place along.
-    for (struct map_node *node = map_first(&queue->popped); left > 0; left--) {
-        struct popped *popped = CONTAINER_OF(node, struct popped, node);
-        node = left == 1 ? NULL : CONTAINER_OF(node->order.next, struct map_node, order);
-        if (popped->offset < below) {
-            if (popped->attempt != POP_UNORDERED) {
-                excuse_followers(machine, popped);
-            }
-            popped_remove(machine, popped);
+    switch (operation->type) {
+    case OPERATION_POP:
+    case OPERATION_POP_ORDERED:
+        for (uint32_t i = 0; i < pop->count && pop->offsets[i] < pop->from; i++) {
+            spill_foresee(machine, pop->group, pop->topic, pop->queue_id, pop->offsets[i]);
         }
-    }
-}
-
-static void place_drop(struct machine *machine, struct pop_place *place)
-{
-    for (uint32_t i = place->queue_count; i > 0; i--) {
-        bool last = pop_queue_of(place, (int32_t)i - 1)->popped.count == place->count;
-        queue_drop(machine, place, (int32_t)i - 1, INT64_MAX);
-        if (last) {
-            return;
+        return;
+    case OPERATION_ACK:
+        for (uint32_t i = 0; i < ack->count; i++) {
+            spill_foresee(machine, ack->group, ack->topic, ack->deliveries[i].queue_id,
+                          ack->deliveries[i].offset);
         }
-    }
-}
-
-void popped_cut(struct machine *machine, const struct queue *queue, int64_t offset_first)
-{
-    LIST_FOREACH(at, &queue->topic->pop_places)
-    {
-        queue_drop(machine, CONTAINER_OF(at, struct pop_place, in_topic), queue->id, offset_first);
-    }
-}
-
-void popped_reset(struct machine *machine, struct slice group, struct slice topic, int32_t queue_id)
-{
-    struct pop_place *place = pop_place_find(machine, group, topic);
-    if (place != NULL) {
-        queue_drop(machine, place, queue_id, INT64_MAX);
-    }
-}
-
-/* Of a queue that has any. */
-static int64_t offset_least(const struct pop_queue *queue)
-{
-    int64_t least = INT64_MAX;
-    MAP_FOREACH(node, &queue->popped)
-    {
-        int64_t offset = CONTAINER_OF(node, struct popped, node)->offset;
-        least = offset < least ? offset : least;
-    }
-    return least;
-}
-
-void popped_return(struct machine *machine, struct slice group, struct topic *topic)
-{
-    for (uint32_t i = 0; i < topic->queue_count; i++) {
-        struct pop_place *place = pop_place_find(machine, group, name_slice(&topic->name));
-        const struct pop_queue *queue = pop_queue_of(place, (int32_t)i);
-        if (queue != NULL && queue->popped.count > 0) {
-            enum status status =
-                offset_move(machine, group, topic, (int32_t)i, offset_least(queue));
-            ASSERT(status == STATUS_OK); // What was popped has an offset above it.
-            queue_drop(machine, place, (int32_t)i, INT64_MAX);
-        }
-    }
-}
-
-void popped_delete_topic(struct machine *machine, struct topic *topic)
-{
-    LIST_FOREACH(at, &topic->pop_places)
-    {
-        place_drop(machine, CONTAINER_OF(at, struct pop_place, in_topic));
-    }
-}
-
-void popped_delete_group(struct machine *machine, struct slice group)
-{
-    MAP_FOREACH(node, &machine->pop_places)
-    {
-        struct pop_place *place = CONTAINER_OF(node, struct pop_place, node);
-        if (slice_equals(place->group, group)) {
-            place_drop(machine, place);
-        }
+        return;
+    case OPERATION_DEAD_LETTER:
+        spill_foresee(machine, letter->group, letter->topic, letter->delivery.queue_id,
+                      letter->delivery.offset);
+        return;
+    case OPERATION_MODE_PUT:
+    case OPERATION_GROUP_DELETE:
+        popped_foresee_return(machine, operation);
+        return;
+    default:
+        spill_foresee(machine, invisible->group, invisible->topic, invisible->delivery.queue_id,
+                      invisible->delivery.offset);
     }
 }

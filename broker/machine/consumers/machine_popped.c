@@ -1,6 +1,8 @@
 /* Popped messages: by group and topic, then by queue; in memory, and their rows in the store. */
 #include "broker/machine/consumers/machine_popped.h"
 
+#include "broker/machine/consumers/pop_spill.h"
+
 #include <stdlib.h>
 
 enum { POPPED_DIRTY_SIZE = 96 };
@@ -26,6 +28,7 @@ struct pop_place *pop_place_get(struct machine *machine, struct slice group, str
     if (place == NULL) {
         struct key key = key_offsets(group, name_slice(&topic->name));
         place = mem_zalloc(sizeof *place + key.size);
+        place->owner = topic;
         place->key_size = key.size;
         memcpy(place->key, key.bytes, key.size);
         struct slice bytes = slice_of(place->key, place->key_size);
@@ -53,6 +56,7 @@ static void place_grow(struct pop_place *place, uint32_t count)
         }
         map_close(&from->popped);
         queues[i].due = from->due;
+        queues[i].spill = from->spill;
     }
     free(place->queues);
     place->queues = queues;
@@ -64,11 +68,24 @@ static void place_free(struct machine *machine, struct pop_place *place)
     for (uint32_t i = 0; i < place->queue_count; i++) {
         map_close(&place->queues[i].popped);
         heap_close(&place->queues[i].due);
+        free(place->queues[i].spill); // Only when the machine is closed.
     }
     list_remove(&place->in_topic);
     map_remove(&machine->pop_places, &place->node);
     free(place->queues);
     free(place);
+}
+
+void pop_place_hold(struct pop_place *place)
+{
+    place->count++;
+}
+
+void pop_place_release(struct machine *machine, struct pop_place *place)
+{
+    if (--place->count == 0) {
+        place_free(machine, place);
+    }
 }
 
 struct pop_queue *pop_queue_of(const struct pop_place *place, int32_t queue_id)
@@ -92,6 +109,15 @@ struct popped *popped_find(const struct pop_place *place, int32_t queue_id, int6
     return node == NULL ? NULL : CONTAINER_OF(node, struct popped, node);
 }
 
+struct popped *popped_find_any(const struct machine *machine, const struct pop_place *place,
+                               int32_t queue_id, int64_t offset, struct popped *copy)
+{
+    struct popped *popped = popped_find(place, queue_id, offset);
+    return popped == NULL && spill_find(machine, place, queue_id, offset, copy) == STATUS_OK
+               ? copy
+               : popped;
+}
+
 struct popped *popped_add(struct machine *machine, struct pop_place *place, int32_t queue_id,
                           int64_t offset, uint64_t due_ms)
 {
@@ -111,16 +137,41 @@ void popped_deliver(struct machine *machine, struct popped *popped, uint64_t due
 {
     struct heap *due = &pop_queue_of(popped->place, popped->queue_id)->due;
     popped->pop_ms = machine->meta.clock_ms;
+    if (popped->paged.is) {
+        popped->due.due = due_ms;
+        return;
+    }
     heap_remove(due, &popped->due);
     heap_put(due, &popped->due, due_ms, (uint64_t)popped->offset);
-    popped_touch(machine, popped);
 }
 
 void popped_touch(struct machine *machine, struct popped *popped)
 {
-    if (!list_linked(&popped->dirty)) {
+    if (popped->paged.is) {
+        spill_put(machine, popped);
+    } else if (!list_linked(&popped->dirty)) {
         list_append(&machine->popped_dirty, &popped->dirty);
         machine->dirty_size += POPPED_DIRTY_SIZE;
+    }
+}
+
+uint32_t popped_deliveries(const struct popped *popped)
+{
+    return popped->repeats + (popped->pop_ms != POP_RELEASED);
+}
+
+void popped_excuse_followers(struct machine *machine, const struct popped *first)
+{
+    if (machine->feature_level < FEATURE_LEVEL_3) {
+        return;
+    }
+    MAP_FOREACH(node, &pop_queue_of(first->place, first->queue_id)->popped)
+    {
+        struct popped *popped = CONTAINER_OF(node, struct popped, node);
+        if (popped->offset > first->offset) {
+            popped->excused = popped_deliveries(popped);
+            popped_touch(machine, popped);
+        }
     }
 }
 
@@ -138,13 +189,15 @@ static void popped_free(struct machine *machine, struct popped *popped)
     list_remove(&popped->dirty);
     free(popped);
     machine->popped_count--;
-    if (--place->count == 0) {
-        place_free(machine, place);
-    }
+    pop_place_release(machine, place);
 }
 
 void popped_remove(struct machine *machine, struct popped *popped)
 {
+    if (popped->paged.is) {
+        spill_remove(machine, popped);
+        return;
+    }
     if (popped->stored) {
         struct key key = row_key(popped);
         kv_batch_delete(machine->deletes, key_slice(&key));
@@ -198,7 +251,7 @@ enum status popped_load(struct machine *machine, struct slice key, struct slice 
     return STATUS_OK;
 }
 
-static void encode(const struct popped *popped, struct buf *out)
+void popped_encode(const struct popped *popped, struct buf *out)
 {
     const struct popped_row row = {
         .pop_ms = popped->pop_ms,
@@ -220,7 +273,7 @@ void popped_checkpoint(struct machine *machine, struct kv_batch *batch)
         struct popped *popped = CONTAINER_OF(node, struct popped, dirty);
         struct key key = row_key(popped);
         buf_clear(&value);
-        encode(popped, &value);
+        popped_encode(popped, &value);
         kv_batch_put(batch, key_slice(&key), buf_slice(&value));
         popped->stored = true;
     }
@@ -235,12 +288,13 @@ uint64_t popped_hash(const struct machine *machine)
     {
         const struct pop_place *place = CONTAINER_OF(node, struct pop_place, node);
         for (uint32_t i = 0; i < place->queue_count; i++) {
+            hash += place->queues[i].spill == NULL ? 0 : spill_hash(place->queues[i].spill);
             MAP_FOREACH(each, &place->queues[i].popped)
             {
                 const struct popped *popped = CONTAINER_OF(each, struct popped, node);
                 struct key key = row_key(popped);
                 buf_clear(&value);
-                encode(popped, &value);
+                popped_encode(popped, &value);
                 hash += machine_item_hash(KEY_POPPED, key_slice(&key), buf_slice(&value));
             }
         }
@@ -267,8 +321,9 @@ struct machine_popped popped_view(const struct popped *popped)
 bool machine_popped_find(const struct machine *machine, struct slice group, struct slice topic,
                          int32_t queue_id, int64_t offset, struct machine_popped *out)
 {
+    struct popped copy;
     const struct popped *popped =
-        popped_find(pop_place_find(machine, group, topic), queue_id, offset);
+        popped_find_any(machine, pop_place_find(machine, group, topic), queue_id, offset, &copy);
     if (popped == NULL) {
         return false;
     }
@@ -290,7 +345,7 @@ uint32_t machine_popped_due(const struct machine *machine, struct slice group, s
     for (uint32_t i = 0; i < count; i++) {
         out[i] = popped_view(CONTAINER_OF(nodes[i], struct popped, due));
     }
-    return count;
+    return spill_due(machine, queue->spill, NULL, now_ms, max, out, count);
 }
 
 uint32_t machine_popped_due_for(const struct machine *machine, struct slice group,
@@ -312,7 +367,7 @@ uint32_t machine_popped_due_for(const struct machine *machine, struct slice grou
             out[count++] = popped_view(popped);
         }
     }
-    return count;
+    return spill_due(machine, queue->spill, &origin, now_ms, max, out, count);
 }
 
 bool machine_popped_in_order(const struct machine *machine, const struct operation_pop *pop,
@@ -324,6 +379,14 @@ bool machine_popped_in_order(const struct machine *machine, const struct operati
     *count = 0;
     if (queue == NULL) {
         return true;
+    }
+    if (queue->popped.count == 0 && queue->spill != NULL) {
+        *count = spill_lowest(machine, queue->spill, max, out);
+        for (uint32_t i = 0; i < *count; i++) {
+            if (out[i].due_ms > now_ms) {
+                return false;
+            }
+        }
     }
     // Pops and the store both add by rising offset, and the map keeps that order.
     MAP_FOREACH(node, &queue->popped)
@@ -341,7 +404,7 @@ bool machine_popped_in_order(const struct machine *machine, const struct operati
 
 uint64_t machine_popped_total(const struct machine *machine)
 {
-    return machine->popped_count;
+    return machine->popped_count + machine->popped_paged_count;
 }
 
 bool machine_popped_any_due(const struct machine *machine, struct slice group, struct slice topic,
@@ -350,7 +413,9 @@ bool machine_popped_any_due(const struct machine *machine, struct slice group, s
     const struct pop_place *place = pop_place_find(machine, group, topic);
     for (uint32_t i = 0; place != NULL && i < place->queue_count; i++) {
         const struct heap_node *first = heap_first(&place->queues[i].due);
-        if (first != NULL && first->due <= now_ms) {
+        const struct pop_spill *spill = place->queues[i].spill;
+        if ((first != NULL && first->due <= now_ms) ||
+            (spill != NULL && spill->earliest_ms <= now_ms)) {
             return true;
         }
     }
@@ -361,5 +426,25 @@ uint32_t machine_popped_count(const struct machine *machine, struct slice group,
                               int32_t queue_id)
 {
     const struct pop_queue *queue = pop_queue_of(pop_place_find(machine, group, topic), queue_id);
-    return queue == NULL ? 0 : (uint32_t)queue->popped.count;
+    if (queue == NULL) {
+        return 0;
+    }
+    return (uint32_t)queue->popped.count + (queue->spill == NULL ? 0 : queue->spill->count);
+}
+
+static uint32_t room_below(uint32_t max, uint64_t count)
+{
+    return count < max ? max - (uint32_t)count : 0;
+}
+
+uint32_t machine_popped_room(const struct machine *machine, struct slice group, struct slice topic,
+                             int32_t queue_id, bool ordered)
+{
+    if (machine->feature_level >= FEATURE_LEVEL_3 && !ordered) {
+        return room_below(POPPED_PAGED_MAX, machine->popped_paged_count);
+    }
+    uint32_t in_all = room_below(POPPED_MAX, machine->popped_count);
+    uint32_t in_queue =
+        room_below(POPPED_PER_QUEUE_MAX, machine_popped_count(machine, group, topic, queue_id));
+    return in_queue < in_all ? in_queue : in_all;
 }

@@ -223,7 +223,7 @@ bool key_id_parse(struct slice key, uint64_t *id)
 
 bool key_tally_parse(struct slice key, enum tally_kind *kind, uint64_t *id)
 {
-    if (key.size != 1 + ID_KEY_SIZE) {
+    if (key.size < 1 + ID_KEY_SIZE || (key.size > 1 + ID_KEY_SIZE && key.data[1] != TALLY_POPPED)) {
         return false;
     }
     *kind = (enum tally_kind)key.data[1];

@@ -36,6 +36,9 @@
  *   R  position                                         its body, if it is parked
  *   F  0 (1), topic id                                  how many wait in a topic
  *   F  1 (1), number of the segment                     how many hold a segment
+ *   F  2 (1), topic id, queue id (4), group name        how many popped messages are paged
+ *   U  topic id, queue id (4), size (1), group name,    popped message beyond the resident ones
+ *      then 0 (1), offset; or 1 (1), origin, due time, offset
  *
  * Ids are given in order of creation and never again, so what is left of a deleted topic cannot be
  * taken for its successor's. 8 bytes where nothing is said. */
@@ -75,13 +78,14 @@ enum key_family {
     KEY_DELAY_PLACE = 'E',
     KEY_PARKED_MESSAGE = 'R',
     KEY_TALLY = 'F',
+    KEY_PAGED_POP = 'U',
 };
 
 /* Resident counts of paged rows. */
-enum tally_kind { TALLY_DELAY_TOPIC = 0, TALLY_SEGMENT = 1 };
+enum tally_kind { TALLY_DELAY_TOPIC = 0, TALLY_SEGMENT = 1, TALLY_POPPED = 2 };
 
 /* The families whose rows are paged (paged.h). */
-#define PAGED_FAMILIES "DER"
+#define PAGED_FAMILIES "DERU"
 
 enum { KEY_NAMES_MAX = 1 + 255 + 1 + 255, KEY_BYTES_MAX = KEY_NAMES_MAX + 1 + 4 + 8 };
 

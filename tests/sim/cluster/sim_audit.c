@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/sim_audit.h"
 
 #include "broker/machine/delays.h"
+#include "broker/machine/pops.h"
 #include "broker/machine/state/keys.h"
 #include "common/store/kv.h"
 #include "raft-glue/replica_host.h"
@@ -305,6 +306,10 @@ static void check_paged_rows(const struct ledger_group *group, struct machine *m
         count_rows(kv, KEY_PARKED_MESSAGE) > waiting) {
         sim_violation("delayed messages", "the rows of %s are not those of %" PRIu64 " that wait",
                       group->name.text, waiting);
+    }
+    if (count_rows(kv, KEY_PAGED_POP) != 2 * (group->popped.count - count_rows(kv, KEY_POPPED))) {
+        sim_violation("popped", "the rows of %s are not those of %zu deliveries", group->name.text,
+                      group->popped.count);
     }
 }
 

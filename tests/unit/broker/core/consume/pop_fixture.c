@@ -1,4 +1,5 @@
 #include "tests/unit/broker/core/consume/pop_fixture.h"
+#include "broker/machine/pops.h"
 
 #include <stdio.h>
 

@@ -1,0 +1,133 @@
+/* What takes popped messages along: retention, resets, a return to pulling, and deletions. */
+#include "broker/machine/consumers/pop_spill.h"
+
+/* Rows that are loaded before a return: earlier operations of its entry may acknowledge some. */
+enum { RETURN_AHEAD = LIMITS_PICK(ACKS_MAX + 1, 16) };
+
+/* The caller holds the place. */
+static void queue_drop(struct machine *machine, struct pop_place *place, int32_t queue_id,
+                       int64_t below)
+{
+    struct pop_queue *queue = pop_queue_of(place, queue_id);
+    if (queue == NULL) {
+        return;
+    }
+    if (queue->spill != NULL) {
+        spill_cut(machine, queue->spill, below);
+    }
+    MAP_FOREACH(node, &queue->popped)
+    {
+        struct popped *popped = CONTAINER_OF(node, struct popped, node);
+        if (popped->offset < below) {
+            if (popped->attempt != POP_UNORDERED) {
+                popped_excuse_followers(machine, popped);
+            }
+            popped_remove(machine, popped);
+        }
+    }
+}
+
+static void drop_below(struct machine *machine, struct pop_place *place, int32_t queue_id,
+                       int64_t below)
+{
+    pop_place_hold(place);
+    queue_drop(machine, place, queue_id, below);
+    pop_place_release(machine, place);
+}
+
+static void place_drop(struct machine *machine, struct pop_place *place)
+{
+    pop_place_hold(place);
+    for (uint32_t i = 0; i < place->queue_count; i++) {
+        queue_drop(machine, place, (int32_t)i, INT64_MAX);
+    }
+    pop_place_release(machine, place);
+}
+
+void popped_cut(struct machine *machine, const struct queue *queue, int64_t offset_first)
+{
+    LIST_FOREACH(at, &queue->topic->pop_places)
+    {
+        drop_below(machine, CONTAINER_OF(at, struct pop_place, in_topic), queue->id, offset_first);
+    }
+}
+
+void popped_reset(struct machine *machine, struct slice group, struct slice topic, int32_t queue_id)
+{
+    struct pop_place *place = pop_place_find(machine, group, topic);
+    if (place != NULL) {
+        drop_below(machine, place, queue_id, INT64_MAX);
+    }
+}
+
+/* INT64_MAX if the queue has none. */
+static int64_t offset_least(const struct machine *machine, const struct pop_queue *queue)
+{
+    struct machine_popped paged = {.offset = INT64_MAX};
+    if (queue->spill != NULL) {
+        spill_lowest(machine, queue->spill, 1, &paged);
+    }
+    int64_t least = paged.offset;
+    MAP_FOREACH(node, &queue->popped)
+    {
+        int64_t offset = CONTAINER_OF(node, struct popped, node)->offset;
+        least = offset < least ? offset : least;
+    }
+    return least;
+}
+
+void popped_return(struct machine *machine, struct slice group, struct topic *topic)
+{
+    struct pop_place *place = pop_place_find(machine, group, name_slice(&topic->name));
+    if (place == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < place->queue_count; i++) {
+        int64_t least = offset_least(machine, &place->queues[i]);
+        if (least != INT64_MAX) {
+            enum status status = offset_move(machine, group, topic, (int32_t)i, least);
+            ASSERT(status == STATUS_OK); // What was popped has an offset above it.
+        }
+    }
+    place_drop(machine, place);
+}
+
+void popped_foresee_return(const struct machine *machine, const struct operation *operation)
+{
+    bool deletes = operation->type == OPERATION_GROUP_DELETE;
+    struct slice group = deletes ? operation->group_delete.name : operation->mode_put.group;
+    if (!deletes && operation->mode_put.mode != REQUEST_MODE_PULL) {
+        return;
+    }
+    MAP_FOREACH(node, &machine->pop_places)
+    {
+        const struct pop_place *place = CONTAINER_OF(node, struct pop_place, node);
+        bool returns = slice_equals(place->group, group) &&
+                       (deletes || slice_equals(place->topic, operation->mode_put.topic));
+        for (uint32_t i = 0; returns && i < place->queue_count; i++) {
+            struct machine_popped lowest[RETURN_AHEAD];
+            if (place->queues[i].spill != NULL) {
+                spill_lowest(machine, place->queues[i].spill, RETURN_AHEAD, lowest);
+            }
+        }
+    }
+}
+
+void popped_delete_topic(struct machine *machine, struct topic *topic)
+{
+    LIST_FOREACH(at, &topic->pop_places)
+    {
+        place_drop(machine, CONTAINER_OF(at, struct pop_place, in_topic));
+    }
+}
+
+void popped_delete_group(struct machine *machine, struct slice group)
+{
+    MAP_FOREACH(node, &machine->pop_places)
+    {
+        struct pop_place *place = CONTAINER_OF(node, struct pop_place, node);
+        if (slice_equals(place->group, group)) {
+            place_drop(machine, place);
+        }
+    }
+}

@@ -1,0 +1,43 @@
+/* Popped messages, as the other parts of the machine see them. Private to broker/machine. */
+#ifndef BROKER_MACHINE_POP_TABLE_H
+#define BROKER_MACHINE_POP_TABLE_H
+
+#include "broker/machine/pops.h"
+
+/* --- machine_pop.c ------------------------------------------------------------------------ */
+
+void apply_pop(struct machine *machine, const struct operation *operation,
+               struct operation_result *result);
+void apply_ack(struct machine *machine, const struct operation_ack *ack,
+               struct operation_result *result);
+void apply_dead_letter(struct machine *machine, const struct operation *operation,
+                       struct operation_result *result);
+void apply_release(struct machine *machine, const struct operation_release *release,
+                   struct operation_result *result);
+void apply_invisible(struct machine *machine, const struct operation_invisible *invisible,
+                     struct operation_result *result);
+/* For the operations above, and for those that return popped messages to a group that pulls. */
+void popped_foresee(const struct machine *machine, const struct operation *operation);
+/* Messages of a queue before this offset are gone. */
+void popped_cut(struct machine *machine, const struct queue *queue, int64_t offset_first);
+/* The group begins anew in a queue. */
+void popped_reset(struct machine *machine, struct slice group, struct slice topic,
+                  int32_t queue_id);
+/* The group pulls from now on: it goes back to what is not acknowledged. */
+void popped_return(struct machine *machine, struct slice group, struct topic *topic);
+void popped_delete_topic(struct machine *machine, struct topic *topic);
+void popped_delete_group(struct machine *machine, struct slice group);
+
+/* --- machine_popped.c --------------------------------------------------------------------- */
+
+enum status popped_load(struct machine *machine, struct slice key, struct slice value);
+void popped_checkpoint(struct machine *machine, struct kv_batch *batch);
+uint64_t popped_hash(const struct machine *machine);
+void popped_close(struct machine *machine);
+
+/* --- pop_spill.c -------------------------------------------------------------------------- */
+
+enum status pop_spill_load(struct machine *machine, struct slice key, struct slice value);
+void pop_spills_checkpoint(struct machine *machine, struct kv_batch *batch);
+
+#endif
