@@ -29,6 +29,8 @@ struct bench_options {
     int64_t warmup_s;    /* Before that. */
     int64_t size;        /* Of bodies. */
     int64_t batch;       /* Messages in a request; 0 or 1: no batch. */
+    int64_t delay_ms;    /* Of each message; 0: none. */
+    int64_t deliver_ms;  /* The same as a time since the epoch. */
 };
 
 struct bench_send_options {

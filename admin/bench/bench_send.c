@@ -2,6 +2,7 @@
 #include "admin/bench/bench.h"
 
 #include "common/base/clock.h"
+#include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
@@ -32,6 +33,14 @@ static void put_batch(const struct bench_options *options, struct slice body, st
     }
 }
 
+static void put_time(struct buf *properties, const char *name, int64_t ms)
+{
+    char text[DECIMAL_SIZE_MAX];
+    if (ms > 0) {
+        properties_append(properties, 0, name, slice_of(text, decimal_format(ms, text)));
+    }
+}
+
 void bench_send_template(struct frame_template *template, const struct bench_options *options,
                          const char *topic, bool half)
 {
@@ -43,6 +52,8 @@ void bench_send_template(struct frame_template *template, const struct bench_opt
     memset(body, 'x', (size_t)options->size);
     properties_append(&properties, 0, PROPERTY_UNIQUE_KEY, slice_text(HOLE_UNIQUE));
     properties_append(&properties, 0, PROPERTY_WAIT, slice_text("true"));
+    put_time(&properties, PROPERTY_TIMER_DELAY_MS, options->delay_ms);
+    put_time(&properties, PROPERTY_TIMER_DELIVER_MS, options->deliver_ms);
     if (half) {
         properties_append(&properties, 0, PROPERTY_TRANSACTION_PREPARED, slice_text("true"));
         properties_append(&properties, 0, PROPERTY_PRODUCER_GROUP, slice_text(options->group));

@@ -61,6 +61,10 @@ static const struct cli_flag batch_flags[] = {
     FLAG_GROUP,
     {'B', "batch", CLI_NUMBER, "COUNT", "messages per request (default: 1)",
      offsetof(struct bench_send_options, common.batch), 1, BATCH_MESSAGES_MAX},
+    {'D', "delay-ms", CLI_NUMBER, "MS", "delay each message by this time",
+     offsetof(struct bench_send_options, common.delay_ms), 1, INT64_MAX},
+    {'a', "deliver-at", CLI_NUMBER, "EPOCH-MS", "deliver all messages at this time",
+     offsetof(struct bench_send_options, common.deliver_ms), 1, INT64_MAX},
     {0},
 };
 
@@ -100,6 +104,9 @@ static enum cli_exit check_depth(struct cli *cli, const struct bench_send_option
     int64_t batch = options->common.batch;
     int64_t size =
         batch > 1 ? batch * (options->common.size + ITEM_OVERHEAD) : options->common.size;
+    if ((batch > 1) + (options->common.delay_ms > 0) + (options->common.deliver_ms > 0) > 1) {
+        return cli_fail(cli, CLI_USAGE, "give only one of --batch, --delay-ms and --deliver-at");
+    }
     if (size > MESSAGE_BODY_MAX) {
         return cli_fail(cli, CLI_USAGE, "a batch may have at most %d bytes", MESSAGE_BODY_MAX);
     }
