@@ -54,9 +54,9 @@ static const struct cli_command *const nouns[] = {
     rebalance_commands,   node_init_commands,    node_commands,         decommission_commands,
     node_ready_commands,  broker_group_commands, operation_commands,    topic_commands,
     topic_place_commands, group_edit_commands,   group_commands,        leader_commands,
-    txn_commands,         message_commands,      message_tail_commands, dlq_commands,
-    offset_commands,      config_commands,       user_commands,         acl_commands,
-    quota_commands,       bench_commands,
+    txn_commands,         message_commands,      message_tail_commands, message_delayed_commands,
+    dlq_commands,         offset_commands,       config_commands,       user_commands,
+    acl_commands,         quota_commands,        bench_commands,
 };
 
 enum { NOUN_COUNT = sizeof nouns / sizeof nouns[0], FLAG_HELP = 'h' };

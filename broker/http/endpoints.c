@@ -25,6 +25,8 @@ static const struct endpoint endpoints[] = {
      .flags = {"last", "time", "offset", "broker", "queue", "max"}, .streams = true},
     {message_commands, "query", ENDPOINT_MESSAGES, .arguments = {"topic", "key"},
      .flags = {"since", "unique"}},
+    {message_delayed_commands, "delayed", ENDPOINT_METADATA, .arguments = {"topic"},
+     .flags = {"time", "broker", "max"}},
     {group_commands, "list", ENDPOINT_METADATA, .flags = {"all"}, .fold_by = "group"},
     {group_commands, "describe", ENDPOINT_METADATA, .arguments = {"group"}},
     {offset_commands, "reset", ENDPOINT_ACTION,

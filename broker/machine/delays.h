@@ -41,11 +41,10 @@ uint64_t machine_parked_total(const struct machine *machine);
  * position as a u64 key, finds it. No topic has this name. */
 #define TOPIC_OF_PARKED "\001parked"
 
-/* Up to max of a topic, by due time and then position, from (due_ms, position) on; how many. Needs
+/* Up to max of a topic, by due time and then position, from due_ms on; how many. Needs
  * feature level 3 and leaves out what machine_delayed_resident() counts. */
 uint32_t machine_delayed_list(const struct machine *machine, const struct topic *topic,
-                              uint64_t due_ms, uint64_t position, uint32_t max,
-                              struct machine_delayed *out);
+                              uint64_t due_ms, uint32_t max, struct machine_delayed *out);
 /* In all of its queues; takes time in proportion to their number. */
 uint64_t topic_delayed_count(const struct topic *topic);
 

@@ -111,6 +111,11 @@ enum {
     REQUEST_RAFTMQ_LIST_QUOTAS = 7181,
 };
 
+/* ext topic, maxNum, optional beginTimestamp. Response: the topic's waiting delayed messages by due
+ * time, as JSON (docs/protocol.md). Leader only. */
+enum { REQUEST_RAFTMQ_LIST_DELAYED = 7185 };
+enum { LIST_DELAYED_MAX = 1000 };
+
 /* Of a send, pull or pop: a quota may delay it by at most so many milliseconds. */
 #define FIELD_DELAY_MAX "rmqDelayMaxMs"
 

@@ -62,7 +62,7 @@ CALLS = {
     "broker-group retire": "broker-c --force --yes --no-wait", "operation cancel": "2",
     "leader transfer": "broker-a",
     "quota set": "--topic T delays=9", "quota list": "", "quota get": "--topic T",
-    "quota delete": "--topic T",
+    "quota delete": "--topic T", "message delayed": "T",
     "config list": "", "config get": "logLevel", "config set": "logSizeMax=1TiB",
     "config unset": "logSizeMax", "node drain": "3 --client-refresh 0 --force",
 }

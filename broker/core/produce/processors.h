@@ -11,6 +11,8 @@ enum status process_send(struct broker *broker, struct request *request);
 enum status process_send_back(struct broker *broker, struct request *request);
 /* process_recall.c: RECALL_MESSAGE */
 enum status process_recall(struct broker *broker, struct request *request);
+/* process_delayed.c: RAFTMQ_LIST_DELAYED */
+enum status process_list_delayed(struct broker *broker, struct request *request);
 /* process_reply.c: SEND_REPLY_MESSAGE, _V2 */
 enum status process_send_reply(struct broker *broker, struct request *request);
 

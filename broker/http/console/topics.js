@@ -47,7 +47,7 @@ export async function topics(route) {
   ];
 }
 
-/** @param {Queue} queue */
+/** @param {{ broker: string, queue: number }} queue */
 const queueName = (queue) => `${queue.broker}:${queue.queue}`;
 
 /** @param {Message[]} messages @param {string} advice */
@@ -127,6 +127,27 @@ function queuesCard(route, queues) {
   ]), pager(route, queues.length));
 }
 
+/** @param {Route} route */
+async function delayedCard(route) {
+  const { items, total } = await get("message/delayed", { topic: route.name, max: MESSAGES_MAX, ...paging(route) });
+  return card("", table(items, [
+    ["Due", (message) => time(message.dueTime)],
+    ["Queue", queueName],
+    ["Stored", (message) => time(message.storeTime)],
+    ["Offset id", (message) => message.offsetId],
+    ["Bytes", (message) => count(message.size), "number"],
+  ], empty("No delayed messages", "Messages appear here until they are due.")),
+  pager(route, total, `soonest first, at most ${MESSAGES_MAX}`));
+}
+
+/** @param {string} tab @param {Route} route @param {Queue[]} queues */
+function tabCard(tab, route, queues) {
+  if (tab === "delayed") {
+    return delayedCard(route).catch((error) => card("", empty("Delays could not be read", explain(error))));
+  }
+  return tab === "queues" ? queuesCard(route, queues) : messagesCard(route, queues);
+}
+
 /** @type {View} */
 export async function topic(route) {
   const { items: queues } = await get("topic/describe", { topic: route.name });
@@ -138,7 +159,8 @@ export async function topic(route) {
       ["Queues", count(queues.length)],
       ["Broker groups", count(new Set(queues.map((queue) => queue.broker)).size)],
     ]),
-    tabs({ messages: "Messages", queues: "Queues" }, tab, (key) => href("topics", route.name, { tab: key })),
-    tab === "queues" ? queuesCard(route, queues) : await messagesCard(route, queues),
+    tabs({ messages: "Messages", delayed: "Delayed", queues: "Queues" }, tab,
+      (key) => href("topics", route.name, { tab: key })),
+    await tabCard(tab, route, queues),
   ];
 }

@@ -76,6 +76,11 @@ interface Quota {
   source: "own" | "default"; used?: number; delayed?: number; rejected?: number;
 }
 
+interface DelayedMessage {
+  dueTime: number; storeTime: number; broker: string; queue: number; size: number;
+  transactional: boolean; offsetId: string;
+}
+
 interface Results {
   "session": Session;
   "cluster/status": Page<BrokerGroup>;
@@ -85,6 +90,7 @@ interface Results {
   "topic/describe": Page<Queue>;
   "message/tail": Page<Message>;
   "message/query": Page<Message>;
+  "message/delayed": Page<DelayedMessage>;
   "group/list": Page<{ group: string; brokers: { enabled: boolean; retriesMax: number }[] }>;
   "group/describe": ConsumerGroup;
   "quota/list": Page<Quota>;

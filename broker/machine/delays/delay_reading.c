@@ -52,21 +52,20 @@ bool machine_commit_waits(const struct machine *machine, const struct transactio
 }
 
 static void walk_schedule(struct paged_walk *walk, const struct machine *machine, uint64_t topic_id,
-                          uint64_t due_ms, uint64_t position, uint32_t ahead)
+                          uint64_t due_ms, uint32_t ahead)
 {
-    struct key from = key_schedule(topic_id, due_ms, position);
+    struct key from = key_schedule(topic_id, due_ms, 0);
     struct key to = key_schedule(topic_id, UINT64_MAX, UINT64_MAX);
     paged_walk_begin(walk, machine, key_slice(&from), key_slice(&to), ahead);
 }
 
 uint32_t machine_delayed_list(const struct machine *machine, const struct topic *topic,
-                              uint64_t due_ms, uint64_t position, uint32_t max,
-                              struct machine_delayed *out)
+                              uint64_t due_ms, uint32_t max, struct machine_delayed *out)
 {
     struct paged_walk walk;
     struct waiting waiting;
     uint32_t count = 0;
-    walk_schedule(&walk, machine, topic->id, due_ms, position, max);
+    walk_schedule(&walk, machine, topic->id, due_ms, max);
     while (count < max && waiting_next(&walk, &waiting) == STATUS_OK) {
         out[count++] = view_of(&waiting);
     }
@@ -126,7 +125,7 @@ static void look_at(const struct machine *machine, struct delay_topic *counts, s
     bool deleted = topic_by_id(machine, counts->id) == NULL;
     struct paged_walk walk;
     struct waiting waiting;
-    walk_schedule(&walk, machine, counts->id, counts->earliest_ms, 0, AHEAD_MIN);
+    walk_schedule(&walk, machine, counts->id, counts->earliest_ms, AHEAD_MIN);
     for (uint32_t taken = 0; round->room > 0 && round->size_room > 0; taken++) {
         uint32_t ahead = AHEAD_MIN + AHEAD_FACTOR * taken;
         walk.ahead = ahead < round->room ? ahead : round->room;

@@ -1,0 +1,114 @@
+/* raftmq message delayed. */
+#include "admin/cluster/brokers.h"
+#include "admin/format/output.h"
+#include "admin/format/time_text.h"
+#include "common/remoting/extension.h"
+
+struct delayed_options {
+    const char *time;
+    const char *broker;
+    int64_t max;
+};
+
+static const struct column columns[] = {
+    {"DUE", "dueTime"},      {"BROKER", "broker"}, {"QUEUE", "queue"},
+    {"STORED", "storeTime"}, {"SIZE", "size"},     {"OFFSET-ID", "offsetId"},
+};
+
+static enum cli_exit ask_group(struct cli *cli, const struct broker_data *broker,
+                               const struct command *request, json_t *rows)
+{
+    struct cli_reply reply = {0};
+    enum cli_exit code = ask_leader(cli, broker, request, &reply);
+    json_t *body = code == CLI_OK ? json_parse(reply.command.body) : NULL;
+    json_t *messages = json_object_get(body, "messages");
+    if (code == CLI_OK && !json_is_array(messages)) {
+        code = cli_nonsense(cli, broker->name);
+    }
+    for (size_t i = 0; i < json_array_size(messages); i++) {
+        json_t *row = json_array_get(messages, i);
+        if (json_object_set_new(row, "broker", json_slice(broker->name)) == 0) {
+            json_array_append(rows, row);
+        }
+    }
+    json_decref(body);
+    cli_reply_close(&reply);
+    return code;
+}
+
+static enum cli_exit ask_groups(struct cli *cli, const char *topic, const char *only,
+                                const struct command *request, json_t *rows)
+{
+    struct route route;
+    enum cli_exit code = route_find(cli, topic, &route);
+    if (code == CLI_OK && only != NULL && route_broker(&route, slice_text(only)) == NULL) {
+        code = cli_fail(cli, CLI_NOT_FOUND, "%s is not on %s", topic, only);
+    }
+    for (size_t i = 0; code == CLI_OK && i < route.route.broker_count; i++) {
+        if (broker_chosen(&route.route.brokers[i], only)) {
+            code = ask_group(cli, &route.route.brokers[i], request, rows);
+        }
+    }
+    route_close(&route);
+    return code;
+}
+
+static enum cli_exit run_delayed(struct cli *cli, const void *opaque, char **arguments)
+{
+    const struct delayed_options *options = opaque;
+    int64_t from_ms = 0;
+    if (options->time != NULL && !time_parse(options->time, &from_ms)) {
+        return cli_fail(cli, CLI_USAGE,
+                        "--time needs YYYY-MM-DDThh:mm:ssZ or epoch milliseconds, not \"%s\"",
+                        options->time);
+    }
+    struct command request;
+    struct buf scratch = {0};
+    json_t *rows = json_array();
+    buf_reserve(&scratch, 64);
+    command_init_request(&request, REQUEST_RAFTMQ_LIST_DELAYED, 1);
+    command_add(&request, "topic", slice_text(arguments[0]));
+    command_add_i64(&request, "beginTimestamp", from_ms, &scratch);
+    command_add_i64(&request, "maxNum", options->max, &scratch);
+    enum cli_exit code = ask_groups(cli, arguments[0], options->broker, &request, rows);
+    buf_close(&scratch);
+    if (code != CLI_OK) {
+        json_decref(rows);
+        return code;
+    }
+    output_sort(rows, columns, 2);
+    while (json_array_size(rows) > (size_t)options->max) {
+        json_array_remove(rows, json_array_size(rows) - 1);
+    }
+    output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
+    return CLI_OK;
+}
+
+static const struct cli_flag flags[] = {
+    {'w', "time", CLI_TEXT, "TIME", "due at or after YYYY-MM-DDThh:mm:ssZ or epoch milliseconds",
+     offsetof(struct delayed_options, time), 0, 0},
+    {'b', "broker", CLI_TEXT, "NAME", "only this broker group",
+     offsetof(struct delayed_options, broker), 0, 0},
+    {'m', "max", CLI_NUMBER, "COUNT", "at most this many messages (default: 100)",
+     offsetof(struct delayed_options, max), 1, LIST_DELAYED_MAX},
+    {0},
+};
+
+static const struct delayed_options defaults = {.max = 100};
+
+const struct cli_command message_delayed_commands[] = {
+    {
+        .noun = "message",
+        .verb = "delayed",
+        .arguments = "TOPIC",
+        .summary = "List the delayed messages that wait, soonest first",
+        .notes = "`message get OFFSET-ID` shows one. `topic remains` counts them.\n",
+        .flags = flags,
+        .defaults = &defaults,
+        .options_size = sizeof defaults,
+        .arguments_min = 1,
+        .arguments_max = 1,
+        .run = run_delayed,
+    },
+    {.noun = NULL},
+};
