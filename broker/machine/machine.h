@@ -7,8 +7,8 @@
  * The working state is in memory; the store behind it (common/store/kv.h) is a checkpoint. What
  * changed since the last checkpoint is written as one batch together with the applied index, so a
  * crash finds the state as of some entry and the log is applied again from there. Old parts of the
- * queue index and the key index live in the store only. Loop thread only (the batch is written by
- * whoever takes it). */
+ * queue index, the key index and paged rows (paged.h) live in the store only. Loop thread only (the
+ * batch is written by whoever takes it). */
 #ifndef BROKER_MACHINE_MACHINE_H
 #define BROKER_MACHINE_MACHINE_H
 
