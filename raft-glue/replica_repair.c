@@ -206,7 +206,7 @@ static enum status conclude(struct session *session)
     case REPAIR_WAIT:
         break;
     }
-    bool trimmed = session->front && search->trimmed && now_ms(session) >= session->until_ms;
+    bool trimmed = search->trimmed && now_ms(session) >= session->until_ms;
     return discard_if_accepted(session, trimmed ? STATUS_BUSY : STATUS_PENDING);
 }
 
@@ -344,6 +344,54 @@ static enum status diagnose(const struct replica_host_options *host,
                                                                            : STATUS_CORRUPT;
 }
 
+struct segment_span {
+    uint64_t oldest;
+    size_t count;
+};
+
+static void note_segment(void *argument, const char *name)
+{
+    struct segment_span *span = argument;
+    uint64_t number = 0;
+    if (segment_name_parse(name, &number) && (span->count++ == 0 || number < span->oldest)) {
+        span->oldest = number;
+    }
+}
+
+/* A base lies between two segments, so a segment before a gap below it holds nothing that is
+ * needed. STATUS_NOT_FOUND: it is the only one. */
+static enum status drop_oldest_segment(const struct directory *directory)
+{
+    struct segment_span span = {0};
+    char name[DIRECTORY_NAME_MAX];
+    enum status status = directory_list(directory, note_segment, &span);
+    if (status != STATUS_OK || span.count < 2) {
+        return status == STATUS_OK ? STATUS_NOT_FOUND : status;
+    }
+    segment_name_format(span.oldest, name);
+    status = directory_remove(directory, name);
+    return status == STATUS_OK ? directory_sync_names(directory) : status;
+}
+
+static enum status open_above_base(const struct replica_host_options *host,
+                                   const struct directory *directory,
+                                   struct replica_storage *storage, bool *dropped)
+{
+    for (;;) {
+        enum status status = open_to_gap(host, directory, storage);
+        uint64_t gap = status == STATUS_OK ? segment_log_gap(storage->log).first : 0;
+        if (gap == 0 || gap > storage->base.index) {
+            return status;
+        }
+        status = drop_oldest_segment(directory);
+        if (status != STATUS_OK) {
+            return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+        }
+        *dropped = true;
+        replica_storage_close(storage);
+    }
+}
+
 enum status replica_repair_run(const struct replica_repair *options)
 {
     struct directory directory;
@@ -355,14 +403,15 @@ enum status replica_repair_run(const struct replica_repair *options)
     do {
         struct replica_storage storage;
         uint64_t previous = gap;
-        status = open_to_gap(options->host, &directory, &storage);
+        bool dropped = false;
+        status = open_above_base(options->host, &directory, &storage, &dropped);
         struct log_gap found =
             status == STATUS_OK ? find_gap(options->host, &storage) : (struct log_gap){0};
         gap = found.first;
         if (gap != 0) {
             // The same gap again: the medium does not keep the patch.
             status = gap == previous ? STATUS_CORRUPT : repair_gap(options, &storage, found);
-        } else if (status == STATUS_OK && previous == 0) {
+        } else if (status == STATUS_OK && previous == 0 && !dropped) {
             status = diagnose(options->host, &storage);
         }
         replica_storage_close(&storage);

@@ -22,8 +22,8 @@ struct replica_repair {
  *
  * Errors: STATUS_NOT_FOUND  the log is intact, but trimmed beyond the store, which must be fetched
  *         STATUS_STALE      entries that the store contains were discarded; it must be rebuilt
- *         STATUS_BUSY       the log lacks its front, which another member may have trimmed: get
- *                           that member's base (fetch.h), or call again
+ *         STATUS_BUSY       the log lacks entries that another member has trimmed: get that
+ *                           member's base (fetch.h), or call again
  *         STATUS_LIMIT      the group has trimmed what the log lacks: resync, keeping the vote
  *         STATUS_CORRUPT    only a full resync helps
  *         STATUS_CANCELED, STATUS_IO, STATUS_DISK_FULL */

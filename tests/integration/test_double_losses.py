@@ -77,6 +77,25 @@ class DoubleLosses(unittest.TestCase):
         self.recovers(cluster, None, lose_oldest_segment, lose_oldest_segment)
         self.recovers(cluster, lose_base, None, lose_base)
 
+    def test_an_entry_that_the_third_replica_has_trimmed(self):
+        cluster = Cluster(groups=1, settings=TRIMMING)
+        for node in 2, 3:
+            cluster.node_settings[node] = {"checkpointIntervalMs": 600000}
+        with cluster:
+            cluster.wait_ready()
+            send(cluster, *[bytes(3 * MIB)] * 44)
+            wait_for("a trimmed log", lambda: field(cluster, 1, "firstIndex") > 1)
+            wait_applied(cluster)
+            before = stored(cluster)
+            for node in cluster.nodes:
+                cluster.kill(node)
+            for node in 2, 3:
+                os.truncate(segments(cluster, node)[0], SEGMENT // 2)
+            for node in cluster.nodes:
+                cluster.start(node)
+            cluster.wait_leader(GROUP, seconds=90)
+            wait_for("the messages", lambda: stored(cluster)[-len(before):] == before)
+
     @long_only
     def test_two_stores_while_the_third_replica_has_not_trimmed_yet(self):
         cluster = Cluster(groups=1, settings=TRIMMING)
