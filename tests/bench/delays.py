@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""What waiting delays of 100 bytes cost: one replica is filled, and measured at each size.
+"""What waiting delays of 100 bytes cost: one replica is filled and measured.
 
     tests/bench/delays.py                   1, 10 and 100 million: 45 GB of disk
 
-They are due in 300 days. At each size a further burst falls due in one millisecond. Runs the
-release build.
+They are due in 300 days. At the end a further burst falls due in one millisecond. Each size has a
+new replica, because a burst leaves up to a million relocatable messages in memory. Runs the release
+build.
 """
 
 import argparse
@@ -37,8 +38,9 @@ def waiting(cluster):
     return cluster.status(cluster.wait_leader("broker-a"), "broker-a")["counters"]["delayedWaiting"]
 
 
-def fill(cluster, wanted, rate):
-    """Returns the rate of its last step, in messages a second."""
+def fill(cluster, wanted):
+    """Returns the rate of its last full step, in messages a second."""
+    rate = wanted
     while (lacking := wanted - waiting(cluster)) > 0:
         seconds = max(1, min(30, int(lacking / rate / 2)))
         last = lacking < rate
@@ -83,7 +85,12 @@ def burst(cluster, topic, count, rate):
             yield f"burst: lateness of the {name} message (ms)", late_ms
 
 
-def measure(cluster, name, options, rate):
+def measure(cluster, count, options):
+    cluster.wait_ready()
+    wait_for("feature level 3", lambda: cluster.status(1, "broker-a")["featureLevel"] >= 3)
+    cluster.create_topic("Waiting", 8)
+    cluster.create_topic("Plain", 8)
+    rate = fill(cluster, count)
     yield "delayed sends while filling (messages/s)", rate
     yield "memory after filling (MB)", resident_mb(cluster, 1)
     time.sleep(options.settle)
@@ -94,7 +101,7 @@ def measure(cluster, name, options, rate):
     sent = send(cluster, "Waiting", 8, "--delay-ms", str(200 * DAY_MS), rate=1000)
     yield "delayed send p99 at 1,000/s (ms)", sent["latencyMs"]["p99"]
     yield "memory after the restart (MB)", resident_mb(cluster, 1)
-    yield from burst(cluster, name, options.burst, rate)
+    yield from burst(cluster, "Burst", options.burst, rate)
     yield "memory after the burst (MB)", resident_mb(cluster, 1)
 
 
@@ -102,22 +109,16 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--millions", type=float, nargs="+", default=[1, 10, 100],
-                        help="sizes, rising")
+                        help="sizes")
     parser.add_argument("--burst", type=int, default=1000000,
                         help="messages that fall due together (1000000)")
     parser.add_argument("--settle", type=float, default=0,
                         help="seconds between filling and the kill (0)")
     options = parser.parse_args()
     found = collections.defaultdict(dict)
-    with Cluster(1, groups=1, settings=SETTINGS) as cluster:
-        cluster.wait_ready()
-        wait_for("feature level 3", lambda: cluster.status(1, "broker-a")["featureLevel"] >= 3)
-        cluster.create_topic("Waiting", 8)
-        cluster.create_topic("Plain", 8)
-        rate = send(cluster, "Waiting", 1, "--delay-ms", str(300 * DAY_MS))["messagesPerSecond"]
-        for number, millions in enumerate(options.millions):
-            rate = fill(cluster, millions * 1e6, rate)
-            for figure, value in measure(cluster, f"Burst{number}", options, rate):
+    for millions in options.millions:
+        with Cluster(1, groups=1, settings=SETTINGS) as cluster:
+            for figure, value in measure(cluster, millions * 1e6, options):
                 found[figure][f"{millions:g} million"] = value
                 print(f"{millions:g} million: {figure}: {value:,.2f}", flush=True)
     print(report.table(found))
