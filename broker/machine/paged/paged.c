@@ -3,7 +3,7 @@
 
 static bool is_paged(struct slice key)
 {
-    return key.size > 0 && memchr(PAGED_FAMILIES, key.data[0], sizeof PAGED_FAMILIES - 1) != NULL;
+    return key.size > 0 && paged_family_of(key) < PAGED_FAMILY_COUNT;
 }
 
 static void key_copy(struct key *key, struct slice from)
@@ -120,12 +120,12 @@ static void change(struct machine *machine, struct paged_node *node, const struc
 
 void paged_put(struct machine *machine, struct slice key, struct slice value)
 {
-    change(machine, paged_node_get(machine->paged, key), &value);
+    change(machine, paged_node_get_sized(machine->paged, key, value.size), &value);
 }
 
 void paged_add(struct machine *machine, struct slice key, struct slice value)
 {
-    struct paged_node *node = paged_node_get(machine->paged, key);
+    struct paged_node *node = paged_node_get_sized(machine->paged, key, value.size);
     ASSERT(node->content != NODE_PRESENT);
     node->unstored = node->unstored || node->state != NODE_DIRTY;
     change(machine, node, &value);
@@ -180,10 +180,10 @@ void paged_apply_end(struct paged *paged)
     paged_trim(paged);
 }
 
-void paged_checkpoint(struct paged *paged, struct kv_batch *batch)
+static void checkpoint_family(struct paged *paged, struct list *dirty, struct kv_batch *batch)
 {
-    while (!list_empty(&paged->dirty)) {
-        struct paged_node *node = CONTAINER_OF(paged->dirty.next, struct paged_node, age);
+    while (!list_empty(dirty)) {
+        struct paged_node *node = CONTAINER_OF(dirty->next, struct paged_node, age);
         if (node->content == NODE_PRESENT) {
             kv_batch_put(batch, node->by_key.key, slice_of(node->value, node->value_size));
         } else if (!node->unstored) {
@@ -191,6 +191,13 @@ void paged_checkpoint(struct paged *paged, struct kv_batch *batch)
         }
         node->unstored = node->content != NODE_PRESENT;
         paged_node_move(paged, node, NODE_SETTLING);
+    }
+}
+
+void paged_checkpoint(struct paged *paged, struct kv_batch *batch)
+{
+    for (size_t i = 0; i < PAGED_FAMILY_COUNT; i++) {
+        checkpoint_family(paged, &paged->dirty[i], batch);
     }
     paged->generation++;
 }

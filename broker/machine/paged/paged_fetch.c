@@ -141,7 +141,7 @@ static bool is_deleted(const struct paged *paged, struct slice key)
 /* What is resident is at least as new as what the store gave. */
 static struct paged_node *take_row(struct paged *paged, struct slice key, const struct slice *value)
 {
-    struct paged_node *node = paged_node_get(paged, key);
+    struct paged_node *node = paged_node_get_sized(paged, key, value == NULL ? 0 : value->size);
     if (node->content == NODE_UNKNOWN) {
         paged_node_set(paged, node, is_deleted(paged, key) ? NULL : value);
     }

@@ -4,11 +4,9 @@
 
 #include <stdlib.h>
 
-enum { FAMILY_COUNT = sizeof PAGED_FAMILIES - 1 };
-
 struct paged_hash {
     uint64_t sum;
-    struct kv_iterator *iterators[FAMILY_COUNT];
+    struct kv_iterator *iterators[PAGED_FAMILY_COUNT];
     struct buf changed; /* Hashes of the keys whose stored rows do not count, */
     struct buf deleted; /* and struct paged_range. */
 };
@@ -34,14 +32,14 @@ struct paged_hash *paged_hash_begin(const struct machine *machine)
 {
     const struct paged *paged = machine->paged;
     struct paged_hash *job = mem_zalloc(sizeof *job);
-    capture(job, &paged->dirty);
     capture(job, &paged->settling);
     LIST_FOREACH(at, &paged->ranges)
     {
         buf_put(&job->deleted, CONTAINER_OF(at, struct paged_range, link),
                 sizeof(struct paged_range));
     }
-    for (size_t i = 0; i < FAMILY_COUNT; i++) {
+    for (size_t i = 0; i < PAGED_FAMILY_COUNT; i++) {
+        capture(job, &paged->dirty[i]);
         struct key from = key_family_first((enum key_family)PAGED_FAMILIES[i]);
         struct key to = key_family_end((enum key_family)PAGED_FAMILIES[i]);
         job->iterators[i] = kv_iterate_frozen(machine->kv, key_slice(&from), key_slice(&to));
@@ -74,7 +72,7 @@ enum status paged_hash_run(struct paged_hash *job, uint64_t *sum)
         qsort(job->changed.data, job->changed.size / sizeof(uint64_t), sizeof(uint64_t),
               compare_hashes);
     }
-    for (size_t i = 0; i < FAMILY_COUNT && status == STATUS_OK; i++) {
+    for (size_t i = 0; i < PAGED_FAMILY_COUNT && status == STATUS_OK; i++) {
         struct slice key;
         struct slice value;
         while (kv_iterator_next(job->iterators[i], &key, &value)) {
@@ -89,7 +87,7 @@ enum status paged_hash_run(struct paged_hash *job, uint64_t *sum)
 
 void paged_hash_free(struct paged_hash *job)
 {
-    for (size_t i = 0; i < FAMILY_COUNT; i++) {
+    for (size_t i = 0; i < PAGED_FAMILY_COUNT; i++) {
         if (job->iterators[i] != NULL) {
             enum status status = kv_iterator_close(job->iterators[i]);
             (void)status; // It has read nothing.

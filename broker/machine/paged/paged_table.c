@@ -5,26 +5,42 @@
 
 enum {
     CACHE_SIZE_FIRST = LIMITS_PICK(4 * 1024 * 1024, 1024),
-    ALLOCATOR_OVERHEAD = 40, /* Of node and value, and a bucket of the map. */
+    ALLOCATOR_OVERHEAD = 32, /* With a bucket of the map. */
 };
 
-static struct paged_node *node_new(uint8_t levels, struct slice key)
+static struct paged_node *node_new(uint8_t levels, struct slice key, uint8_t room)
 {
     struct paged_node *node;
-    node = mem_zalloc(sizeof *node + levels * sizeof node->links[0] + key.size);
+    node = mem_zalloc(sizeof *node + levels * sizeof node->links[0] + key.size + room);
     node->levels = levels;
+    node->room = room;
     node->by_key.key = slice_of(memcpy(&node->links[levels], key.data, key.size), key.size);
     return node;
+}
+
+static bool has_own_value(const struct paged_node *node)
+{
+    return node->value_size > node->room;
+}
+
+static void node_free(struct paged_node *node)
+{
+    if (has_own_value(node)) {
+        free(node->value);
+    }
+    free(node);
 }
 
 struct paged *paged_open(void)
 {
     struct paged *paged = mem_zalloc(sizeof *paged);
-    paged->head = node_new(PAGED_LEVELS_MAX, slice_text(""));
+    paged->head = node_new(PAGED_LEVELS_MAX, slice_text(""), 0);
     paged->head->content = NODE_ABSENT;
     paged->head->linked = true;
     list_init(&paged->clean);
-    list_init(&paged->dirty);
+    for (size_t i = 0; i < PAGED_FAMILY_COUNT; i++) {
+        list_init(&paged->dirty[i]);
+    }
     list_init(&paged->settling);
     list_init(&paged->ranges);
     list_init(&paged->fetches);
@@ -38,9 +54,7 @@ void paged_close(struct paged *paged)
     ASSERT(list_empty(&paged->fetches));
     MAP_FOREACH(at, &paged->nodes)
     {
-        struct paged_node *node = CONTAINER_OF(at, struct paged_node, by_key);
-        free(node->value);
-        free(node);
+        node_free(CONTAINER_OF(at, struct paged_node, by_key));
     }
     LIST_FOREACH(at, &paged->ranges)
     {
@@ -54,7 +68,7 @@ void paged_close(struct paged *paged)
 size_t paged_node_size(const struct paged_node *node)
 {
     return sizeof *node + node->levels * sizeof node->links[0] + node->by_key.key.size +
-           node->value_size + ALLOCATOR_OVERHEAD;
+           node->room + (has_own_value(node) ? node->value_size : 0) + ALLOCATOR_OVERHEAD;
 }
 
 /* --- Lists by age ------------------------------------------------------------------------- */
@@ -75,8 +89,10 @@ static void age_enter(struct paged *paged, struct paged_node *node)
     if (is_evictable(node)) {
         paged->clean_size += paged_node_size(node);
         list_append(&paged->clean, &node->age);
-    } else if (node->state != NODE_CLEAN) {
-        list_append(node->state == NODE_DIRTY ? &paged->dirty : &paged->settling, &node->age);
+    } else if (node->state == NODE_DIRTY) {
+        list_append(&paged->dirty[paged_family_of(node->by_key.key)], &node->age);
+    } else if (node->state == NODE_SETTLING) {
+        list_append(&paged->settling, &node->age);
     }
 }
 
@@ -123,6 +139,11 @@ struct paged_node *paged_node_find(const struct paged *paged, struct slice key)
 
 struct paged_node *paged_node_get(struct paged *paged, struct slice key)
 {
+    return paged_node_get_sized(paged, key, 0);
+}
+
+struct paged_node *paged_node_get_sized(struct paged *paged, struct slice key, size_t size)
+{
     struct paged_node *node = paged_node_find(paged, key);
     if (node != NULL) {
         return node;
@@ -133,7 +154,7 @@ struct paged_node *paged_node_get(struct paged *paged, struct slice key)
          bits /= 4) {
         levels++;
     }
-    node = node_new(levels, key);
+    node = node_new(levels, key, size <= UINT8_MAX ? (uint8_t)size : 0);
     map_put(&paged->nodes, &node->by_key, node->by_key.key);
     paged->size += paged_node_size(node);
     age_enter(paged, node);
@@ -142,17 +163,23 @@ struct paged_node *paged_node_get(struct paged *paged, struct slice key)
 
 void paged_node_set(struct paged *paged, struct paged_node *node, const struct slice *value)
 {
-    // First, because the new value may be borrowed from the old one.
     size_t size = value == NULL ? 0 : value->size;
-    uint8_t *copy = size == 0 ? NULL : memcpy(mem_alloc(size), value->data, size);
+    size_t before = paged_node_size(node);
+    uint8_t *to = size > node->room ? mem_alloc(size)
+                                    : (uint8_t *)&node->links[node->levels] + node->by_key.key.size;
     ASSERT(size <= UINT32_MAX);
-    paged->size = paged->size - node->value_size + size;
-    if (is_evictable(node)) {
-        paged->clean_size = paged->clean_size - node->value_size + size;
+    if (size > 0) {
+        memmove(to, value->data, size); // It may be borrowed from the old one.
     }
-    free(node->value);
-    node->value = copy;
+    if (has_own_value(node)) {
+        free(node->value);
+    }
+    node->value = to;
     node->value_size = (uint32_t)size;
+    paged->size = paged->size - before + paged_node_size(node);
+    if (is_evictable(node)) {
+        paged->clean_size = paged->clean_size - before + paged_node_size(node);
+    }
     node->content = value == NULL ? NODE_ABSENT : NODE_PRESENT;
     if (value != NULL) {
         paged_node_link(paged, node);
@@ -242,8 +269,7 @@ static void evict(struct paged *paged, struct paged_node *node)
     age_leave(paged, node);
     paged->size -= paged_node_size(node);
     map_remove(&paged->nodes, &node->by_key);
-    free(node->value);
-    free(node);
+    node_free(node);
 }
 
 void paged_trim(struct paged *paged)

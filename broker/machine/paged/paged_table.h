@@ -11,7 +11,7 @@
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged.h"
 
-enum { PAGED_LEVELS_MAX = 12 };
+enum { PAGED_LEVELS_MAX = 12, PAGED_FAMILY_COUNT = sizeof PAGED_FAMILIES - 1 };
 
 enum node_content {
     NODE_UNKNOWN, /* It only ends a range. */
@@ -26,7 +26,7 @@ enum node_state {
 };
 
 struct paged_node {
-    struct map_node by_key; /* The key follows `links`. */
+    struct map_node by_key; /* The key follows `links`, and room for a value the key. */
     struct list age;
     uint64_t generation; /* Of the checkpoint that has its last change. */
     uint8_t *value;
@@ -35,6 +35,7 @@ struct paged_node {
     uint8_t content; /* enum node_content */
     uint8_t state;   /* enum node_state */
     uint8_t levels;
+    uint8_t room; /* A larger value is allocated. */
     bool linked;
     bool gap_empty; /* No row lies between it and the next linked node. */
     bool unstored;  /* The store has no such row once the begun checkpoints are written. */
@@ -56,7 +57,8 @@ struct paged {
     struct map nodes;
     struct paged_node *head; /* Below every key. */
     struct list clean;       /* Least recently used first. */
-    struct list dirty;
+    /* By family: the store takes keys that rise much faster than others. */
+    struct list dirty[PAGED_FAMILY_COUNT];
     struct list settling; /* By generation, as are the ranges. */
     struct list ranges;
     struct list fetches;
@@ -68,6 +70,16 @@ struct paged {
     uint64_t unforeseen;
     bool applying;
 };
+
+/* PAGED_FAMILY_COUNT if the key is of no paged family. */
+static inline size_t paged_family_of(struct slice key)
+{
+    size_t family = 0;
+    while (family < PAGED_FAMILY_COUNT && key.data[0] != (uint8_t)PAGED_FAMILIES[family]) {
+        family++;
+    }
+    return family;
+}
 
 static inline bool paged_range_has(const struct paged_range *range, struct slice key)
 {
@@ -82,6 +94,8 @@ size_t paged_node_size(const struct paged_node *node);
 struct paged_node *paged_node_find(const struct paged *paged, struct slice key);
 /* The same; a new one is clean, unknown and not linked. */
 struct paged_node *paged_node_get(struct paged *paged, struct slice key);
+/* The same, for a row whose value will have this size. */
+struct paged_node *paged_node_get_sized(struct paged *paged, struct slice key, size_t size);
 /* The last linked node whose key is not above `key`; perhaps the head. */
 struct paged_node *paged_node_floor(const struct paged *paged, struct slice key);
 /* Harmless if it is linked. */
