@@ -16,6 +16,7 @@
 #include "broker/machine/paged_life.h"
 #include "broker/machine/pop_table.h"
 #include "broker/machine/relocation.h"
+#include "broker/machine/segment_table.h"
 #include "broker/machine/state/keys.h"
 #include "broker/machine/state/rows.h"
 #include "broker/machine/state/transaction_index.h"
@@ -69,17 +70,6 @@ struct key_run {
     size_t capacity;
 };
 
-/* A message whose bytes are in the log, but that is not visible yet. */
-struct hidden_message {
-    uint64_t position;
-    uint32_t size;
-    uint32_t crc;
-    int32_t tags_hash;
-    const uint64_t *keys; /* Hashed: what finds it once it is visible. */
-    uint32_t key_count;
-    bool recallable; /* While it is delayed. */
-};
-
 /* A message that is recognised when it is sent again. */
 struct unique {
     struct map_node node; /* If it is the newest of its key. */
@@ -109,32 +99,6 @@ static inline struct slice index_chunk_from(const struct index_chunk *chunk, int
     return slice_from(buf_slice(&chunk->entries),
                       (size_t)(offset - chunk->first) * INDEX_ENTRY_SIZE);
 }
-
-enum hold_kind { HOLD_HALF, HOLD_DELAYED, HOLD_KINDS };
-
-/* segments/segment_tally.h */
-struct segment_tally {
-    uint32_t held_count; /* Paged messages; the segment's own numbers include these two. */
-    uint64_t held_size;
-    uint64_t copied_size; /* Bytes that its entries have parked. */
-    bool dirty;
-};
-
-/* A segment of the log. */
-struct segment {
-    struct segment_row row;
-    struct segment_tally tally;
-    uint32_t held_count;  /* Pending halves and delayed messages in it. */
-    uint64_t held_size;   /* Their bytes. */
-    struct list *holds;   /* One list of them per hold_kind; allocated, because segments move. */
-    struct list *pins;    /* Of struct pin; in the allocation of `holds`. */
-    uint64_t pinned_size; /* Their bytes. */
-    uint64_t pinned_from; /* No pin's `from` is higher. Differs between replicas. */
-    bool ends_fetched;    /* `ends` came from the store, for a CUT. */
-    bool dirty;
-    bool ends_writing; /* In the batch being written. */
-    uint8_t *ends; /* row.ends_count packed ones; NULL if there are none or the store has them. */
-};
 
 /* The pending transactions of one producer group in one topic. */
 struct check_schedule {
@@ -607,76 +571,6 @@ uint64_t keys_hash(const struct machine *machine); /* Of those in memory. */
 enum status stored_keys_hash(struct kv *kv, uint64_t cut_position, uint64_t unstored_index,
                              uint64_t *hash);
 void keys_close(struct machine *machine);
-
-/* --- machine_segment.c -------------------------------------------------------------------- */
-
-/* The entry to be applied lies in this segment: begin it if it is a new one. */
-void segments_enter(struct machine *machine);
-/* The entry was applied. */
-void segments_leave(struct machine *machine);
-/* The segment at a position; NULL if it is cut or not begun. */
-struct segment *segment_at(const struct machine *machine, uint64_t position);
-/* An index entry at `from` refers to the message at `body`. */
-void segment_refer(struct machine *machine, uint64_t body, uint64_t from);
-/* Where the queues that grew in a complete segment stood at its end, packed, appended to out.
- * Errors: STATUS_IO, STATUS_CORRUPT. */
-WARN_UNUSED enum status segment_ends_read(struct machine *machine, uint64_t number,
-                                          struct buf *out);
-/* Forget where queues stood at the end of the segments below; then the segments. */
-void segments_forget_ends(struct machine *machine, uint64_t position);
-void segments_drop(struct machine *machine, uint64_t log_first);
-enum status segment_load(struct machine *machine, struct slice key, struct slice value);
-void segments_checkpoint(struct machine *machine, struct kv_batch *batch);
-void segments_checkpoint_written(struct machine *machine);
-/* segment_ends_read() from the store. Any thread. STATUS_NOT_FOUND: it does not have `count`. */
-WARN_UNUSED enum status stored_ends_read(struct kv *kv, uint64_t number, uint32_t count,
-                                         struct buf *out);
-void segments_close(struct machine *machine);
-
-/* --- machine_relocation.c ----------------------------------------------------------------- */
-
-void apply_relocate(struct machine *machine, const struct operation *operation,
-                    struct operation_result *result);
-/* In these three, `position` is where the message was first stored. */
-struct segment *segment_of_body(const struct machine *machine, uint64_t position);
-void segment_hold(struct machine *machine, enum hold_kind kind, struct list *link,
-                  uint64_t position, uint32_t size);
-void segment_release(struct machine *machine, struct list *link, uint64_t position, uint32_t size);
-/* Up to max of the resident messages that hold it, as machine_held_messages(). */
-uint32_t segment_list_held(const struct machine *machine, const struct segment *segment,
-                           uint32_t max, struct index_entry *out);
-/* Drops some of the records whose copy has left the log. */
-void relocations_forget(struct machine *machine);
-enum status relocation_load(struct machine *machine, struct slice key, struct slice value);
-uint64_t relocations_hash(const struct machine *machine);
-void relocations_close(struct machine *machine);
-
-/* --- machine_pin.c ------------------------------------------------------------------------ */
-
-/* A visible message whose body lies far behind the operation that made it visible. */
-struct pin {
-    struct map_node node;
-    struct list in_segment; /* That of its body. */
-    uint64_t position;      /* Where it was first stored. */
-    uint64_t from;          /* Of that operation; the last one, if there were several. */
-    uint32_t size;
-    uint32_t crc;
-};
-
-/* The operation at `from` makes a message visible: its body must stay as long as that does. Returns
- * the body position for its index entry. */
-uint64_t body_refer(struct machine *machine, const struct hidden_message *message, uint64_t from);
-struct pin *pin_find(const struct machine *machine, uint64_t position);
-/* Before and after its body moves. */
-void pin_unlink(struct machine *machine, struct pin *pin);
-void pin_link(struct machine *machine, struct pin *pin);
-/* Does a pin of this segment outlast a cut to `position`? */
-bool segment_pinned(const struct segment *segment, uint64_t position);
-/* Forget the pins of messages that are cut. */
-void pins_cut(struct machine *machine);
-enum status pin_load(struct machine *machine, struct slice key, struct slice value);
-uint64_t pins_hash(const struct machine *machine);
-void pins_close(struct machine *machine);
 
 /* --- machine_cut.c ------------------------------------------------------------------------ */
 
