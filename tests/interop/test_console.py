@@ -165,6 +165,14 @@ class Console(unittest.TestCase):
         self.see(MARKUP, "section:has(h2:text('Members'))")
         self.assertEqual(elements.count(), 0)
 
+    def test_waiting_delays_are_listed(self):
+        self.cluster.create_topic("timers")
+        wait_for_level(self.cluster)
+        send(self.broker, "timers", b"later", TIMER_DELAY_SEC=3600)
+        (row,) = self.cluster.get("message/delayed", topic="timers")["items"]
+        self.visit("topics/timers?tab=delayed")
+        self.see(row["offsetId"])
+
     def test_a_topic_is_created_browsed_and_consumed_again(self):
         self.visit("topics/orders")
         self.see("no such topic")
