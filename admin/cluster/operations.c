@@ -2,6 +2,7 @@
 
 #include "admin/format/output.h"
 #include "common/base/clock.h"
+#include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
 #include <string.h>
@@ -13,6 +14,8 @@ enum {
     LINE_SIZE = 512,
     FOLLOW_PATIENCE_MS = 120000,
     METADATA_START_MS = 10000, /* The metadata group reacts to the groups' next reports. */
+    ROUTES_PATIENCE_MS = 10000,
+    ROUTES_POLL_MS = 50,
 };
 
 const struct change_options change_defaults = {.grace_s = -1};
@@ -205,6 +208,47 @@ static void print_progress(FILE *out, const struct record *record,
     snprintf(progress->waits, sizeof progress->waits, "%s", waits);
 }
 
+/* A nameserver that does not respond misleads no command. */
+static bool nameservers_agree(struct cli *cli, const struct topology_group *group)
+{
+    bool agree = true;
+    const char *address;
+    struct command request;
+    command_init_request(&request, REQUEST_GET_BROKER_CLUSTER_INFO, 1);
+    for (size_t i = 0; agree && (address = raftmq_client_nameserver(cli->client, i)) != NULL; i++) {
+        struct cli_reply reply = {0};
+        struct brokers brokers = {0};
+        if (cli_call(cli, address, &request, &reply) && reply.command.code == RESPONSE_SUCCESS &&
+            cluster_info_decode(reply.command.body, &brokers.body, &brokers.info) == STATUS_OK) {
+            bool listed = brokers_group(&brokers, group->name.text) != NULL;
+            agree = listed == group_state_is_listed(group->state);
+        }
+        brokers_close(&brokers);
+        cli_reply_close(&reply);
+    }
+    return agree;
+}
+
+/* Nodes act on the record a moment after it changes, and the next command finds broker groups at
+ * the nameservers. */
+static void await_routes(struct cli *cli, const struct topology *topology,
+                         const struct topology_operation *operation)
+{
+    bool changes = operation->kind == KIND_ADD_GROUP || operation->kind == KIND_RETIRE_GROUP;
+    const struct topology_group *group =
+        changes ? topology_group_numbered(topology, operation->subject) : NULL;
+    uint64_t until_ms = now_ms() + ROUTES_PATIENCE_MS;
+    while (group != NULL && !nameservers_agree(cli, group)) {
+        if (now_ms() >= until_ms) {
+            cli_fail(cli, CLI_OK, "a nameserver %s %s; see `raftmq doctor`",
+                     group_state_is_listed(group->state) ? "does not list" : "still lists",
+                     group->name.text);
+            return;
+        }
+        usleep(ROUTES_POLL_MS * 1000);
+    }
+}
+
 static enum cli_exit report_end(struct cli *cli, const struct topology_operation *operation,
                                 enum operation_state wanted)
 {
@@ -235,6 +279,7 @@ enum cli_exit operation_follow(struct cli *cli, struct record *record, uint32_t 
             return cli_fail(cli, CLI_NOT_FOUND, "the cluster record has no operation %u", id);
         }
         if (operation->state == OPERATION_DONE || operation->state == OPERATION_CANCELED) {
+            await_routes(cli, record->topology, operation);
             return report_end(cli, operation, wanted);
         }
         if (!announced) {

@@ -62,7 +62,8 @@ enum cli_exit change_submit(struct cli *cli, struct record *record, struct chang
 /* A whole command: submit, follow the operation, and print. Closes the request. */
 enum cli_exit change_run(struct cli *cli, struct change_request *request);
 
-/* Print progress until the operation has ended. Fails unless it ends in the state `wanted`. */
+/* Print progress until the operation has ended, and wait briefly for the nameservers to show an
+ * added or retired group as such. Fails unless it ends in the state `wanted`. */
 enum cli_exit operation_follow(struct cli *cli, struct record *record, uint32_t id,
                                enum operation_state wanted, int64_t within_s);
 

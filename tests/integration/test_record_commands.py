@@ -108,6 +108,16 @@ class RecordCommands(unittest.TestCase):
                             "topic delete T", "config list"):
                 self.assertNotIn("broker-b", cluster.cli(*command.split()))
 
+    def test_the_next_command_finds_the_groups_that_an_operation_has_left(self):
+        with Cluster(nodes=1, groups=1, spare_groups=3) as cluster:
+            wait_current(cluster)
+            cluster.cli("topic", "create", "T")
+            for name in "broker-b", "broker-c", "broker-d":
+                cluster.cli("broker-group", "add", name)
+                cluster.cli("topic", "expand", "T", "-b", name, "--move-keys")
+            cluster.cli("broker-group", "retire", "broker-d", "--force", "--yes", "--grace", "0")
+            self.assertNotIn("broker-d", cluster.cli("topic", "list"))
+
     def test_a_group_that_left_the_configuration_is_not_missed(self):
         with Cluster(nodes=1, groups=2) as cluster:
             wait_current(cluster)
