@@ -130,6 +130,33 @@ static bool routed_at(struct cli *cli, const char *topic, const struct broker_da
     return found;
 }
 
+bool topic_place_takes_messages(struct cli *cli, const char *topic, const struct topic_place *place)
+{
+    if (place->state != PLACE_PRESENT || place->config.write_queues == 0) {
+        return false;
+    }
+    // Only the route tells of a retirement or of brokerPermission.
+    int32_t perm = 0;
+    perm = routed_at(cli, topic, place->broker, &perm) ? perm : PERM_WRITE;
+    return (perm & place->config.perm & PERM_WRITE) != 0;
+}
+
+enum cli_exit topic_place_check_staying(struct cli *cli, const struct topic_place *place)
+{
+    struct cli quiet = *cli;
+    struct record record = {0};
+    quiet.err = NULL;
+    const struct topology_group *group =
+        record_open_in(&quiet, place->broker, &record) == STATUS_OK
+            ? topology_group_named(record.topology, place->broker->name)
+            : NULL;
+    bool retiring = group != NULL && group->state >= GROUP_CLOSING;
+    record_close(&record);
+    return retiring ? cli_fail(cli, CLI_FAILED, "%.*s is being retired and takes no further topic",
+                               SLICE_ARGS(place->broker->name))
+                    : CLI_OK;
+}
+
 enum { HOLDERS_PATIENCE_MS = 3000 /* An election of the metadata group. */ };
 
 /* A place that takes writes shows best what the topic is meant to be. */

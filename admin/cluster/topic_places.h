@@ -27,6 +27,12 @@ static inline bool topic_place_closed(const struct topic_place *place)
            place->config.write_queues == 0;
 }
 
+/* Do its configuration and its route let producers send there? */
+bool topic_place_takes_messages(struct cli *cli, const char *topic,
+                                const struct topic_place *place);
+/* Fails if its broker group is being retired. Passes without a record or the right to read it. */
+enum cli_exit topic_place_check_staying(struct cli *cli, const struct topic_place *place);
+
 struct topic_places {
     const char *topic;
     struct brokers brokers;

@@ -196,6 +196,7 @@ static enum cli_exit create_in(struct cli *cli, struct topic_places *places,
         (named == NULL || named->state == PLACE_ABSENT || topic_place_closed(named))) {
         topic_places_survey(cli, places);
         worst = topic_places_model(cli, places, &model);
+        worst = worst == CLI_OK && named != NULL ? topic_place_check_staying(cli, named) : worst;
     }
     if (worst != CLI_OK) {
         return worst;

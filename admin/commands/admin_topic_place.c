@@ -7,6 +7,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
+#include <stdlib.h>
 #include <unistd.h>
 
 enum {
@@ -138,10 +139,22 @@ static enum cli_exit expand(struct change *change)
 {
     const struct topic_places *places = &change->places;
     const struct topic_config *config = &change->model->config;
+    struct cli quiet = *change->cli;
+    quiet.err = NULL;
+    bool named = change->options->broker != NULL;
+    bool *gets = mem_zalloc(places->count * sizeof *gets);
     json_t *plan = json_array();
+    enum cli_exit code = CLI_OK;
     for (size_t i = 0; i < places->count; i++) {
-        if (gets_topic(change, &places->places[i])) {
-            plan_add(plan, &places->places[i], "add", config->write_queues);
+        const struct topic_place *place = &places->places[i];
+        if (!gets_topic(change, place)) {
+            continue;
+        }
+        gets[i] = topic_place_check_staying(named ? change->cli : &quiet, place) == CLI_OK;
+        if (gets[i]) {
+            plan_add(plan, place, "add", config->write_queues);
+        } else if (named) {
+            code = CLI_FAILED;
         }
     }
     if (json_array_size(plan) > 0 && topic_attribute(config, "unique.key.window").size > 0) {
@@ -150,12 +163,14 @@ static enum cli_exit expand(struct change *change)
                  "another one is stored twice",
                  places->topic);
     }
-    enum cli_exit code = plan_confirm(change, plan);
+    code = code == CLI_OK ? plan_confirm(change, json_incref(plan)) : code;
+    json_decref(plan);
     for (size_t i = 0; code == CLI_OK && !change->options->dry_run && i < places->count; i++) {
-        if (gets_topic(change, &places->places[i])) {
+        if (gets[i]) {
             code = topic_copy(change->cli, places, places->places[i].broker, config, NULL);
         }
     }
+    free(gets);
     return code;
 }
 
@@ -381,7 +396,9 @@ static enum cli_exit withdraw(struct change *change)
     struct topic_place *place = topic_places_find(places, broker);
     bool elsewhere = false;
     for (size_t i = 0; i < places->count; i++) {
-        elsewhere |= &places->places[i] != place && writable(&places->places[i]) > 0;
+        elsewhere =
+            elsewhere || (&places->places[i] != place &&
+                          topic_place_takes_messages(cli, places->topic, &places->places[i]));
     }
     if (place->state == PLACE_ABSENT) {
         return cli_fail(cli, CLI_NOT_FOUND, "%s has no topic %s", broker, places->topic);

@@ -118,6 +118,30 @@ class RecordCommands(unittest.TestCase):
             cluster.cli("broker-group", "retire", "broker-d", "--force", "--yes", "--grace", "0")
             self.assertNotIn("broker-d", cluster.cli("topic", "list"))
 
+    def test_no_topic_is_left_only_where_it_is_about_to_go(self):
+        with Cluster(nodes=1, groups=3) as cluster:
+            def run(command, expect=0):
+                return cluster.cli(*command.split(), expect=expect)
+
+            def wait_until_sent(command, expect):
+                wait_for(command, lambda: ("SEND_OK" in run(command, None)) == expect)
+
+            wait_current(cluster)
+            for topic, group in ("T", "a"), ("T", "b"), ("W", "a"), ("W", "c"):
+                run(f"topic create {topic} -b broker-{group}")
+            run("topic withdraw W -b broker-a --move-keys --grace 600 --wait 0", 1)
+            wait_for("the plan to be blocked", lambda: "only on broker-c: 1, such as W" in run(
+                "broker-group retire broker-c --dry-run", None))
+
+            wait_until_sent("message send T body -b broker-b", True)
+            run("broker-group retire broker-b --yes --grace 600 --no-wait")
+            wait_until_sent("message send T body -b broker-b", False)
+            self.assertIn("no other broker group takes messages",
+                          run("topic withdraw T -b broker-a --move-keys --dry-run", 1))
+            for command in "create New", "create W", "expand W --move-keys":
+                self.assertIn("broker-b is being retired", run(f"topic {command} -b broker-b", 1))
+            self.assertNotIn("broker-b", run("topic expand W --move-keys"))
+
     def test_a_group_that_left_the_configuration_is_not_missed(self):
         with Cluster(nodes=1, groups=2) as cluster:
             wait_current(cluster)

@@ -2,6 +2,8 @@
 #include "broker/core/cluster/controller_internal.h"
 #include "broker/core/cluster/placement.h"
 #include "broker/core/cluster/planner.h"
+#include "broker/core/metadata/topic_attributes.h"
+#include "broker/machine/state/rows.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/remoting/names.h"
@@ -103,6 +105,14 @@ static bool read_change(struct request *request, struct change *change)
            (change->action != CHANGE_JOIN || read_joiner(request, &change->joiner));
 }
 
+static bool is_being_withdrawn(const struct item *mirror)
+{
+    struct topic_row row;
+    int32_t grace_s = 0;
+    return topic_row_decode(mirror->value, &row) == STATUS_OK &&
+           topic_attributes_withdrawn(row.config.attributes, &grace_s);
+}
+
 static bool is_elsewhere(const struct controller *controller, const struct topology_group *own,
                          struct slice key)
 {
@@ -112,7 +122,7 @@ static bool is_elsewhere(const struct controller *controller, const struct topol
             group == own || group->state != GROUP_ACTIVE
                 ? NULL
                 : record_mirror(controller->broker->machine, group->number, key);
-        if (item != NULL && item->present) {
+        if (item != NULL && item->present && !is_being_withdrawn(item)) {
             return true;
         }
     }
