@@ -488,6 +488,8 @@ static void plan_one_move(struct planning *planning)
     bool has_to = node_set_has(&group->replicas, to);
     if (from == to) {
         plan_note(planning, NOTE_BLOCKER, "Name a source, a target, or one of each.");
+    } else if (from != 0 && planning->topology->nodes[from].state == NODE_UNUSED) {
+        plan_note(planning, NOTE_BLOCKER, "The cluster has no node %u.", from);
     } else if (group->state == GROUP_RETIRED || group->state == GROUP_STARTING) {
         plan_note(planning, NOTE_BLOCKER, "%s is %s.", name, group_state_name(group->state));
     } else if (sightings_group_up(planning->sightings, group) == NULL) {

@@ -186,6 +186,18 @@ static void a_group_with_the_only_copy_of_a_topic_is_not_retired(void **state)
     assert_int_equal(plan.blockers, 1); // It is the last one.
 }
 
+static void a_move_from_an_unknown_node_is_not_taken_for_done(void **state)
+{
+    (void)state;
+    start_nodes(1, 3, 0);
+    add_groups(1);
+    for (unsigned to = 0; to <= 1; to++) {
+        change(
+            (struct change){.action = CHANGE_MOVE, .group = slice_text("g1"), .node = 9, .to = to});
+        assert_int_equal(plan.blockers, 1);
+    }
+}
+
 static void a_topology_with_operations_survives_its_json(void **state)
 {
     (void)state;
@@ -288,6 +300,7 @@ int main(void)
         PLAN_TEST(a_decommission_that_lost_its_target_is_planned_again),
         PLAN_TEST(a_dead_founder_does_not_block_its_decommission),
         PLAN_TEST(a_group_with_the_only_copy_of_a_topic_is_not_retired),
+        PLAN_TEST(a_move_from_an_unknown_node_is_not_taken_for_done),
         PLAN_TEST(a_topology_with_operations_survives_its_json),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
