@@ -84,9 +84,31 @@ static enum cli_exit change_group(struct cli *cli, const char *action,
     return change_run(cli, &request);
 }
 
-static enum cli_exit run_add(struct cli *cli, const void *options, char **arguments)
+/* Nameservers keep one entry for a name, whatever the cluster, and the record does not see them. */
+static enum cli_exit check_not_foreign(struct cli *cli, const char *via, const char *name)
 {
-    return change_group(cli, "add-group", options, arguments[0]);
+    struct brokers brokers;
+    struct record record = {0};
+    enum cli_exit code = brokers_find(cli, &brokers);
+    if (code == CLI_OK && brokers_group(&brokers, name) != NULL) {
+        code = record_open(cli, via, &record);
+        if (code == CLI_OK && topology_group_named(record.topology, slice_text(name)) == NULL) {
+            code = cli_fail(cli, CLI_FAILED,
+                            "the nameservers list a broker group %s outside this cluster record; "
+                            "choose another name",
+                            name);
+        }
+    }
+    record_close(&record);
+    brokers_close(&brokers);
+    return code;
+}
+
+static enum cli_exit run_add(struct cli *cli, const void *opaque, char **arguments)
+{
+    const struct change_options *options = opaque;
+    enum cli_exit code = check_not_foreign(cli, options->via, arguments[0]);
+    return code == CLI_OK ? change_group(cli, "add-group", options, arguments[0]) : code;
 }
 
 static enum cli_exit run_retire(struct cli *cli, const void *options, char **arguments)

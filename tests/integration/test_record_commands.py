@@ -142,6 +142,23 @@ class RecordCommands(unittest.TestCase):
                 self.assertIn("broker-b is being retired", run(f"topic {command} -b broker-b", 1))
             self.assertNotIn("broker-b", run("topic expand W --move-keys"))
 
+    def test_a_new_group_takes_no_name_that_is_in_use(self):
+        cluster = self.enterContext(Cluster(nodes=1, groups=1, spare_groups=1))
+        self.enterContext(Cluster(nodes=1, groups=["foreign"], nameservers=0, settings={
+            "namesrvAddr": cluster.namesrv, "brokerClusterName": "Other"}))
+
+        def plan(name):
+            return cluster.cli("broker-group", "add", name, "--via", "broker-a", "--dry-run",
+                               expect=None)
+
+        wait_for("both clusters", lambda: len(document(cluster, "cluster", "status")) == 2
+                 and "starts a replica" in plan("broker-b"))
+        self.assertIn("exists already", plan("broker-a"))
+        self.assertIn("outside this cluster record", plan("foreign"))
+        self.assertIn("blocked: ", plan("lock"))
+        cluster.cli("topic", "create", "Orders", "-b", "broker-a")
+        wait_for("the record to know the topic", lambda: "blocked: A topic" in plan("Orders"))
+
     def test_a_group_that_left_the_configuration_is_not_missed(self):
         with Cluster(nodes=1, groups=2) as cluster:
             wait_current(cluster)

@@ -244,6 +244,9 @@ enum status controller_change(struct controller *controller, struct request *req
     change.now_ms = broker_now_ms(controller->broker);
     if (change.action == CHANGE_RETIRE_GROUP) {
         count_topics(controller, &change);
+    } else if (change.action == CHANGE_ADD_GROUP && broker_name_valid(change.group)) {
+        const struct item_key key = item_key(ITEM_TOPIC, change.group);
+        change.names_topic = is_elsewhere(controller, NULL, item_key_slice(&key));
     }
     struct topology *topology = topology_copy(controller->topology);
     struct plan *plan = mem_alloc(sizeof *plan);

@@ -379,6 +379,12 @@ static void plan_add_group(struct planning *planning)
         }
         return;
     }
+    // A group has a directory of its name beside each node's lock file, and a topic of its name.
+    if (slice_equals_text(name, "lock") || planning->change->names_topic) {
+        plan_note(planning, NOTE_BLOCKER, "%s has that name. Choose another one.",
+                  planning->change->names_topic ? "A topic" : "The lock file of each node");
+        return;
+    }
     struct node_set nodes = choose_founders(planning);
     if (!all_groups_known(planning)) {
         return;

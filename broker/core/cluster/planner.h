@@ -38,6 +38,7 @@ struct change {
     uint64_t topics;
     uint64_t sole_topics;
     struct name sole_topic;
+    bool names_topic; /* To add a group: a topic has its name. */
 };
 
 enum note_kind {
