@@ -19,6 +19,7 @@ GRANTS = {
     "Pub on the topic": [("Pub", TOPIC)],
     "Sub on the topic and the consumer group": [("Sub", TOPIC, "Group:Gpop")],
     "Sub or Get on its topic": [("Get", TOPIC)],
+    "Get on the topic": [("Get", TOPIC)],
     "Get on the topic or group": [("Get", TOPIC, GROUP)],
     "Create on the topic or group": [("Create", "Topic:New", "Group:New")],
     "Delete on the topic or group": [("Delete", "Topic:New", "Group:New")],
