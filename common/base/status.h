@@ -77,6 +77,8 @@ enum retry {
       "that delivery is over: it was acknowledged, or the message is visible again or gone")       \
     X(TRANSACTION_IN_DOUBT, 44, 1, RETRY_NEVER,                                                    \
       "another broker group may have delivered this transaction")                                  \
+    X(LITE_TOPIC_QUOTA, 73, 2017, RETRY_LATER, "the topic has as many lite topics as it may")      \
+    X(LITE_SUBSCRIPTION_QUOTA, 74, 2018, RETRY_NEVER, "there are too many lite subscriptions")     \
     X(DENIED, 62, 16, RETRY_NEVER, "access denied")                                                \
     X(BODY_TOO_LARGE, 63, 29, RETRY_NEVER, "the body is too large or too deeply nested")           \
     X(NO_PLACE, 64, 14, RETRY_ELSEWHERE,                                                           \

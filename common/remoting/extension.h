@@ -119,6 +119,21 @@ enum { LIST_DELAYED_MAX = 1000 };
 /* Of a send, pull or pop: a quota may delay it by at most so many milliseconds. */
 #define FIELD_DELAY_MAX "rmqDelayMaxMs"
 
+/* Lite topics (docs/protocol.md). The first three are the gateway's, for a client. */
+enum {
+    /* ext topic, consumerGroup, clientId, action, stamp, start and startValue; body: the names.
+     * Response: ext stamp. */
+    REQUEST_RAFTMQ_LITE_SYNC = 7190,
+    /* As POP_MESSAGE, with clientId; with maxMsgNums 0, as NOTIFICATION. */
+    REQUEST_RAFTMQ_LITE_POP = 7191,
+    /* As CHANGE_MESSAGE_INVISIBLETIME, with liteTopic; without invisibleTime, as ACK_MESSAGE. */
+    REQUEST_RAFTMQ_LITE_SETTLE = 7192,
+    /* ext topic, consumerGroup, after, max: a page of lite topics, as JSON. */
+    REQUEST_RAFTMQ_LITE_LIST = 7193,
+    /* Oneway, to a client; ext liteTopic: another client owns it. */
+    REQUEST_RAFTMQ_LITE_LOST = 7194,
+};
+
 /* Of GET_ALL_SUBSCRIPTIONGROUP_CONFIG: list only this consumer group, without creating it. */
 #define FIELD_ONLY_GROUP "rmqOnlyGroup"
 

@@ -1,6 +1,8 @@
 #include "common/remoting/group_attributes.h"
 
 #include "common/base/decimal.h"
+#include "common/base/limits.h"
+#include "common/remoting/names.h"
 
 static bool is_between(struct slice value, int64_t low, int64_t high)
 {
@@ -14,12 +16,49 @@ static bool is_percentage(struct slice value)
     return is_between(value, 0, 100);
 }
 
+static bool is_quota(struct slice value)
+{
+    return is_between(value, 1, GROUP_LITE_QUOTA_MAX);
+}
+
+static bool is_parent(struct slice value)
+{
+    return topic_name_valid(value) && value.size <= TOPIC_NAME_MAX;
+}
+
+static bool is_model(struct slice value)
+{
+    return slice_equals_text(value, "Shared") || slice_equals_text(value, "Exclusive");
+}
+
+static bool is_boolean(struct slice value)
+{
+    return slice_equals_text(value, "true") || slice_equals_text(value, "false");
+}
+
+static bool is_never(struct slice value)
+{
+    (void)value;
+    return false;
+}
+
 static const struct {
     const char *key;
     bool (*valid)(struct slice value);
     const char *rule;
 } known[] = {
     {GROUP_PRIORITY_FACTOR, is_percentage, "priority.factor is 0 to 100"},
+    {GROUP_LITE_TOPIC, is_parent, "lite.bind.topic is the name of a topic"},
+    {GROUP_LITE_MODEL, is_model, "lite.sub.model is Shared or Exclusive"},
+    {GROUP_LITE_QUOTA, is_quota, "lite.sub.client.quota is 1 to 10000"},
+    {GROUP_LITE_RESET_EVICTED, is_boolean, "lite.sub.reset.offset.exclusive is true or false"},
+    {GROUP_LITE_RESET_UNSUBSCRIBED, is_boolean,
+     "lite.sub.reset.offset.unsubscribe is true or false"},
+    {"lite.sub.wildcard", is_never,
+     "lite.sub.wildcard is not supported; an ordinary consumer of the parent topic gets all its "
+     "messages"},
+    {"lite.sub.client.max.event.cnt", is_never,
+     "lite.sub.client.max.event.cnt is not supported; raftmq queues no events that could overflow"},
 };
 enum { KNOWN_COUNT = sizeof known / sizeof known[0] };
 
@@ -35,7 +74,9 @@ const char *group_attributes_parse(const struct text_pair *pairs, size_t count, 
             at++;
         }
         if (at == KNOWN_COUNT) {
-            return "the only attribute of a consumer group is priority.factor";
+            return "the attributes of a consumer group are priority.factor, lite.bind.topic, "
+                   "lite.sub.model, lite.sub.client.quota and lite.sub.reset.offset.exclusive or "
+                   ".unsubscribe";
         }
         if (seen[at]) {
             return "an attribute is named twice";

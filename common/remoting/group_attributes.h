@@ -7,6 +7,11 @@
 #include "common/remoting/body.h"
 
 #define GROUP_PRIORITY_FACTOR "priority.factor"
+#define GROUP_LITE_TOPIC "lite.bind.topic"
+#define GROUP_LITE_MODEL "lite.sub.model"
+#define GROUP_LITE_QUOTA "lite.sub.client.quota"
+#define GROUP_LITE_RESET_EVICTED "lite.sub.reset.offset.exclusive"
+#define GROUP_LITE_RESET_UNSUBSCRIBED "lite.sub.reset.offset.unsubscribe"
 
 enum { GROUP_ATTRIBUTES_MAX = 1024 /* Bytes of the kept text, and of changes. */ };
 
@@ -31,6 +36,19 @@ const struct text_pair *group_attributes_list(struct slice kept, struct arena *a
 static inline int32_t group_priority_factor(struct slice kept)
 {
     return (int32_t)group_attribute_number(kept, GROUP_PRIORITY_FACTOR, 100);
+}
+
+enum { GROUP_LITE_QUOTA_MAX = 10000 };
+
+/* How many lite topics one client may subscribe to. */
+static inline int32_t group_lite_quota(struct slice kept)
+{
+    return (int32_t)group_attribute_number(kept, GROUP_LITE_QUOTA, 2000);
+}
+
+static inline bool group_lite_exclusive(struct slice kept)
+{
+    return slice_equals_text(group_attribute(kept, GROUP_LITE_MODEL), "Exclusive");
 }
 
 #endif

@@ -32,6 +32,9 @@ enum { POP_KIND_REPLAYED = '3' };
  * then visible at once, and the delivery is no attempt. Below that, invisibleTime applies. */
 #define POP_FIELD_UNDELIVERED "undelivered"
 
+/* In the same request: the message is due after invisibleTime, and the delivery is no attempt. */
+#define POP_FIELD_SUSPEND "suspend"
+
 /* In a pop or notification of a PRIORITY topic: go by priority, and only down to this queue; -1:
  * do not go by priority. Without it, the consumer group's priority.factor decides. In the response
  * to a notification: the highest queue that has something. */
