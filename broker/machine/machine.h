@@ -19,6 +19,7 @@
 #include "common/base/name.h"
 #include "common/store/kv.h"
 
+struct lite_client;
 struct machine;
 
 /* --- What is kept ------------------------------------------------------------------------- */
@@ -244,6 +245,8 @@ struct machine_events {
     void (*on_queue_grown)(void *context, const struct queue *queue, int64_t first);
     /* A topic was created, changed or deleted (then topic is about to go). */
     void (*on_topic_changed)(void *context, const struct topic *topic, bool deleted);
+    /* Another client owns a lite topic that this one wanted (lite.h). */
+    void (*on_lite_lost)(void *context, const struct lite_client *client, struct slice name);
 };
 
 /* --- Life --------------------------------------------------------------------------------- */

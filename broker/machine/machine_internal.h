@@ -135,6 +135,7 @@ struct machine {
     struct map users;
     uint64_t users_version;
     struct item_table items;
+    struct lite_state *lite;
 
     /* The entry being applied. */
     uint64_t entry_index;

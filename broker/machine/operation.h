@@ -14,6 +14,7 @@
 #ifndef BROKER_MACHINE_OPERATION_H
 #define BROKER_MACHINE_OPERATION_H
 
+#include "broker/machine/operation_lite.h"
 #include "common/base/buf.h"
 #include "common/base/limits.h"
 #include "common/base/status.h"
@@ -59,8 +60,19 @@ enum operation_type {
     OPERATION_RELEASE = 47,          /* Level 3: a popped message did not reach a consumer. */
     OPERATION_FIRE_DUE = 48,         /* Level 3: FIRE of a paged message. */
     OPERATION_GROUP_PUT_ATTRIBUTES = 54, /* Level 3: GROUP_PUT that changes attributes. */
-    OPERATION_LAST = OPERATION_GROUP_PUT_ATTRIBUTES,
+    OPERATION_LITE_MESSAGE = 55,         /* Level 3, as the next five: see operation_lite.h. */
+    OPERATION_LITE_SYNC = 56,
+    OPERATION_LITE_POP = 57,
+    OPERATION_LITE_SETTLE = 58,
+    OPERATION_LITE_SEEK = 59,
+    OPERATION_LITE_SWEEP = 60,
+    OPERATION_LAST = OPERATION_LITE_SWEEP,
 };
+
+static inline bool operation_is_lite(enum operation_type type)
+{
+    return type >= OPERATION_LITE_MESSAGE && type <= OPERATION_LITE_SWEEP;
+}
 
 /* A log that is applied again must come to what it came to at first: so a new meaning is a new
  * version, and all versions are read. Most types have one. The second of
@@ -441,6 +453,7 @@ struct operation {
         struct operation_invisible invisible;
         struct operation_release release;
         struct operation_mode_put mode_put;
+        struct operation_lite lite;
     };
 };
 
@@ -454,8 +467,13 @@ void entry_operation_end(struct buf *entry, size_t begin);
 
 /* A delay as part of such a body. */
 void entry_put_delay(struct buf *entry, const struct delay *delay);
+/* All of a lite operation but its message. */
+void entry_put_lite_prefix(struct buf *entry, const struct operation_lite *lite);
 
 void entry_put_item(struct buf *entry, const struct operation_item *item);
+/* Only a valid one may be put. */
+bool operation_lite_valid(enum operation_type type, const struct operation_lite *lite);
+void entry_put_lite(struct buf *entry, enum operation_type type, const struct operation_lite *lite);
 void entry_put_user(struct buf *entry, const struct operation_user_put *put);
 void entry_put_end(struct buf *entry, const struct operation_end *end);
 void entry_put_checked(struct buf *entry, const struct operation_checked *checked);

@@ -41,7 +41,7 @@ static void encode_for_consumers(const struct operation *operation, struct buf *
         entry_put_dead_letter(entry, &operation->dead_letter);
         return;
     default:
-        UNREACHABLE();
+        entry_put_lite(entry, operation->type, &operation->lite);
     }
 }
 

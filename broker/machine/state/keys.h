@@ -39,6 +39,7 @@
  *   F  2 (1), topic id, queue id (4), group name        how many popped messages are paged
  *   U  topic id, queue id (4), size (1), group name,    popped message beyond the resident ones
  *      then 0 (1), offset; or 1 (1), origin, due time, offset
+ *   L to P                                              lite queues (lite/lite_rows.c)
  *
  * Ids are given in order of creation and never again, so what is left of a deleted topic cannot be
  * taken for its successor's. 8 bytes where nothing is said. */
@@ -74,6 +75,11 @@ enum key_family {
     KEY_HISTORY = 'A',
     KEY_PEER = 'B',
     KEY_ITEM = 'I',
+    KEY_LITE_QUEUE = 'L',
+    KEY_LITE_ENTRY = 'M',
+    KEY_LITE_CURSOR = 'N',
+    KEY_LITE_AGE = 'O',
+    KEY_LITE_RESIDENT = 'P',
     KEY_SCHEDULE = 'D',
     KEY_DELAY_PLACE = 'E',
     KEY_PARKED_MESSAGE = 'R',
@@ -85,7 +91,7 @@ enum key_family {
 enum tally_kind { TALLY_DELAY_TOPIC = 0, TALLY_SEGMENT = 1, TALLY_POPPED = 2 };
 
 /* The families whose rows are paged (paged.h). */
-#define PAGED_FAMILIES "DERU"
+#define PAGED_FAMILIES "DELMNORU"
 
 enum { KEY_NAMES_MAX = 1 + 255 + 1 + 255, KEY_BYTES_MAX = KEY_NAMES_MAX + 1 + 4 + 8 };
 

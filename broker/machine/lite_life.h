@@ -1,0 +1,21 @@
+/* What the machine's frame does with its lite queues (lite.h). Private to broker/machine. */
+#ifndef BROKER_MACHINE_LITE_LIFE_H
+#define BROKER_MACHINE_LITE_LIFE_H
+
+#include "broker/machine/machine.h"
+
+struct lite_state *lite_open(void);
+void lite_close(struct lite_state *lite);
+
+void apply_lite(struct machine *machine, const struct operation *operation,
+                struct operation_result *result);
+void lite_foresee(const struct machine *machine, const struct operation *operation);
+void lite_delete_topic(struct machine *machine, struct slice topic);
+void lite_delete_group(struct machine *machine, struct slice group);
+
+/* These cover the resident rows. */
+enum status lite_load(struct machine *machine, struct slice key, struct slice value);
+void lite_checkpoint(struct machine *machine, struct kv_batch *batch);
+uint64_t lite_hash(const struct machine *machine);
+
+#endif
