@@ -70,12 +70,12 @@ LAYERS = [
 # Sub-folders by level, lowest first. A sub-folder may include itself, lower levels and the headers
 # of its parent folder.
 LEVELS = {
-    "broker/machine/": ["items", "operations state", "paged", "segments", "queues", "consumers delays",
-                        "transactions", "metadata retention"],
+    "broker/machine/": ["items", "operations state", "paged", "segments", "queues", "lite",
+                        "consumers delays", "transactions", "metadata retention"],
     "broker/host/": ["rules storage links clients", "health", "members", "recovery", "monitor"],
     "broker/grpc/": ["format links", "transport deliveries", "sessions", "methods"],
     "broker/core/": ["config", "channel", "access", "replication read stats", "quota",
-                     "metadata txn", "cluster", "produce", "consume", "manage"],
+                     "metadata txn", "cluster", "produce", "lite", "consume", "manage"],
     "raft-glue/": ["disk", "log", "state", "wire", "replica", "net"],
     "client/": ["include", "runtime", "message net", "producer consumer pop"],
     "admin/": ["format", "cluster", "bench", "commands"],

@@ -1,0 +1,333 @@
+/* The rows of lite queues. Keys hold names, not ids, so that an operation alone tells what it
+ * reads.
+ *
+ *   L  topic, 0, name                      queue: the fields of struct lite_queue
+ *   M  topic, 0, name, 0, offset           entry: an index entry, and the offset in its own queue
+ *   N  topic, 0, name, 0, group            cursor: group id, offset, attempt, version, u32
+ * attempts, slots O  topic, 0, 'p' or 't', number, name  nothing: the queue by first position, and
+ * by time P  's', topic                          resident: its queues, its entries P  'u', group,
+ * 0, topic, 0, client, 0, name   resident: the subscription's stamp
+ *
+ * A slot is u8 state, u32 deliveries, pop time, due time. Other numbers have 8 bytes. */
+#include "broker/machine/lite/lite_internal.h"
+
+enum {
+    QUEUE_SIZE = 7 * 8,
+    ENTRY_SIZE = INDEX_ENTRY_SIZE + 8,
+    CURSOR_SIZE = 4 * 8 + 4,
+    SLOT_SIZE = 1 + 4 + 2 * 8,
+};
+
+static void key_put(struct key *key, struct slice text)
+{
+    ASSERT(key->size + text.size <= KEY_BYTES_MAX);
+    if (text.size > 0) {
+        memcpy(key->bytes + key->size, text.data, text.size);
+    }
+    key->size += (uint32_t)text.size;
+}
+
+static void key_put_byte(struct key *key, uint8_t byte)
+{
+    key_put(key, slice_of(&byte, 1));
+}
+
+static void key_put_number(struct key *key, uint64_t number)
+{
+    uint8_t bytes[8];
+    be64_put(bytes, number);
+    key_put(key, slice_of(bytes, sizeof bytes));
+}
+
+static struct key key_of(enum key_family family, struct slice topic, struct slice name)
+{
+    struct key key = key_family_first(family);
+    key_put(&key, topic);
+    key_put_byte(&key, 0);
+    key_put(&key, name);
+    return key;
+}
+
+/* The end of the keys that begin with one whose last byte is 0. */
+static struct key key_end(struct key key)
+{
+    ASSERT(key.bytes[key.size - 1] == 0);
+    key.bytes[key.size - 1] = 1;
+    return key;
+}
+
+struct key lite_key_queue(struct lite_place place)
+{
+    return key_of(KEY_LITE_QUEUE, place.topic, place.name);
+}
+
+struct key lite_key_entry(struct lite_place place, int64_t offset)
+{
+    struct key key = key_of(KEY_LITE_ENTRY, place.topic, place.name);
+    key_put_byte(&key, 0);
+    key_put_number(&key, (uint64_t)offset);
+    return key;
+}
+
+struct key lite_key_cursor(struct lite_place place, struct slice group)
+{
+    struct key key = key_of(KEY_LITE_CURSOR, place.topic, place.name);
+    key_put_byte(&key, 0);
+    key_put(&key, group);
+    return key;
+}
+
+struct key lite_key_age(struct lite_place place, enum lite_age age, uint64_t value)
+{
+    struct key key = key_of(KEY_LITE_AGE, place.topic, slice_text(""));
+    key_put_byte(&key, (uint8_t)age);
+    key_put_number(&key, value);
+    key_put(&key, place.name);
+    return key;
+}
+
+void lite_rows_delete(struct machine *machine, struct slice topic)
+{
+    const enum key_family families[] = {KEY_LITE_QUEUE, KEY_LITE_ENTRY, KEY_LITE_CURSOR,
+                                        KEY_LITE_AGE};
+    for (size_t i = 0; i < sizeof families / sizeof families[0]; i++) {
+        struct key from = key_of(families[i], topic, slice_text(""));
+        struct key to = key_end(from);
+        paged_delete_range(machine, key_slice(&from), key_slice(&to));
+    }
+}
+
+/* The store has a row that no apply wrote. */
+static enum status damaged(const struct machine *machine)
+{
+    kv_note_damage(machine->kv);
+    return STATUS_CORRUPT;
+}
+
+/* What follows the topic in a key. */
+static struct slice behind_topic(struct slice key)
+{
+    const uint8_t *end = memchr(key.data, 0, key.size);
+    ASSERT(end != NULL); // The walk's range has only such keys.
+    return slice_from(key, (size_t)(end - key.data) + 1);
+}
+
+/* --- Queues ------------------------------------------------------------------------------- */
+
+static enum status queue_decode(const struct machine *machine, struct slice value,
+                                struct lite_queue *queue)
+{
+    if (value.size != QUEUE_SIZE) {
+        return damaged(machine);
+    }
+    uint64_t numbers[QUEUE_SIZE / 8];
+    for (size_t i = 0; i < QUEUE_SIZE / 8; i++) {
+        numbers[i] = le64_get(value.data + 8 * i);
+    }
+    *queue = (struct lite_queue){(int64_t)numbers[0], (int64_t)numbers[1], numbers[2], numbers[3],
+                                 numbers[4],          numbers[5],          numbers[6]};
+    return queue->first >= 0 && queue->first <= queue->next ? STATUS_OK : damaged(machine);
+}
+
+enum status lite_queue_read(const struct machine *machine, struct lite_place place,
+                            struct lite_queue *queue)
+{
+    struct key key = lite_key_queue(place);
+    struct slice value;
+    *queue = (struct lite_queue){0};
+    enum status status = paged_get(machine, key_slice(&key), &value);
+    return status == STATUS_OK ? queue_decode(machine, value, queue) : status;
+}
+
+void lite_queue_write(struct machine *machine, struct lite_place place,
+                      const struct lite_queue *queue)
+{
+    const uint64_t numbers[] = {
+        (uint64_t)queue->first, (uint64_t)queue->next, queue->first_position, queue->last_ms,
+        queue->born_position,   queue->filed_ms,       queue->swept_index};
+    uint8_t value[QUEUE_SIZE];
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        le64_put(value + 8 * i, numbers[i]);
+    }
+    struct key key = lite_key_queue(place);
+    paged_put(machine, key_slice(&key), slice_of(value, sizeof value));
+}
+
+void lite_queues_begin(struct paged_walk *walk, const struct machine *machine,
+                       struct lite_place after, uint32_t ahead)
+{
+    struct key from = lite_key_queue(after);
+    struct key to = key_end(key_of(KEY_LITE_QUEUE, after.topic, slice_text("")));
+    key_put_byte(&from, 0);
+    paged_walk_begin(walk, machine, key_slice(&from), key_slice(&to), ahead);
+}
+
+enum status lite_queues_next(struct paged_walk *walk, struct slice *name, struct lite_queue *queue)
+{
+    struct slice key;
+    struct slice value;
+    enum status status = paged_walk_next(walk, &key, &value);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    *name = behind_topic(key);
+    return queue_decode(walk->machine, value, queue);
+}
+
+void lite_aged_begin(struct paged_walk *walk, const struct machine *machine, struct slice topic,
+                     enum lite_age age, uint64_t below, uint32_t ahead)
+{
+    const struct lite_place place = {topic, slice_text("")};
+    struct key from = lite_key_age(place, age, 0);
+    struct key to = lite_key_age(place, age, below);
+    paged_walk_begin(walk, machine, key_slice(&from), key_slice(&to), ahead);
+}
+
+enum status lite_aged_next(struct paged_walk *walk, struct slice *name)
+{
+    enum { AT_NAME = 1 + 8 };
+    struct slice key;
+    struct slice value;
+    enum status status = paged_walk_next(walk, &key, &value);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    key = behind_topic(key);
+    if (key.size <= AT_NAME) {
+        return damaged(walk->machine);
+    }
+    *name = slice_from(key, AT_NAME);
+    return STATUS_OK;
+}
+
+/* --- Entries ------------------------------------------------------------------------------ */
+
+void lite_entry_add(struct machine *machine, struct lite_place place, int64_t offset,
+                    const struct lite_entry *entry)
+{
+    uint8_t value[ENTRY_SIZE];
+    index_entry_encode(&entry->entry, value);
+    le64_put(value + INDEX_ENTRY_SIZE, (uint64_t)entry->parent_offset);
+    struct key key = lite_key_entry(place, offset);
+    paged_add(machine, key_slice(&key), slice_of(value, sizeof value));
+}
+
+enum status lite_entries_read(const struct machine *machine, struct lite_place place,
+                              int64_t offset, uint32_t count, struct lite_entry *entries)
+{
+    struct key from = lite_key_entry(place, offset);
+    struct key to = lite_key_entry(place, offset + count);
+    struct paged_walk walk;
+    paged_walk_begin(&walk, machine, key_slice(&from), key_slice(&to), count + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        struct slice key;
+        struct slice value;
+        // A row that was just written is resident, but the range around it need not be.
+        from = lite_key_entry(place, offset + i);
+        enum status status = count == 1 ? paged_get(machine, key_slice(&from), &value)
+                                        : paged_walk_next(&walk, &key, &value);
+        if (status != STATUS_OK || value.size != ENTRY_SIZE) {
+            return status == STATUS_OK || status == STATUS_NOT_FOUND ? damaged(machine) : status;
+        }
+        index_entry_decode(value.data, &entries[i].entry);
+        entries[i].parent_offset = (int64_t)le64_get(value.data + INDEX_ENTRY_SIZE);
+    }
+    return STATUS_OK;
+}
+
+enum status lite_queue_search(const struct machine *machine, struct lite_place place,
+                              const struct lite_queue *queue, uint64_t time_ms, int64_t *offset)
+{
+    uint64_t cut = machine->meta.cut_position;
+    int64_t low = queue->first;
+    int64_t high = time_ms == 0 && queue->first_position >= cut ? low : queue->next;
+    while (low < high) {
+        int64_t middle = low + (high - low) / 2;
+        struct lite_entry found;
+        enum status status = lite_entries_read(machine, place, middle, 1, &found);
+        if (status != STATUS_OK) {
+            return status;
+        }
+        if (found.entry.position < cut || found.entry.store_time_ms < time_ms) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    *offset = low;
+    return STATUS_OK;
+}
+
+/* --- Cursors ------------------------------------------------------------------------------ */
+
+const struct group *lite_group_find(const struct machine *machine, struct slice name)
+{
+    struct map_node *node = map_find(&machine->groups, name);
+    return node == NULL ? NULL : CONTAINER_OF(node, struct group, node);
+}
+
+/* A cursor names its group by id, so deleting the group needs no walk. 0: it had no record. */
+static uint64_t group_id_of(const struct machine *machine, struct slice name)
+{
+    const struct group *group = lite_group_find(machine, name);
+    return group == NULL ? 0 : group->id;
+}
+
+void lite_cursors_begin(struct paged_walk *walk, const struct machine *machine,
+                        struct lite_place place, uint32_t ahead)
+{
+    struct key from = lite_key_cursor(place, slice_text(""));
+    struct key to = key_end(from);
+    paged_walk_begin(walk, machine, key_slice(&from), key_slice(&to), ahead);
+}
+
+enum status lite_cursor_get(const struct machine *machine, struct lite_place place,
+                            struct slice group, struct lite_cursor *cursor)
+{
+    struct key key = lite_key_cursor(place, group);
+    struct slice value;
+    *cursor = (struct lite_cursor){0};
+    enum status status = paged_get(machine, key_slice(&key), &value);
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    if (value.size < CURSOR_SIZE || value.size > CURSOR_SIZE + LITE_WINDOW * SLOT_SIZE ||
+        (value.size - CURSOR_SIZE) % SLOT_SIZE != 0) {
+        return damaged(machine);
+    }
+    if (le64_get(value.data) != 0 && le64_get(value.data) != group_id_of(machine, group)) {
+        return STATUS_OK;
+    }
+    cursor->stored = true;
+    cursor->offset = (int64_t)le64_get(value.data + 8);
+    cursor->attempt = le64_get(value.data + 16);
+    cursor->version = le64_get(value.data + 24);
+    cursor->attempts = le32_get(value.data + 32);
+    for (size_t at = CURSOR_SIZE; at < value.size; at += SLOT_SIZE) {
+        const uint8_t *slot = value.data + at;
+        cursor->slots[cursor->count++] =
+            (struct lite_slot){(enum lite_slot_state)slot[0], le32_get(slot + 1),
+                               le64_get(slot + 5), le64_get(slot + 13)};
+    }
+    return cursor->offset >= 0 ? STATUS_OK : damaged(machine);
+}
+
+void lite_cursor_write(struct machine *machine, struct lite_place place, struct slice group,
+                       const struct lite_cursor *cursor)
+{
+    uint8_t value[CURSOR_SIZE + LITE_WINDOW * SLOT_SIZE];
+    le64_put(value, group_id_of(machine, group));
+    le64_put(value + 8, (uint64_t)cursor->offset);
+    le64_put(value + 16, cursor->attempt);
+    le64_put(value + 24, cursor->version);
+    le32_put(value + 32, cursor->attempts);
+    uint8_t *slot = value + CURSOR_SIZE;
+    for (uint32_t i = 0; i < cursor->count; i++, slot += SLOT_SIZE) {
+        slot[0] = (uint8_t)cursor->slots[i].state;
+        le32_put(slot + 1, cursor->slots[i].deliveries);
+        le64_put(slot + 5, cursor->slots[i].pop_ms);
+        le64_put(slot + 13, cursor->slots[i].due_ms);
+    }
+    struct key key = lite_key_cursor(place, group);
+    paged_put(machine, key_slice(&key), slice_of(value, (size_t)(slot - value)));
+}

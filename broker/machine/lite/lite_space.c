@@ -1,0 +1,113 @@
+/* How many lite queues and entries each topic has. */
+#include "broker/machine/lite/lite_internal.h"
+
+#include <stdlib.h>
+
+enum { VALUE_SIZE = 16, ROW_OVERHEAD = 64 };
+
+static struct lite_space *space_find(const struct machine *machine, struct slice topic)
+{
+    struct map_node *node = map_find(&machine->lite->spaces, topic);
+    return node == NULL ? NULL : CONTAINER_OF(node, struct lite_space, node);
+}
+
+static struct lite_space *space_new(struct machine *machine, struct slice topic)
+{
+    struct lite_space *space = mem_zalloc(sizeof *space);
+    bool fits = name_set(&space->topic, topic);
+    ASSERT(fits);
+    map_put(&machine->lite->spaces, &space->node, name_slice(&space->topic));
+    return space;
+}
+
+static struct key space_key(const struct lite_space *space)
+{
+    struct key key = key_family_first(KEY_LITE_RESIDENT);
+    key.bytes[1] = LITE_ROW_SPACE;
+    memcpy(key.bytes + 2, space->topic.text, space->topic.size);
+    key.size = 2 + (uint32_t)space->topic.size;
+    return key;
+}
+
+static struct slice space_value(const struct lite_space *space, uint8_t value[VALUE_SIZE])
+{
+    le64_put(value, space->queues);
+    le64_put(value + 8, space->entries);
+    return slice_of(value, VALUE_SIZE);
+}
+
+struct lite_totals lite_totals(const struct machine *machine)
+{
+    const struct lite_state *lite = machine->lite;
+    return (struct lite_totals){lite->queues, lite->entries, lite->subscriptions.count};
+}
+
+const struct map *lite_spaces(const struct machine *machine)
+{
+    return &machine->lite->spaces;
+}
+
+const struct lite_space *lite_space_find(const struct machine *machine, struct slice topic)
+{
+    return space_find(machine, topic);
+}
+
+void lite_space_count(struct machine *machine, struct slice topic, int64_t queues, int64_t entries)
+{
+    struct lite_space *space = space_find(machine, topic);
+    space = space == NULL ? space_new(machine, topic) : space;
+    ASSERT((int64_t)space->queues + queues >= 0 && (int64_t)space->entries + entries >= 0);
+    space->queues += (uint64_t)queues;
+    space->entries += (uint64_t)entries;
+    machine->lite->queues += (uint64_t)queues;
+    machine->lite->entries += (uint64_t)entries;
+    if (!list_linked(&space->dirty)) {
+        list_append(&machine->lite->spaces_dirty, &space->dirty);
+        machine->dirty_size += ROW_OVERHEAD;
+    }
+    if (space->queues == 0) {
+        ASSERT(space->entries == 0);
+        struct key key = space_key(space);
+        kv_batch_delete(machine->deletes, key_slice(&key));
+        list_remove(&space->dirty);
+        map_remove(&machine->lite->spaces, &space->node);
+        free(space);
+    }
+}
+
+enum status lite_space_load(struct machine *machine, struct slice topic, struct slice value)
+{
+    if (value.size != VALUE_SIZE || le64_get(value.data) == 0 || topic.size > TOPIC_NAME_MAX ||
+        memchr(topic.data, 0, topic.size) != NULL) {
+        return STATUS_CORRUPT;
+    }
+    struct lite_space *space = space_new(machine, topic);
+    space->queues = le64_get(value.data);
+    space->entries = le64_get(value.data + 8);
+    machine->lite->queues += space->queues;
+    machine->lite->entries += space->entries;
+    return STATUS_OK;
+}
+
+void lite_checkpoint(struct machine *machine, struct kv_batch *batch)
+{
+    uint8_t value[VALUE_SIZE];
+    for (struct list *node; (node = list_pop(&machine->lite->spaces_dirty)) != NULL;) {
+        const struct lite_space *space = CONTAINER_OF(node, struct lite_space, dirty);
+        struct key key = space_key(space);
+        kv_batch_put(batch, key_slice(&key), space_value(space, value));
+    }
+}
+
+uint64_t lite_spaces_hash(const struct machine *machine)
+{
+    uint64_t hash = 0;
+    uint8_t value[VALUE_SIZE];
+    MAP_FOREACH(node, &machine->lite->spaces)
+    {
+        const struct lite_space *space = CONTAINER_OF(node, struct lite_space, node);
+        struct key key = space_key(space);
+        hash += machine_item_hash(KEY_LITE_RESIDENT, key_slice(&key), space_value(space, value));
+    }
+    return hash;
+}
