@@ -1,0 +1,210 @@
+/* LITE_MESSAGE and LITE_SWEEP: how lite queues come, grow and go.
+ *
+ * A CUT does not touch them, or its work would grow with their number. Readers skip what it has
+ * cut, and the leader's sweeps remove that later. A message does not move its queue in the list by
+ * time either: a sweep that finds the queue in use files it anew. */
+#include "broker/machine/lite/lite_internal.h"
+#include "common/remoting/lite_names.h"
+#include "common/remoting/message.h"
+#include "common/remoting/properties.h"
+
+/* In apply, a read has only these two results. */
+static bool found(struct machine *machine, enum status status)
+{
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        machine_give_up(machine, status);
+    }
+    return status == STATUS_OK;
+}
+
+/* Moves a queue within a list by age; 0 stands for not being in it. */
+static void refile(struct machine *machine, struct lite_place place, enum lite_age age,
+                   uint64_t *filed, uint64_t value)
+{
+    if (*filed != 0 && *filed != value) {
+        struct key key = lite_key_age(place, age, *filed);
+        paged_delete(machine, key_slice(&key));
+    }
+    if (value != 0 && *filed != value) {
+        struct key key = lite_key_age(place, age, value);
+        paged_add(machine, key_slice(&key), slice_text(""));
+    }
+    *filed = value;
+}
+
+void lite_store(struct machine *machine, const struct operation *operation,
+                struct operation_result *result)
+{
+    struct slice bytes = operation->lite.message;
+    if (bytes.size < MESSAGE_SIZE_MIN || be32_get(bytes.data + MESSAGE_AT_SIZE) != bytes.size) {
+        result->status = STATUS_MESSAGE_ILLEGAL;
+        return;
+    }
+    const struct operation message = {
+        .type = OPERATION_MESSAGE,
+        .body = bytes,
+        .offset = operation->offset + (size_t)(bytes.data - operation->body.data),
+    };
+    apply_message(machine, &message, result);
+}
+
+static enum status check_room(struct machine *machine, const struct operation_lite *lite)
+{
+    const struct lite_space *space = lite_space_find(machine, lite->topic);
+    uint64_t count = space == NULL ? 0 : space->queues;
+    struct lite_place place = {.topic = lite->topic};
+    struct lite_queue queue;
+    for (struct slice rest = lite->names; lite->number > 0 && lite_list_next(&rest, &place.name);) {
+        if (!found(machine, lite_queue_read(machine, place, &queue)) && ++count > lite->number) {
+            return STATUS_LITE_TOPIC_QUOTA;
+        }
+    }
+    return STATUS_OK;
+}
+
+static void append(struct machine *machine, struct lite_place place, const struct lite_entry *entry)
+{
+    struct lite_queue queue;
+    bool is_new = !found(machine, lite_queue_read(machine, place, &queue));
+    if (is_new) {
+        queue.born_position = entry->entry.position;
+        refile(machine, place, LITE_AGE_TIME, &queue.filed_ms, machine->meta.clock_ms + 1);
+    }
+    if (queue.first == queue.next) {
+        refile(machine, place, LITE_AGE_POSITION, &queue.first_position, entry->entry.position);
+    }
+    lite_entry_add(machine, place, queue.next++, entry);
+    queue.last_ms = machine->meta.clock_ms;
+    lite_queue_write(machine, place, &queue);
+    lite_space_count(machine, place.topic, is_new, 1);
+    lite_wake(machine, place, slice_text(""));
+}
+
+void apply_lite_message(struct machine *machine, const struct operation *operation,
+                        struct operation_result *result)
+{
+    const struct operation_lite *lite = &operation->lite;
+    struct message message;
+    size_t size;
+    if (message_decode(lite->message, &message, &size) != STATUS_OK ||
+        (lite->topic.size > 0 && !slice_equals(lite->topic, message.topic))) {
+        result->status = STATUS_MESSAGE_ILLEGAL;
+        return;
+    }
+    result->status = check_room(machine, lite);
+    if (result->status == STATUS_OK) {
+        lite_store(machine, operation, result);
+    }
+    if (result->status != STATUS_OK || result->message.duplicate) {
+        return;
+    }
+    struct slice tags = {0};
+    (void)properties_find(message.properties, PROPERTY_TAGS, &tags);
+    const struct lite_entry entry = {
+        .entry.position = result->message.position,
+        .entry.body_position = result->message.position,
+        .entry.size = (uint32_t)size,
+        .entry.crc = machine->batch[0].crc,
+        .entry.tags_hash = tags.size == 0 ? 0 : java_hash_code(tags),
+        .entry.store_time_ms = machine->meta.clock_ms,
+        .parent_offset = result->message.queue_offset,
+    };
+    struct lite_place place = {.topic = lite->topic};
+    for (struct slice rest = lite->names; lite_list_next(&rest, &place.name);) {
+        append(machine, place, &entry);
+    }
+}
+
+/* --- Sweeps ------------------------------------------------------------------------------- */
+
+/* The entries that one sweep may delete, and the one behind them. */
+static enum status read_front(const struct machine *machine, struct lite_place place,
+                              const struct lite_queue *queue, struct lite_entry *entries,
+                              uint32_t *count)
+{
+    int64_t size = queue->next - queue->first;
+    *count = size <= LITE_SWEEP_ROWS_MAX ? (uint32_t)size : LITE_SWEEP_ROWS_MAX + 1;
+    return lite_entries_read(machine, place, queue->first, *count, entries);
+}
+
+void lite_sweep_foresee(const struct machine *machine, struct lite_place place)
+{
+    struct lite_queue queue;
+    struct lite_entry entries[LITE_SWEEP_ROWS_MAX + 1];
+    uint32_t count;
+    if (lite_queue_read(machine, place, &queue) == STATUS_OK) {
+        (void)read_front(machine, place, &queue, entries, &count);
+    }
+    struct paged_walk walk;
+    struct slice key;
+    struct slice value;
+    lite_cursors_begin(&walk, machine, place, LITE_SWEEP_ROWS_MAX + 1);
+    for (count = 0;
+         count <= LITE_SWEEP_ROWS_MAX && paged_walk_next(&walk, &key, &value) == STATUS_OK;) {
+        count++;
+    }
+}
+
+/* Deletes the first entries that lie below a position. */
+static void trim(struct machine *machine, struct lite_place place, struct lite_queue *queue,
+                 uint64_t below)
+{
+    uint32_t count = 0;
+    struct lite_entry front;
+    // One by one, because this entry's earlier operations may have appended some.
+    while (queue->first < queue->next &&
+           found(machine, lite_entries_read(machine, place, queue->first, 1, &front)) &&
+           count < LITE_SWEEP_ROWS_MAX && front.entry.position < below) {
+        struct key key = lite_key_entry(place, queue->first++);
+        paged_delete(machine, key_slice(&key));
+        count++;
+    }
+    lite_space_count(machine, place.topic, 0, -(int64_t)count);
+    // An empty queue stays in the list until it is gone.
+    refile(machine, place, LITE_AGE_POSITION, &queue->first_position,
+           queue->first < queue->next ? front.entry.position : queue->first_position);
+}
+
+/* True if none is left. */
+static bool delete_cursors(struct machine *machine, struct lite_place place)
+{
+    struct paged_walk walk;
+    struct slice key;
+    struct slice value;
+    lite_cursors_begin(&walk, machine, place, LITE_SWEEP_ROWS_MAX + 1);
+    for (uint32_t count = 0; found(machine, paged_walk_next(&walk, &key, &value)); count++) {
+        if (count == LITE_SWEEP_ROWS_MAX) {
+            return false;
+        }
+        paged_delete(machine, key);
+    }
+    return true;
+}
+
+enum status apply_lite_sweep(struct machine *machine, const struct operation_lite *sweep)
+{
+    const struct lite_place place = {sweep->topic, sweep->names};
+    struct lite_queue queue;
+    // A second sweep in one entry would read rows that nobody has foreseen.
+    if (!found(machine, lite_queue_read(machine, place, &queue)) ||
+        queue.swept_index == machine->entry_index) {
+        return STATUS_NOT_FOUND;
+    }
+    uint64_t idle_since_ms = queue.last_ms + machine_clock_steps_since(machine, queue.last_ms);
+    bool expired =
+        sweep->duration_ms > 0 && idle_since_ms + sweep->duration_ms <= machine->meta.clock_ms;
+    queue.swept_index = machine->entry_index;
+    trim(machine, place, &queue, expired ? UINT64_MAX : machine->meta.cut_position);
+    if (queue.first < queue.next || !delete_cursors(machine, place)) {
+        refile(machine, place, LITE_AGE_TIME, &queue.filed_ms, idle_since_ms + 1);
+        lite_queue_write(machine, place, &queue);
+        lite_wake(machine, place, slice_text(""));
+        return STATUS_OK;
+    }
+    refile(machine, place, LITE_AGE_TIME, &queue.filed_ms, 0);
+    refile(machine, place, LITE_AGE_POSITION, &queue.first_position, 0);
+    struct key key = lite_key_queue(place);
+    paged_delete(machine, key_slice(&key));
+    lite_space_count(machine, place.topic, -1, 0);
+    return STATUS_OK;
+}
