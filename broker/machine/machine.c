@@ -1,4 +1,5 @@
 /* Opening, applying and checkpointing: the frame around what the modules do. */
+#include "broker/machine/lite_life.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
 #include "broker/machine/segments/segment_tally.h"
@@ -24,6 +25,7 @@ enum status machine_open(struct kv *kv, const struct machine_events *events, str
     machine->deletes = kv_batch_new();
     machine->paged = paged_open();
     machine->delay_topics = delay_topics_open();
+    machine->lite = lite_open();
     struct list *const heads[] = {
         &machine->topics_dirty,       &machine->queues_dirty,          &machine->queues_grown,
         &machine->parts_dirty,        &machine->parts_writing,         &machine->parts_clean,
@@ -79,6 +81,7 @@ void machine_close(struct machine *machine)
     pins_close(machine);
     relocations_close(machine);
     segments_close(machine);
+    lite_close(machine->lite);
     paged_close(machine->paged);
     kv_batch_free(machine->deletes);
     free(machine->batch);
@@ -148,6 +151,7 @@ static const struct {
     {KEY_TALLY, "a count of paged rows", tally_load},
     {KEY_UNIQUES, "a deduplication window", uniques_load},
     {KEY_ITEM, "an item", item_load},
+    {KEY_LITE_RESIDENT, "a lite subscription or count", lite_load},
 };
 
 static enum status load_failed(enum status status, const char *what, char **error)
@@ -334,7 +338,7 @@ static void consumer_operation_apply(struct machine *machine, const struct opera
         apply_mode_put(machine, operation, result);
         return;
     default:
-        UNREACHABLE();
+        apply_lite(machine, operation, result);
     }
 }
 
@@ -438,6 +442,7 @@ struct kv_batch *machine_checkpoint_begin(struct machine *machine)
     modes_checkpoint(machine, batch);
     users_checkpoint(machine, batch);
     items_checkpoint(machine, batch);
+    lite_checkpoint(machine, batch);
     popped_checkpoint(machine, batch);
     pop_spills_checkpoint(machine, batch);
     transactions_checkpoint(machine, batch);
@@ -497,7 +502,7 @@ uint64_t machine_memory_hash(struct machine *machine)
     hash += topics_hash(machine) + groups_hash(machine) + offsets_hash(machine) +
             locks_hash(machine) + transactions_hash(machine) + delayed_hash(machine) +
             uniques_hash(machine) + modes_hash(machine) + popped_hash(machine);
-    hash += users_hash(machine) + items_hash(machine);
+    hash += users_hash(machine) + items_hash(machine) + lite_hash(machine);
     hash += history_hash(machine) + peers_hash(machine);
     hash += delay_topics_hash(machine) + segment_tallies_hash(machine);
     hash += pins_hash(machine) + clock_steps_hash(machine);

@@ -1,4 +1,5 @@
 /* Reads the paged rows that an entry will need, so that its apply finds them resident. */
+#include "broker/machine/lite_life.h"
 #include "broker/machine/machine_internal.h"
 
 /* Does the reads of an operation's apply, on the state before its entry. It is repeated until none
@@ -13,7 +14,9 @@ static foresee_cb *const foresees[UINT8_MAX + 1] = {
     [OPERATION_ACK] = popped_foresee,          [OPERATION_INVISIBLE] = popped_foresee,
     [OPERATION_RENEW] = popped_foresee,        [OPERATION_RELEASE] = popped_foresee,
     [OPERATION_DEAD_LETTER] = popped_foresee,  [OPERATION_MODE_PUT] = popped_foresee,
-    [OPERATION_GROUP_DELETE] = popped_foresee,
+    [OPERATION_GROUP_DELETE] = popped_foresee, [OPERATION_LITE_MESSAGE] = lite_foresee,
+    [OPERATION_LITE_POP] = lite_foresee,       [OPERATION_LITE_SETTLE] = lite_foresee,
+    [OPERATION_LITE_SEEK] = lite_foresee,      [OPERATION_LITE_SWEEP] = lite_foresee,
 };
 
 static bool reads_paged_rows(enum operation_type type)

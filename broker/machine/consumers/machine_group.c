@@ -1,4 +1,5 @@
 /* Consumer groups: create, change, delete. */
+#include "broker/machine/lite_life.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/group_attributes.h"
 
@@ -79,6 +80,7 @@ void apply_group_delete(struct machine *machine, const struct operation *operati
     struct key key = key_group(group->id);
     kv_batch_delete(machine->deletes, key_slice(&key));
     locks_delete_group(machine, del->name);
+    lite_delete_group(machine, del->name);
     modes_delete_group(machine, del->name, operation->version >= VERSION_SECOND);
     map_remove(&machine->groups, &group->node);
     group_free(group);

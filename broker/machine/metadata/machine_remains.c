@@ -5,6 +5,7 @@
  * its end and notes what became visible meanwhile. */
 #include "broker/machine/remains.h"
 
+#include "broker/machine/lite.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/names.h"
 
@@ -215,6 +216,20 @@ static void count_hidden(const struct step *step, const struct topic *topic)
     }
 }
 
+/* Lite queues keep no sum of what their groups have read, so all that they retain counts. */
+static void count_lite(const struct step *step, const struct topic *topic)
+{
+    MAP_FOREACH(node, lite_spaces(step->machine))
+    {
+        const struct lite_space *space = CONTAINER_OF(node, struct lite_space, node);
+        const struct topic *parent = topic_find(step->machine, name_slice(&space->topic));
+        bool counted = parent != NULL && !is_consumed(step->scan, parent);
+        if ((topic == NULL || topic == parent) && !counted && step->scan->first_queue == 0) {
+            step->scan->found.unconsumed += space->entries;
+        }
+    }
+}
+
 static void begin(const struct step *step, const struct topic *topic)
 {
     struct remains_scan *scan = step->scan;
@@ -230,6 +245,7 @@ static void finish(const struct step *step, const struct topic *topic)
 {
     struct remains_scan *scan = step->scan;
     count_hidden(step, topic);
+    count_lite(step, topic);
     uint64_t visible = visible_count(step, topic);
     // A machine that has replaced another may be behind it.
     scan->found.arrived =

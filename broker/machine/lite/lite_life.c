@@ -1,0 +1,107 @@
+/* The lite queues' part in the machine's life. */
+#include "broker/machine/lite/lite_internal.h"
+#include "common/remoting/lite_names.h"
+
+#include <stdlib.h>
+
+struct lite_state *lite_open(void)
+{
+    struct lite_state *lite = mem_zalloc(sizeof *lite);
+    list_init(&lite->spaces_dirty);
+    list_init(&lite->woken);
+    return lite;
+}
+
+void lite_close(struct lite_state *lite)
+{
+    lite_subscriptions_close(lite);
+    MAP_FOREACH(node, &lite->spaces)
+    {
+        free(CONTAINER_OF(node, struct lite_space, node));
+    }
+    map_close(&lite->spaces);
+    free(lite);
+}
+
+void apply_lite(struct machine *machine, const struct operation *operation,
+                struct operation_result *result)
+{
+    const struct operation_lite *lite = &operation->lite;
+    if (machine->feature_level < FEATURE_LEVEL_3) {
+        result->status = STATUS_NOT_SUPPORTED;
+        return;
+    }
+    switch (operation->type) {
+    case OPERATION_LITE_MESSAGE:
+        apply_lite_message(machine, operation, result);
+        return;
+    case OPERATION_LITE_SYNC:
+        apply_lite_sync(machine, lite, result);
+        return;
+    case OPERATION_LITE_POP:
+        result->status = apply_lite_pop(machine, operation);
+        result->pop_ms = machine->meta.clock_ms;
+        return;
+    case OPERATION_LITE_SETTLE:
+        result->status = apply_lite_settle(machine, operation);
+        return;
+    case OPERATION_LITE_SEEK:
+        result->status = apply_lite_seek(machine, operation);
+        return;
+    case OPERATION_LITE_SWEEP:
+        result->status = apply_lite_sweep(machine, lite);
+        return;
+    default:
+        UNREACHABLE();
+    }
+}
+
+void lite_foresee(const struct machine *machine, const struct operation *operation)
+{
+    const struct operation_lite *lite = &operation->lite;
+    struct lite_place place = {lite->topic, lite->names};
+    struct lite_queue queue;
+    struct lite_cursor cursor;
+    enum status status = STATUS_OK;
+    if (operation->type == OPERATION_LITE_MESSAGE) {
+        for (struct slice rest = lite->names; lite_list_next(&rest, &place.name);) {
+            status = lite_queue_read(machine, place, &queue);
+        }
+    } else if (operation->type == OPERATION_LITE_SWEEP) {
+        lite_sweep_foresee(machine, place);
+    } else {
+        status = lite_cursor_read(machine, place, lite->group, &queue, &cursor);
+    }
+    (void)status; // The scope has noted a miss.
+}
+
+void lite_delete_topic(struct machine *machine, struct slice topic)
+{
+    const struct lite_space *space = lite_space_find(machine, topic);
+    if (space != NULL) {
+        lite_rows_delete(machine, topic);
+        lite_space_count(machine, topic, -(int64_t)space->queues, -(int64_t)space->entries);
+    }
+    lite_clients_delete(machine, topic, slice_text(""));
+}
+
+void lite_delete_group(struct machine *machine, struct slice group)
+{
+    lite_clients_delete(machine, slice_text(""), group);
+}
+
+enum status lite_load(struct machine *machine, struct slice key, struct slice value)
+{
+    uint8_t kind = key.size < 2 ? 0 : key.data[1];
+    if (kind == LITE_ROW_SPACE) {
+        return lite_space_load(machine, slice_from(key, 2), value);
+    }
+    return kind == LITE_ROW_SUBSCRIPTION
+               ? lite_subscription_load(machine, slice_from(key, 2), value)
+               : STATUS_CORRUPT;
+}
+
+uint64_t lite_hash(const struct machine *machine)
+{
+    return lite_spaces_hash(machine) + lite_subscriptions_hash(machine);
+}
