@@ -61,7 +61,7 @@ void broker_reply(struct broker *broker, const struct reply_to *to, struct comma
         return;
     }
     // A pop has had its room promised, and its messages are taken already.
-    if (to->code != REQUEST_POP_MESSAGE &&
+    if (to->code != REQUEST_POP_MESSAGE && to->code != REQUEST_RAFTMQ_LITE_POP &&
         !response_fits(&broker->channels, channel, response->body.size)) {
         broker_reply_status(broker, to, STATUS_OVERLOADED, NULL);
         return;

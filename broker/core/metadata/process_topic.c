@@ -67,7 +67,14 @@ static enum status check_spec(const struct broker *broker, struct request *reque
                             "unique.key.window",
                             SLICE_ARGS(spec->name));
     }
-    if (needs_level_3(broker, spec, TOPIC_TYPE_PRIORITY)) {
+    if (topic_attributes_have(spec->attributes, "\"lite.topic.") &&
+        !topic_attributes_have(spec->attributes, TOPIC_TYPE_LITE)) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "the attributes lite.topic.* need message.type=LITE");
+    }
+    if (needs_level_3(broker, spec, TOPIC_TYPE_PRIORITY) ||
+        needs_level_3(broker, spec, TOPIC_TYPE_LITE) ||
+        needs_level_3(broker, spec, "\"lite.topic.")) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "that message.type needs feature level 3; upgrade all nodes");
     }
@@ -137,9 +144,9 @@ static enum status refuse_attributes(struct request *request, enum status why)
     }
     return request_fail(
         request, STATUS_INVALID_ARGUMENT,
-        "attributes are +key=value,-key with keys queue.type, cleanup.policy, "
-        "message.type (NORMAL, FIFO, DELAY, TRANSACTION, PRIORITY, MIXED or UNSPECIFIED), "
-        "reserve.time, unique.key.window (1 to %d seconds)",
+        "attributes: message.type (NORMAL, FIFO, DELAY, TRANSACTION, PRIORITY, LITE, MIXED), "
+        "unique.key.window (1 to %d s), lite.topic.expiration (1 to 43200 min), lite.topic.quota, "
+        "queue.type, cleanup.policy, reserve.time; as +key=value,-key",
         UNIQUE_WINDOW_MAX_S);
 }
 

@@ -5,9 +5,12 @@
 #include "common/remoting/body_json.h"
 #include "common/remoting/extension.h"
 
+#include <stdio.h>
+
 static const char unique_window_key[] = "unique.key.window";
-static const char *const known_keys[] = {"queue.type",   "cleanup.policy",  "message.type",
-                                         "reserve.time", unique_window_key, ATTRIBUTE_WITHDRAW};
+static const char *const known_keys[] = {
+    "queue.type",      "cleanup.policy",   "message.type",        "reserve.time",
+    unique_window_key, ATTRIBUTE_WITHDRAW, TOPIC_LITE_EXPIRATION, TOPIC_LITE_QUOTA};
 enum { KNOWN_COUNT = sizeof known_keys / sizeof known_keys[0], VALUE_SIZE_MAX = 1024 };
 
 const struct text_pair *topic_attributes_read(struct slice json, struct body *body, size_t *count)
@@ -90,6 +93,32 @@ bool topic_attributes_withdrawn(struct slice json, int32_t *grace_s)
     return found;
 }
 
+int64_t topic_attributes_number(struct slice json, const char *key)
+{
+    char member[64];
+    int size = snprintf(member, sizeof member, "\"%s\":\"", key);
+    const uint8_t *at = json.size == 0 ? NULL : memmem(json.data, json.size, member, (size_t)size);
+    if (at == NULL) {
+        return 0;
+    }
+    struct slice rest = slice_from(json, (size_t)(at - json.data) + (size_t)size);
+    const uint8_t *end = memchr(rest.data, '"', rest.size);
+    int64_t number;
+    return end != NULL && decimal_parse(slice_of(rest.data, (size_t)(end - rest.data)), &number)
+               ? number
+               : 0;
+}
+
+/* False if it is a bound of lite topics, and neither -1 nor within its range. */
+static bool is_lite_bound(struct slice key, struct slice value)
+{
+    int64_t number;
+    int64_t max =
+        slice_equals_text(key, TOPIC_LITE_EXPIRATION) ? LITE_EXPIRATION_MAX_MINUTES : INT32_MAX;
+    return !slice_starts_with(key, "lite.") ||
+           (decimal_parse(value, &number) && number >= -1 && number != 0 && number <= max);
+}
+
 /* Does the broker behave as this attribute says? */
 static bool is_supported(struct slice key, struct slice value)
 {
@@ -106,8 +135,8 @@ static bool is_supported(struct slice key, struct slice value)
 /* Source: TopicMessageType. */
 static bool is_message_type(struct slice value)
 {
-    static const char *const types[] = {"UNSPECIFIED", "NORMAL", "FIFO",    "DELAY",
-                                        "TRANSACTION", "MIXED",  "PRIORITY"};
+    static const char *const types[] = {"UNSPECIFIED", "NORMAL", "FIFO",     "DELAY",
+                                        "TRANSACTION", "MIXED",  "PRIORITY", "LITE"};
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
         if (slice_equals_text(value, types[i])) {
             return true;
@@ -135,7 +164,8 @@ static enum status apply_one(struct slice change, struct slice *values)
         (value.size > 0 && memchr(value.data, 0, value.size) != NULL)) {
         return STATUS_INVALID_ARGUMENT;
     }
-    if (adds && known_keys[index] == unique_window_key && window_of(value) == 0) {
+    if (adds && ((known_keys[index] == unique_window_key && window_of(value) == 0) ||
+                 !is_lite_bound(key, value))) {
         return STATUS_INVALID_ARGUMENT;
     }
     int32_t grace_s;

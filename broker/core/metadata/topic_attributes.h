@@ -22,10 +22,18 @@ WARN_UNUSED enum status topic_attributes_change(struct slice json, struct slice 
 int32_t topic_attributes_unique_window(struct slice json);
 
 #define TOPIC_TYPE_PRIORITY "\"message.type\":\"PRIORITY\""
+#define TOPIC_TYPE_LITE "\"message.type\":\"LITE\""
 /* Whether the kept text has such a member. It parses nothing, so each send and pop may ask. */
 bool topic_attributes_have(struct slice json, const char *member);
 
 /* Does the kept text mark the topic as being withdrawn? Then it sets the grace in seconds. */
 bool topic_attributes_withdrawn(struct slice json, int32_t *grace_s);
+
+/* Minutes without a message after which a lite topic goes, and how many one broker group takes. */
+#define TOPIC_LITE_EXPIRATION "lite.topic.expiration"
+#define TOPIC_LITE_QUOTA "lite.topic.quota"
+enum { LITE_EXPIRATION_MAX_MINUTES = 43200 };
+/* The value of such an attribute, as cheaply; 0 without. */
+int64_t topic_attributes_number(struct slice json, const char *key);
 
 #endif

@@ -11,4 +11,10 @@ WARN_UNUSED enum status dead_letter_propose(struct broker *broker,
                                             const struct operation_dead_letter *popped,
                                             uint32_t deliveries, const struct waiter *waiter);
 
+/* Its first half, for another operation: begins as proposer_begin() does, and appends to *letter
+ * the message that the operation is to store. */
+WARN_UNUSED enum status dead_letter_begin(struct broker *broker, struct slice group,
+                                          struct slice stored, uint32_t deliveries,
+                                          struct buf **entry, struct buf *letter);
+
 #endif

@@ -12,6 +12,7 @@
 #include "broker/core/produce/retry.h"
 #include "broker/core/produce/send_batch.h"
 #include "broker/core/produce/send_delay.h"
+#include "broker/core/produce/send_lite.h"
 #include "broker/core/produce/send_priority.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/txn/publication.h"
@@ -36,6 +37,7 @@ struct send {
     struct send_delay delay;
     struct name dead_letter; /* Where it goes instead, if it was tried often enough; else empty. */
     int32_t queue_id;
+    struct operation_lite lite;  /* If it has names. */
     struct slice unique_key;     /* Borrows; empty if the client gave none. */
     struct slice transaction_id; /* What the answer tells. Borrows, of a half from the scratch. */
 };
@@ -63,6 +65,10 @@ enum status process_send(struct broker *broker, struct request *request)
                             "and flag");
     }
     status = check(broker, request, &send);
+    if (status == STATUS_OK) {
+        bool hidden = send.half || send.delay.delay.ms > 0;
+        status = send_lite_read(broker, request, &send.header, hidden, &send.lite);
+    }
     if (status != STATUS_OK) {
         return status;
     }
@@ -356,12 +362,18 @@ static enum operation_type operation_of(const struct send *send)
     if (send->delay.delay.ms > 0) {
         return send->half ? OPERATION_HALF_DELAYED : OPERATION_DELAYED;
     }
+    if (send->lite.names.size > 0) {
+        return OPERATION_LITE_MESSAGE;
+    }
     return send->half ? OPERATION_HALF : OPERATION_MESSAGE;
 }
 
 /* What stands before the message in the operation. */
 static void put_prefix(const struct broker *broker, const struct send *send, struct buf *entry)
 {
+    if (send->lite.names.size > 0) {
+        entry_put_lite_prefix(entry, &send->lite);
+    }
     if (send->half) {
         buf_put_le64(entry, first_check_ms(broker, send->header.properties));
     }
@@ -432,7 +444,7 @@ static enum status append_single(struct broker *broker, struct request *request,
     }
     struct buf *entry;
     size_t size = message_size(&message);
-    status = proposer_begin(&broker->proposer, size + 256, &entry);
+    status = proposer_begin(&broker->proposer, size + 256 + send.lite.names.size, &entry);
     if (status != STATUS_OK) {
         return status;
     }

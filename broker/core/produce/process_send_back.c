@@ -288,17 +288,16 @@ static enum status append(struct broker *broker, const struct send_back *back,
     return STATUS_PENDING;
 }
 
-enum status dead_letter_propose(struct broker *broker, const struct operation_dead_letter *popped,
-                                uint32_t deliveries, const struct waiter *waiter)
+enum status dead_letter_begin(struct broker *broker, struct slice group, struct slice stored,
+                              uint32_t deliveries, struct buf **entry, struct buf *letter)
 {
     struct send_back back = {.level = -1};
     struct returned returned = {0};
     struct message message;
-    struct buf *entry;
     size_t size;
     enum status status =
-        name_set(&back.group, popped->group) ? broker_accepts_writes(broker) : STATUS_GROUP_INVALID;
-    status = status == STATUS_OK ? message_decode(popped->message, &message, &size) : status;
+        name_set(&back.group, group) ? broker_accepts_writes(broker) : STATUS_GROUP_INVALID;
+    status = status == STATUS_OK ? message_decode(stored, &message, &size) : status;
     status = status == STATUS_OK ? choose_place(broker, &back, &message, &returned) : status;
     if (status != STATUS_OK) {
         return status;
@@ -308,13 +307,24 @@ enum status dead_letter_propose(struct broker *broker, const struct operation_de
     returned.message.properties =
         properties->size <= MESSAGE_PROPERTIES_MAX ? buf_slice(properties) : message.properties;
     returned.message.reconsume_times = deliveries < INT32_MAX ? (int32_t)deliveries : INT32_MAX;
-    status = begin_append(broker, &back, &returned, &entry);
+    status = begin_append(broker, &back, &returned, entry);
+    if (status == STATUS_OK) {
+        message_encode(&returned.message, letter);
+    }
+    return status;
+}
+
+enum status dead_letter_propose(struct broker *broker, const struct operation_dead_letter *popped,
+                                uint32_t deliveries, const struct waiter *waiter)
+{
+    struct buf *entry;
+    struct buf bytes = {0};
+    enum status status =
+        dead_letter_begin(broker, popped->group, popped->message, deliveries, &entry, &bytes);
     if (status != STATUS_OK) {
         return status;
     }
-    struct buf bytes = {0};
     struct operation_dead_letter letter = *popped;
-    message_encode(&returned.message, &bytes);
     letter.message = buf_slice(&bytes);
     entry_put_dead_letter(entry, &letter);
     proposer_add(&broker->proposer, waiter);

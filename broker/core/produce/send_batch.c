@@ -1,6 +1,7 @@
 #include "broker/core/produce/send_batch.h"
 
 #include "broker/core/produce/send_delay.h"
+#include "broker/core/produce/send_lite.h"
 #include "broker/core/produce/send_priority.h"
 #include "common/base/limits.h"
 #include "common/remoting/properties.h"
@@ -65,6 +66,10 @@ enum status send_batch_measure(struct slice body, const struct message *common,
         }
         if (send_delay_asked(message.properties)) {
             shape->trouble = "a message within a batch cannot be delayed";
+            return STATUS_MESSAGE_ILLEGAL;
+        }
+        if (send_lite_asked(message.properties)) {
+            shape->trouble = "a message within a batch cannot go to a lite topic or LMQ";
             return STATUS_MESSAGE_ILLEGAL;
         }
         int32_t priority = send_priority_read(message.properties);

@@ -43,6 +43,7 @@ static enum result_kind kind_of(enum operation_type type)
 {
     switch (type) {
     case OPERATION_MESSAGE:
+    case OPERATION_LITE_MESSAGE:
     case OPERATION_HALF:
     case OPERATION_DELAYED:
     case OPERATION_HALF_DELAYED:
@@ -55,6 +56,8 @@ static enum result_kind kind_of(enum operation_type type)
         return RESULT_LOCK;
     case OPERATION_POP:
     case OPERATION_POP_ORDERED:
+    case OPERATION_LITE_POP:
+    case OPERATION_LITE_SYNC:
     case OPERATION_RENEW:
     case OPERATION_INVISIBLE:
         return RESULT_POP;
@@ -137,7 +140,8 @@ static enum status count_operations(struct slice payload, uint32_t *count)
 static bool brings_messages(enum operation_type type)
 {
     return type == OPERATION_MESSAGE || type == OPERATION_HALF || type == OPERATION_DELAYED ||
-           type == OPERATION_HALF_DELAYED || type == OPERATION_DEAD_LETTER;
+           type == OPERATION_HALF_DELAYED || type == OPERATION_DEAD_LETTER ||
+           type == OPERATION_LITE_MESSAGE;
 }
 
 enum status proposer_process_forwarded(struct broker *broker, struct request *request)

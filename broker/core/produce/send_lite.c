@@ -1,0 +1,94 @@
+#include "broker/core/produce/send_lite.h"
+
+#include "broker/core/access/access.h"
+#include "broker/core/metadata/topic_attributes.h"
+#include "broker/machine/feature.h"
+#include "common/remoting/lite_names.h"
+#include "common/remoting/names.h"
+#include "common/remoting/properties.h"
+
+bool send_lite_asked(struct slice properties)
+{
+    struct slice name;
+    struct slice value;
+    while (properties_next(&properties, &name, &value)) {
+        if (value.size > 0 && (slice_equals_text(name, PROPERTY_LITE_TOPIC) ||
+                               slice_equals_text(name, PROPERTY_MULTI_DISPATCH))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum status check_lite_topic(const struct broker *broker, struct request *request,
+                                    struct operation_lite *lite)
+{
+    const struct topic *topic = machine_topic_find(broker->machine, lite->topic);
+    if (!lite_name_valid(lite->names)) {
+        return request_fail(request, STATUS_MESSAGE_ILLEGAL,
+                            "a lite topic has 1 to %d characters of A-Z a-z 0-9 _ -",
+                            LITE_NAME_MAX);
+    }
+    if (topic == NULL || !topic_attributes_have(buf_slice(&topic->attributes), TOPIC_TYPE_LITE)) {
+        return request_fail(request, topic == NULL ? STATUS_TOPIC_UNKNOWN : STATUS_MESSAGE_ILLEGAL,
+                            "topic %.*s needs message.type=LITE for this message",
+                            SLICE_ARGS(lite->topic));
+    }
+    int64_t quota = topic_attributes_number(buf_slice(&topic->attributes), TOPIC_LITE_QUOTA);
+    lite->number = quota > 0 ? (uint32_t)quota : 0;
+    return STATUS_OK;
+}
+
+static bool lists(struct slice list, struct slice wanted)
+{
+    for (struct slice name; lite_list_next(&list, &name);) {
+        if (slice_equals(name, wanted)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum status check_lmqs(struct broker *broker, struct request *request, struct slice names)
+{
+    size_t count = 0;
+    enum status status = STATUS_OK;
+    for (struct slice name; status == STATUS_OK && lite_list_next(&names, &name);) {
+        if (++count > LMQS_PER_MESSAGE_MAX || !lmq_name_valid(name) || lists(names, name)) {
+            return request_fail(request, STATUS_MESSAGE_ILLEGAL,
+                                "%s lists up to %d different names that begin with %s",
+                                PROPERTY_MULTI_DISPATCH, LMQS_PER_MESSAGE_MAX, LMQ_PREFIX);
+        }
+        status = access_check_stored(broker, &request->channel->principal, request->command->code,
+                                     ACL_PUB, name);
+    }
+    return status;
+}
+
+enum status send_lite_read(struct broker *broker, struct request *request,
+                           const struct send_header *header, bool hidden,
+                           struct operation_lite *lite)
+{
+    *lite = (struct operation_lite){0};
+    // A retry keeps its properties, and must not be dispatched again.
+    if (!send_lite_asked(header->properties) || topic_is_retry(header->topic) ||
+        topic_is_dead_letter(header->topic)) {
+        return STATUS_OK;
+    }
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+        return request_fail(request, STATUS_MESSAGE_ILLEGAL,
+                            "lite topics and LMQs need feature level 3; upgrade all nodes");
+    }
+    if (hidden || header->batch) {
+        return request_fail(request, STATUS_MESSAGE_ILLEGAL,
+                            "a message for a lite topic or LMQ cannot be delayed, transactional "
+                            "or part of a batch");
+    }
+    if (properties_find(header->properties, PROPERTY_LITE_TOPIC, &lite->names) &&
+        lite->names.size > 0) {
+        lite->topic = header->topic;
+        return check_lite_topic(broker, request, lite);
+    }
+    (void)properties_find(header->properties, PROPERTY_MULTI_DISPATCH, &lite->names);
+    return check_lmqs(broker, request, lite->names);
+}
