@@ -164,6 +164,7 @@ struct broker {
     struct key_searches key_searches;
     struct pulls pulls;
     struct pops pops;
+    struct lite_service *lite;
     struct stale_offsets stale_offsets;
     struct client_calls client_calls;
     struct checker checker;

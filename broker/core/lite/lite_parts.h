@@ -1,0 +1,58 @@
+/* What the files of broker/core/lite share. Loop thread only. */
+#ifndef BROKER_CORE_LITE_LITE_PARTS_H
+#define BROKER_CORE_LITE_LITE_PARTS_H
+
+#include "broker/core/lite/lite_service.h"
+#include "broker/machine/lite.h"
+
+/* A request that waits. Its owner sets the first two fields, and keeps it until `resume` is called:
+ * once, at the end of a turn, or while the broker is stopping. */
+struct lite_wait {
+    void (*resume)(struct broker *broker, struct lite_wait *wait);
+    struct reply_to to;
+    /* private from here */
+    struct list link;
+    struct waiting_room *room;
+    struct heap_node timer;
+    struct holder *holder;
+};
+
+struct lite_service {
+    struct map rooms;   /* Of requests that wait, by what they wait for. */
+    struct heap timers; /* struct lite_wait.timer */
+    struct list soon;   /* struct lite_wait.link */
+    struct map lanes;   /* Pairs of group and queue with an operation under way. */
+    uint64_t leading_since_ms;
+    /* Of lite_sweeper.c; times are monotonic. */
+    uint32_t sweeps;    /* Under way, and 1 for the look that proposes them. */
+    bool sweeps_remain; /* The last look was full, so the next one follows at once. */
+    uint64_t sweep_due_ms;
+    uint64_t lapse_due_ms;
+    struct buf next_space;
+};
+
+/* Wait until `key` is woken, or the monotonic until_ms. False if too many wait already. */
+bool lite_wait_park(struct broker *broker, struct lite_wait *wait, struct slice key,
+                    uint64_t until_ms);
+void lite_wait_soon(struct broker *broker, struct lite_wait *wait);
+/* Appends the key that a new message of the queue wakes. A client's is its lite_client_key(). */
+void lite_queue_key(struct lite_place place, struct buf *out);
+/* When a request that asks to wait for poll_ms ends; 0 if it does not wait. */
+uint64_t lite_deadline_ms(const struct broker *broker, const struct request *request,
+                          int64_t poll_ms);
+
+/* The waiter may be NULL. Returns STATUS_PENDING; or, without calling the waiter,
+ * STATUS_INVALID_ARGUMENT, STATUS_NOT_SUPPORTED, or an error of proposer_begin(). */
+enum status lite_propose(struct broker *broker, enum operation_type type,
+                         const struct operation_lite *lite, const struct waiter *waiter);
+
+/* Reads topic, consumerGroup and clientId into the operation, and checks that the group is bound to
+ * that topic. Errors have a remark. */
+WARN_UNUSED enum status lite_read_client(struct broker *broker, struct request *request,
+                                         struct operation_lite *lite);
+
+/* Proposes the sweeps that are due, and removes clients that have gone silent. */
+void lite_sweeper_tick(struct broker *broker);
+void lite_sweeper_turn(struct broker *broker);
+
+#endif

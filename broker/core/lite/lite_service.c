@@ -1,0 +1,210 @@
+/* The lite service's life, and its requests that wait. */
+#include "broker/core/lite/lite_parts.h"
+#include "broker/machine/feature.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/lite_names.h"
+
+#include <stdlib.h>
+
+enum { POLL_MAX_MS = 120000 };
+
+struct waiting_room {
+    struct map_node node;
+    struct list waits;
+    uint8_t key[];
+};
+
+struct lite_service *lite_service_new(void)
+{
+    struct lite_service *service = mem_zalloc(sizeof *service);
+    list_init(&service->soon);
+    return service;
+}
+
+enum status lite_propose(struct broker *broker, enum operation_type type,
+                         const struct operation_lite *lite, const struct waiter *waiter)
+{
+    struct buf *entry;
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+        return STATUS_NOT_SUPPORTED;
+    }
+    if (!operation_lite_valid(type, lite)) {
+        return STATUS_INVALID_ARGUMENT;
+    }
+    enum status status = proposer_begin(&broker->proposer, operation_lite_size(lite), &entry);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    entry_put_lite(entry, type, lite);
+    proposer_add(&broker->proposer, waiter != NULL ? waiter : &(struct waiter){0});
+    return STATUS_PENDING;
+}
+
+/* --- Waiting ------------------------------------------------------------------------------ */
+
+void lite_queue_key(struct lite_place place, struct buf *out)
+{
+    lite_client_key(slice_text(""), place.topic, place.name, out); // No group has an empty name.
+}
+
+/* One that a follower relays is not held for longer than the follower waits. */
+uint64_t lite_deadline_ms(const struct broker *broker, const struct request *request,
+                          int64_t poll_ms)
+{
+    uint64_t max_ms = request->channel->via != NULL ? broker->settings->hold_ms : POLL_MAX_MS;
+    uint64_t wait_ms = (uint64_t)poll_ms < max_ms ? (uint64_t)poll_ms : max_ms;
+    return poll_ms <= 0 ? 0 : clock_monotonic_ms(broker->ports->clock) + wait_ms;
+}
+
+bool lite_wait_park(struct broker *broker, struct lite_wait *wait, struct slice key,
+                    uint64_t until_ms)
+{
+    struct lite_service *service = broker->lite;
+    struct channel *channel = channels_find(&broker->channels, wait->to.channel_id);
+    struct holder *holder = channel == NULL ? NULL : channel_holder(&broker->channels, channel);
+    if (holder == NULL || !holder_may_take(holder, SHARE_POPS, service->timers.count + 1,
+                                           broker->settings->held_pulls_max)) {
+        return false;
+    }
+    struct map_node *node = map_find(&service->rooms, key);
+    if (node != NULL) {
+        wait->room = CONTAINER_OF(node, struct waiting_room, node);
+    } else {
+        wait->room = mem_zalloc(sizeof *wait->room + key.size);
+        list_init(&wait->room->waits);
+        map_put(&service->rooms, &wait->room->node,
+                slice_of(memcpy(wait->room->key, key.data, key.size), key.size));
+    }
+    list_append(&wait->room->waits, &wait->link);
+    heap_put(&service->timers, &wait->timer, until_ms, 0);
+    wait->holder = holder;
+    holder_take(holder, SHARE_POPS, 1);
+    return true;
+}
+
+static void unpark(struct lite_service *service, struct lite_wait *wait)
+{
+    list_remove(&wait->link);
+    heap_remove(&service->timers, &wait->timer);
+    holder_return(wait->holder, SHARE_POPS, 1);
+    if (list_empty(&wait->room->waits)) {
+        map_remove(&service->rooms, &wait->room->node);
+        free(wait->room);
+    }
+    list_append(&service->soon, &wait->link);
+}
+
+void lite_wait_soon(struct broker *broker, struct lite_wait *wait)
+{
+    list_append(&broker->lite->soon, &wait->link);
+    if (!broker->stopping) {
+        broker->ports->turn_again(broker->ports->context);
+    }
+}
+
+static void wake(struct lite_service *service, struct slice key)
+{
+    for (struct map_node *node; (node = map_find(&service->rooms, key)) != NULL;) {
+        struct waiting_room *room = CONTAINER_OF(node, struct waiting_room, node);
+        unpark(service, CONTAINER_OF(room->waits.next, struct lite_wait, link));
+    }
+}
+
+static void wake_until(struct lite_service *service, uint64_t now_ms)
+{
+    for (struct heap_node *node;
+         (node = heap_first(&service->timers)) != NULL && node->due <= now_ms;) {
+        unpark(service, CONTAINER_OF(node, struct lite_wait, timer));
+    }
+}
+
+/* Those that become due meanwhile wait for the next turn. */
+static void resume_some(struct broker *broker)
+{
+    enum { RESUMED_MAX = 1024 };
+    struct list due;
+    list_init(&due);
+    for (size_t i = 0; i < RESUMED_MAX && !list_empty(&broker->lite->soon); i++) {
+        list_append(&due, list_pop(&broker->lite->soon));
+    }
+    for (struct list *node; (node = list_pop(&due)) != NULL;) {
+        struct lite_wait *wait = CONTAINER_OF(node, struct lite_wait, link);
+        wait->resume(broker, wait);
+    }
+}
+
+/* --- The broker's life -------------------------------------------------------------------- */
+
+void lite_service_free(struct broker *broker)
+{
+    struct lite_service *service = broker->lite;
+    wake_until(service, UINT64_MAX);
+    while (!list_empty(&service->soon)) {
+        resume_some(broker);
+    }
+    ASSERT(service->lanes.count == 0 && service->rooms.count == 0);
+    map_close(&service->rooms);
+    map_close(&service->lanes);
+    heap_close(&service->timers);
+    buf_close(&service->next_space);
+    free(service);
+    broker->lite = NULL;
+}
+
+void lite_on_result(struct broker *broker, const struct operation *operation)
+{
+    if (operation->type != OPERATION_LITE_MESSAGE || broker->lite->rooms.count == 0) {
+        return;
+    }
+    struct buf key = {0};
+    struct lite_place place = {.topic = operation->lite.topic};
+    for (struct slice rest = operation->lite.names; lite_list_next(&rest, &place.name);) {
+        buf_clear(&key);
+        lite_queue_key(place, &key);
+        wake(broker->lite, buf_slice(&key));
+    }
+    buf_close(&key);
+}
+
+/* If this notice is lost, the client's next list of subscriptions brings another. */
+void lite_on_lost(void *context, const struct lite_client *client, struct slice name)
+{
+    struct broker *broker = context;
+    struct channel *channel = client_group_find(
+        channels_group(&broker->channels, MEMBER_CONSUMER, client->group), client->id);
+    if (!broker_leads(broker) || channel == NULL) {
+        return;
+    }
+    struct command notice;
+    command_init_request(&notice, REQUEST_RAFTMQ_LITE_LOST, 0);
+    notice.flag |= COMMAND_FLAG_ONEWAY;
+    command_add(&notice, "liteTopic", name);
+    (void)channel_send_request(&broker->channels, channel, &notice);
+}
+
+void lite_on_role(struct broker *broker)
+{
+    broker->lite->leading_since_ms = clock_monotonic_ms(broker->ports->clock);
+    wake_until(broker->lite, UINT64_MAX);
+}
+
+void lite_turn(struct broker *broker)
+{
+    if (broker->machine == NULL) {
+        return;
+    }
+    for (struct lite_client *client; (client = lite_client_woken(broker->machine)) != NULL;) {
+        wake(broker->lite, client->node.key);
+    }
+    resume_some(broker);
+    lite_sweeper_turn(broker);
+    if (!list_empty(&broker->lite->soon)) {
+        broker->ports->turn_again(broker->ports->context);
+    }
+}
+
+void lite_tick(struct broker *broker)
+{
+    wake_until(broker->lite, clock_monotonic_ms(broker->ports->clock));
+    lite_sweeper_tick(broker);
+}

@@ -1,0 +1,156 @@
+/* The leader's housekeeping: it names the lite queues that retention has reached or that may have
+ * expired, and the clients that have gone silent. Apply decides what a sweep removes. */
+#include "broker/core/lite/lite_parts.h"
+#include "broker/core/metadata/topic_attributes.h"
+#include "broker/machine/clock_steps.h"
+
+enum {
+    MINUTE_MS = LIMITS_PICK(60000, 1000),
+    LOOK_PERIOD_MS = 1000,
+    SPACES_PER_LOOK = 256,
+    SWEEPS_PER_LOOK = LIMITS_PICK(256, 4),
+    /* Each sweep of a long queue deletes hundreds of rows, so these are fewer. */
+    CUT_SWEEPS_PER_LOOK = LIMITS_PICK(64, 2),
+    LAPSE_PERIOD_MS = 5000,
+    LAPSES_PER_LOOK = 16,
+    SILENCE_MAX_MS = 180000, /* SDKs list their subscriptions every 30 seconds. */
+};
+
+struct look {
+    size_t count;
+    bool full;
+    struct operation_lite sweeps[SWEEPS_PER_LOOK]; /* They borrow paged keys. */
+};
+
+static uint64_t expiration_ms(const struct broker *broker, const struct lite_space *space)
+{
+    const struct topic *topic = machine_topic_find(broker->machine, name_slice(&space->topic));
+    int64_t minutes =
+        topic == NULL || machine_clock_unconfirmed(broker->machine)
+            ? 0
+            : topic_attributes_number(buf_slice(&topic->attributes), TOPIC_LITE_EXPIRATION);
+    return minutes > 0 ? (uint64_t)minutes * MINUTE_MS : 0;
+}
+
+static void collect(struct look *look, struct paged_walk *walk, size_t max,
+                    struct operation_lite sweep)
+{
+    while (look->count < max && lite_aged_next(walk, &sweep.names) == STATUS_OK) {
+        look->sweeps[look->count++] = sweep;
+    }
+    look->full |= look->count >= max;
+}
+
+static void look_at(struct broker *broker, const struct lite_space *space, struct look *look)
+{
+    const struct operation_lite sweep = {.topic = name_slice(&space->topic),
+                                         .duration_ms = expiration_ms(broker, space)};
+    uint64_t now_ms = broker_now_ms(broker);
+    struct paged_walk walk;
+    lite_aged_begin(&walk, broker->machine, sweep.topic, LITE_AGE_POSITION,
+                    machine_cut_done(broker->machine).position, CUT_SWEEPS_PER_LOOK);
+    collect(look, &walk, CUT_SWEEPS_PER_LOOK, sweep);
+    if (sweep.duration_ms > 0 && sweep.duration_ms < now_ms) {
+        lite_aged_begin(&walk, broker->machine, sweep.topic, LITE_AGE_TIME,
+                        now_ms - sweep.duration_ms, SWEEPS_PER_LOOK);
+        collect(look, &walk, SWEEPS_PER_LOOK, sweep);
+    }
+}
+
+static void on_swept(struct broker *broker, const struct waiter *waiter,
+                     const struct operation *operation, const struct operation_result *result)
+{
+    (void)waiter;
+    (void)operation;
+    broker->lite->sweeps--;
+    broker->lite->sweeps_remain &=
+        result->status == STATUS_OK || result->status == STATUS_NOT_FOUND;
+}
+
+static bool attempt_look(struct broker *broker, void *context)
+{
+    struct lite_service *service = broker->lite;
+    struct look look = {0};
+    (void)context;
+    if (broker->stopping || !broker_leads(broker) || lite_spaces(broker->machine)->count == 0) {
+        service->sweeps--;
+        return true;
+    }
+    // The topics take turns.
+    const struct map *spaces = lite_spaces(broker->machine);
+    const struct map_node *node = map_find(spaces, buf_slice(&service->next_space));
+    node = node == NULL ? map_first(spaces) : node;
+    for (size_t i = 0; i < spaces->count && i < SPACES_PER_LOOK && !look.full; i++) {
+        look_at(broker, CONTAINER_OF(node, struct lite_space, node), &look);
+        node = node->order.next == &spaces->order
+                   ? map_first(spaces)
+                   : CONTAINER_OF(node->order.next, struct map_node, order);
+    }
+    if (store_missed(broker)) {
+        return false;
+    }
+    buf_clear(&service->next_space);
+    buf_put_slice(&service->next_space, node->key);
+    service->sweeps_remain = look.full;
+    for (size_t i = 0; i < look.count; i++) {
+        bool proposed = lite_propose(broker, OPERATION_LITE_SWEEP, &look.sweeps[i],
+                                     &(struct waiter){.done = on_swept}) == STATUS_PENDING;
+        service->sweeps += proposed;
+        service->sweeps_remain &= proposed;
+    }
+    service->sweeps--;
+    return true;
+}
+
+static void begin_look(struct broker *broker)
+{
+    struct lite_service *service = broker->lite;
+    service->sweeps = 1;
+    service->sweeps_remain = false;
+    service->sweep_due_ms = clock_monotonic_ms(broker->ports->clock) + LOOK_PERIOD_MS;
+    store_attempt(broker, attempt_look, NULL, 0, 0);
+}
+
+/* A new leader has heard of nobody yet, and gives all of them the full time. */
+static void remove_silent(struct broker *broker, uint64_t now_ms)
+{
+    size_t count = 0;
+    MAP_FOREACH(node, lite_clients(broker->machine))
+    {
+        struct lite_client *client = CONTAINER_OF(node, struct lite_client, node);
+        if (client->seen_ms < broker->lite->leading_since_ms || client->seen_ms == 0) {
+            client->seen_ms = now_ms;
+        }
+        if (now_ms - client->seen_ms >= SILENCE_MAX_MS && count++ < LAPSES_PER_LOOK) {
+            const struct operation_lite leave = {.action = LITE_SYNC_LEAVE,
+                                                 .topic = client->topic,
+                                                 .group = client->group,
+                                                 .client = client->id};
+            (void)lite_propose(broker, OPERATION_LITE_SYNC, &leave, NULL);
+        }
+    }
+    broker->lite->lapse_due_ms =
+        now_ms + (count > LAPSES_PER_LOOK ? 2 * BROKER_TICK_MS : LAPSE_PERIOD_MS);
+}
+
+void lite_sweeper_tick(struct broker *broker)
+{
+    const struct lite_service *service = broker->lite;
+    uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
+    if (!broker_leads(broker) || broker->stopping) {
+        return;
+    }
+    if (service->sweeps == 0 && now_ms >= service->sweep_due_ms) {
+        begin_look(broker);
+    }
+    if (now_ms >= service->lapse_due_ms) {
+        remove_silent(broker, now_ms);
+    }
+}
+
+void lite_sweeper_turn(struct broker *broker)
+{
+    if (broker->lite->sweeps == 0 && broker->lite->sweeps_remain) {
+        begin_look(broker);
+    }
+}
