@@ -7,6 +7,7 @@
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/untracked_readers.h"
 #include "broker/core/dispatch.h"
+#include "broker/core/lite/lite_service.h"
 #include "broker/core/manage/process_client.h"
 #include "broker/core/manage/withdrawals.h"
 #include "broker/core/metadata/queue_drains.h"
@@ -65,6 +66,7 @@ void broker_init(struct broker *broker, const struct settings *settings,
     key_searches_init(&broker->key_searches, broker);
     pulls_init(&broker->pulls, broker);
     pops_init(&broker->pops, broker);
+    broker->lite = lite_service_new();
     client_calls_init(&broker->client_calls, broker);
     checker_init(&broker->checker, broker);
     claimer_init(&broker->claimer);
@@ -104,6 +106,7 @@ void broker_close(struct broker *broker)
     pulls_close(&broker->pulls);
     proposer_close(&broker->proposer);
     pops_close(&broker->pops); // Those under way have ended with their operations.
+    lite_service_free(broker);
     settle_waits_close(broker);
     remains_requests_free(broker);
     twin_holders_free(broker->twin_holders);
@@ -139,6 +142,7 @@ struct machine_events broker_machine_events(struct broker *broker)
         .on_result = on_result,
         .on_queue_grown = on_queue_grown,
         .on_topic_changed = on_topic_changed,
+        .on_lite_lost = lite_on_lost,
     };
 }
 
@@ -273,6 +277,7 @@ void broker_on_state(struct broker *broker, const struct replica_state *state)
     log_info(broker->log, led ? "no longer leader" : "leader, serving",
              "term=%" PRIu64 " leader=%" PRIu64, state->term, state->leader_id);
     broker->ports->register_soon(broker->ports->context);
+    lite_on_role(broker);
     if (!led) {
         broker->led_since_ms = clock_monotonic_ms(broker->ports->clock);
         timekeeper_on_leading(broker);
@@ -297,6 +302,7 @@ static void on_result(void *context, uint32_t ordinal, const struct operation *o
     }
     setting_changes_on_result(broker, operation);
     quotas_on_result(broker, operation);
+    lite_on_result(broker, operation);
     if (broker->applying != NULL && broker->traffic.meters != NULL) {
         meters_count_stored(broker->traffic.meters, operation, result);
     }
@@ -359,6 +365,7 @@ void broker_turn_end(struct broker *broker)
     key_searches_turn(&broker->key_searches);
     pulls_turn(&broker->pulls);
     pops_turn(&broker->pops);
+    lite_turn(broker);
     access_evict_revoked(broker);
     client_announce(broker);
     route_waits_turn(broker);
@@ -402,6 +409,7 @@ void broker_tick(struct broker *broker)
     store_reads_expire(broker);
     pulls_tick(&broker->pulls, now);
     pops_tick(&broker->pops, now);
+    lite_tick(broker);
     proposer_tick(&broker->proposer);
     relay_tick(broker->relay);
     client_calls_tick(&broker->client_calls, now);

@@ -8,6 +8,7 @@
 #include "broker/core/cluster/processors.h"
 #include "broker/core/config/permission.h"
 #include "broker/core/consume/processors.h"
+#include "broker/core/lite/lite_service.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/metadata/processors.h"
 #include "broker/core/metadata/remains_requests.h"
@@ -147,6 +148,10 @@ static const struct processor processors[] = {
     {REQUEST_RAFTMQ_SET_QUOTA, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_set_quota},
     {REQUEST_RAFTMQ_LIST_QUOTAS, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_list_quotas},
     {REQUEST_RAFTMQ_LIST_DELAYED, PLACE_LEADER, ACL_GET, ON_TOPIC, process_list_delayed},
+    {REQUEST_RAFTMQ_LITE_SYNC, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_lite_sync},
+    {REQUEST_RAFTMQ_LITE_POP, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_lite_pop},
+    {REQUEST_RAFTMQ_LITE_SETTLE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_lite_settle},
+    {REQUEST_RAFTMQ_LITE_LIST, PLACE_LEADER, ACL_GET, ON_TOPIC, process_lite_list},
     {REQUEST_POP_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_pop},
     {REQUEST_ACK_MESSAGE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_ack},
     {REQUEST_PEEK_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_peek},
@@ -217,7 +222,8 @@ static enum status process(struct broker *broker, const struct processor *proces
                            struct request *request)
 {
     bool follower = !broker_leads(broker) && request->channel->via == NULL;
-    if (processor->place == PLACE_LEADER && !broker_leads(broker)) {
+    bool lmq = lmq_is_meant(broker, request->command);
+    if ((processor->place == PLACE_LEADER || lmq) && !broker_leads(broker)) {
         // A relayed request is not relayed again: two replicas that name each other would play
         // ball.
         return follower ? relay_request(broker->relay, request, RELAY_REQUEST) : STATUS_NOT_LEADER;
@@ -225,7 +231,7 @@ static enum status process(struct broker *broker, const struct processor *proces
     if (processor->place == PLACE_BOTH && follower) {
         copy_to_leader(broker, request);
     }
-    enum status status = processor->process(broker, request);
+    enum status status = lmq ? process_lmq(broker, request) : processor->process(broker, request);
     bool maybe_behind = status == STATUS_TOPIC_UNKNOWN || status == STATUS_QUEUE_INVALID ||
                         status == STATUS_GROUP_UNKNOWN;
     if (follower && maybe_behind) {

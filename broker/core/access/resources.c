@@ -7,10 +7,16 @@
 #include "common/remoting/body_pop.h"
 #include "common/remoting/body_topic.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 
 static bool topic(struct resource_visitor *visitor, struct slice name)
 {
+    struct slice parent;
+    struct slice lite; // Under its LMQ name too, a lite topic has the rights of its parent.
+    if (slice_starts_with(name, LMQ_PREFIX "$") && lmq_topic_parse(name, &parent, &lite)) {
+        name = parent;
+    }
     return visitor->visit(visitor, RESOURCE_TOPIC, name);
 }
 

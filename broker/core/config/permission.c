@@ -1,6 +1,7 @@
 #include "broker/core/config/permission.h"
 
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
 bool permission_allows(const struct live_settings *live, int32_t request_code)
@@ -14,6 +15,7 @@ bool permission_allows(const struct live_settings *live, int32_t request_code)
     case REQUEST_PULL_MESSAGE:
     case REQUEST_LITE_PULL_MESSAGE:
     case REQUEST_POP_MESSAGE:
+    case REQUEST_RAFTMQ_LITE_POP:
     case REQUEST_PEEK_MESSAGE:
     case REQUEST_NOTIFICATION:
         return (live_permission(live) & PERM_READ) != 0;

@@ -258,12 +258,15 @@ static void on_ordered_changed(struct broker *broker, const struct waiter *waite
 }
 
 static enum status release_undelivered(struct broker *broker, const struct request *request,
-                                       const struct named *named)
+                                       const struct named *named, uint64_t after_ms)
 {
     struct slice origin = {0};
     (void)command_find(request->command, POP_FIELD_ORIGIN, &origin);
     const struct operation_release release = {
-        .invisible = {.group = named->group, .topic = named->topic, .delivery = named->delivery},
+        .invisible = {.group = named->group,
+                      .topic = named->topic,
+                      .delivery = named->delivery,
+                      .invisible_ms = after_ms < INVISIBLE_MAX_MS ? after_ms : INVISIBLE_MAX_MS},
         .origin = topic_is_retry(named->topic) ? pop_origin(origin) : 0,
     };
     const struct waiter waiter = {.done = named->ordered ? on_ordered_changed : on_changed,
@@ -288,7 +291,13 @@ enum status process_change_invisible(struct broker *broker, struct request *requ
         return request_fail(request, STATUS_INVALID_ARGUMENT, "undelivered must be true or false");
     }
     if (undelivered && machine_feature_level(broker->machine) >= FEATURE_LEVEL_3) {
-        return release_undelivered(broker, request, &named);
+        return release_undelivered(broker, request, &named, 0);
+    }
+    bool suspend = false;
+    if (command_bool(request->command, POP_FIELD_SUSPEND, &suspend) == STATUS_OK && suspend) {
+        return machine_feature_level(broker->machine) >= FEATURE_LEVEL_3
+                   ? release_undelivered(broker, request, &named, (uint64_t)invisible_ms)
+                   : request_fail(request, STATUS_NOT_SUPPORTED, "suspend needs feature level 3");
     }
     bool keep_handle = false;
     if (command_bool(request->command, "keepHandle", &keep_handle) != STATUS_OK ||

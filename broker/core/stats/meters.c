@@ -37,6 +37,8 @@ void meters_count_stored(struct meters *meters, const struct operation *operatio
     } else if (operation->type == OPERATION_DELAYED) {
         type = METERED_DELAY;
         bytes = operation->delayed.message;
+    } else if (operation->type == OPERATION_LITE_MESSAGE) {
+        bytes = operation->lite.message;
     } else if (operation->type != OPERATION_MESSAGE) {
         return;
     }

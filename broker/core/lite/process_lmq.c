@@ -1,0 +1,428 @@
+/* Pulls and offset requests whose topic is an LMQ, or a lite topic under its LMQ name.
+ *
+ * Every such topic counts as existing, with one queue. Source: PullMessageProcessor,
+ * LmqTopicConfigManager, LmqConsumerOffsetManager. */
+#include "broker/core/access/access.h"
+#include "broker/core/lite/lite_parts.h"
+#include "broker/core/metadata/auto_create.h"
+#include "broker/core/quota/quotas.h"
+#include "broker/core/read/reader.h"
+#include "broker/machine/feature.h"
+#include "common/base/decimal.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/lite_names.h"
+#include "common/remoting/message.h"
+#include "common/remoting/names.h"
+#include "common/remoting/properties.h"
+
+#include <stdlib.h>
+
+enum {
+    PULL_COMMIT_OFFSET = 1,
+    PULL_SUSPEND = 2,
+    PULL_SUBSCRIPTION = 4,
+    SCAN_MAX = READ_MESSAGES_MAX
+};
+
+struct lmq_pull {
+    struct lite_wait wait;
+    struct name topic;   /* As asked. */
+    struct name guarded; /* Whose rights and quotas count: the parent, or else the LMQ. */
+    struct name group;
+    int64_t offset;
+    uint32_t messages_max;
+    uint32_t bytes_max;
+    uint64_t deadline_ms;
+    struct message_filter *filter; /* NULL: all. */
+    /* What was found. */
+    int64_t first;
+    int64_t end;
+    int64_t next;
+    uint32_t count;
+    int64_t *offsets;
+};
+
+bool lmq_is_meant(const struct broker *broker, const struct command *command)
+{
+    struct slice topic;
+    switch (command->code) {
+    case REQUEST_PULL_MESSAGE:
+    case REQUEST_LITE_PULL_MESSAGE:
+    case REQUEST_QUERY_CONSUMER_OFFSET:
+    case REQUEST_UPDATE_CONSUMER_OFFSET:
+    case REQUEST_SEARCH_OFFSET_BY_TIMESTAMP:
+    case REQUEST_GET_MAX_OFFSET:
+    case REQUEST_GET_MIN_OFFSET:
+    case REQUEST_POP_MESSAGE:
+        // An ordinary topic may have such a name.
+        return command_find(command, "topic", &topic) && slice_starts_with(topic, LMQ_PREFIX) &&
+               machine_feature_level(broker->machine) >= FEATURE_LEVEL_3 &&
+               machine_topic_find(broker->machine, topic) == NULL;
+    default:
+        return false;
+    }
+}
+
+/* --- Pulls -------------------------------------------------------------------------------- */
+
+static void pull_free(struct lmq_pull *pull)
+{
+    message_filter_release(pull->filter);
+    free(pull->offsets);
+    free(pull);
+}
+
+static void fail(struct broker *broker, struct lmq_pull *pull, enum status status)
+{
+    broker_reply_status(broker, &pull->wait.to, status, NULL);
+    pull_free(pull);
+}
+
+static void respond(struct broker *broker, struct lmq_pull *pull, int32_t code, struct slice body)
+{
+    enum { NUMBERS_SIZE = 4 * 24 };
+    struct command response;
+    struct buf numbers = {0};
+    buf_reserve(&numbers, NUMBERS_SIZE);
+    reply_init(&response, &pull->wait.to, code);
+    response.remark = slice_text(code == RESPONSE_SUCCESS ? "FOUND" : "go on at nextBeginOffset");
+    command_add_i64(&response, "suggestWhichBrokerId", 0, &numbers);
+    command_add_i64(&response, "nextBeginOffset", pull->next, &numbers);
+    command_add_i64(&response, "minOffset", pull->first, &numbers);
+    command_add_i64(&response, "maxOffset", pull->end, &numbers);
+    response.body = body;
+    broker_reply(broker, &pull->wait.to, &response);
+    buf_close(&numbers);
+    pull_free(pull);
+}
+
+/* A reader finds its offset by the place of its LMQ in one list, so both lists name only that. */
+static void put_message(struct slice bytes, struct slice lmq, int64_t offset, struct buf *out)
+{
+    static const char *const replaced[] = {PROPERTY_MULTI_DISPATCH, PROPERTY_MULTI_OFFSET};
+    struct message message;
+    struct buf properties = {0};
+    char number[DECIMAL_SIZE_MAX];
+    size_t size;
+    bool whole = message_decode(bytes, &message, &size) == STATUS_OK;
+    ASSERT(whole); // The reader has checked its checksum.
+    properties_copy_without(&properties, message.properties, replaced, 2);
+    properties_append(&properties, 0, PROPERTY_MULTI_DISPATCH, lmq);
+    properties_append(&properties, 0, PROPERTY_MULTI_OFFSET,
+                      slice_of(number, decimal_format(offset, number)));
+    if (properties.size <= MESSAGE_PROPERTIES_MAX) {
+        message.properties = buf_slice(&properties);
+    }
+    message_encode(&message, out);
+    buf_close(&properties);
+}
+
+static void on_read(struct broker *broker, void *context, enum status status, uint8_t *data,
+                    size_t size)
+{
+    struct lmq_pull *pull = context;
+    if (status == STATUS_NOT_FOUND) { // Retention has cut them meanwhile.
+        pull->next = pull->offset;
+        respond(broker, pull, RESPONSE_PULL_RETRY_IMMEDIATELY, slice_text(""));
+        return;
+    }
+    if (status != STATUS_OK) {
+        fail(broker, pull, status);
+        return;
+    }
+    struct buf body = {0};
+    struct slice rest = slice_of(data, size);
+    for (uint32_t i = 0; i < pull->count; i++) {
+        put_message(rest, name_slice(&pull->topic), pull->offsets[i], &body);
+        rest = slice_from(rest, be32_get(rest.data + MESSAGE_AT_SIZE));
+    }
+    quota_count_fetched(broker, &pull->wait.to, &pull->group, &pull->guarded, pull->count,
+                        body.size);
+    broker->counters.messages_out += pull->count;
+    broker->counters.bytes_out += body.size;
+    respond(broker, pull, RESPONSE_SUCCESS, buf_slice(&body));
+    buf_close(&body);
+}
+
+/* The retained offsets; both are 0 if there is no such queue. */
+static enum status read_bounds(const struct broker *broker, struct lite_place place,
+                               uint64_t since_ms, int64_t *first, int64_t *end)
+{
+    struct lite_queue queue;
+    enum status status = lite_queue_read(broker->machine, place, &queue);
+    *first = 0;
+    *end = queue.next;
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    return lite_queue_search(broker->machine, place, &queue, since_ms, first);
+}
+
+static enum status scan(const struct broker *broker, struct lmq_pull *pull, struct lite_place place,
+                        struct message_ref *refs, int64_t *offsets)
+{
+    struct lite_entry entries[SCAN_MAX];
+    uint32_t max = pull->filter == NULL || pull->filter->tags.all ? pull->messages_max : SCAN_MAX;
+    uint32_t span = pull->end - pull->offset < max ? (uint32_t)(pull->end - pull->offset) : max;
+    enum status status = lite_entries_read(broker->machine, place, pull->offset, span, entries);
+    size_t bytes = 0;
+    for (uint32_t i = 0; status == STATUS_OK && i < span; i++, pull->next++) {
+        const struct index_entry *entry = &entries[i].entry;
+        if (pull->filter != NULL && !tag_filter_matches(&pull->filter->tags, entry->tags_hash)) {
+            continue;
+        }
+        bytes += entry->size;
+        if (pull->count == pull->messages_max || (pull->count > 0 && bytes > pull->bytes_max)) {
+            break;
+        }
+        refs[pull->count] =
+            (struct message_ref){.entry = *entry, .queue_offset = entries[i].parent_offset};
+        offsets[pull->count++] = pull->next;
+    }
+    return status;
+}
+
+static void park(struct broker *broker, struct lmq_pull *pull, struct lite_place place)
+{
+    struct buf key = {0};
+    lite_queue_key(place, &key);
+    if (pull->deadline_ms <= clock_monotonic_ms(broker->ports->clock) ||
+        !lite_wait_park(broker, &pull->wait, buf_slice(&key), pull->deadline_ms)) {
+        respond(broker, pull, RESPONSE_PULL_NOT_FOUND, slice_text(""));
+    }
+    buf_close(&key);
+}
+
+static bool attempt_pull(struct broker *broker, void *context)
+{
+    struct lmq_pull *pull = context;
+    struct lite_place place;
+    struct message_ref refs[READ_MESSAGES_MAX];
+    int64_t offsets[READ_MESSAGES_MAX];
+    pull->next = pull->offset;
+    pull->count = 0;
+    if (broker->stopping || !broker_leads(broker)) {
+        respond(broker, pull, RESPONSE_PULL_NOT_FOUND, slice_text(""));
+        return true;
+    }
+    (void)lmq_topic_parse(name_slice(&pull->topic), &place.topic, &place.name);
+    enum status status = read_bounds(broker, place, 0, &pull->first, &pull->end);
+    if (status == STATUS_OK && pull->offset >= pull->first && pull->offset < pull->end) {
+        status = scan(broker, pull, place, refs, offsets);
+    }
+    if (store_missed(broker)) {
+        return false;
+    }
+    if (status != STATUS_OK ||
+        !access_may_still_consume(broker, &pull->wait.to, &pull->guarded, &pull->group)) {
+        fail(broker, pull, status != STATUS_OK ? status : STATUS_DENIED);
+    } else if (pull->offset == pull->end ||
+               (pull->offset > pull->end && !broker->ports->knows_all(broker->ports->context))) {
+        park(broker, pull, place); // Beyond the end, this replica may be behind.
+    } else if (pull->offset < pull->first || pull->offset > pull->end) {
+        pull->next = pull->first; // Beyond the end: the queue has gone, and begins anew.
+        respond(broker, pull, RESPONSE_PULL_OFFSET_MOVED, slice_text(""));
+    } else if (pull->count == 0) {
+        respond(broker, pull, RESPONSE_PULL_RETRY_IMMEDIATELY, slice_text(""));
+    } else {
+        size_t size = pull->count * sizeof offsets[0];
+        pull->offsets = memcpy(mem_alloc(size), offsets, size);
+        read_messages(broker, refs, pull->count, on_read, pull);
+    }
+    return true;
+}
+
+static void resume(struct broker *broker, struct lite_wait *wait)
+{
+    struct lmq_pull *pull = CONTAINER_OF(wait, struct lmq_pull, wait);
+    if (broker->stopping) {
+        fail(broker, pull, STATUS_SHUTTING_DOWN);
+    } else {
+        store_attempt(broker, attempt_pull, pull, 0, sizeof *pull);
+    }
+}
+
+/* The filter comes with the request, or was announced by a heartbeat. */
+static enum status find_filter(struct broker *broker, struct request *request, bool own,
+                               struct lmq_pull *pull)
+{
+    struct slice type = {0};
+    struct slice expression = {0};
+    (void)command_find(request->command, "expressionType", &type);
+    (void)command_find(request->command, "subscription", &expression);
+    const struct client_group *members =
+        channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&pull->group));
+    const struct subscription *known =
+        own || members == NULL ? NULL
+                               : client_group_subscription(members, name_slice(&pull->topic));
+    if (!expression_is_tags(type) || (known != NULL && !known->tags)) {
+        return request_fail(request, STATUS_SUBSCRIPTION_MALFORMED,
+                            "an LMQ is filtered only by tags");
+    }
+    if (!own) {
+        pull->filter =
+            known == NULL || known->filter == NULL ? NULL : message_filter_hold(known->filter);
+        return STATUS_OK;
+    }
+    struct sql_trouble trouble;
+    enum status status =
+        message_filter_new(&broker->channels.filters, type, expression, &pull->filter, &trouble);
+    return status == STATUS_OK ? STATUS_OK : request_fail(request, status, "%s", trouble.text);
+}
+
+/* What a pull says of its group's progress never lowers the offset. */
+static enum status note_progress(struct broker *broker, const struct operation_lite *seek)
+{
+    struct lite_queue queue;
+    struct lite_cursor cursor;
+    enum status status =
+        lite_cursor_read(broker->machine, (struct lite_place){seek->topic, seek->names},
+                         seek->group, &queue, &cursor);
+    if (status == STATUS_OK && seek->offset > cursor.offset && seek->offset <= queue.next) {
+        (void)lite_propose(broker, OPERATION_LITE_SEEK, seek, NULL); // The next pull repeats it.
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+static uint32_t at_most(int32_t asked, uint32_t otherwise, uint32_t max)
+{
+    uint32_t wanted = asked > 0 ? (uint32_t)asked : otherwise;
+    return wanted < max ? wanted : max;
+}
+
+static enum status serve_pull(struct broker *broker, struct request *request, struct slice topic,
+                              struct operation_lite *seek)
+{
+    const struct command *command = request->command;
+    struct lmq_pull pull = {.wait = {.resume = resume, .to = request->to}};
+    int32_t messages_max = 0;
+    int32_t bytes_max = 0;
+    int32_t flags = 0;
+    int64_t suspend_ms = 0;
+    if (command_i64(command, "queueOffset", true, &pull.offset) != STATUS_OK ||
+        command_i32(command, "maxMsgNums", true, &messages_max) != STATUS_OK ||
+        command_i32(command, "sysFlag", true, &flags) != STATUS_OK ||
+        command_i32(command, "maxMsgBytes", false, &bytes_max) != STATUS_OK ||
+        command_i64(command, "commitOffset", false, &seek->offset) != STATUS_OK ||
+        command_i64(command, "suspendTimeoutMillis", false, &suspend_ms) != STATUS_OK ||
+        !name_set(&pull.topic, topic) ||
+        !name_set(&pull.guarded, seek->topic.size > 0 ? seek->topic : topic) ||
+        !name_set(&pull.group, seek->group)) {
+        return request_fail(request, STATUS_FIELD_MISSING,
+                            "a pull needs queueOffset, maxMsgNums and sysFlag");
+    }
+    struct group_spec fallback = {.consume_enable = true};
+    const struct group_spec *group = slice_starts_with(seek->group, LMQ_PREFIX)
+                                         ? &fallback
+                                         : auto_create_group(broker, seek->group, &fallback);
+    const struct topic *parent = machine_topic_find(broker->machine, seek->topic);
+    if (group == NULL) {
+        return request_fail(request, STATUS_GROUP_UNKNOWN, "consumer group %s does not exist",
+                            pull.group.text);
+    }
+    if (!group->consume_enable || (parent != NULL && (parent->perm & PERM_READ) == 0)) {
+        return request_fail(request, STATUS_NO_PERMISSION,
+                            "the topic is not readable, or the consumer group may not consume");
+    }
+    enum status status = (flags & PULL_COMMIT_OFFSET) != 0 && !request->was_held
+                             ? note_progress(broker, seek)
+                             : STATUS_OK;
+    status = status == STATUS_OK
+                 ? quota_admit_fetch(broker, request, seek->group, name_slice(&pull.guarded))
+                 : status;
+    status = status == STATUS_OK
+                 ? find_filter(broker, request, (flags & PULL_SUBSCRIPTION) != 0, &pull)
+                 : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    pull.messages_max = at_most(messages_max, 1,
+                                at_most((int32_t)broker->settings->pull_messages_max, 1, SCAN_MAX));
+    pull.bytes_max = at_most(bytes_max, UINT32_MAX, broker->settings->pull_bytes_max);
+    pull.deadline_ms =
+        (flags & PULL_SUSPEND) != 0 ? lite_deadline_ms(broker, request, suspend_ms) : 0;
+    struct lmq_pull *kept = mem_alloc(sizeof *kept);
+    *kept = pull;
+    resume(broker, &kept->wait);
+    return STATUS_PENDING;
+}
+
+/* --- Offsets ------------------------------------------------------------------------------ */
+
+static enum status query_offset(struct broker *broker, struct request *request,
+                                const struct operation_lite *on)
+{
+    struct lite_queue queue;
+    struct lite_cursor cursor;
+    bool zero = true;
+    enum status status = lite_cursor_read(
+        broker->machine, (struct lite_place){on->topic, on->names}, on->group, &queue, &cursor);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    (void)(command_bool(request->command, "setZeroIfNotFound", &zero) == STATUS_OK);
+    if (!cursor.stored && (!zero || queue.first > 0)) {
+        return request_fail(request, STATUS_NOT_FOUND, "the consumer group has no offset here");
+    }
+    request_add_i64(request, "offset", cursor.offset);
+    return STATUS_OK;
+}
+
+static enum status find_offset(struct broker *broker, struct request *request,
+                               struct lite_place place)
+{
+    const struct command *command = request->command;
+    int64_t time_ms = 0;
+    int64_t first;
+    int64_t end;
+    if (command->code == REQUEST_SEARCH_OFFSET_BY_TIMESTAMP &&
+        command_i64(command, "timestamp", true, &time_ms) != STATUS_OK) {
+        return request_fail(request, STATUS_FIELD_MISSING, "timestamp is required");
+    }
+    struct slice boundary = {0};
+    (void)command_find(command, "boundaryType", &boundary);
+    bool upper = slice_equals_text(boundary, "UPPER") || slice_equals_text(boundary, "upper");
+    enum status status =
+        read_bounds(broker, place, time_ms > 0 ? (uint64_t)time_ms + upper : 0, &first, &end);
+    request_add_i64(request, "offset",
+                    command->code == REQUEST_GET_MAX_OFFSET ? end : first - (upper && first > 0));
+    return status;
+}
+
+enum status process_lmq(struct broker *broker, struct request *request)
+{
+    const struct command *command = request->command;
+    struct operation_lite on = {0};
+    struct slice topic = {0};
+    int32_t queue_id = 0;
+    (void)command_find(command, "topic", &topic);
+    if (!lmq_topic_parse(topic, &on.topic, &on.names) || on.topic.size > TOPIC_NAME_MAX) {
+        return request_fail(request, STATUS_TOPIC_INVALID, "that is no name of an LMQ");
+    }
+    if (command->code == REQUEST_POP_MESSAGE) {
+        return request_fail(request, STATUS_NOT_SUPPORTED, "an LMQ cannot be popped; pull it");
+    }
+    if (command_i32(command, "queueId", true, &queue_id) != STATUS_OK || queue_id != 0) {
+        return request_fail(request, STATUS_QUEUE_INVALID, "an LMQ has only queue 0");
+    }
+    if (command->code == REQUEST_GET_MAX_OFFSET || command->code == REQUEST_GET_MIN_OFFSET ||
+        command->code == REQUEST_SEARCH_OFFSET_BY_TIMESTAMP) {
+        return find_offset(broker, request, (struct lite_place){on.topic, on.names});
+    }
+    if (command_text(command, "consumerGroup", GROUP_NAME_MAX, &on.group) != STATUS_OK ||
+        !(group_name_valid(on.group) || lmq_name_valid(on.group))) {
+        return request_fail(request, STATUS_GROUP_INVALID, "consumerGroup is missing or invalid");
+    }
+    if (command->code == REQUEST_QUERY_CONSUMER_OFFSET) {
+        return query_offset(broker, request, &on);
+    }
+    if (command->code != REQUEST_UPDATE_CONSUMER_OFFSET) {
+        return serve_pull(broker, request, topic, &on);
+    }
+    if (command_i64(command, "commitOffset", true, &on.offset) != STATUS_OK) {
+        return request_fail(request, STATUS_FIELD_MISSING, "commitOffset is required");
+    }
+    // A queue that does not exist has no offset but 0.
+    return lite_propose(broker, OPERATION_LITE_SEEK, &on,
+                        &(struct waiter){.done = reply_deleted, .to = request->to});
+}
