@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-enum { GATEWAY_METHOD_SLOTS = 13 /* The last counts all unimplemented methods. */ };
+enum { GATEWAY_METHOD_SLOTS = 14 /* The last counts all unimplemented methods. */ };
 
 enum call_result {
     CALL_RESULT_OK,

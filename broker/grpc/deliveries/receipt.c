@@ -1,4 +1,5 @@
 #include "broker/grpc/deliveries/receipt.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
 #include <inttypes.h>
@@ -15,13 +16,36 @@ static struct slice move_to_arena(struct buf *text, struct arena *arena)
 struct slice receipt_format(const struct receipt *receipt, struct arena *arena)
 {
     struct buf text = {0};
+    if (receipt->lite_topic[0] != '\0') {
+        buf_printf(&text, LITE_RECEIPT_PREFIX "%s ", receipt->lite_topic);
+    }
     pop_handle_format(&receipt->handle, &text);
     buf_printf(&text, " %" PRId64, receipt->position);
     return move_to_arena(&text, arena);
 }
 
+bool receipt_set_lite_topic(struct receipt *receipt, struct slice name)
+{
+    if (!lite_name_valid(name)) {
+        return false;
+    }
+    memcpy(receipt->lite_topic, name.data, name.size);
+    receipt->lite_topic[name.size] = '\0';
+    return true;
+}
+
 bool receipt_parse(const struct catalog *catalog, struct slice text, struct receipt *receipt)
 {
+    receipt->lite_topic[0] = '\0';
+    if (slice_starts_with(text, LITE_RECEIPT_PREFIX)) {
+        text = slice_from(text, strlen(LITE_RECEIPT_PREFIX));
+        const uint8_t *end = memchr(text.data, ' ', text.size);
+        if (end == NULL ||
+            !receipt_set_lite_topic(receipt, slice_of(text.data, (size_t)(end - text.data)))) {
+            return false;
+        }
+        text = slice_from(text, (size_t)(end - text.data) + 1);
+    }
     const uint8_t *space = memrchr(text.data, ' ', text.size);
     if (space == NULL || text.size > POP_HANDLE_SIZE_MAX) {
         return false;
@@ -47,7 +71,11 @@ void receipt_draft(const struct receipt *receipt, int32_t code, struct arena *ar
         handle.kind = POP_KIND_TOPIC;
     }
     pop_handle_format(&handle, &text);
-    draft_init(draft, code);
+    bool lite = receipt->lite_topic[0] != '\0';
+    draft_init(draft, lite ? REQUEST_RAFTMQ_LITE_SETTLE : code);
+    if (lite) {
+        draft_text(draft, "liteTopic", arena_copy(arena, slice_text(receipt->lite_topic)));
+    }
     draft_text(draft, "consumerGroup", receipt->group);
     draft_text(draft, "topic", topic);
     draft_text(draft, "extraInfo", move_to_arena(&text, arena));

@@ -2,6 +2,7 @@
 #include "common/base/decimal.h"
 #include "common/base/limits.h"
 #include "common/remoting/gzip.h"
+#include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/unpack.h"
@@ -44,6 +45,7 @@ static bool is_reserved(struct slice name)
         PROPERTY_MESSAGE_GROUP,
         PROPERTY_TRACE_CONTEXT,
         PROPERTY_PRIORITY,
+        PROPERTY_LITE_TOPIC,
         "RECONSUME_TIME",
         "MAX_RECONSUME_TIMES",
         "CONSUME_START_TIME",
@@ -73,6 +75,9 @@ Pb__MessageType translate_type(const Pb__SystemProperties *system)
     }
     if (system->message_group.len > 0) {
         return PB__MESSAGE_TYPE__FIFO;
+    }
+    if (system->lite_topic.len > 0) {
+        return PB__MESSAGE_TYPE__LITE;
     }
     return has_priority(system) ? PB__MESSAGE_TYPE__PRIORITY : PB__MESSAGE_TYPE__NORMAL;
 }
@@ -115,15 +120,20 @@ static Pb__Status *check_system(struct arena *arena, const Pb__SystemProperties 
              (system->delivery_timestamp == NULL &&
               system->message_type != PB__MESSAGE_TYPE__DELAY),
          PB__CODE__ILLEGAL_DELIVERY_TIME, "the delivery time is missing or out of range"},
-        {(unsigned)system->message_type <= PB__MESSAGE_TYPE__TRANSACTION ||
-             system->message_type == PB__MESSAGE_TYPE__PRIORITY,
-         PB__CODE__NOT_IMPLEMENTED, "lite messages are not implemented"},
+        {(unsigned)system->message_type <= PB__MESSAGE_TYPE__PRIORITY, PB__CODE__NOT_IMPLEMENTED,
+         "the message type is unknown"},
+        {system->lite_topic.len > 0 ? lite_name_valid(proto_slice(system->lite_topic))
+                                    : system->message_type != PB__MESSAGE_TYPE__LITE,
+         PB__CODE__ILLEGAL_LITE_TOPIC, "a lite topic has 1 to 64 characters of A-Z a-z 0-9 _ -"},
+        {system->lite_topic.len == 0 || translate_type(system) == PB__MESSAGE_TYPE__LITE,
+         PB__CODE__MESSAGE_PROPERTY_CONFLICT_WITH_TYPE,
+         "a message of a lite topic cannot be FIFO, delayed or transactional"},
         {has_priority(system) ? system->priority >= 0
                               : system->message_type != PB__MESSAGE_TYPE__PRIORITY,
          PB__CODE__BAD_REQUEST, "a priority is a number from 0 on"},
         {!has_priority(system) || translate_type(system) == PB__MESSAGE_TYPE__PRIORITY,
          PB__CODE__MESSAGE_PROPERTY_CONFLICT_WITH_TYPE,
-         "a message with a priority cannot be FIFO, delayed or transactional"},
+         "a message with a priority cannot be FIFO, lite, delayed or transactional"},
         {(unsigned)system->body_encoding <= PB__ENCODING__GZIP, PB__CODE__NOT_IMPLEMENTED,
          "the body encoding must be IDENTITY or GZIP"},
     };
@@ -168,6 +178,7 @@ static void put_properties(const Pb__Message *message, struct buf *out)
     put_text(out, PROPERTY_UNIQUE_KEY, system->message_id);
     put_text(out, PROPERTY_TAGS, system->tag);
     put_text(out, PROPERTY_MESSAGE_GROUP, system->message_group);
+    put_text(out, PROPERTY_LITE_TOPIC, system->lite_topic);
     put_text(out, PROPERTY_BORN_HOST, system->born_host);
     put_text(out, PROPERTY_TRACE_CONTEXT, system->trace_context);
     if (system->n_keys > 0) {
@@ -332,6 +343,8 @@ static void set_property(struct arena *arena, struct slice name, struct slice va
         set_keys(arena, value, system);
     } else if (slice_equals_text(name, PROPERTY_MESSAGE_GROUP)) {
         system->message_group = proto_text(arena, value);
+    } else if (slice_equals_text(name, PROPERTY_LITE_TOPIC)) {
+        system->lite_topic = proto_text(arena, value);
     } else if (slice_equals_text(name, PROPERTY_BORN_HOST)) {
         system->born_host = proto_text(arena, value);
     } else if (slice_equals_text(name, PROPERTY_TRACE_CONTEXT)) {

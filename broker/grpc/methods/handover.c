@@ -116,6 +116,7 @@ struct unpacking {
     struct pop_handle handle; /* What all have in common. */
     struct slice topic;
     bool from_retry_topic;
+    bool lite; /* The offsets are those of lite topics. */
     struct slice stored;
     struct slice untranslated; /* The end of `stored`. */
     struct arena arena;
@@ -165,6 +166,9 @@ static bool fill_parcel(const struct unpacking *unpacking, struct parcel *parcel
         receipt.handle.queue_id = stored.queue_id;
         receipt.handle.offset = receipt.handle.offset_first = stored.queue_offset;
         receipt.position = stored.physical_offset;
+        struct slice name = slice_text("");
+        (void)(unpacking->lite && properties_find(stored.properties, PROPERTY_LITE_TOPIC, &name));
+        (void)receipt_set_lite_topic(&receipt, name);
         if (unpacking->from_retry_topic && is_foreign(&stored, receipt.topic, &origin)) {
             receipt_set_aside(&receipt, origin);
         } else if (abandoned || overflowed || parcel->count == unpacking->count ||
@@ -224,6 +228,7 @@ void handover(struct call *call, const struct command *response, bool from_retry
         .handle.broker = name_slice(&call->target->name),
         .topic = proto_name(request->message_queue->topic),
         .from_retry_topic = from_retry_topic,
+        .lite = slice_equals_text(field_text(response, "lite"), "true"),
         .stored = response->body,
         .untranslated = response->body,
     };

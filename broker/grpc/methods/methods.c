@@ -27,6 +27,8 @@ static const struct method methods[] = {
     {"Heartbeat", METHOD_UNARY, &pb__client_request__descriptor, rpc_heartbeat, false},
     {"NotifyClientTermination", METHOD_UNARY, &pb__client_request__descriptor, rpc_terminate,
      false},
+    {"SyncLiteSubscription", METHOD_UNARY, &pb__sync_lite_subscription_request__descriptor,
+     rpc_sync_lite, false},
     {"Telemetry", METHOD_STREAM, &pb__telemetry_command__descriptor, rpc_telemetry, false},
 };
 

@@ -22,6 +22,7 @@ Pb__Status *batch_status(struct call *call, Pb__Status *earlier, Pb__Status *ent
 
 call_step rpc_query_route, rpc_query_assignment;
 call_step rpc_telemetry, rpc_heartbeat, rpc_terminate;
+call_step rpc_sync_lite;
 call_step rpc_send_message, rpc_recall, rpc_end_transaction;
 call_step rpc_receive, rpc_ack, rpc_change_invisible, rpc_dead_letter;
 

@@ -140,11 +140,14 @@ static void reply_changed(struct call *call, Pb__Status *status)
 static void on_changed(struct call *call, const struct command *response)
 {
     struct settling *settling = call->work;
-    if (!upstream_retry(call, response, rpc_change_invisible)) {
+    if (upstream_retry(call, response, rpc_change_invisible)) {
+        return;
+    }
+    if (settling->receipt.lite_topic[0] == '\0') { // A lite topic's handle stays.
         settling->receipt.handle.pop_ms = (uint64_t)field_number(response, "popTime");
         settling->receipt.handle.invisible_ms = (uint64_t)field_number(response, "invisibleTime");
-        reply_changed(call, delivery_status(call, response));
     }
+    reply_changed(call, delivery_status(call, response));
 }
 
 void rpc_change_invisible(struct call *call)
@@ -156,9 +159,7 @@ void rpc_change_invisible(struct call *call)
     if (settling == NULL) {
         return;
     }
-    if (request->suspend) {
-        error = proto_status(&call->arena, PB__CODE__NOT_IMPLEMENTED, "suspend is not implemented");
-    } else if (invisible_ms < 0) {
+    if (invisible_ms < 0) {
         error = proto_status(&call->arena, PB__CODE__ILLEGAL_INVISIBLE_TIME,
                              "the invisible duration is missing or negative");
     } else {
@@ -171,6 +172,7 @@ void rpc_change_invisible(struct call *call)
     struct draft draft;
     receipt_draft(&settling->receipt, REQUEST_CHANGE_MESSAGE_INVISIBLETIME, &call->arena, &draft);
     draft_number(&draft, "invisibleTime", invisible_ms);
+    draft_flag(&draft, POP_FIELD_SUSPEND, request->suspend);
     upstream_ask(call, settling->receipt.target, &draft, on_changed);
 }
 

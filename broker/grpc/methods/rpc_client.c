@@ -95,11 +95,23 @@ static void configure_consumer(struct call *call)
 {
     const Pb__TelemetryCommand *command = call->request;
     Pb__Subscription *subscription = command->settings->subscription;
+    const struct cached_group *group = &call->session->group;
+    Pb__ClientType type = command->settings->client_type;
+    bool lite = type >= PB__CLIENT_TYPE__LITE_PUSH_CONSUMER;
+    if (lite != (group->lite_topic.size > 0)) {
+        CALL_FAIL(call, ILLEGAL_CONSUMER_GROUP, "consumer group %s %s", group->name.text,
+                  lite ? "needs the attribute lite.bind.topic for lite consumers"
+                       : "has the attribute lite.bind.topic, and takes only lite consumers");
+        return;
+    }
+    subscription->lite_subscription_quota = lite ? group->lite_quota : 0;
+    subscription->max_lite_topic_size = lite ? LITE_NAME_MAX : 0;
     session_subscribe(call->session, proto_name(subscription->group), subscription);
     // A simple consumer keeps its own await duration, and a push consumer takes ours.
-    int64_t await_ms = command->settings->client_type == PB__CLIENT_TYPE__PUSH_CONSUMER
-                           ? LONG_POLL_MS
-                           : proto_ms(subscription->long_polling_timeout);
+    int64_t await_ms =
+        type == PB__CLIENT_TYPE__PUSH_CONSUMER || type == PB__CLIENT_TYPE__LITE_PUSH_CONSUMER
+            ? LONG_POLL_MS
+            : proto_ms(subscription->long_polling_timeout);
     call->session->await_ms = await_ms > 0 ? (uint64_t)await_ms : 0;
     subscription->has_fifo_case = PB__SUBSCRIPTION__HAS_FIFO_FIFO;
     subscription->fifo = call->session->group.fifo;
@@ -115,8 +127,9 @@ void rpc_telemetry(struct call *call)
     call->session->telemetry = call;
     if (settings == NULL) {
         call_read_next(call);
-    } else if ((unsigned)settings->client_type > PB__CLIENT_TYPE__SIMPLE_CONSUMER) {
-        CALL_FAIL(call, NOT_IMPLEMENTED, "pull and lite consumers are not implemented");
+    } else if ((unsigned)settings->client_type > PB__CLIENT_TYPE__LITE_SIMPLE_CONSUMER ||
+               settings->client_type == PB__CLIENT_TYPE__PULL_CONSUMER) {
+        CALL_FAIL(call, NOT_IMPLEMENTED, "pull consumers are not implemented");
     } else if (settings->publishing != NULL) {
         configure_producer(call, settings);
     } else if (settings->subscription == NULL) {

@@ -15,6 +15,7 @@
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/sessions/watch.h"
 #include "broker/grpc/transport/budget.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/signature.h"
 
@@ -42,6 +43,7 @@ struct receiving {
     struct name retry_topic;
     struct target *assigned; /* NULL: any group. */
     bool fifo;
+    bool lite; /* The client's subscriptions choose the messages. */
     int64_t attempt_id;
     int64_t invisible_ms;
     uint64_t poll_end_ms;
@@ -152,7 +154,8 @@ static void draft_source(const struct call *call, int32_t code, struct draft *dr
 {
     const Pb__ReceiveMessageRequest *request = call->request;
     const struct receiving *receiving = call->work;
-    draft_init(draft, code);
+    bool lite = receiving->lite && !receiving->from_retry_topic;
+    draft_init(draft, lite ? REQUEST_RAFTMQ_LITE_POP : code);
     draft_text(draft, "consumerGroup", receiving->group);
     if (receiving->from_retry_topic) {
         draft_text(draft, "topic", name_slice(&receiving->retry_topic));
@@ -161,8 +164,12 @@ static void draft_source(const struct call *call, int32_t code, struct draft *dr
         draft_text(draft, POP_FIELD_ORIGIN, receiving->topic);
         return;
     }
-    draft_number(draft, "initMode", INIT_FROM_LAST);
     draft_text(draft, "topic", receiving->topic);
+    if (lite) {
+        draft_text(draft, "clientId", call->client_id);
+        return;
+    }
+    draft_number(draft, "initMode", INIT_FROM_LAST);
     draft_number(draft, "queueId",
                  receiving->assigned != NULL && receiving->fifo ? request->message_queue->id : -1);
     draft_text(draft, "expType", proto_filter_type(request->filter_expression));
@@ -351,8 +358,15 @@ static void subscribe_everywhere(struct call *call)
 static void on_group_loaded(struct call *call)
 {
     struct receiving *receiving = call->work;
-    receiving->fifo = call->session->group.fifo;
-    if (receiving->assigned == NULL) {
+    const Pb__ReceiveMessageRequest *request = call->request;
+    struct slice filter = proto_filter_text(request->filter_expression);
+    receiving->lite = call->session->group.lite_topic.size > 0;
+    receiving->fifo = call->session->group.fifo && !receiving->lite;
+    if (receiving->lite && filter.size > 0 && !slice_equals_text(filter, "*")) {
+        CALL_FAIL(call, ILLEGAL_FILTER_EXPRESSION, "a consumer of lite topics has no filter");
+        return;
+    }
+    if (receiving->assigned == NULL && !receiving->lite) {
         subscribe_everywhere(call);
     }
     begin_round(call);

@@ -103,7 +103,7 @@ static void reply_assignment(struct call *call)
 {
     const Pb__QueryAssignmentRequest *request = call->request;
     const struct catalog *catalog = &call->gateway->catalog;
-    bool fifo = call->session->group.fifo;
+    bool fifo = call->session->group.fifo && call->session->group.lite_topic.size == 0;
     struct topic_view *view =
         topics_require(call, proto_name(request->topic), TOPIC_CACHED, load_group);
     size_t count = view == NULL ? 0 : require_queues(call, view);

@@ -142,6 +142,12 @@ static void send_next(struct call *call)
     upstream_ask(call, outgoing->target, &draft, on_sent);
 }
 
+/* What keeps messages in one queue; empty if nothing does. */
+static struct slice key_of(const Pb__SystemProperties *system)
+{
+    return proto_slice(system->message_group.len > 0 ? system->message_group : system->lite_topic);
+}
+
 static const char *type_name(Pb__MessageType type)
 {
     return protobuf_c_enum_descriptor_get_value(&pb__message_type__descriptor, (int)type)->name;
@@ -152,8 +158,8 @@ static Pb__Status *choose(struct call *call, struct topic_view *view, struct out
 {
     const Pb__Message *message = outgoing->message;
     struct arena *arena = &call->arena;
-    outgoing->target = topic_choose_queue(
-        view, proto_slice(message->system_properties->message_group), &outgoing->queue_id);
+    outgoing->target =
+        topic_choose_queue(view, key_of(message->system_properties), &outgoing->queue_id);
     if (outgoing->target == NULL) {
         return proto_status(arena, PB__CODE__FORBIDDEN, "topic %s is not writable",
                             view->name.text);
@@ -209,7 +215,7 @@ static enum topic_need need_of(const Pb__SendMessageRequest *request)
 {
     for (size_t i = 0; i < request->n_messages; i++) {
         const Pb__SystemProperties *system = request->messages[i]->system_properties;
-        if (system != NULL && system->message_group.len > 0) {
+        if (system != NULL && key_of(system).size > 0) {
             return TOPIC_COMPLETE;
         }
     }

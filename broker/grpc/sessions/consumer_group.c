@@ -45,6 +45,8 @@ static void take_attributes(struct cached_group *group, const struct group_confi
     struct buf text = {0};
     (void)group_attributes_parse(config->attributes, config->attribute_count, &text);
     group->priority_factor = group_priority_factor(buf_slice(&text));
+    group->lite_quota = group_lite_quota(buf_slice(&text));
+    (void)name_set(&group->lite_topic, group_attribute(buf_slice(&text), GROUP_LITE_TOPIC));
     buf_close(&text);
 }
 

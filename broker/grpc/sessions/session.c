@@ -1,6 +1,7 @@
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/transport/budget.h"
 #include "common/remoting/body_heartbeat.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/signature.h"
 
 #include <stdlib.h>
@@ -138,11 +139,29 @@ void sessions_disconnect(struct connection *connection)
     map_close(&connection->sessions);
 }
 
+/* Another client owns that lite topic. Without this notice, the broker sends another one later. */
+static void tell_lost(struct session *session, struct slice name)
+{
+    if (session->telemetry == NULL || session->connection == NULL ||
+        budget_congested(session->connection)) {
+        return;
+    }
+    struct arena arena = {0};
+    Pb__TelemetryCommand *command = PROTO_NEW(&arena, telemetry_command);
+    command->status = proto_ok(&arena);
+    command->notify_unsubscribe_lite_command = PROTO_NEW(&arena, notify_unsubscribe_lite_command);
+    command->notify_unsubscribe_lite_command->lite_topic = proto_text(&arena, name);
+    call_write(session->telemetry, &command->base);
+    arena_close(&arena);
+}
+
 static void on_request(struct link *link, const struct command *request)
 {
     const struct session_link *own = CONTAINER_OF(link, struct session_link, link);
     if (request->code == REQUEST_CHECK_TRANSACTION_STATE) {
         own->session->gateway->handlers->check_transaction(own->session, own->target, request);
+    } else if (request->code == REQUEST_RAFTMQ_LITE_LOST) {
+        tell_lost(own->session, field_text(request, "liteTopic"));
     }
 }
 
@@ -287,6 +306,22 @@ static void leave_group(struct call *call, const char *field, struct slice group
     notify_all(call, &draft);
 }
 
+/* A consumer that has not said so loses its lite topics when it has been silent for long. */
+static void leave_lite_topics(struct call *call, struct slice consumer_group)
+{
+    const struct cached_group *group = &call->session->group;
+    if (group->lite_topic.size == 0 || !slice_equals(name_slice(&group->name), consumer_group)) {
+        return;
+    }
+    struct draft draft;
+    draft_init(&draft, REQUEST_RAFTMQ_LITE_SYNC);
+    draft_text(&draft, "topic", name_slice(&group->lite_topic));
+    draft_text(&draft, "consumerGroup", consumer_group);
+    draft_text(&draft, "clientId", call->client_id);
+    draft_number(&draft, "action", PB__LITE_SUBSCRIPTION_ACTION__COMPLETE_REMOVE);
+    notify_all(call, &draft);
+}
+
 void session_unregister(struct call *call, struct slice consumer_group)
 {
     call->session->telemetry = NULL;
@@ -296,6 +331,7 @@ void session_unregister(struct call *call, struct slice consumer_group)
     }
     if (consumer_group.size > 0) {
         buf_clear(&call->session->consumer_heartbeat);
+        leave_lite_topics(call, consumer_group);
         leave_group(call, "consumerGroup", consumer_group);
     }
 }

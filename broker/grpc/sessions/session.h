@@ -13,6 +13,8 @@ struct cached_group {
     bool fifo;
     int32_t retries_max;
     int32_t priority_factor;
+    struct name lite_topic; /* To which it is bound; empty for an ordinary group. */
+    int32_t lite_quota;
     struct retry_policy retry_policy;
     uint64_t holders; /* A digest of the broker groups that it came from. */
     uint64_t expires_ms;

@@ -33,7 +33,8 @@ static void on_response(void *context, enum status status, const struct command 
 
 static bool is_throttled(int32_t code)
 {
-    return code == REQUEST_SEND_MESSAGE_V2 || code == REQUEST_POP_MESSAGE;
+    return code == REQUEST_SEND_MESSAGE_V2 || code == REQUEST_POP_MESSAGE ||
+           code == REQUEST_RAFTMQ_LITE_POP;
 }
 
 void upstream_ask(struct call *call, struct target *target, struct draft *draft,
@@ -97,6 +98,8 @@ static Pb__Code code_of(const struct command *response)
         {STATUS_TOPIC_UNKNOWN, PB__CODE__TOPIC_NOT_FOUND},
         {STATUS_GROUP_UNKNOWN, PB__CODE__CONSUMER_GROUP_NOT_FOUND},
         {STATUS_SUBSCRIPTION_MALFORMED, PB__CODE__ILLEGAL_FILTER_EXPRESSION},
+        {STATUS_LITE_TOPIC_QUOTA, PB__CODE__LITE_TOPIC_QUOTA_EXCEEDED},
+        {STATUS_LITE_SUBSCRIPTION_QUOTA, PB__CODE__LITE_SUBSCRIPTION_QUOTA_EXCEEDED},
         {STATUS_DELIVERY_OVER, PB__CODE__INVALID_RECEIPT_HANDLE},
     };
     if (upstream_unavailable(response)) {

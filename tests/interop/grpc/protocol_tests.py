@@ -390,7 +390,7 @@ class Rpcs(unittest.TestCase):
             (pb.ILLEGAL_MESSAGE_PROPERTY_KEY, {"properties": {"TRAN_MSG": "true"}}),
             (pb.ILLEGAL_MESSAGE_PROPERTY_KEY, {"properties": {"a": "b\2DELAY\1" + "9"}}),
             (pb.MESSAGE_PROPERTIES_TOO_LARGE, {"properties": {"a": "b" * 40000}}),
-            (pb.NOT_IMPLEMENTED, {"message_type": pb.LITE}),
+            (pb.ILLEGAL_LITE_TOPIC, {"message_type": pb.LITE}),
             (pb.ILLEGAL_TOPIC, {"topic": {"name": self.topic + "\0"}}),
             (pb.TOPIC_NOT_FOUND, {"topic": {"name": "absent"}}),
             (pb.MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, {"topic": {"name": "typed"}}),
