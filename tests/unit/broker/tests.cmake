@@ -45,6 +45,7 @@ raftmq_unit_test(broker/grpc/consumer_group SOURCES ${GATEWAY_WORLD} LINK raftmq
 raftmq_unit_test(broker/grpc/send SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/priority SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/quotas SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
+raftmq_unit_test(broker/grpc/lite SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/catalog LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/isolation SOURCES ${GATEWAY_WORLD} ${WORK_COUNT} LINK raftmq_gateway)
 target_link_options(test_broker_grpc_isolation PRIVATE ${WORK_COUNT_OPTIONS})

@@ -1,6 +1,7 @@
 #include "tests/unit/broker/grpc/actions.h"
 
 #include "broker/machine/backlog.h"
+#include "common/remoting/extension.h"
 
 #include <stdio.h>
 
@@ -268,4 +269,16 @@ Pb__Code send_one(struct client *client, Pb__Message *message)
     request->n_messages = 1;
     request->messages = &message;
     return code_of(client, "SendMessage", &request->base);
+}
+
+void set_quota(const char *scope, const char *name, const char *limits)
+{
+    for (size_t i = 0; i < world.group_count; i++) {
+        struct harness_pipe *pipe = harness_connect(harness_leader(world.groups[i]), 5000);
+        harness_send(pipe, REQUEST_RAFTMQ_SET_QUOTA, 1, 0, NO_BODY, "scope", scope, "name", name,
+                     "limits", limits, NULL);
+        harness_commit(world.groups[i]);
+        expect_answer(pipe, 1, 0);
+        harness_disconnect(pipe);
+    }
 }

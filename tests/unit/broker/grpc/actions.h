@@ -15,6 +15,8 @@ void put_consumer_group(const char *name, int retries, bool fifo);
 /* In all broker groups, with the members of a JSON object, and with attributes as kept. */
 void put_typed_topic(const char *topic, int queues, const char *members);
 void put_attributed_group(const char *name, int retries, const char *attributes);
+/* In all broker groups. */
+void set_quota(const char *scope, const char *name, const char *limits);
 
 /* A remoting send. Returns the queue offset. */
 int64_t store(size_t group, const char *topic, int queue_id, const char *properties,

@@ -1,6 +1,5 @@
 /* Quotas as gRPC clients meet them. */
 #include "broker/machine/feature.h"
-#include "common/remoting/extension.h"
 #include "tests/unit/broker/grpc/actions.h"
 
 static struct client *client;
@@ -20,16 +19,6 @@ static int close_world(void **state)
     (void)state;
     world_close();
     return 0;
-}
-
-static void set_quota(const char *scope, const char *name, const char *limits)
-{
-    struct harness_pipe *pipe = harness_connect(harness_leader(world.groups[0]), 5000);
-    harness_send(pipe, REQUEST_RAFTMQ_SET_QUOTA, 1, 0, NO_BODY, "scope", scope, "name", name,
-                 "limits", limits, NULL);
-    harness_commit(world.groups[0]);
-    expect_answer(pipe, 1, 0);
-    harness_disconnect(pipe);
 }
 
 static struct stream *begin_send(uint32_t timeout_ms)

@@ -356,7 +356,7 @@ struct stream *stream_open(struct client *client, const char *method,
     snprintf(text, sizeof text, "/apache.rocketmq.v2.MessagingService/%s", method);
     put_header(&bytes, ":path", text);
     put_header(&bytes, "content-type", "application/grpc");
-    put_header(&bytes, "x-mq-client-id", "client");
+    put_header(&bytes, "x-mq-client-id", client->id != NULL ? client->id : "client");
     snprintf(text, sizeof text, "%um", timeout_ms);
     put_header(&bytes, "grpc-timeout", text);
     send_frame(client, FRAME_HEADERS, END_HEADERS, stream->id, buf_slice(&bytes));

@@ -28,6 +28,7 @@ struct client {
     struct list streams;
     struct buf input;
     uint32_t stream_count;
+    const char *id;          /* NULL: "client". */
     const char *http_method; /* NULL: POST. */
     bool stalled;            /* It reads nothing, so the gateway cannot write. */
 };
