@@ -5,6 +5,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/stats/meters.h"
+#include "broker/machine/lite.h"
 #include "raft-glue/replica_host.h"
 
 /* Published at every tick, and once on closing. */
@@ -22,6 +23,7 @@ struct group_sample {
     uint64_t topics;
     uint64_t consumer_groups;
     uint64_t popped;
+    struct lite_totals lite;
     uint64_t connections;
     uint64_t rejected_connections;
     uint64_t disk_available;

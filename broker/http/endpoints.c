@@ -19,6 +19,8 @@ static const struct endpoint endpoints[] = {
     {txn_commands, "recheck", ENDPOINT_ACTION, .arguments = {"id"}},
     {topic_commands, "list", ENDPOINT_METADATA, .flags = {"all"}, .fold_by = "topic"},
     {topic_commands, "describe", ENDPOINT_METADATA, .arguments = {"topic"}},
+    {topic_lite_commands, "lite", ENDPOINT_METADATA, .arguments = {"topic"},
+     .flags = {"broker", "group", "after", "max"}},
     {topic_commands, "create", ENDPOINT_ACTION, .arguments = {"topic"},
      .flags = {"queues", "broker", "perm", "order", "attributes"}},
     {message_tail_commands, "tail", ENDPOINT_MESSAGES, .arguments = {"topic"},

@@ -129,6 +129,7 @@ class OneNode(unittest.TestCase):
             "message/tail": "topic last time offset broker queue max", "group/list": "all",
             "message/query": "topic key since unique", "group/describe": "group",
             "quota/list": "broker", "message/delayed": "topic time broker max",
+            "topic/lite": "topic broker group after max",
             "dlq/list": "broker", "dlq/show": "group letter broker topic key all max"}
         actions = {
             "leader/transfer": "broker member", "node/drain": "node undo", "txn/commit": "id force",

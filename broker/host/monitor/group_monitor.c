@@ -102,6 +102,7 @@ static void publish_sample(struct group_host *host, uint64_t now)
         .topics = machine_topics(broker->machine)->count,
         .consumer_groups = machine_groups(broker->machine)->count,
         .popped = machine_popped_total(broker->machine),
+        .lite = lite_totals(broker->machine),
         .connections = host->clients.count,
         .rejected_connections = host->clients.rejected,
         .disk_available = host->disk.available,

@@ -128,6 +128,26 @@ function queuesCard(route, queues) {
 }
 
 /** @param {Route} route */
+async function liteCard(route) {
+  const { after } = route.query;
+  const { items } = await get("topic/lite", { topic: route.name, after, max: PAGE_SIZE, limit: 5000 });
+  const more = new Set(items.map(({ name }) => name)).size === PAGE_SIZE;
+  return card("", table(items, [
+    ["Lite topic", ({ name }) => name],
+    ["Broker group", ({ broker }) => badge(broker)],
+    ["Last message", ({ lastTime }) => time(lastTime)],
+    ["Messages", ({ first, end }) => count(end - first), "number"],
+    ["Consumer group", ({ group }) => group ?? ""],
+    ["Subscriber", ({ subscriber }) => clipped(subscriber ?? "")],
+    ["Lag", ({ lag }) => lag === undefined ? "" : count(lag), "number"],
+  ], empty("No lite topics", "In a topic of the type LITE, each one comes with its first message.")),
+  Boolean(after || more) && h("div", "row pager",
+    h("small", "grow", "Sorted by name"),
+    button("First", () => navigate({ tab: "lite" }), { disabled: !after }),
+    button("Next", () => navigate({ tab: "lite", after: items[items.length - 1].name }), { disabled: !more })));
+}
+
+/** @param {Route} route */
 async function delayedCard(route) {
   const { items, total } = await get("message/delayed", { topic: route.name, max: MESSAGES_MAX, ...paging(route) });
   return card("", table(items, [
@@ -145,6 +165,9 @@ function tabCard(tab, route, queues) {
   if (tab === "delayed") {
     return delayedCard(route).catch((error) => card("", empty("Delays could not be read", explain(error))));
   }
+  if (tab === "lite") {
+    return liteCard(route).catch((error) => card("", empty("Lite topics could not be read", explain(error))));
+  }
   return tab === "queues" ? queuesCard(route, queues) : messagesCard(route, queues);
 }
 
@@ -159,7 +182,7 @@ export async function topic(route) {
       ["Queues", count(queues.length)],
       ["Broker groups", count(new Set(queues.map((queue) => queue.broker)).size)],
     ]),
-    tabs({ messages: "Messages", delayed: "Delayed", queues: "Queues" }, tab,
+    tabs({ messages: "Messages", delayed: "Delayed", queues: "Queues", lite: "Lite topics" }, tab,
       (key) => href("topics", route.name, { tab: key })),
     await tabCard(tab, route, queues),
   ];

@@ -88,6 +88,10 @@ interface Results {
   "txn/show": Transaction;
   "topic/list": Page<{ topic: string; brokers: { broker: string; readQueues: number; perm: number }[] }>;
   "topic/describe": Page<Queue>;
+  "topic/lite": Page<{
+    name: string; broker: string; first: number; end: number; lastTime: number;
+    group?: string; lag?: number; subscriber?: string;
+  }>;
   "message/tail": Page<Message>;
   "message/query": Page<Message>;
   "message/delayed": Page<DelayedMessage>;
