@@ -58,7 +58,8 @@ LEAST_AT_ALL = ["recalls", "calls of unknown outcome", "halves sent again", "mes
                 "readers sent to followers", "readers kept by followers",
                 "fault: one clock wrong", "fault: disk crawls", "fault: all disks slowed",
                 "visible messages relocated", "intrusions denied", "sends of deleted users",
-                "sends within a quota", "sends beyond a quota", "tallies saved"]
+                "sends within a quota", "sends beyond a quota", "tallies saved",
+                "lite messages delivered", "lite messages swept", "lite topics taken over"]
 # These come from about one seed in a hundred, so only a large sample is sure to have them.
 LEAST_IN_THOUSANDS = ["members promoted", "members removed", "messages recognised", "early cuts",
                       "stores set aside"]

@@ -9,6 +9,7 @@
 #include "tests/sim/cluster/sim_bank.h"
 #include "tests/sim/cluster/sim_client.h"
 #include "tests/sim/cluster/sim_ledger.h"
+#include "tests/sim/cluster/sim_lite.h"
 #include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_nodes.h"
 
@@ -128,6 +129,7 @@ static bool group_at_rest(size_t group, const char **why)
     const char *left = sim_clients_pop()
                            ? ledger_pop_left(ledger, slice_text(SIM_POPPERS), slice_text("plain"))
                            : NULL;
+    left = left != NULL ? left : ledger_lite_left(ledger);
     if (left != NULL) {
         *why = left;
         return false;
@@ -330,6 +332,7 @@ static uint64_t replay(const struct ledger_group *group)
         }
     }
     compare(group, "a replay", machine);
+    ledger_lite_compare(group, "a replay", machine); // The replicas' hashes must equal its.
     uint64_t hash = machine_hash(machine);
     check_paged_rows(group, machine, kv);
     machine_close(machine);

@@ -16,6 +16,7 @@ enum sim_client_kind {
     SIM_CLIENT_CONSUMER, /* A member of a consumer group. */
     SIM_CLIENT_ORDERLY,  /* The same, of one that consumes in order. */
     SIM_CLIENT_POPPER,   /* Pops and acknowledges. */
+    SIM_CLIENT_LITE,     /* Sends to lite topics and consumes them. */
 };
 
 struct sim_client {
@@ -24,6 +25,7 @@ struct sim_client {
     struct sim_client_counts *counts;
     struct sim_host *host;
     struct sim_event restart;
+    uint32_t prepared; /* Bit of each broker group in which it has made the lite topics' parent. */
     /* Of the process that runs: */
     bool ready;
     bool stopping;

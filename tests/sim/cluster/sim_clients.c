@@ -2,6 +2,7 @@
 
 #include "common/remoting/codes.h"
 #include "tests/sim/cluster/sim_client.h"
+#include "tests/sim/cluster/sim_lite.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_order.h"
 #include "tests/sim/cluster/sim_tenants.h"
@@ -25,7 +26,8 @@ static void start(struct sim_event *event);
 
 static void add(enum sim_client_kind kind, uint32_t count)
 {
-    static const char *const names[] = {"plain", "bank", "race", "consumer", "orderly", "popper"};
+    static const char *const names[] = {"plain",   "bank",   "race", "consumer",
+                                        "orderly", "popper", "lite"};
     char name[SIM_HOST_NAME_SIZE];
     for (uint32_t i = 0; i < count; i++) {
         ASSERT(all.count < SIM_CLIENTS_MAX);
@@ -50,6 +52,7 @@ void sim_clients_open(const struct sim_plan *plan)
     add(SIM_CLIENT_CONSUMER, plan->consumers);
     add(SIM_CLIENT_ORDERLY, plan->orderly_consumers);
     add(SIM_CLIENT_POPPER, plan->poppers);
+    add(SIM_CLIENT_LITE, plan->lite ? SIM_LITE_CLIENTS : 0);
 }
 
 void sim_clients_close(void)
@@ -98,7 +101,7 @@ static void popper_main(void *argument)
 {
     struct sim_client *client = argument;
     while (!client->stopping) {
-        sim_client_pop(client);
+        (client->kind == SIM_CLIENT_LITE ? sim_client_lite : sim_client_pop)(client);
         sim_sleep(1 + sim_draw(SIM_LOAD, 2 * client->plan->think_us));
     }
 }
@@ -143,7 +146,7 @@ static void open_all(struct sim_client *client)
         sim_client_consume_in_order(client);
         return;
     }
-    if (client->kind == SIM_CLIENT_POPPER) {
+    if (client->kind >= SIM_CLIENT_POPPER) {
         return;
     }
     static const char *const groups[] = {"PLAIN", "BANK", "RACE"};
@@ -165,7 +168,7 @@ static void client_main(void *argument)
     open_all(client);
     client->ready = true;
     for (uint32_t i = 0; i < count; i++) {
-        void (*body)(void *) = client->kind == SIM_CLIENT_POPPER ? popper_main : thread_main;
+        void (*body)(void *) = client->kind >= SIM_CLIENT_POPPER ? popper_main : thread_main;
         ASSERT(uv_thread_create(&threads[i], body, client) == 0);
     }
     uv_sem_wait(&client->stop);

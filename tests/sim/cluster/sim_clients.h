@@ -5,7 +5,7 @@
 
 #include "tests/sim/cluster/sim_plan.h"
 
-enum { SIM_CLIENTS_MAX = 12 };
+enum { SIM_CLIENTS_MAX = 14 };
 
 struct sim_client_counts {
     uint64_t sends;

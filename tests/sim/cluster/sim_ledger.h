@@ -135,9 +135,10 @@ struct ledger_group {
     struct map recognised; /* Messages of topics with a window, by topic and UNIQ_KEY. */
     struct map delayed;    /* By position, also those that have fired. */
     uint64_t delayed_waiting;
-    struct map popped;     /* By consumer groups, and not acknowledged. */
-    struct map deliveries; /* All there were of them. */
-    uint64_t clock_ms;     /* The latest time of an entry. */
+    struct map popped;        /* By consumer groups, and not acknowledged. */
+    struct map deliveries;    /* All there were of them. */
+    struct ledger_lite *lite; /* NULL before its first operation (sim_lite.h). */
+    uint64_t clock_ms;        /* The latest time of an entry. */
     int64_t next_half_offset;
     uint64_t *leaders; /* By term. */
     size_t term_capacity;
@@ -187,6 +188,11 @@ struct ledger_counts {
     uint64_t popped_again;
     uint64_t acks;      /* Of popped messages. */
     uint64_t vain_pops; /* POPs that somebody was quicker than. */
+    uint64_t lite_delivered;
+    uint64_t lite_evictions;
+    uint64_t lite_buried;
+    uint64_t lite_swept;
+    uint64_t lite_expired;
     uint64_t seen;
 };
 

@@ -6,6 +6,7 @@
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
+#include "tests/sim/cluster/sim_lite.h"
 #include "tests/sim/os/sim_world.h"
 
 #include <inttypes.h>
@@ -506,8 +507,19 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
                               (uint64_t)(message.body.data - operation->body.data));
         }
         return;
+    case OPERATION_CLOCK:
+        ledger_lite_step(group, operation->clock.step_ms);
+        return;
     default:
-        sim_violation("log", "the ledger has no model of operation %d", (int)operation->type);
+        if (!operation_is_lite(operation->type)) {
+            sim_violation("log", "the ledger has no model of operation %d", (int)operation->type);
+        }
+        if (ledger_lite_apply(group, operation, position)) {
+            const struct operation message = {.body = operation->lite.message};
+            apply_message(group, &message,
+                          position + OPERATION_HEADER +
+                              (uint64_t)(message.body.data - operation->body.data));
+        }
     }
 }
 
@@ -550,7 +562,6 @@ static void apply_operation(struct ledger_group *group, const struct operation *
     case OPERATION_GROUP_PUT_ATTRIBUTES:
     case OPERATION_GROUP_DELETE:
     case OPERATION_TICK:
-    case OPERATION_CLOCK:
     case OPERATION_LOCK:
     case OPERATION_MODE_PUT:
     case OPERATION_USER_PUT:
@@ -631,6 +642,7 @@ void ledger_model_close(struct ledger_group *group)
     ledger_recognised_close(group);
     ledger_cuts_close(group);
     ledger_pops_close(group);
+    ledger_lite_close(group);
     map_close(&group->topics);
     map_close(&group->queues);
     map_close(&group->halves);

@@ -111,6 +111,11 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("delayed messages fired", r->ledger.fired)                                                   \
     X("fires in vain", r->ledger.vain_fires)                                                       \
     X("recalls", r->ledger.recalls)                                                                \
+    X("lite messages delivered", r->ledger.lite_delivered)                                         \
+    X("lite messages buried", r->ledger.lite_buried)                                               \
+    X("lite messages swept", r->ledger.lite_swept)                                                 \
+    X("lite topics taken over", r->ledger.lite_evictions)                                          \
+    X("lite topics expired", r->ledger.lite_expired)                                               \
     X("messages popped", r->ledger.popped)                                                         \
     X("messages popped again", r->ledger.popped_again)                                             \
     X("pops too late", r->ledger.vain_pops)                                                        \

@@ -150,6 +150,7 @@ void sim_plan_draw(struct sim_plan *plan, uint64_t chaos_ms, bool glacial)
     plan->secured = !glacial && plan->fault_every_us / SIM_MS % 11 < 4;
     plan->resizes = plan->fault_every_us / SIM_MS % 7 < 2;
     plan->poppers = plan->fault_every_us / SIM_MS % 4 == 1 ? 2 : 0; // Nor here.
+    plan->lite = plan->fault_every_us / SIM_MS % 4 == 3;
     plan->trouble_us = between(100, 4000) * (uint64_t)SIM_MS;
     plan->relapse_of = likely(40) ? between(1, 6) : 0;
     plan->bare_majority = likely(40);
@@ -220,6 +221,7 @@ void sim_plan_draw_operations(struct sim_plan *plan, uint32_t nodes, uint64_t ch
     plan->think_us = between(100, 300) * SIM_MS; // Operations need time, not load.
     plan->check_max = CHECK_MAX_USUAL; // An expired transaction would hold up a retirement.
     plan->orderly_consumers = plan->poppers = 0;
+    plan->lite = false; // Their retained messages would hold up a retirement.
     plan->by_route = plan->stores_twins = plan->resizes = plan->recognises = false;
     plan->crowded = plan->lasting_fault = plan->bare_majority = false;
     for (int i = 0; i < SIM_FAULTS; i++) {

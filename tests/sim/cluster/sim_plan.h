@@ -76,6 +76,7 @@ struct sim_plan {
     bool resizes;            /* Topics lose queues and get them back. */
     bool by_route;           /* Each group has its own settings, which name no other. */
     bool stores_twins;       /* Transfers often leave a twin in another group. */
+    bool lite;               /* There are clients of lite topics. */
     uint32_t poppers;        /* 0 in most seeds. */
     uint64_t slave_read_lag; /* Bytes by which a consumer lags far; 0: followers get none. */
     uint32_t threads;        /* Of each client. */
