@@ -60,7 +60,8 @@ class ApacheProxy(Apache):
                 store = Path(self.directory, name)
                 self._start("broker.BrokerStartup", {
                     **BROKER_SETTINGS, **RETENTION, "brokerName": name, "listenPort": port,
-                    "enableMixedMessageType": "true",
+                    "enableMixedMessageType": "true", "enableLmq": "true",
+                    "enableMultiDispatch": "true",
                     "haListenPort": port + 1, "namesrvAddr": self.namesrv,
                     "storePathRootDir": store, "storePathCommitLog": store / "commitlog",
                 }, "384m")

@@ -80,9 +80,12 @@ class Sdk:
         producer TOPIC
         send TOPIC BODY           event: sent BODY ID
         simple|push GROUP TOPIC   events: got GROUP BODY ID TAG KEYS PROPERTY TIME
+        lite_simple|lite_push GROUP TOPIC
+        subscribe GROUP LITE_TOPIC [TAIL]
 
-    The body selects the type: fifo:KEY, rank:PRIORITY, delay:TIME, recall:TIME, commit, rollback, or
-    orphan-commit and orphan-rollback, which only the checker resolves. Consumers fail on "poison".
+    The body selects the type: fifo:KEY, rank:PRIORITY, lite:NAME, delay:TIME, recall:TIME, commit,
+    rollback, or orphan-commit and orphan-rollback, which only the checker resolves. Consumers fail
+    on "poison", and a lite push consumer suspends once on "pause" if its SDK can.
     """
 
     def __init__(self, name, home, jvm=QUICK_JVM):

@@ -1,5 +1,6 @@
-"""Priority messages with the gRPC SDKs, through the loss of a leader."""
+"""Priority messages and lite topics with the gRPC SDKs, through the loss of a leader."""
 
+import json
 import unittest
 
 from grpc_cluster import Sdk, SecuredGrpcCluster, require
@@ -65,16 +66,78 @@ class Types:
             queues = [queue for broker, queue in order if broker == name]
             self.assertEqual(queues, sorted(queues, reverse=True))
 
+    def lag(self, topic, group, name):
+        rows = json.loads(self.cluster.cli("topic", "lite", topic, "-g", group, "-ojson"))
+        return sum(row["lag"] for row in rows if row["name"] == name)
+
+    def test_lite(self):
+        cluster, topic, names = self.cluster, "T-chats", "abcdef"
+        groups = [f"G-{kind}" for kind in self.lite_kinds]
+        cluster.cli("topic", "create", topic, "-q", "2", "-A", "+message.type=LITE")
+        first, second = self.agent(), self.agent()
+        for group, kind in zip(groups, self.lite_kinds, strict=True):
+            cluster.cli("group", "create", group, "--orderly",
+                        "-A", f"+lite.bind.topic={topic},+lite.sub.model=Exclusive")
+            first.run(kind, group, topic)
+            for name in names:
+                # Python's simple consumer has a quota of 0 until its settings arrive.
+                wait_for("a subscription", lambda group=group, name=name: not first.attempt(
+                    "subscribe", group, name), 90)
+        first.run("producer", topic)
+        early = [f"lite:{name}:{step}" for step in ("0", "pause") for name in names]
+        self.send(first, topic, [*early, "lite:other:0", "lite:other:1"])
+        for group in groups:
+            first.wait_received(group, early)
+
+        # The second client takes half of the names, so that any broker group may lose its leader.
+        owned = groups[0]
+        second.run("lite_push", owned, topic)
+        for name in names[:3]:
+            wait_for("the acknowledgements", lambda name=name: self.lag(topic, owned, name) == 0)
+            second.run("subscribe", owned, name)
+        self.kill_a_leader()
+        late = [f"lite:{name}:{step}" for step in ("2", "3") for name in names]
+        self.send(first, topic, late)
+        taken = [body for body in late if body[5] in names[:3]]
+        second.wait_received(owned, taken)
+        for group in groups:
+            wanted = [body for body in early + late if group != owned or body not in taken]
+            first.wait_received(group, wanted)
+            received = list(dict.fromkeys(first.received(group)))
+            self.assertEqual(sorted(received, key=lambda body: body[5]),
+                             sorted(wanted, key=lambda body: body[5]), group)
+        self.assertCountEqual(set(second.received(owned)), taken)
+        self.assertGreaterEqual(self.lag(topic, owned, "other"), 2)
+        self.check_more(first, second, owned)
+
+    def check_more(self, first, second, group):
+        """What only some SDKs have."""
+        del first
+        second.run("subscribe", group, "other", 1)
+        second.wait_received(group, ["lite:other:1"])
+        self.assertNotIn("lite:other:0", second.received(group))
+
 
 class Java(Types, unittest.TestCase):
     name = "java"
+    lite_kinds = ("lite_push", "lite_simple")
+
+    def check_more(self, first, second, group):
+        super().check_more(first, second, group)
+        wait_for("the notices", lambda: not first.attempt("subscribed", group) and
+                 first.events["subscribed"][-1] == ["d,e,f"], 90)
 
 
 @long_only
 class Python(Types, unittest.TestCase):
     name = "python"
+    lite_kinds = ("lite_push", "lite_simple")
+
+    def check_more(self, first, second, group):
+        """It has no start offsets, and ignores the notice of an eviction."""
 
 
 @long_only
 class Node(Types, unittest.TestCase):
     name = "node"
+    lite_kinds = ("lite_push",)

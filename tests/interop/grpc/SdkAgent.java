@@ -17,6 +17,8 @@ public class SdkAgent {
     static volatile boolean loading = true;
     static ClientConfiguration configuration;
     static Producer producer;
+    static final Map<String, Object> LITE = new HashMap<>();
+    static final Set<String> PAUSED = ConcurrentHashMap.newKeySet();
 
     static void report(Object... words) {
         System.out.println(Arrays.stream(words).map(String::valueOf).collect(Collectors.joining(" ")));
@@ -59,6 +61,8 @@ public class SdkAgent {
             .setTag("tag").setKeys("k1", "k2").addProperty("color", "blue");
         if (kind.equals("fifo")) {
             message.setMessageGroup(parts[1]);
+        } else if (kind.equals("lite")) {
+            message.setLiteTopic(parts[1]);
         } else if (kind.equals("rank")) {
             message.setPriority(Integer.parseInt(parts[1]));
         } else if (kind.equals("delay") || kind.equals("recall")) {
@@ -104,6 +108,37 @@ public class SdkAgent {
         });
     }
 
+    static void liteSimple(String group, String topic) throws Exception {
+        LiteSimpleConsumer consumer = SDK.newLiteSimpleConsumerBuilder().setClientConfiguration(configuration)
+            .setConsumerGroup(group).bindTopic(topic).setAwaitDuration(Duration.ofSeconds(20)).build();
+        LITE.put(group, consumer);
+        repeat(() -> {
+            for (MessageView message : consumer.receive(16, Duration.ofSeconds(10))) {
+                consume(group, message);
+                consumer.ack(message);
+            }
+            return true;
+        });
+    }
+
+    static void litePush(String group, String topic) throws Exception {
+        LITE.put(group, SDK.newLitePushConsumerBuilder().setClientConfiguration(configuration)
+            .setConsumerGroup(group).bindTopic(topic).setMessageListener(message -> {
+                if (body(message).endsWith("pause") && PAUSED.add(group + body(message))) {
+                    return ConsumeResultSuspend.of(Duration.ofSeconds(1));
+                }
+                return consume(group, message) ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
+            }).build());
+    }
+
+    static void subscribe(String group, String name, OffsetOption start) throws Exception {
+        if (LITE.get(group) instanceof LitePushConsumer consumer) {
+            consumer.subscribeLite(name, start);
+        } else {
+            ((LiteSimpleConsumer) LITE.get(group)).subscribeLite(name, start);
+        }
+    }
+
     static void run(String[] words) throws Exception {
         switch (words[0]) {
             case "connect" -> {
@@ -125,6 +160,12 @@ public class SdkAgent {
                 .setConsumerGroup(words[1]).setSubscriptionExpressions(Map.of(words[2], new FilterExpression("tag")))
                 .setMessageListener(message -> consume(words[1], message) ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE)
                 .build();
+            case "lite_simple" -> liteSimple(words[1], words[2]);
+            case "lite_push" -> litePush(words[1], words[2]);
+            case "subscribe" -> subscribe(words[1], words[2],
+                words.length > 3 ? OffsetOption.ofTailN(Long.parseLong(words[3])) : null);
+            case "subscribed" -> report("subscribed", String.join(",",
+                new TreeSet<>(((LitePushConsumer) LITE.get(words[1])).getLiteTopicSet())));
             case "load" -> {
                 int[] next = {0};
                 LOADS.add(repeat(() -> {

@@ -185,6 +185,49 @@ def priorities(side):
     yield "attributes after a removal", side.group("ranked")["attributes"]
 
 
+def lite_topics(side):
+    side.put_topic("chats", kind="LITE", on=[A])
+    side.put_group("chats",
+                   attributes={"+lite.bind.topic": "chats", "+lite.sub.model": "Exclusive"})
+    first, second = side.peer("chats"), side.peer("chats")
+    second.metadata = [(key, "second" if key == "x-mq-client-id" else value)
+                       for key, value in second.metadata]
+    told = first.subscribe(pb.LITE_PUSH_CONSUMER).subscription
+    second.subscribe(pb.LITE_PUSH_CONSUMER)
+    yield "settings of a lite consumer", (told.lite_subscription_quota, told.max_lite_topic_size)
+    yield "route of a lite topic", first.route()
+    for name, text in ("a space", "a b"), ("65 bytes", "n" * 65):
+        yield f"send a lite topic with {name}", first.attempt(
+            first.message(message_type=pb.LITE, lite_topic=text))
+    for body in "a0", "b0", "a1", "a2":
+        first.send(body.encode(), message_type=pb.LITE, lite_topic=body[0])
+    probe = side.peer("chats", "chats-probe")
+    probe.subscribe()
+    yield "lite messages for an ordinary group", bodies(probe.collect(4, brokers=[A]))
+
+    def sync(peer, action, name, **fields):
+        return name_of(peer.call("SyncLiteSubscription", action=action, lite_topic_set=[name],
+                                 **fields).status)
+
+    def seen(messages):
+        return [(m.body.decode(), m.system_properties.lite_topic) for m in messages]
+
+    yield "subscribe to a lite topic", sync(first, pb.PARTIAL_ADD, "a")
+    batch = first.collect(3, brokers=[A])
+    yield "lite batch", seen(batch)
+    first.send(b"a3", message_type=pb.LITE, lite_topic="a")
+    yield "lite topic with open deliveries", first.ask()[0]
+    yield "lite acks", [first.acknowledge(message) for message in batch + batch[:1]]
+    batch = first.collect(1, brokers=[A])
+    yield "lite topic goes on", (seen(batch), first.acknowledge(batch[0]))
+    yield "evict from the start", sync(second, pb.PARTIAL_ADD, "a",
+                                       offset_option={"policy": pb.OffsetOption.MIN})
+    yield "notice of an eviction", next(
+        command.notify_unsubscribe_lite_command.lite_topic for command in first.stream
+        if command.HasField("notify_unsubscribe_lite_command"))
+    yield "the new owner's batch", (seen(second.collect(4, brokers=[A])), first.ask()[0])
+
+
 def filters(side):
     draw = random.Random(1)
     side.put_topic("filters")
@@ -435,7 +478,7 @@ PHASES = [
      filters, acknowledgements, redelivery, late_ack, change_invisibility, dead_letters, delays,
      transactions, fifo_blocks, fifo_repeats_its_head, fifo_joins_new_messages, permissions,
      partial_permissions, partial_topic, partial_group, fewer_queues, deleted_topic,
-     priorities],
+     priorities, lite_topics],
     [retention],
     [wiped_broker],
 ]

@@ -7,6 +7,8 @@ const mq = require("rocketmq-client-nodejs");
 const [COMMIT, ROLLBACK] = [1, 2];
 let options;
 let producer;
+const lite = new Map();
+const paused = new Set();
 
 function report(...words) {
   console.log(words.join(" "));
@@ -52,6 +54,8 @@ const commands = {
       properties: new Map([["color", "blue"]]) };
     if (kind === "fifo") {
       message.messageGroup = argument;
+    } else if (kind === "lite") {
+      message.liteTopic = argument;
     } else if (kind === "rank") {
       message.priority = Number(argument);
     } else if (kind === "delay" || kind === "recall") {
@@ -76,6 +80,22 @@ const commands = {
     const messageListener = { consume: (message) => (consume(group, message) ? SUCCESS : FAILURE) };
     await new mq.PushConsumer({ ...consumerOptions(group, topic), messageListener }).startup();
   },
+  async lite_push(group, topic) {
+    const { SUCCESS, FAILURE } = mq.ConsumeResult;
+    const listener = {
+      consume(message) {
+        if (message.body.includes("pause") && !paused.has(message.messageId)) {
+          paused.add(message.messageId);
+          return mq.ConsumeResultSuspend.of(1000);
+        }
+        return consume(group, message) ? SUCCESS : FAILURE;
+      },
+    };
+    lite.set(group, await new mq.LitePushConsumerBuilder().setClientConfiguration(options)
+      .setConsumerGroup(group).bindTopic(topic).setMessageListener(listener).build());
+  },
+  subscribe: (group, name, tail) =>
+    lite.get(group).subscribeLite(name, tail && mq.OffsetOption.ofTailN(Number(tail))),
 };
 
 async function main() {

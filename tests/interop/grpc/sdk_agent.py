@@ -30,10 +30,10 @@ class Listener(mq.MessageListener):
         return mq.ConsumeResult.FAILURE if body.startswith("poison") else mq.ConsumeResult.SUCCESS
 
 
-def receive(consumer, listener):
+def receive(consumer, listener, invisible=30):
     while True:
         try:
-            for message in consumer.receive(16, 30) or []:
+            for message in consumer.receive(16, invisible) or []:
                 if listener.consume(message) == mq.ConsumeResult.SUCCESS:
                     consumer.ack(message)
                 else:
@@ -44,6 +44,9 @@ def receive(consumer, listener):
 
 
 class Agent:
+    def __init__(self):
+        self.lite = {}
+
     def connect(self, endpoints, timeout, *credentials):
         self.configuration = mq.ClientConfiguration(
             endpoints, mq.Credentials(*credentials), request_timeout=int(timeout))
@@ -61,6 +64,8 @@ class Agent:
         message.add_property("color", "blue")
         if kind == "fifo":
             message.message_group = rest[0]
+        elif kind == "lite":
+            message.lite_topic = rest[0]
         elif kind == "rank":
             message.priority = int(rest[0])
         elif kind in ("delay", "recall"):
@@ -82,6 +87,18 @@ class Agent:
     def push(self, group, topic):
         mq.PushConsumer(self.configuration, group, Listener(group),
                         {topic: mq.FilterExpression("tag")}).startup()
+
+    def lite_simple(self, group, topic):
+        self.lite[group] = mq.LiteSimpleConsumer(topic, self.configuration, group)
+        self.lite[group].startup()
+        threading.Thread(target=receive, args=(self.lite[group], Listener(group), 10)).start()
+
+    def lite_push(self, group, topic):
+        self.lite[group] = mq.LitePushConsumer(self.configuration, group, topic, Listener(group))
+        self.lite[group].startup()
+
+    def subscribe(self, group, name):
+        self.lite[group].subscribe_lite(name)
 
 
 agent = Agent()

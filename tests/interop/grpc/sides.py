@@ -64,8 +64,8 @@ class Peer(Client):
             **settings)
         return next(self.stream).settings
 
-    def subscribe(self):
-        return self.declare(client_type=pb.SIMPLE_CONSUMER, subscription={
+    def subscribe(self, client_type=pb.SIMPLE_CONSUMER):
+        return self.declare(client_type=client_type, subscription={
             "group": self.group, "long_polling_timeout": {"seconds": 1},
             "subscriptions": [{"topic": self.name,
                                "expression": {"type": pb.TAG, "expression": "*"}}]})
@@ -111,6 +111,8 @@ class Peer(Client):
     def acknowledge(self, message, handle=None):
         entry = {"message_id": message.system_properties.message_id,
                  "receipt_handle": handle_of(message) if handle is None else handle}
+        if message.system_properties.lite_topic:
+            entry["lite_topic"] = message.system_properties.lite_topic
         return name_of(self.call("AckMessage", entries=[entry]).status)
 
     def change(self, message, seconds):

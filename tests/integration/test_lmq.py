@@ -1,0 +1,129 @@
+"""LMQs and lite topics over remoting, on a secured cluster whose leader dies."""
+
+import concurrent.futures
+import json
+import unittest
+
+from cluster import wait_for
+from operations import call
+from remoting import messages, pull, send_fields
+from secured import SecuredCluster, Signed
+
+A = "broker-a"
+SEND, QUERY_OFFSET, UPDATE_OFFSET, SEARCH_OFFSET, MAX_OFFSET, MIN_OFFSET = 310, 14, 15, 29, 30, 31
+ILLEGAL, DENIED, NOTHING_NEW, OFFSET_MOVED, NOT_FOUND = 13, 16, 19, 21, 22
+DISPATCH, OFFSETS, LITE = "INNER_MULTI_DISPATCH", "INNER_MULTI_QUEUE_OFFSET", "__LITE_TOPIC"
+READER = "%LMQ%client@1"
+
+
+def seen(frame):
+    return [(m.body.decode(), m.topic, m.queue_offset,
+             m.properties[DISPATCH], m.properties[OFFSETS])
+            for m in messages(frame.body)]
+
+
+class Lmq(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(SecuredCluster())
+        cls.cluster.wait_ready()
+        wait_for("feature level 3", lambda: all(
+            cls.cluster.status(node, group)["featureLevel"] >= 3
+            for node in cls.cluster.nodes for group in cls.cluster.group_names))
+
+    def rows(self, *arguments):
+        return json.loads(self.cluster.cli("topic", "lite", *arguments, "-ojson"))
+
+    def follower(self, **options):
+        leader = self.cluster.wait_leader(A)
+        node = next(n for n in self.cluster.nodes if n != leader and self.cluster.running(n))
+        return self.cluster.open(self.cluster.address(node, A), **options)
+
+    def test_a_message_is_stored_once_and_read_from_each_lmq_after_a_failover(self):
+        cluster, home, all_of = self.cluster, "%LMQ%home%door", "%LMQ%home%#"
+        cluster.create_topic("Mqtt")
+        with self.follower() as connection:
+            for body, names, tag in ("0", all_of, "a"), ("1", f"{home},{all_of}", "b"):
+                connection.send(send_fields("Mqtt", 0, {DISPATCH: names, "TAGS": tag}),
+                                body.encode())
+            call(connection, QUERY_OFFSET, expect=NOT_FOUND, topic=all_of, queueId=0,
+                 consumerGroup=READER, setZeroIfNotFound="false")
+            call(connection, UPDATE_OFFSET, topic=all_of, queueId=0, consumerGroup=READER,
+                 commitOffset=1)
+        leader = cluster.wait_leader(A)
+        cluster.kill(leader)
+        self.addCleanup(cluster.wait_ready)
+        self.addCleanup(cluster.start, leader)
+        cluster.wait_leader(A, other_than=leader)
+        with self.follower(timeout=60) as connection, cluster.connect(A) as sender, \
+                concurrent.futures.ThreadPoolExecutor() as pool:
+            wait_for("the follower", lambda: pull(connection, home, 0, 0, group=READER).code == 0)
+            self.assertEqual(seen(pull(connection, home, 0, 0, group=READER)),
+                             [("1", "Mqtt", 1, home, "0")])
+            self.assertEqual(seen(pull(connection, all_of, 0, 0, group=READER, tags="b")),
+                             [("1", "Mqtt", 1, all_of, "1")])
+            self.assertEqual([
+                call(connection, code, topic=all_of, queueId=0, consumerGroup=READER,
+                     timestamp=2 ** 62).fields["offset"]
+                for code in (MIN_OFFSET, QUERY_OFFSET, MAX_OFFSET, SEARCH_OFFSET)], list("0122"))
+            self.assertEqual(pull(connection, "%LMQ%unknown", 0, 0, group=READER).code, NOTHING_NEW)
+            wait_for("a move",
+                     lambda: pull(connection, home, 0, 9, group=READER).code == OFFSET_MOVED)
+            waiting = pool.submit(pull, connection, home, 0, 1, group=READER, suspend_ms=50000)
+            sender.send(send_fields("Mqtt", 1, {DISPATCH: home}), b"2")
+            self.assertEqual(seen(waiting.result()), [("2", "Mqtt", 0, home, "1")])
+            sender.send(send_fields("%RETRY%G", 0, {DISPATCH: home}), b"again")
+        self.assertEqual([(row["name"], row["end"], row["lag"]) for row in self.rows(
+            "%LMQ%", "-g", READER)], [(all_of, 2, 1), (home, 2, 2)])
+
+    def test_what_cannot_be_served_is_rejected(self):
+        self.cluster.create_topic("Plain")
+        with self.cluster.connect(A) as connection:
+            for pairs in ({DISPATCH: "no-prefix"}, {DISPATCH: "%LMQ%a,%LMQ%a"}, {LITE: "name"},
+                          {DISPATCH: "%LMQ%$Chats$a"}, {DISPATCH: "%LMQ%a", "DELAY": "1"}):
+                connection.invoke(SEND, send_fields("Plain", 0, pairs), b"x", expect=ILLEGAL)
+            call(connection, 200050, expect=3, topic="%LMQ%a", consumerGroup="G", queueId=0)
+            call(connection, 513, expect=3, topic="Static")
+        for attributes in ("+lite.topic.expiration=5", "+cleanup.policy=COMPACTION",
+                           "+message.type=LITE,+lite.topic.expiration=0"):
+            self.cluster.cli("topic", "create", "Bad", "-A", attributes, expect=1)
+        self.assertIn("not supported", self.cluster.cli(
+            "group", "create", "Bad", "-A", "+lite.sub.wildcard=true", expect=1))
+
+    def test_rights_are_those_of_the_lmq_or_of_the_parent(self):
+        cluster = self.cluster
+        cluster.cli("topic", "create", "Rooms", "-A", "+message.type=LITE")
+        cluster.add_user("wide", "Pub,Sub", "Topic:%LMQ%*", "Group:G")
+        cluster.add_user("narrow", "Pub,Sub", "Topic:Rooms", "Group:G")
+        address = cluster.address(1, A)
+        with Signed(address, "narrow") as narrow, Signed(address, "wide") as wide:
+            narrow.send(send_fields("Rooms", 0, {LITE: "a"}), b"secret")
+            narrow.invoke(SEND, send_fields("Rooms", 0, {DISPATCH: "%LMQ%a"}), b"x", expect=DENIED)
+            self.assertEqual(seen(pull(narrow, "%LMQ%$Rooms$a", 0, 0)),
+                             [("secret", "Rooms", 0, "%LMQ%$Rooms$a", "0")])
+            self.assertEqual(pull(wide, "%LMQ%$Rooms$a", 0, 0).code, DENIED)
+            self.assertEqual(pull(narrow, "%LMQ%a", 0, 0).code, DENIED)
+
+    def test_lite_topics_are_listed_in_pages_with_their_lag(self):
+        cluster = self.cluster
+        cluster.cli("topic", "create", "Chats", "-A", "+message.type=LITE")
+        for group in "Bots", "Agents":
+            cluster.cli("group", "create", group, "-A", "+lite.bind.topic=Chats")
+        names = [f"c{number:03}" for number in range(300)]
+        for broker, some in (A, names[5:]), ("broker-b", names[:5]):
+            with cluster.connect(broker) as connection:
+                for name in some:
+                    connection.send(send_fields("Chats", 0, {LITE: name}), b"x")
+        with cluster.connect(A) as connection:
+            call(connection, UPDATE_OFFSET, topic="%LMQ%$Chats$c005", queueId=0,
+                 consumerGroup="Bots", commitOffset=1)
+        self.assertEqual([row["name"] for row in self.rows("Chats", "-m", "999", "-g", "Bots")],
+                         names)
+        self.assertEqual(
+            [(row["name"], row["broker"], row["group"], row["lag"])
+             for row in self.rows("Chats", "--after", "c003", "-m", "2")],
+            [("c004", "broker-b", "Agents", 1), ("c004", "broker-b", "Bots", 1),
+             ("c005", A, "Agents", 1), ("c005", A, "Bots", 0)])
+        self.assertIn("300 in all; continue with --after c099",
+                      cluster.cli("topic", "lite", "Chats"))
+        cluster.cli("topic", "lite", "Absent", expect=3)
