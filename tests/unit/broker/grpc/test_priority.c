@@ -55,11 +55,11 @@ static void expect_order(const Pb__ReceiveMessageRequest *request, const char *e
 static void a_batch_goes_from_the_highest_queue_down(void **state)
 {
     (void)state;
-    const int priorities[] = {0, 3, 1, 99, 2};
+    const int priorities[] = {0, 3, 1, 100, 2};
     for (size_t i = 0; i < 5; i++) {
         store_ranked(1, priorities[i]);
     }
-    expect_order(receive_request("G", "T", 32), "3 99 2 1 0 ");
+    expect_order(receive_request("G", "T", 32), "3 100 2 1 0 ");
 }
 
 static void store_scattered(void)
