@@ -173,6 +173,13 @@ class Console(unittest.TestCase):
         self.visit("topics/timers?tab=delayed")
         self.see(row["offsetId"])
 
+    def test_lite_topics_are_listed(self):
+        wait_for_level(self.cluster)
+        self.cluster.cli("topic", "create", "chats", "-A", "+message.type=LITE")
+        send(self.broker, "chats", b"hello", **{"__LITE_TOPIC": "chat-17"})
+        self.visit("topics/chats?tab=lite")
+        self.see("chat-17")
+
     def test_a_topic_is_created_browsed_and_consumed_again(self):
         self.visit("topics/orders")
         self.see("no such topic")
