@@ -13,14 +13,15 @@ const struct group_spec *auto_create_group(struct broker *broker, struct slice n
         return &group->config;
     }
     bool system = group_is_system(name);
+    bool stored = !system || quota_counts_system_group(broker, name);
     if ((!live_auto_create_group(&broker->live) && !system) || !group_name_valid(name) ||
-        (!system && !quota_allows_group(broker, name))) {
+        (stored && !quota_allows_group(broker, name))) {
         return NULL;
     }
     *fallback = group_spec_default(name);
     struct buf *entry;
     // Proposed once per look until it is applied: creating it twice changes nothing.
-    if (!system && proposer_begin(&broker->proposer, 256, &entry) == STATUS_OK) {
+    if (stored && proposer_begin(&broker->proposer, 256, &entry) == STATUS_OK) {
         const struct operation_group_put put = {.config = *fallback, .create_only = true};
         entry_put_group_put(entry, &put);
         proposer_add(&broker->proposer, &(struct waiter){0});

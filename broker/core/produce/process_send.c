@@ -408,7 +408,7 @@ static struct quota_send usage_of(const struct request *request, const struct se
         .topic = send->header.topic,
         .messages = messages,
         .bytes = request->command->body.size + send->header.properties.size,
-        .creates_topic = send->create,
+        .creates_topic = send->create && send->dead_letter.size == 0,
         .half = send->half,
         .delay = send->delay.delay,
     };

@@ -168,15 +168,27 @@ enum status quota_admit_creation(struct broker *broker, struct request *request,
                           (struct obstacle){.subject = &user, .limit = limit});
 }
 
-bool quota_allows_group(struct broker *broker, struct slice name)
+static bool limits_groups(const struct broker *broker)
 {
     if (!quotas_in_force(broker)) {
+        return false;
+    }
+    const struct subject user = subject_of_user(broker, broker->proposer.requester);
+    return is_limited(&user, 1, QUOTA_GROUPS);
+}
+
+/* Clients can invent such names, and each brings a retry topic and offsets. */
+bool quota_counts_system_group(const struct broker *broker, struct slice name)
+{
+    return slice_starts_with(name, "CID_RMQ_SYS_") && limits_groups(broker);
+}
+
+bool quota_allows_group(struct broker *broker, struct slice name)
+{
+    if (!limits_groups(broker)) {
         return true;
     }
     const struct subject user = subject_of_user(broker, broker->proposer.requester);
-    if (!is_limited(&user, 1, QUOTA_GROUPS)) {
-        return true;
-    }
     bool allowed = broker_leads(broker) && take_names(broker, &user, QUOTA_GROUPS, &name, 1);
     if (!allowed && broker_leads(broker)) {
         subject_note_rejection(broker, &user);
@@ -185,6 +197,16 @@ bool quota_allows_group(struct broker *broker, struct slice name)
 }
 
 /* --- Sends -------------------------------------------------------------------------------- */
+
+/* Not the few fixed system topics, nor those that come with a consumer group, which counts itself.
+ * A send to a retry topic has created its group. */
+static bool counts_as_topic(const struct broker *broker, struct slice topic)
+{
+    if (topic_is_dead_letter(topic)) {
+        return machine_group_find(broker->machine, topic_group(topic)) == NULL;
+    }
+    return topic_has_item(topic) || slice_starts_with(topic, "rmq_sys_");
+}
 
 /* A consumer sends to its retry topic what it could not send back, which is no new work. */
 static bool adds_to(const struct quota_send *send, enum quota_limit limit)
@@ -270,7 +292,7 @@ enum status quota_admit_send(struct broker *broker, struct request *request,
     }
     const struct subject subjects[SEND_SUBJECTS] = {
         subject_of_user(broker, request->channel), subject_named(broker, QUOTA_TOPIC, send->topic)};
-    bool creates = send->creates_topic && topic_has_item(send->topic);
+    bool creates = send->creates_topic && counts_as_topic(broker, send->topic);
     if (!broker_leads(broker) && behind) { // Just deposed: the earlier ones are about to follow.
         return throttle_hold(broker, throttle, request, send->topic, 0) ? STATUS_PENDING
                                                                         : STATUS_OVERLOADED;

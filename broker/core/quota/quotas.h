@@ -59,6 +59,8 @@ WARN_UNUSED enum status quota_admit_creation(struct broker *broker, struct reque
 /* The same for a consumer group that the present request creates by using it. False on a follower
  * if a limit applies: the leader decides. */
 WARN_UNUSED bool quota_allows_group(struct broker *broker, struct slice name);
+/* Whether the present request must create this system group like any other, so that it counts. */
+bool quota_counts_system_group(const struct broker *broker, struct slice name);
 
 /* An authenticated request: its connection counts for that user from now on. */
 WARN_UNUSED enum status quota_admit_connection(struct broker *broker, struct request *request);

@@ -143,6 +143,37 @@ static void groups_count_however_they_are_created(void **state)
     expect_code(ann, EXCEEDED);
 }
 
+static void send_first(struct harness_pipe *pipe, const char *topic, int32_t code)
+{
+    send_message(pipe, 1, topic, "", slice_text("first"));
+    expect_code(pipe, code);
+    assert_int_equal(machine_topic_find(leader->machine, slice_text(topic)) != NULL, code == 0);
+}
+
+static void invented_system_names_count_too(void **state)
+{
+    (void)state;
+    put_user("cat", "secret",
+             ",\"policies\":[{\"entries\":["
+             "{\"resource\":\"Topic:*\",\"actions\":[\"All\"],\"decision\":\"Allow\"},"
+             "{\"resource\":\"Group:*\",\"actions\":[\"All\"],\"decision\":\"Allow\"}]}]");
+    struct harness_pipe *cat = connect_as(follower, "cat");
+    set_quota("user", "cat", "topics=1,groups=2");
+    send_first(cat, "rmq_sys_1", 0);
+    send_first(cat, "rmq_sys_2", EXCEEDED);
+    send_first(cat, "%DLQ%nobody", EXCEEDED);
+    send_first(cat, "%RETRY%CID_RMQ_SYS_1", 0);
+    send_first(cat, "%RETRY%G1", 0);
+    fail_over();
+    send_first(cat, "%RETRY%CID_RMQ_SYS_2", RESPONSE_SUBSCRIPTION_GROUP_NOT_EXIST);
+    // These are few, or come with a consumer group.
+    send_first(cat, "%DLQ%G1", 0);
+    send_first(cat, "%RETRY%TOOLS_CONSUMER", 0);
+    send_first(cat, "RMQ_SYS_TRACE_TOPIC", 0);
+    send_first(admin, "%RETRY%CID_RMQ_SYS_3", 0);
+    assert_null(machine_group_find(leader->machine, slice_text("CID_RMQ_SYS_3")));
+}
+
 static struct harness_pipe *try_connection(struct harness_replica *replica, int32_t code)
 {
     struct harness_pipe *pipe = connect_as(replica, "ann");
@@ -235,6 +266,7 @@ int main(void)
         SECURED_TEST(waiting_delays_are_limited_across_a_failover),
         SECURED_TEST(topics_count_however_they_are_created),
         SECURED_TEST(groups_count_however_they_are_created),
+        SECURED_TEST(invented_system_names_count_too),
         SECURED_TEST(connections_count_at_each_replica),
         SECURED_TEST(an_administrator_cannot_lock_itself_out),
         SECURED_TEST(a_change_takes_effect_whole_or_not_at_all),
