@@ -28,6 +28,12 @@ static const char *name_of(int32_t code)
         return "RAFTMQ_TXN_FORGET";
     case REQUEST_RAFTMQ_PUT_USER:
         return "RAFTMQ_PUT_USER";
+    case REQUEST_RAFTMQ_CLUSTER_CHANGE:
+        return "RAFTMQ_CLUSTER_CHANGE";
+    case REQUEST_RAFTMQ_CLUSTER_SPREAD:
+        return "RAFTMQ_CLUSTER_SPREAD";
+    case REQUEST_RAFTMQ_SET_QUOTA:
+        return "RAFTMQ_SET_QUOTA";
     default:
         return request_code_target(code) == TO_NONE ? "OTHER" : request_code_name(code);
     }
@@ -61,43 +67,77 @@ static void finish(const struct log *log, enum log_level level, const char *phra
     buf_close(line);
 }
 
+struct target {
+    const char *name; /* NULL ends a list. */
+    size_t size_max;
+};
+
+/* The fields that say what a request changes. All in one list would not fit in a line. */
+static const struct target *targets_of(int32_t code)
+{
+    static const struct target of_change[] = {
+        {"action", WORD_MAX},
+        {"group", TEXT_MAX},
+        {"node", WORD_MAX},
+        {"to", WORD_MAX},
+        {"nodes", TEXT_MAX},
+        {"replicas", WORD_MAX},
+        {"operation", WORD_MAX},
+        {"clientAddr", TEXT_MAX},
+        {"raftAddr", TEXT_MAX},
+        {"force", WORD_MAX},
+        {"confirm", WORD_MAX},
+        {"dryRun", WORD_MAX},
+        {0},
+    };
+    static const struct target of_spread[] = {
+        {"kind", WORD_MAX}, {"name", NAME_TEXT_MAX}, {"to", DETAIL_MAX}, {"delete", WORD_MAX}, {0},
+    };
+    static const struct target of_quota[] = {
+        {"scope", WORD_MAX},
+        {"name", NAME_TEXT_MAX},
+        {"limits", DETAIL_MAX},
+        {0},
+    };
+    static const struct target of_others[] = {
+        {"action", WORD_MAX},        {"position", WORD_MAX},
+        {"transactionId", TEXT_MAX}, {"memberId", WORD_MAX},
+        {"target", WORD_MAX},        {"on", WORD_MAX},
+        {"lastIndex", WORD_MAX},     {"username", NAME_TEXT_MAX},
+        {"subject", NAME_TEXT_MAX},  {"resource", NAME_TEXT_MAX},
+        {"topic", NAME_TEXT_MAX},    {"perm", WORD_MAX},
+        {"queueId", WORD_MAX},       {"timestamp", WORD_MAX},
+        {"offset", WORD_MAX},        {"commitOffset", WORD_MAX},
+        {"brokerName", TEXT_MAX},    {"namespace", TEXT_MAX},
+        {"key", TEXT_MAX},           {0},
+    };
+    switch (code) {
+    case REQUEST_RAFTMQ_CLUSTER_CHANGE:
+        return of_change;
+    case REQUEST_RAFTMQ_CLUSTER_SPREAD:
+        return of_spread;
+    case REQUEST_RAFTMQ_SET_QUOTA:
+        return of_quota;
+    default:
+        return of_others;
+    }
+}
+
 void audit_change(const struct log *log, struct slice user, struct host from,
                   const struct command *request, struct slice detail)
 {
-    static const struct {
-        const char *name;
-        size_t size_max;
-    } targets[] = {
-        {FIELD_ON_BEHALF, TEXT_MAX / 2},
-        {"action", WORD_MAX},
-        {"position", WORD_MAX},
-        {"transactionId", TEXT_MAX},
-        {"memberId", WORD_MAX},
-        {"target", WORD_MAX},
-        {"on", WORD_MAX},
-        {"lastIndex", WORD_MAX},
-        {"username", NAME_TEXT_MAX},
-        {"subject", NAME_TEXT_MAX},
-        {"resource", NAME_TEXT_MAX},
-        {"topic", NAME_TEXT_MAX},
-        {"perm", WORD_MAX},
-        {"queueId", WORD_MAX},
-        {"timestamp", WORD_MAX},
-        {"offset", WORD_MAX},
-        {"commitOffset", WORD_MAX},
-        {"brokerName", TEXT_MAX},
-        {"namespace", TEXT_MAX},
-        {"key", TEXT_MAX},
-    };
     struct buf line = {0};
     struct slice value;
     put_head(&line, user, from, request->code);
     if (detail.size > 0) {
         put_quoted(&line, "object", detail, DETAIL_MAX);
     }
-    for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
-        if (command_find(request, targets[i].name, &value)) {
-            put_quoted(&line, targets[i].name, value, targets[i].size_max);
+    if (command_find(request, FIELD_ON_BEHALF, &value)) {
+        put_quoted(&line, FIELD_ON_BEHALF, value, TEXT_MAX / 2);
+    }
+    for (const struct target *target = targets_of(request->code); target->name != NULL; target++) {
+        if (command_find(request, target->name, &value)) {
+            put_quoted(&line, target->name, value, target->size_max);
         }
     }
     finish(log, LOG_INFO, "audit: change", &line);

@@ -59,6 +59,20 @@ class Quotas(unittest.TestCase):
                       ["--topic", "T", "delays"]):
             self.cluster.cli("quota", "set", *wrong, expect=USAGE)
 
+    def test_audit_lines_name_what_a_quota_or_the_record_changes(self):
+        node = self.cluster.wait_leader(GROUP)
+        admin = self.connect("admin", node)
+        for request, fields in (
+                ("RAFTMQ_SET_QUOTA", {"scope": "user", "name": "v" * 255, "limits": "delays"}),
+                ("RAFTMQ_CLUSTER_CHANGE", {"action": "move", "group": "broker-z", "node": "8",
+                                           "to": "9", "dryRun": "true"}),
+                ("RAFTMQ_CLUSTER_SPREAD", {"kind": "topic", "name": "Gone", "to": "broker-z",
+                                           "delete": "false"})):
+            with self.subTest(request):
+                admin.invoke(request, fields, expect=None)
+                targets = " ".join(f'{name}="{value}"' for name, value in fields.items())
+                self.assertRegex(self.cluster.log(node), rf"request={request} code=\d+ {targets}")
+
     def test_the_record_spreads_a_change_at_one_broker_group(self):
         for limits, brokers in (("delays=7", [3]), ("*", [])):
             fields = {"scope": "topic", "name": "S", "limits": limits}
