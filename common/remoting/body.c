@@ -6,6 +6,8 @@
 
 #include <strings.h>
 
+enum { PARSED_TWICE_MAX = 64 * 1024 }; /* Bytes of a request's body. */
+
 void body_close(struct body *body)
 {
     json_decref(body->json);
@@ -28,6 +30,28 @@ void body_scope_end(struct body_scope *scope)
     json_decref(scope->json);
 }
 
+static json_t *load(struct slice text)
+{
+    return json_loadb((const char *)text.data, text.size, JSON_ALLOW_NUL, NULL);
+}
+
+/* Most texts are strict, so that is tried first. But a dialect may show only at the end: with
+ * `once`, the text is converted first, which costs far less than a second parse. */
+static json_t *load_dialect(struct slice text, bool once)
+{
+    json_t *tree = once ? NULL : load(text);
+    if (tree == NULL) {
+        struct buf strict = {0};
+        if (dialect_to_json(text, &strict) == STATUS_OK) {
+            tree = load(buf_slice(&strict));
+        } else if (once) {
+            tree = load(text); // Strict JSON may nest deeper.
+        }
+        buf_close(&strict);
+    }
+    return tree;
+}
+
 enum status body_parse(struct slice text, size_t size_max, struct body *body, json_t **root)
 {
     *body = (struct body){0};
@@ -40,14 +64,7 @@ enum status body_parse(struct slice text, size_t size_max, struct body *body, js
         body->json = *root = json_incref(scope->json);
         return STATUS_OK;
     }
-    json_t *tree = json_loadb((const char *)text.data, text.size, JSON_ALLOW_NUL, NULL);
-    if (tree == NULL) {
-        struct buf strict = {0};
-        if (dialect_to_json(text, &strict) == STATUS_OK) {
-            tree = json_loadb((const char *)strict.data, strict.size, JSON_ALLOW_NUL, NULL);
-        }
-        buf_close(&strict);
-    }
+    json_t *tree = load_dialect(text, scoped && text.size > PARSED_TWICE_MAX);
     if (!json_is_object(tree)) {
         json_decref(tree);
         return STATUS_MALFORMED;

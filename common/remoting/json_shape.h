@@ -6,8 +6,9 @@
 #include "common/base/buf.h"
 
 struct json_shape {
-    size_t values; /* At least as many as a parser would create, also for text that it rejects. */
-    size_t depth;  /* Of nested objects and arrays. */
+    size_t values;  /* At least as many as a parser would create, also for text that it rejects. */
+    size_t depth;   /* Of nested objects and arrays. */
+    size_t members; /* Of the largest object in the outer 64 levels. */
 };
 
 struct json_shape json_shape_of(struct slice text);

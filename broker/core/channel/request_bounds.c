@@ -21,5 +21,10 @@ enum status request_check_bounds(struct request *request, enum resource_rule rul
                             "the body has %zu JSON values in %zu levels; the limits are %d and %d",
                             shape.values, shape.depth, REQUEST_VALUES_MAX, REQUEST_DEPTH_MAX);
     }
+    if (shape.members > REQUEST_MEMBERS_MAX) {
+        return request_fail(request, STATUS_BODY_TOO_LARGE,
+                            "the body has a JSON object of %zu members; the limit is %d",
+                            shape.members, REQUEST_MEMBERS_MAX);
+    }
     return STATUS_OK;
 }

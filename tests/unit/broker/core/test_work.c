@@ -9,8 +9,8 @@
 #include "common/remoting/codes.h"
 
 enum {
-    /* A JSON value takes up to three, and a dialect that shows at the end is parsed twice. */
-    ALLOCATIONS_MAX = 7 * REQUEST_VALUES_MAX,
+    /* A JSON value takes up to three, and decoding it one more. */
+    ALLOCATIONS_MAX = 4 * REQUEST_VALUES_MAX,
     ALLOCATED_BYTES_MAX = 4 * FRAME_SIZE_MAX,
     OPERATIONS_MAX = 8192, /* A group and a retry topic for each consumer of a heartbeat. */
     /* A body that is beyond the bounds is not parsed at all. */
@@ -44,7 +44,8 @@ static const struct shape shapes[] = {
     {HEAD "\"z\":[", "{},", REQUEST_VALUES_MAX - 10, "0],bare:1}", false},
     {HEAD "\"z\":[", "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]]]]]]]]]]]]]]],", 2100, "0]}",
      false},
-    {HEAD, "\"k#\":\"\",", REQUEST_VALUES_MAX - 10, "\"z\":0}", false},
+    {HEAD, "\"k#\":\"\",", REQUEST_VALUES_MAX - 10, "\"z\":0}", true},
+    {HEAD, "\"k#\":{\"a\":\"\"},", REQUEST_MEMBERS_MAX - 10, "\"z\":0}", false},
     {HEAD "\"z\":\"", FILLING("\\u0041", CLIENT_BODY_SIZE_MAX), "\"}", false},
     {HEAD "\"producerDataSet\":[", "{\"groupName\":\"P#\"},", 4095, "{}]}", false},
     {HEAD "\"consumerDataSet\":[",
@@ -160,6 +161,19 @@ static void no_body_makes_much_work(void **state)
     buf_close(&body);
 }
 
+static void a_dialect_that_shows_at_the_end_is_parsed_once(void **state)
+{
+    (void)state;
+    enum { COUNT = 60000 }; // A number takes one allocation.
+    struct buf body = {0};
+    struct command request;
+    build(&(struct shape){HEAD "\"z\":[", "1,", COUNT, "0],bare:1}", false}, &body);
+    init_request(&request, REQUEST_HEART_BEAT);
+    request.body = buf_slice(&body);
+    expect_bounded(&request, COUNT * 3 / 2, 0);
+    buf_close(&body);
+}
+
 /* Each is put into all the fields that hold a list or an expression. */
 static const struct shape texts[] = {
     {"", "(", 16000, "", false},
@@ -221,6 +235,7 @@ static void a_nested_header_is_rejected_without_work(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_dialect_that_shows_at_the_end_is_parsed_once),
         cmocka_unit_test(no_body_makes_much_work),
         cmocka_unit_test(no_header_makes_much_work),
         cmocka_unit_test(a_nested_header_is_rejected_without_work),
