@@ -3,6 +3,7 @@
 #include "common/base/decimal.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/dialect.h"
+#include "common/remoting/json_shape.h"
 
 #include <strings.h>
 
@@ -54,6 +55,12 @@ static json_t *load_dialect(struct slice text, bool once)
 
 enum status body_parse(struct slice text, size_t size_max, struct body *body, json_t **root)
 {
+    return body_parse_pruned(text, size_max, NULL, body, root);
+}
+
+enum status body_parse_pruned(struct slice text, size_t size_max, const char *const *unread,
+                              struct body *body, json_t **root)
+{
     *body = (struct body){0};
     if (text.size == 0 || text.size > size_max) {
         return STATUS_MALFORMED;
@@ -64,7 +71,13 @@ enum status body_parse(struct slice text, size_t size_max, struct body *body, js
         body->json = *root = json_incref(scope->json);
         return STATUS_OK;
     }
+    struct buf pruned = {0};
+    if (unread != NULL) {
+        json_prune(text, unread, &pruned);
+        text = buf_slice(&pruned);
+    }
     json_t *tree = load_dialect(text, scoped && text.size > PARSED_TWICE_MAX);
+    buf_close(&pruned);
     if (!json_is_object(tree)) {
         json_decref(tree);
         return STATUS_MALFORMED;

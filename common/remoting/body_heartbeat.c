@@ -12,6 +12,13 @@ static const char *const consume_froms[] = {
     "CONSUME_FROM_FIRST_OFFSET", "CONSUME_FROM_TIMESTAMP",
 };
 
+const char *const heartbeat_unread[] = {"\"codeSet\":[",
+                                        "\"tagsSet\":[",
+                                        "\"classFilterMode\":false",
+                                        "\"expressionType\":\"TAG\"",
+                                        "\"unitMode\":false",
+                                        NULL};
+
 #define COUNT(array) ((int32_t)(sizeof(array) / sizeof(array)[0]))
 
 static bool get_consumer(const json_t *json, struct body *body, struct consumer_data *consumer);
@@ -44,7 +51,8 @@ const char *consume_from_name(int32_t from)
 enum status heartbeat_decode(struct slice text, struct body *body, struct heartbeat *out)
 {
     json_t *root;
-    enum status status = body_parse(text, CLIENT_BODY_SIZE_MAX, body, &root);
+    enum status status =
+        body_parse_pruned(text, CLIENT_BODY_SIZE_MAX, heartbeat_unread, body, &root);
     if (status != STATUS_OK) {
         return status;
     }

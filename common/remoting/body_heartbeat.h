@@ -77,4 +77,7 @@ WARN_UNUSED enum status client_check_decode(struct slice text, struct body *body
                                             struct client_check *out);
 void client_check_encode(const struct client_check *check, struct buf *out);
 
+/* For json_prune(): members that tell a broker nothing, and are most of a large heartbeat. */
+extern const char *const heartbeat_unread[];
+
 #endif

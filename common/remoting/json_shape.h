@@ -13,4 +13,8 @@ struct json_shape {
 
 struct json_shape json_shape_of(struct slice text);
 
+/* Append the text without the members that begin with one of `starts`, which ends with NULL. A
+ * start is a quoted key, a colon, and a whole value or the bracket of an array without nesting. */
+void json_prune(struct slice text, const char *const *starts, struct buf *out);
+
 #endif

@@ -40,6 +40,8 @@ static const struct shape shapes[] = {
     {HEAD "'z':'\"',z:[", FILLING("{},", CLIENT_BODY_SIZE_MAX), "0]}", true},
     {HEAD "\"z\":", FILLING("[", CLIENT_BODY_SIZE_MAX - 100), "", true},
     {HEAD "\"z\":", "{\"a\":", 2000, "", true},
+    {HEAD "\"codeSet\":[", FILLING("{},", CLIENT_BODY_SIZE_MAX), "0]}", true},
+    {HEAD, FILLING("\"tagsSet\":[1,", CLIENT_BODY_SIZE_MAX), "", true},
     {HEAD "\"z\":[", "{},", REQUEST_VALUES_MAX - 10, "0]}", false},
     {HEAD "\"z\":[", "{},", REQUEST_VALUES_MAX - 10, "0],bare:1}", false},
     {HEAD "\"z\":[", "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]]]]]]]]]]]]]]],", 2100, "0]}",
@@ -174,6 +176,50 @@ static void a_dialect_that_shows_at_the_end_is_parsed_once(void **state)
     buf_close(&body);
 }
 
+/* As the Java client writes it. Earlier releases took any heartbeat of up to 2 MiB. */
+static void expect_full_heartbeat_taken(const char *tags, const char *codes, const char *expression)
+{
+    struct buf body = {0};
+    struct command request;
+    buf_put_text(&body, "{\"clientID\":\"c\",\"consumerDataSet\":[");
+    for (size_t i = 0; body.size < CLIENT_BODY_SIZE_MAX - 1000; i++) {
+        if (i % 1000 == 0) {
+            buf_printf(&body, "%s{\"groupName\":\"G%zu\",\"subscriptionDataSet\":[",
+                       i == 0 ? "" : "],\"unitMode\":false},", i);
+        }
+        buf_printf(&body,
+                   "%s{\"classFilterMode\":false,\"codeSet\":[%s],\"expressionType\":\"TAG\","
+                   "\"subString\":\"%s\",\"subVersion\":1700000000000,\"tagsSet\":[%s],"
+                   "\"topic\":\"T%zu\"}",
+                   i % 1000 == 0 ? "" : ",", codes, expression, tags, i % 1000);
+    }
+    buf_put_text(&body, "],\"unitMode\":false}]}");
+    init_request(&request, REQUEST_HEART_BEAT);
+    request.body = buf_slice(&body);
+    expect_bounded(&request, ALLOCATIONS_MAX, 0);
+    struct world world = world_new();
+    harness_send(world.pipe, REQUEST_HEART_BEAT, 2, 0, buf_slice(&body), NULL);
+    harness_commit(world.harness);
+    struct broker *broker = &harness_leader(world.harness)->broker;
+    const struct client_group *group =
+        CONTAINER_OF(map_first(&broker->channels.consumers), struct client_group, node);
+    assert_true(broker->channels.consumers.count > 5);
+    assert_int_equal(group->subscriptions.count, 1000);
+    assert_true(slice_equals_text(
+        buf_slice(&client_group_subscription(group, slice_text("T7"))->expression), expression));
+    harness_disconnect(world.pipe);
+    harness_free(world.harness);
+    buf_close(&body);
+}
+
+static void a_real_heartbeat_may_fill_the_body(void **state)
+{
+    (void)state;
+    expect_full_heartbeat_taken("", "", "*");
+    expect_full_heartbeat_taken("\"a\",\"b]\",\"c\",\"d\",\"e\",\"f\",\"g\",\"h\"",
+                                "97,3131,99,100,101,102,103,104", "a||b]||c||d||e||f||g||h");
+}
+
 /* Each is put into all the fields that hold a list or an expression. */
 static const struct shape texts[] = {
     {"", "(", 16000, "", false},
@@ -237,6 +283,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_dialect_that_shows_at_the_end_is_parsed_once),
         cmocka_unit_test(no_body_makes_much_work),
+        cmocka_unit_test(a_real_heartbeat_may_fill_the_body),
         cmocka_unit_test(no_header_makes_much_work),
         cmocka_unit_test(a_nested_header_is_rejected_without_work),
     };
