@@ -25,8 +25,9 @@ struct look {
 static uint64_t expiration_ms(const struct broker *broker, const struct lite_space *space)
 {
     const struct topic *topic = machine_topic_find(broker->machine, name_slice(&space->topic));
+    // Apply would count a step of the clock that is not logged yet as age.
     int64_t minutes =
-        topic == NULL || machine_clock_unconfirmed(broker->machine)
+        topic == NULL || broker->timekeeper.unlogged_ms != 0
             ? 0
             : topic_attributes_number(buf_slice(&topic->attributes), TOPIC_LITE_EXPIRATION);
     return minutes > 0 ? (uint64_t)minutes * MINUTE_MS : 0;
