@@ -1,4 +1,5 @@
 /* Lite topics, from the gateway down to the state machine. */
+#include "broker/machine/clock_steps.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/lite.h"
 #include "broker/machine/remains.h"
@@ -452,6 +453,26 @@ static void an_idle_lite_topic_expires_with_its_offsets(void **state)
     assert_int_equal(totals().queues + totals().entries, 0);
 }
 
+static void expiry_goes_on_after_a_step_of_a_lone_clock(void **state)
+{
+    (void)state;
+    put_typed_topic("T", 2, LITE_TYPE ",\"lite.topic.expiration\":\"1\"");
+    send_all("a", "1");
+    for (size_t i = 0; i < world.group_count; i++) {
+        // As a lone voter logs its restart.
+        struct proposer *proposer = &harness_leader(world.groups[i])->broker.proposer;
+        struct buf *entry;
+        assert_int_equal(proposer_begin(proposer, 32, &entry), STATUS_OK);
+        entry_put_clock(entry, &(struct operation_clock){1, true});
+        proposer_add(proposer, &(struct waiter){0});
+    }
+    world_advance(30000);
+    assert_true(machine_clock_unconfirmed(harness_leader(world.groups[0])->broker.machine));
+    assert_int_equal(totals().queues, 1);
+    world_advance(35000);
+    assert_int_equal(totals().queues, 0);
+}
+
 static void retention_cuts_lite_topics(void **state)
 {
     (void)state;
@@ -528,6 +549,7 @@ int main(void)
         TEST(a_repeated_attempt_gets_its_batch_again),
         TEST(what_is_wrong_or_too_much_is_rejected),
         TEST(an_idle_lite_topic_expires_with_its_offsets),
+        TEST(expiry_goes_on_after_a_step_of_a_lone_clock),
         TEST(retention_cuts_lite_topics),
         TEST(an_ordinary_consumer_does_not_let_a_withdrawal_lose_lite_messages),
         TEST(the_quota_of_its_group_slows_a_lite_consumer),
