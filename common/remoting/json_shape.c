@@ -54,7 +54,7 @@ static size_t pruned_end(struct slice text, size_t at, const char *const *starts
     }
     at += strlen(*starts);
     if (text.data[at - 1] == '[') {
-        for (; at < text.size && memchr("[]{}:", text.data[at], 5) == NULL; at++) {
+        for (; at < text.size && strchr("[]{}:", text.data[at]) == NULL; at++) {
             at = text.data[at] == '"' || text.data[at] == '\'' ? skip_string(text, at) : at;
         }
         at = at < text.size && text.data[at] == ']' ? at + 1 : text.size;
