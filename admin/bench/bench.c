@@ -1,6 +1,5 @@
 #include "admin/bench/bench.h"
 
-#include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/base/random.h"
 #include "common/net/tls.h"
@@ -11,6 +10,7 @@
 
 enum {
     TICK_MS = 1,
+    CLOSED_LOOP_TICK_MS = 10, /* Responses set its pace, and wake-ups cost the brokers CPU. */
     OPAQUE_BASE = 1000000000,
     NS_PER_S = 1000000000,
     REQUEST_TIMEOUT_NS_PER_S = 5,
@@ -25,7 +25,6 @@ static void on_pump(uv_prepare_t *prepare);
 static void pump(struct bench *bench);
 static void slot_free(struct bench_conn *conn, uint32_t slot);
 static void conn_open(struct bench_conn *conn);
-static void interval_report(struct bench *bench, uint64_t now);
 static void finish(struct bench *bench, uint64_t now);
 static void stop(struct bench *bench);
 
@@ -102,7 +101,8 @@ enum cli_exit bench_run(struct bench *bench)
     bench->start_ns = bench->second_ns = now_ns();
     bench->measuring = bench->options->warmup_s == 0;
     bench->measured_from_ns = bench->start_ns;
-    uv_timer_start(&bench->tick, on_tick, TICK_MS, TICK_MS);
+    uint64_t tick_ms = bench->options->rate > 0 ? TICK_MS : CLOSED_LOOP_TICK_MS;
+    uv_timer_start(&bench->tick, on_tick, tick_ms, tick_ms);
     uv_prepare_start(&bench->pump, on_pump);
     conn_block_sigpipe();
     uv_run(&bench->loop, UV_RUN_DEFAULT);
@@ -176,7 +176,8 @@ static void on_command(struct conn *uv_conn, const struct command *command, stru
         }
         return;
     }
-    uint32_t slot = (uint32_t)command->opaque - OPAQUE_BASE;
+    uint32_t number = (uint32_t)command->opaque - OPAQUE_BASE;
+    uint32_t slot = number / BENCH_DEPTH_MAX < BENCH_STEPS_MAX ? number % BENCH_DEPTH_MAX : number;
     if (slot >= conn->slot_count || !conn->slots[slot].busy) {
         if (bench->kind->on_other_reply != NULL) {
             bench->kind->on_other_reply(bench, conn, command);
@@ -337,8 +338,13 @@ static void on_tick(uv_timer_t *timer)
     uint64_t now = now_ns();
     uint64_t warm_ns = bench->start_ns + (uint64_t)bench->options->warmup_s * NS_PER_S;
     uint64_t end_ns = warm_ns + (uint64_t)bench->options->seconds * NS_PER_S;
-    if (now - bench->second_ns >= NS_PER_S && !bench->draining) {
-        interval_report(bench, now);
+    uint64_t interval_ns =
+        (uint64_t)(bench->options->interval_s > 0 ? bench->options->interval_s : 1) * NS_PER_S;
+    // Counted from the start, so that late ticks do not add up.
+    if ((now - bench->start_ns) / interval_ns >
+            (bench->second_ns - bench->start_ns) / interval_ns &&
+        !bench->draining) {
+        bench_report_interval(bench, now);
     }
     if (now - bench->checked_ns >= CHECK_NS) {
         bench->checked_ns = now;
@@ -381,6 +387,12 @@ uint32_t bench_opaque(uint32_t slot)
     return OPAQUE_BASE + slot;
 }
 
+uint32_t bench_step_opaque(uint32_t slot, uint32_t step)
+{
+    ASSERT(step > 0 && step < BENCH_STEPS_MAX);
+    return bench_opaque(slot) + step * BENCH_DEPTH_MAX;
+}
+
 static void counts_add(struct bench_counts *counts, uint64_t latency, uint64_t messages,
                        uint64_t bytes)
 {
@@ -414,96 +426,6 @@ void bench_count_failure(struct bench *bench, int32_t code)
         bench->failures[bench->failure_count++].count = 0;
     }
     bench->failures[i].count++;
-}
-
-static double ms(uint64_t ns)
-{
-    return (double)ns / 1e6;
-}
-
-static void interval_report(struct bench *bench, uint64_t now)
-{
-    const struct bench_counts *second = &bench->second;
-    double seconds = (double)(now - bench->second_ns) / NS_PER_S;
-    if (!bench->cli->json) {
-        fprintf(bench->cli->out,
-                "%4.0f s  %9.0f /s  %7.1f MB/s  p50 %7.2f  p99 %7.2f  max %8.2f ms%s%s\n",
-                (double)(now - bench->start_ns) / NS_PER_S, (double)second->messages / seconds,
-                (double)second->bytes / seconds / 1e6,
-                ms(histogram_percentile(&second->latency, 0.5)),
-                ms(histogram_percentile(&second->latency, 0.99)), ms(second->latency.max_ns),
-                bench->measuring ? "" : "  (warm-up)", second->failed > 0 ? "  FAILURES" : "");
-        fflush(bench->cli->out);
-    }
-    bench->second = (struct bench_counts){0};
-    bench->second_ns = now;
-}
-
-static json_t *failures_json(const struct bench *bench)
-{
-    json_t *failures = json_object();
-    for (size_t i = 0; i < bench->failure_count; i++) {
-        int32_t code = bench->failures[i].code;
-        const char *name = code < 0 ? status_name((enum status) - code) : response_code_name(code);
-        json_object_set_new(failures, name, json_integer((json_int_t)bench->failures[i].count));
-    }
-    return failures;
-}
-
-json_t *bench_result(const struct bench *bench)
-{
-    const struct bench_counts *total = &bench->total;
-    double seconds = (double)(bench->measured_to_ns - bench->measured_from_ns) / NS_PER_S;
-    seconds = seconds > 0 ? seconds : 1;
-    double mean = total->done == 0 ? 0 : (double)total->latency.sum_ns / (double)total->done;
-    return json_pack(
-        "{s:s, s:I, s:f, s:I, s:I, s:f, s:f, s:{s:f, s:f, s:f, s:f, s:f, s:f}, s:I, s:I, s:o}",
-        "loop", bench->options->rate > 0 ? "open" : "closed", "connections",
-        (json_int_t)bench->conn_count, "seconds", seconds, "requests", (json_int_t)total->done,
-        "messages", (json_int_t)total->messages, "messagesPerSecond",
-        (double)total->messages / seconds, "megabytesPerSecond",
-        (double)total->bytes / seconds / 1e6, "latencyMs", "mean", mean / 1e6, "p50",
-        ms(histogram_percentile(&total->latency, 0.5)), "p90",
-        ms(histogram_percentile(&total->latency, 0.9)), "p99",
-        ms(histogram_percentile(&total->latency, 0.99)), "p99.9",
-        ms(histogram_percentile(&total->latency, 0.999)), "max", ms(total->latency.max_ns),
-        "failed", (json_int_t)total->failed, "connectionsFailed",
-        (json_int_t)bench->connections_failed, "failures", failures_json(bench));
-}
-
-void bench_print(struct cli *cli, json_t *result)
-{
-    if (cli->json) {
-        output_json(cli, result);
-        return;
-    }
-    const json_t *latency = json_object_get(result, "latencyMs");
-    fprintf(cli->out, "\n%.0f messages/s, %.1f MB/s over %.1f s; %s loop, %lld connections\n",
-            json_real_value(json_object_get(result, "messagesPerSecond")),
-            json_real_value(json_object_get(result, "megabytesPerSecond")),
-            json_real_value(json_object_get(result, "seconds")),
-            json_string_value(json_object_get(result, "loop")),
-            (long long)json_integer_value(json_object_get(result, "connections")));
-    const char *name;
-    json_t *value;
-    fprintf(cli->out, "latency (ms): ");
-    json_object_foreach((json_t *)latency, name, value)
-    {
-        fprintf(cli->out, " %s %.2f", name, json_real_value(value));
-    }
-    fprintf(cli->out, "\nfailed: %lld",
-            (long long)json_integer_value(json_object_get(result, "failed")));
-    json_object_foreach(json_object_get(result, "failures"), name, value)
-    {
-        fprintf(cli->out, "  %s %lld", name, (long long)json_integer_value(value));
-    }
-    fprintf(cli->out, "; connections failed: %lld\n",
-            (long long)json_integer_value(json_object_get(result, "connectionsFailed")));
-    const char *note = json_string_value(json_object_get(result, "verified"));
-    if (note != NULL) {
-        fprintf(cli->out, "verified: %s\n", note);
-    }
-    json_decref(result);
 }
 
 enum cli_exit bench_aim(struct bench *bench, const struct route *route, bool write)

@@ -31,6 +31,8 @@ struct bench_options {
     int64_t batch;       /* Messages in a request; 0 or 1: no batch. */
     int64_t delay_ms;    /* Of each message; 0: none. */
     int64_t deliver_ms;  /* The same as a time since the epoch. */
+    int64_t interval_s;  /* Between progress lines; 0: each second, but none with JSON output. */
+    bool repeat;         /* Consumers start over at the end of the topic. */
 };
 
 struct bench_send_options {
@@ -40,6 +42,7 @@ struct bench_send_options {
 };
 
 enum { BENCH_CONNECTIONS_MAX = 256, BENCH_DEPTH_MAX = 4096, BENCH_CODES_MAX = 32 };
+enum { BENCH_STEPS_MAX = 64 }; /* Requests that one slot can have in flight. */
 
 /* A broker to load. */
 struct bench_target {
@@ -142,7 +145,7 @@ struct bench *bench_new(struct cli *cli, const struct bench_send_options *option
                         const struct bench_kind *kind, void *context);
 
 /* Run a load on the given targets until its time is over (or nothing is left to do), and print a
- * line every second. Errors: said to the person. */
+ * line for each interval. Errors: said to the person. */
 enum cli_exit bench_run(struct bench *bench);
 
 /* A request succeeded (called by on_reply): counts it by its slot. */
@@ -153,6 +156,8 @@ void bench_count_failure(struct bench *bench, int32_t code);
 
 /* The opaque of a slot. */
 uint32_t bench_opaque(uint32_t slot);
+/* The opaque of a further request of a slot; 0 < step < BENCH_STEPS_MAX. */
+uint32_t bench_step_opaque(uint32_t slot, uint32_t step);
 
 /* Aim at the brokers of a route that can be written to (or read from). Borrows the route. */
 enum cli_exit bench_aim(struct bench *bench, const struct route *route, bool write);
@@ -160,10 +165,13 @@ enum cli_exit bench_aim(struct bench *bench, const struct route *route, bool wri
 /* Ask where the brokers are now; the answer changes targets. Nothing if that is under way. */
 void bench_route_refresh(struct bench *bench);
 
+/* Print a line about the interval that ends now, and begin the next. */
+void bench_report_interval(struct bench *bench, uint64_t now_ns);
+
 /* What was measured: a new object. */
 json_t *bench_result(const struct bench *bench);
 /* Print it. Takes result. */
-void bench_print(struct cli *cli, json_t *result);
+void bench_print(const struct bench *bench, json_t *result);
 
 void bench_close(struct bench *bench);
 
@@ -172,6 +180,7 @@ void bench_close(struct bench *bench);
 enum cli_exit bench_send(struct cli *cli, const void *options, char **arguments);
 enum cli_exit bench_txn(struct cli *cli, const void *options, char **arguments);
 enum cli_exit bench_latency(struct cli *cli, const void *options, char **arguments);
+enum cli_exit bench_pop(struct cli *cli, const void *options, char **arguments);
 enum cli_exit bench_pull(struct cli *cli, const void *options, char **arguments);
 
 /* The template of a SEND_MESSAGE_V2 with opaque, time, queue and message id to be patched. */

@@ -166,7 +166,7 @@ enum cli_exit bench_latency(struct cli *cli, const void *opaque, char **argument
         code = cli_fail(cli, CLI_UNREACHABLE, "no message reached the consumer during the run");
     }
     if (code == CLI_OK) {
-        bench_print(cli, bench_result(bench));
+        bench_print(bench, bench_result(bench));
     }
     frame_template_close(&latency.send);
     frame_template_close(&latency.pull);

@@ -15,6 +15,7 @@ enum { PULL_MESSAGES = 32, PULL_FLAG_SUBSCRIPTION = 4 };
 struct pull_queue {
     int32_t id;
     uint64_t offset;
+    bool delivered; /* Since it was last at its beginning. */
     bool finished;
 };
 
@@ -128,11 +129,14 @@ static bool on_reply(struct bench *bench, struct bench_conn *conn, uint32_t slot
         uint64_t bytes = 0;
         uint64_t count = messages_in(reply->body, &bytes);
         bench_count(bench, &conn->slots[slot], count, bytes);
+        queue->delivered = true;
         queue->offset = (uint64_t)next;
     } else if (moves) {
         queue->offset = (uint64_t)next;
     } else if (reply->code == RESPONSE_PULL_NOT_FOUND) {
-        queue->finished = true; // Its end.
+        // Its end. If offset 0 is gone, the broker names the first one.
+        *queue = (struct pull_queue){.id = queue->id,
+                                     .finished = !(bench->options->repeat && queue->delivered)};
     } else {
         bench_count_failure(bench, reply->code);
     }
@@ -166,7 +170,7 @@ enum cli_exit bench_pull(struct cli *cli, const void *opaque, char **arguments)
         frame_template_close(&pull.template);
     }
     if (code == CLI_OK) {
-        bench_print(cli, bench_result(bench));
+        bench_print(bench, bench_result(bench));
     }
     bench_close(bench);
     free(pull.queues);

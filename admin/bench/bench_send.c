@@ -141,7 +141,7 @@ enum cli_exit bench_send(struct cli *cli, const void *opaque, char **arguments)
         frame_template_close(&template);
     }
     if (code == CLI_OK) {
-        bench_print(cli, bench_result(bench));
+        bench_print(bench, bench_result(bench));
     }
     bench_close(bench);
     route_close(&route);

@@ -241,7 +241,7 @@ static enum cli_exit report(struct bench *bench)
                          (long long)committed, (long long)(txn->after.open - txn->before.open),
                          (unsigned long long)txn->checks_answered));
     }
-    bench_print(bench->cli, result);
+    bench_print(bench, result);
     return txn->verify && !txn->equal ? CLI_FAILED : CLI_OK;
 }
 

@@ -44,10 +44,25 @@
         'g', "group", CLI_TEXT, "NAME", "producer or consumer group",                              \
             offsetof(struct bench_send_options, common.group), 0, 0                                \
     }
+#define FLAG_INTERVAL                                                                              \
+    {                                                                                              \
+        'i', "interval", CLI_NUMBER, "SECONDS",                                                    \
+            "time between progress lines (default: 1; with -o json, none)",                        \
+            offsetof(struct bench_send_options, common.interval_s), 1, 3600                        \
+    }
+#define FLAG_REPEAT                                                                                \
+    {                                                                                              \
+        'R', "repeat", CLI_SWITCH, NULL, "start over at the end of the topic",                     \
+            offsetof(struct bench_send_options, common.repeat), 0, 0                               \
+    }
+
+#define NOTE_INTERVAL                                                                              \
+    "With --interval and -o json, each line is a JSON object: one for each interval as it\n"       \
+    "ends, which has elapsedSeconds, and then the result.\n"
 
 static const struct cli_flag send_flags[] = {
-    FLAG_TOPIC,  FLAG_CONNECTIONS, FLAG_DEPTH, FLAG_RATE, FLAG_SECONDS,
-    FLAG_WARMUP, FLAG_SIZE,        FLAG_GROUP, {0},
+    FLAG_TOPIC,  FLAG_CONNECTIONS, FLAG_DEPTH, FLAG_RATE,     FLAG_SECONDS,
+    FLAG_WARMUP, FLAG_SIZE,        FLAG_GROUP, FLAG_INTERVAL, {0},
 };
 
 static const struct cli_flag batch_flags[] = {
@@ -59,6 +74,7 @@ static const struct cli_flag batch_flags[] = {
     FLAG_WARMUP,
     FLAG_SIZE,
     FLAG_GROUP,
+    FLAG_INTERVAL,
     {'B', "batch", CLI_NUMBER, "COUNT", "messages per request (default: 1)",
      offsetof(struct bench_send_options, common.batch), 1, BATCH_MESSAGES_MAX},
     {'D', "delay-ms", CLI_NUMBER, "MS", "delay each message by this time",
@@ -69,7 +85,19 @@ static const struct cli_flag batch_flags[] = {
 };
 
 static const struct cli_flag pull_flags[] = {
-    FLAG_TOPIC, FLAG_CONNECTIONS, FLAG_SECONDS, FLAG_GROUP, {0},
+    FLAG_TOPIC, FLAG_CONNECTIONS, FLAG_SECONDS, FLAG_GROUP, FLAG_INTERVAL, FLAG_REPEAT, {0},
+};
+
+static const struct cli_flag pop_flags[] = {
+    FLAG_TOPIC,
+    FLAG_CONNECTIONS,
+    {'d', "depth", CLI_NUMBER, "COUNT", "pops in progress per connection (default: 1)",
+     offsetof(struct bench_send_options, common.depth), 1, 256},
+    FLAG_SECONDS,
+    FLAG_GROUP,
+    FLAG_INTERVAL,
+    FLAG_REPEAT,
+    {0},
 };
 
 static const struct bench_send_options send_defaults = {
@@ -94,6 +122,11 @@ static const struct bench_send_options pull_defaults = {
             .depth = 1,
             .seconds = 60,
         },
+    .topic = TOPIC_BENCHMARK,
+};
+
+static const struct bench_send_options pop_defaults = {
+    .common = {.group = "raftmq-bench", .connections = 4, .depth = 1, .seconds = 10},
     .topic = TOPIC_BENCHMARK,
 };
 
@@ -145,6 +178,7 @@ const struct cli_command bench_commands[] = {
         .verb = "send",
         .arguments = "",
         .summary = "Measure send throughput and latency",
+        .notes = NOTE_INTERVAL,
         .flags = batch_flags,
         .defaults = &send_defaults,
         .options_size = sizeof send_defaults,
@@ -155,6 +189,7 @@ const struct cli_command bench_commands[] = {
         .verb = "txn",
         .arguments = "",
         .summary = "Measure transactions and verify their commits",
+        .notes = NOTE_INTERVAL,
         .flags = send_flags,
         .defaults = &send_defaults,
         .options_size = sizeof send_defaults,
@@ -165,6 +200,7 @@ const struct cli_command bench_commands[] = {
         .verb = "latency",
         .arguments = "",
         .summary = "Measure end-to-end latency from send to consumer; use with --rate",
+        .notes = NOTE_INTERVAL,
         .flags = send_flags,
         .defaults = &send_defaults,
         .options_size = sizeof send_defaults,
@@ -175,10 +211,26 @@ const struct cli_command bench_commands[] = {
         .verb = "pull",
         .arguments = "",
         .summary = "Measure reading a topic from its beginning",
+        .notes = NOTE_INTERVAL,
         .flags = pull_flags,
         .defaults = &pull_defaults,
         .options_size = sizeof pull_defaults,
         .run = bench_pull,
+    },
+    {
+        .noun = "bench",
+        .verb = "pop",
+        .arguments = "",
+        .summary = "Measure popping a topic's messages and acknowledging each",
+        .notes =
+            "It consumes as --group (default: raftmq-bench), 32 messages per pop, until none is\n"
+            "left. Latency runs from a pop to its last acknowledgment. With --repeat, each pass\n"
+            "creates a consumer group whose name begins with --group; delete them "
+            "afterwards.\n\n" NOTE_INTERVAL,
+        .flags = pop_flags,
+        .defaults = &pop_defaults,
+        .options_size = sizeof pop_defaults,
+        .run = bench_pop,
     },
     {.noun = NULL},
 };

@@ -1,9 +1,13 @@
-"""The batch and end-to-end modes of `raftmq bench` count what really happened."""
+"""The modes of `raftmq bench` count what really happened."""
 
 import json
+import subprocess
 
+from cluster import wait_for
 from one_cluster import OneCluster
-from remoting import read_queue
+from remoting import read_queue, send_fields
+
+QUERY_CONSUMER_OFFSET = 14
 
 
 class Bench(OneCluster):
@@ -27,3 +31,64 @@ class Bench(OneCluster):
     def test_latency_counts_delivered_messages(self):
         result, stored = self.run_bench("latency")
         self.assertTrue(0 < result["messages"] <= len(stored))
+
+    def fill(self, topic, count):
+        """Returns the number of messages in all broker groups."""
+        self.cluster.create_topic(topic, queues=2)
+        for group in self.cluster.group_names:
+            with self.cluster.connect(group) as connection:
+                for number in range(count):
+                    connection.send(send_fields(topic, number % 2, {}), b"body")
+        return count * self.cluster.group_count
+
+    def consume(self, verb, topic, *options):
+        return json.loads(self.cluster.cli("bench", verb, "-T", topic, "-s", "60", "-o", "json",
+                                           *options))
+
+    def test_pop_acknowledges_each_message_once(self):
+        count = self.fill("Popped", 70)
+        result = self.consume("pop", "Popped", "-g", "Poppers", "-d", "2")
+        self.assertEqual((result["messages"], result["failed"]), (count, 0))
+
+        def committed(group, queue):
+            with self.cluster.connect(group) as connection:
+                fields = {"consumerGroup": "Poppers", "topic": "Popped", "queueId": str(queue)}
+                return connection.invoke(QUERY_CONSUMER_OFFSET, fields).fields["offset"]
+
+        wait_for("offsets behind the last messages", lambda: all(
+            committed(group, queue) == "35"
+            for group in self.cluster.group_names for queue in (0, 1)))
+        self.assertEqual(self.consume("pop", "Popped", "-g", "Poppers")["messages"], 0)
+
+    def test_repeat_starts_over_and_intervals_arrive_during_the_run(self):
+        count = self.fill("Repeated", 40)
+        for verb in ("pull", "pop"):
+            with self.subTest(verb), subprocess.Popen(
+                    [self.cluster.cli_program, "bench", verb, "-T", "Repeated", "--repeat", "-c1",
+                     "-s60", "-i1", "-ojson", "-n", self.cluster.namesrv],
+                    stdout=subprocess.PIPE) as bench:
+                read = 0
+                while read <= count:
+                    interval = json.loads(bench.stdout.readline())
+                    self.assertIn("elapsedSeconds", interval)
+                    self.assertEqual(interval["failed"], 0)
+                    read += interval["messages"]
+                self.assertIsNone(bench.poll())
+                bench.kill()
+
+    def test_repeat_ends_on_an_empty_topic(self):
+        self.fill("Empty", 0)
+        for verb in ("pull", "pop"):
+            result = self.consume(verb, "Empty", "--repeat")
+            self.assertEqual((result["messages"], result["failed"]), (0, 0))
+            self.assertLess(result["seconds"], 60)
+
+    def test_intervals_mark_the_warm_up_and_precede_the_result(self):
+        self.cluster.create_topic("Lines")
+        *intervals, result = map(json.loads, self.cluster.cli(
+            "bench", "send", "-T", "Lines", "-w1", "-s2", "-r50", "-i1", "-ojson").splitlines())
+        self.assertTrue(intervals[0]["warmup"])
+        self.assertEqual(intervals[0]["latencyMs"].keys(), result["latencyMs"].keys())
+        self.assertNotIn("elapsedSeconds", result)
+        measured = sum(interval["messages"] for interval in intervals if not interval["warmup"])
+        self.assertLessEqual(measured, result["messages"])

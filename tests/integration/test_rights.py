@@ -62,6 +62,7 @@ CALLS = {
     "message get": "{id}", "message query": "T k", "message trace": "T k",
     "message tail": "T", "dlq show": "G",
     "dlq replay": "G --all", "dlq purge": "G --yes", "bench send": SENDING, "bench pull": BENCH,
+    "bench pop": BENCH,
     "bench txn": SENDING, "bench latency": SENDING, "topic describe": "T", "group describe": "G",
     "topic create": "New", "group create": "New", "topic remains": "T", "topic lite": "T",
     "topic usage": "", "topic purge": "New --all",

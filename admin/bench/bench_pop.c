@@ -1,0 +1,264 @@
+/* raftmq bench pop: each slot pops up to 32 messages, acknowledges each with a request of its own,
+ * and pops again when all are acknowledged. Source: PopMessageRequestHeader, ExtraInfoUtil. */
+#include "admin/bench/bench.h"
+
+#include "common/base/clock.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/message.h"
+#include "common/remoting/names.h"
+#include "common/remoting/pop_handle.h"
+#include "common/remoting/properties.h"
+
+#include <stdlib.h>
+
+enum { POP_MESSAGES = 32, INVISIBLE_MS = 60000, NUMBERS_SIZE = 128 };
+static_assert((int)POP_MESSAGES < (int)BENCH_STEPS_MAX, "each acknowledgment is a step");
+
+/* One reading of a broker's backlog by one consumer group. A broker may return nothing while other
+ * pops hold its queues, so the pass ends only if nothing else happened beside an empty pop. */
+struct pass {
+    uint32_t number;
+    uint64_t progress; /* Pops and acknowledgments that have succeeded. */
+    bool drained;      /* No pop begins until there is more progress. */
+};
+
+struct round {
+    uint64_t progress; /* Of the pass, when the pop began. */
+    uint32_t acks_open;
+    uint32_t acked;
+    uint64_t popped;
+    uint64_t bytes; /* Of the bodies that were popped. */
+};
+
+struct pop_bench {
+    struct pass *passes;  /* One for each target. */
+    struct round *rounds; /* One for each slot. */
+    struct buf group;
+    struct buf topic;
+    struct buf handle;
+    struct buf numbers;
+};
+
+static struct pass *pass_of(const struct bench_conn *conn)
+{
+    const struct pop_bench *pop = conn->bench->context;
+    return &pop->passes[conn->target - conn->bench->targets];
+}
+
+static struct round *round_of(const struct bench_conn *conn, uint32_t slot)
+{
+    const struct pop_bench *pop = conn->bench->context;
+    return &pop->rounds[(size_t)(conn - conn->bench->conns) * conn->slot_count + slot];
+}
+
+/* Valid until the next call. */
+static struct slice group_of(const struct bench *bench, uint32_t pass)
+{
+    struct pop_bench *pop = bench->context;
+    char suffix[32];
+    if (!bench->options->repeat) {
+        return slice_text(bench->options->group);
+    }
+    (void)snprintf(suffix, sizeof suffix, "-%08x-%u", (uint32_t)bench->unique_high, pass);
+    pop->group.size = 0;
+    buf_put_text(&pop->group, bench->options->group);
+    buf_put_text(&pop->group, suffix);
+    return buf_slice(&pop->group);
+}
+
+static void request_init(struct command *request, const struct bench_conn *conn, int32_t code,
+                         uint32_t opaque, struct slice group)
+{
+    struct pop_bench *pop = conn->bench->context;
+    pop->numbers.size = 0;
+    command_init_request(request, code, (int32_t)opaque);
+    command_add(request, "consumerGroup", group);
+    command_add(request, "bname", name_slice(&conn->target->name));
+}
+
+static void advance(struct pass *pass)
+{
+    pass->progress++;
+    pass->drained = false;
+}
+
+static bool target_idle(const struct bench *bench, const struct bench_target *target)
+{
+    for (size_t i = 0; i < bench->conn_count; i++) {
+        const struct bench_conn *conn = &bench->conns[i];
+        if (conn->target == target && conn->free_count < conn->slot_count) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool start(struct bench *bench, struct bench_conn *conn, uint32_t slot)
+{
+    struct pop_bench *pop = bench->context;
+    struct pass *pass = pass_of(conn);
+    // An empty topic ends the run, or --repeat would create groups as fast as it can.
+    if (pass->drained && pass->progress > 0 && bench->options->repeat &&
+        target_idle(bench, conn->target)) {
+        *pass = (struct pass){.number = pass->number + 1};
+    }
+    if (pass->drained) {
+        return false;
+    }
+    *round_of(conn, slot) = (struct round){.progress = pass->progress};
+    struct command request;
+    request_init(&request, conn, REQUEST_POP_MESSAGE, bench_opaque(slot),
+                 group_of(bench, pass->number));
+    command_add(&request, "topic", slice_text(bench->topic));
+    command_add(&request, "queueId", slice_text("-1"));
+    command_add_i64(&request, "maxMsgNums", POP_MESSAGES, &pop->numbers);
+    command_add_i64(&request, "invisibleTime", INVISIBLE_MS, &pop->numbers);
+    command_add(&request, "pollTime", slice_text("0"));
+    command_add_i64(&request, "bornTime", (int64_t)clock_wall_ms(clock_system()), &pop->numbers);
+    command_add(&request, "initMode", slice_text("0")); // From the first message.
+    command_add(&request, "expType", slice_text("TAG"));
+    command_add(&request, "exp", slice_text("*"));
+    command_add(&request, "order", slice_text("false"));
+    bench_sign(bench, &request);
+    conn_send_command(conn->conn, &request);
+    return true;
+}
+
+/* A retried message carries its handle. `made` is the handle of any other. */
+static void acknowledge(struct bench_conn *conn, uint32_t opaque, struct slice group,
+                        const struct message *message, const struct pop_handle *made)
+{
+    struct pop_bench *pop = conn->bench->context;
+    struct pop_handle handle;
+    struct slice text;
+    if (!properties_find(message->properties, PROPERTY_POP_RECEIPT, &text) ||
+        !pop_handle_parse(text, &handle)) {
+        handle = *made;
+        pop->handle.size = 0;
+        pop_handle_format(made, &pop->handle);
+        text = buf_slice(&pop->handle);
+    }
+    pop->topic.size = 0;
+    if (handle.kind == POP_KIND_RETRY || handle.kind == POP_KIND_RETRY_2) {
+        buf_printf(&pop->topic, "%s%.*s%c", RETRY_PREFIX, (int)group.size, (const char *)group.data,
+                   handle.kind == POP_KIND_RETRY ? '_' : '+');
+    }
+    buf_put_text(&pop->topic, conn->bench->topic);
+    struct command request;
+    request_init(&request, conn, REQUEST_ACK_MESSAGE, opaque, group);
+    command_add(&request, "topic", buf_slice(&pop->topic));
+    command_add_i64(&request, "queueId", handle.queue_id, &pop->numbers);
+    command_add_i64(&request, "offset", handle.offset, &pop->numbers);
+    command_add(&request, "extraInfo", text);
+    bench_sign(conn->bench, &request);
+    conn_send_command(conn->conn, &request);
+}
+
+/* False if the response lacks what handles need. */
+static bool acknowledge_all(struct bench_conn *conn, uint32_t slot, const struct command *reply)
+{
+    struct round *round = round_of(conn, slot);
+    struct pop_handle handle = {
+        .kind = POP_KIND_TOPIC, .broker = name_slice(&conn->target->name), .queue_id = -1};
+    int64_t pop_ms;
+    int64_t invisible_ms;
+    if (command_i64(reply, "popTime", true, &pop_ms) != STATUS_OK ||
+        command_i64(reply, "invisibleTime", true, &invisible_ms) != STATUS_OK ||
+        command_i32(reply, "reviveQid", true, &handle.revive_queue) != STATUS_OK) {
+        return false;
+    }
+    handle.pop_ms = (uint64_t)pop_ms;
+    handle.invisible_ms = (uint64_t)invisible_ms;
+    struct slice group = group_of(conn->bench, pass_of(conn)->number);
+    struct slice rest = reply->body;
+    struct message message;
+    size_t size;
+    while (round->popped < POP_MESSAGES && message_decode(rest, &message, &size) == STATUS_OK) {
+        // The messages of a queue come together, and the filter leaves none out.
+        if (message.queue_id != handle.queue_id) {
+            handle.queue_id = message.queue_id;
+            handle.offset_first = message.queue_offset;
+        }
+        handle.offset = message.queue_offset;
+        round->popped++;
+        round->bytes += message.body.size;
+        acknowledge(conn, bench_step_opaque(slot, ++round->acks_open), group, &message, &handle);
+        rest = slice_from(rest, size);
+    }
+    return true;
+}
+
+static void on_popped(struct bench_conn *conn, uint32_t slot, const struct command *reply)
+{
+    const struct round *round = round_of(conn, slot);
+    struct pass *pass = pass_of(conn);
+    int64_t rest = 0;
+    if (reply->code == RESPONSE_SUCCESS) {
+        if (!acknowledge_all(conn, slot, reply)) {
+            bench_count_failure(conn->bench, -(int32_t)STATUS_MALFORMED);
+            return;
+        }
+    } else if (reply->code != RESPONSE_PULL_NOT_FOUND && reply->code != RESPONSE_POLLING_TIMEOUT &&
+               reply->code != RESPONSE_NO_MESSAGE) {
+        bench_count_failure(conn->bench, reply->code);
+        return;
+    }
+    if (round->popped > 0) {
+        advance(pass);
+    } else if (round->progress == pass->progress &&
+               (command_i64(reply, "restNum", false, &rest) != STATUS_OK || rest <= 0)) {
+        pass->drained = true;
+    }
+}
+
+static bool on_reply(struct bench *bench, struct bench_conn *conn, uint32_t slot,
+                     const struct command *reply)
+{
+    struct round *round = round_of(conn, slot);
+    if (round->acks_open == 0) {
+        on_popped(conn, slot, reply);
+        return round->acks_open == 0;
+    }
+    if (reply->code == RESPONSE_SUCCESS) {
+        round->acked++;
+        advance(pass_of(conn));
+    } else {
+        bench_count_failure(bench, reply->code);
+    }
+    if (--round->acks_open == 0 && round->acked > 0) {
+        bench_count(bench, &conn->slots[slot], round->acked,
+                    round->bytes * round->acked / round->popped);
+    }
+    return round->acks_open == 0;
+}
+
+enum cli_exit bench_pop(struct cli *cli, const void *opaque, char **arguments)
+{
+    (void)arguments;
+    static const struct bench_kind kind = {.start = start, .on_reply = on_reply};
+    const struct bench_send_options *options = opaque;
+    struct route route;
+    struct pop_bench pop = {0};
+    struct bench *bench = bench_new(cli, options, &kind, &pop);
+    enum cli_exit code = route_find(cli, options->topic, &route);
+    code = code == CLI_OK ? bench_aim(bench, &route, false) : code;
+    if (code == CLI_OK) {
+        size_t slots = (size_t)(options->common.connections * options->common.depth);
+        pop.passes = mem_zalloc(bench->target_count * sizeof *pop.passes);
+        pop.rounds = mem_zalloc(bench->target_count * slots * sizeof *pop.rounds);
+        buf_reserve(&pop.numbers, NUMBERS_SIZE);
+        code = bench_run(bench);
+    }
+    if (code == CLI_OK) {
+        bench_print(bench, bench_result(bench));
+    }
+    free(pop.passes);
+    free(pop.rounds);
+    buf_close(&pop.group);
+    buf_close(&pop.topic);
+    buf_close(&pop.handle);
+    buf_close(&pop.numbers);
+    bench_close(bench);
+    route_close(&route);
+    return code;
+}
