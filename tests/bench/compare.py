@@ -1,225 +1,187 @@
 #!/usr/bin/env python3
-"""Measures raftmq and Apache RocketMQ in turns, and writes raftmq's figures into
-docs/performance.md. Needs an idle machine, Java, Maven, 12 GB of memory and 50 GB of disk."""
+"""Measures raftmq beside Apache RocketMQ and Kafka, each workload on a fresh system.
+
+    tests/bench/compare.py                     all cells that the results file lacks
+    tests/bench/compare.py --baseline FOLDER   also another raftmq-broker, right after this one
+    tests/bench/compare.py -w pop -s apache1   these cells, also if they were measured
+    tests/bench/compare.py --docs              write the README's and docs/performance.md's tables
+
+It needs an idle machine, Java, Maven, 16 GiB of memory and 50 GB of disk under TMPDIR. Evicting
+RocketMQ's backlog for the workload "cold" needs root."""
 
 import argparse
-import collections
-import contextlib
-import json
-import mmap
+import hashlib
 import os
 import signal
-import statistics
+import socket
 import subprocess
-import tempfile
+import sys
 import time
+from pathlib import Path
+from typing import Any
 
+RELEASE = Path(__file__).resolve().parents[2] / "build" / "release" / "bin"
+os.environ["RAFTMQ_BIN"] = str(RELEASE)  # The test helpers read it when they are imported.
+
+import cells
+import jars
+import machine
 import report
-import systems
-from load import ROOT, begin, processor_seconds, resident_mb, result
+import tables
+from results import Cell, Run, faults, objections
+from systems import BINARIES
+from windows import Timing, per_message
+from workloads import BASELINE, RAFTMQ, SYSTEMS, WORKLOADS, Kind, Workload
 
-APACHE_WARM_UP_SECONDS = 30
-BACKLOG_MESSAGES = 400_000
-LATENCY = "end to end"
-WORKLOADS = {
-    "send, 8 connections × 128": ("send", {"connections": 8, "depth": 128}),
-    "transactions, 8 × 64": ("txn", {"connections": 8, "depth": 64}),
-    "send, 64 × 1": ("send", {"connections": 64, "depth": 1}),
-    "batches of 32 × 100 B, 8 × 16": (
-        "send",
-        {"connections": 8, "depth": 16, "size": 100, "batch": 32},
-    ),
-    LATENCY: ("latency", {"connections": 2, "depth": 256, "rate": 2000}),
-    "pull, cached": ("pull", {}),
-}
+INSIDE = "RAFTMQ_BENCH_PREPARED"
 
 
-def run(system, workload, seconds):
-    verb, shape = WORKLOADS[workload]
-    if verb == "pull":
-        result(begin(system, verb, "backlog", seconds=seconds))  # Fills the page cache.
-        return result(begin(system, verb, "backlog", seconds=seconds))
-    return result(begin(system, verb, "load", seconds=seconds, warm_up=1, **shape))
-
-
-def warm_up(system):
-    """Runs every workload on a JVM, so that it has compiled them all."""
-    stored = 0
-    deadline = time.monotonic() + 20
-    while stored < BACKLOG_MESSAGES:
-        if time.monotonic() > deadline:
-            print(f"the backlog has only {stored} messages")
-            break
-        with contextlib.suppress(RuntimeError):  # A cold JVM times out.
-            load = begin(system, "send", "backlog", depth=4, batch=32, seconds=1, warm_up=0)
-            stored += result(load)["messages"]
-    if isinstance(system, systems.FullApache):
-        for workload in WORKLOADS:
-            with contextlib.suppress(RuntimeError):
-                run(system, workload, APACHE_WARM_UP_SECONDS // len(WORKLOADS))
-
-
-def disk_rates():
-    """MB/s of direct 1 MiB writes, each synced: into new blocks, then over them again."""
-    block = mmap.mmap(-1, 1 << 20)
-    block.write(os.urandom(len(block)))
-    size = 256 * len(block)
-    rates = []
-    with tempfile.NamedTemporaryFile() as file:
-        direct = os.open(file.name, os.O_WRONLY | os.O_DIRECT)
-        os.posix_fallocate(direct, 0, size)
-        for _ in range(2):
-            began = time.monotonic()
-            for offset in range(0, size, len(block)):
-                os.pwrite(direct, block, offset)
-                os.fdatasync(direct)
-            rates.append(size / 1e6 / (time.monotonic() - began))
-        os.close(direct)
-    return rates
-
-
-def in_turns(contenders, measure, options, prepare=None):
-    """{figure: {contender: [one value per round]}}; measure(system) yields (figure, value)."""
-    found = collections.defaultdict(lambda: collections.defaultdict(list))
-    with contextlib.ExitStack() as stack:
-        for system in contenders.values():
-            stack.enter_context(system)
-            stack.callback(systems.send_signal, system, signal.SIGCONT)
-            systems.create_topics(system)
-            with systems.turn(system):
-                if prepare:
-                    prepare(system)
-        for number in range(options.rounds):
-            for name in list(contenders)[:: -1 if number % 2 else 1]:
-                with systems.turn(contenders[name]):
-                    for figure, value in measure(contenders[name]):
-                        found[figure][name].append(value)
-                        print(f"{name}: {figure}: {value:,.2f}", flush=True)
-    return found
-
-
-def workloads(names, seconds):
-    def measure(system):
-        for workload in names:
-            try:
-                measured = run(system, workload, seconds)
-            except RuntimeError as error:
-                print(f"{workload}: this turn has no result: {error}")
-                continue
-            if measured["failed"]:
-                print(f"{workload}: failures {measured['failures']}")
-            if workload == LATENCY:
-                for percentile in ("p50", "p99", "p99.9"):
-                    yield (
-                        f"{LATENCY} at 2,000/s, {percentile} (ms)",
-                        measured["latencyMs"][percentile],
-                    )
-            else:
-                yield workload, measured["messagesPerSecond"]
-
-    return measure
-
-
-def brokers(options):
-    contenders = {"raftmq ×3": systems.raftmq(), "raftmq ×1": systems.raftmq(1)}
-    if options.baseline:
-        contenders[report.BASELINE] = systems.raftmq(binaries=options.baseline)
-    contenders.update(
-        {
-            "Apache async": systems.FullApache("ASYNC_FLUSH"),
-            "Apache sync": systems.FullApache("SYNC_FLUSH"),
-            "Apache DLedger ×3": systems.FullApache("ASYNC_FLUSH", 3),
-        }
-    )
-    return contenders
-
-
-def compare_brokers(options):
-    rates = [workload for workload in WORKLOADS if workload != LATENCY]
-    return in_turns(brokers(options), workloads(rates, options.seconds), options, warm_up)
-
-
-def compare_latency(options):
-    """On fresh brokers: after full load, Apache's consumers wait for its queue index."""
-
-    def prepare(system):
-        if isinstance(system, systems.FullApache):
-            with contextlib.suppress(RuntimeError):
-                run(system, LATENCY, APACHE_WARM_UP_SECONDS)
-
-    return in_turns(brokers(options), workloads([LATENCY], options.seconds), options, prepare)
-
-
-def compare_groups(options):
-    def measure(cluster):
-        time.sleep(2)  # Lets the cluster become idle.
-        before = processor_seconds(cluster)
-        time.sleep(2)
-        yield "idle CPU of a node (%)", (processor_seconds(cluster) - before) / 2 / 3 * 100
-        sent = result(
-            begin(
-                cluster,
-                "send",
-                "load",
-                connections=15 // cluster.group_count,
-                seconds=options.seconds,
-                warm_up=1,
-            )
-        )
-        yield "send, 15 connections × 64", sent["messagesPerSecond"]
-        yield (
-            "memory of a node (MB)",
-            statistics.mean(resident_mb(cluster, n) for n in cluster.nodes),
-        )
-
-    contenders = {
-        "1 group": systems.raftmq(),
-        "15 groups": systems.raftmq(groups=15),
-        "15 groups, memoryBudget=128MiB": systems.raftmq(groups=15, memoryBudget="128MiB"),
-    }
-    if options.baseline:
-        contenders[report.BASELINE] = systems.raftmq(groups=15, binaries=options.baseline)
-    return in_turns(contenders, measure, options)
-
-
-def compare_distance(options):
-    return in_turns(
-        {"raftmq ×3": systems.Distant()},
-        workloads(["send, 64 × 1", LATENCY], options.seconds),
-        options,
-    )
-
-
-def measure_disk(options):
-    new, again = zip(*(disk_rates() for _ in range(options.rounds)), strict=True)
-    return {"synced writes of 1 MiB (MB/s)": {"new blocks": new, "rewritten": again}}
-
-
-PARTS = {
-    "disk": measure_disk,
-    "brokers": compare_brokers,
-    "latency": compare_latency,
-    "groups": compare_groups,
-    "distance": compare_distance,
-}
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--part", action="append", choices=PARTS, help="default: all")
-    parser.add_argument("--rounds", type=int, default=3, help="turns of each system (3)")
-    parser.add_argument("--seconds", type=int, default=2, help="of a workload in a turn (2)")
-    parser.add_argument("--baseline", metavar="FOLDER", help="of another raftmq-broker to measure")
+def parse() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("-w", "--workload", action="append", choices=WORKLOADS, metavar="NAME",
+                        help=", ".join(WORKLOADS))
+    parser.add_argument("-s", "--system", action="append", choices=SYSTEMS, metavar="NAME",
+                        help=", ".join(SYSTEMS))
+    parser.add_argument("--baseline", metavar="FOLDER", help="of another raftmq-broker")
+    parser.add_argument("--results", type=Path, default=jars.PLACE / "results.json", metavar="FILE",
+                        help="raw results, saved after each cell (build/bench/results.json)")
+    parser.add_argument("--quick", type=int, choices=range(1, 31), metavar="SECONDS",
+                        help="warm up and measure for only so long; such cells are not published")
+    only = parser.add_mutually_exclusive_group()
+    only.add_argument("--print", action="store_true", help="only print the tables of the results")
+    only.add_argument("--docs", action="store_true", help="only write them into the docs")
     options = parser.parse_args()
-    for command in ("--preset release", "--build --preset release --target programs raftmq_fault"):
-        subprocess.run(["cmake", *command.split()], cwd=ROOT, stdout=subprocess.DEVNULL, check=True)
-    for part in options.part or PARTS:
-        found = PARTS[part](options)
-        with open(
-            os.path.join(ROOT, "build", f"compare-{part}.json"), "w", encoding="utf-8"
-        ) as raw:
-            json.dump(found, raw)
-        report.publish(part, found)
+    if options.baseline and not Path(options.baseline, "raftmq-broker").is_file():
+        parser.error(f"{options.baseline} has no raftmq-broker")
+    if BASELINE in (options.system or ()) and not options.baseline:
+        parser.error(f"the system {BASELINE} needs --baseline")
+    return options
+
+
+def output(*command: str | Path) -> str:
+    return subprocess.run(command, cwd=report.ROOT, stdout=subprocess.PIPE, text=True,
+                          check=True).stdout
+
+
+def selected(options: argparse.Namespace) -> list[tuple[str, str]]:
+    return [(name, system) for name, workload in WORKLOADS.items() for system in workload.systems
+            if name in (options.workload or WORKLOADS) and system in (options.system or SYSTEMS)
+            and (system != BASELINE or options.baseline)]
+
+
+def prepare(wanted: list[tuple[str, str]]) -> None:
+    """Builds and downloads, and then runs this script again in a network namespace, because
+    RocketMQ's replication and proxy ports listen on all interfaces."""
+    output("cmake", "--preset", "release")
+    output("cmake", "--build", "--preset", "release", "--target", "programs", "raftmq_fault")
+    for library in {library for name, system in wanted
+                    for library in cells.libraries(WORKLOADS[name], system)}:
+        jars.install(library)
+    if any(name != "lo" for _, name in socket.if_nameindex()):
+        user = ["--map-root-user"] if os.geteuid() else []
+        os.execvpe("unshare", ["unshare", "--net", *user, "sh", "-c",
+                               'ip link set lo up && exec "$@"', "sh", sys.executable, *sys.argv],
+                   {**os.environ, INSIDE: "1"})
+
+
+def identify(folder: str) -> dict[str, Any]:
+    """The commit is known only for this tree's release build, without changes outside the docs."""
+    known = Path(folder).resolve() == RELEASE and not output(
+        "git", "status", "--porcelain", "--", ".", ":!*.md")
+    return {"commit": output("git", "rev-parse", "--short=8", "HEAD").strip() if known else None,
+            "digest": hashlib.sha256(Path(folder, "raftmq-broker").read_bytes()).hexdigest()}
+
+
+def open_run(options: argparse.Namespace) -> Run:
+    now = Run(machine.describe(), {RAFTMQ: identify(BINARIES)})
+    if options.baseline:
+        now.programs[BASELINE] = identify(options.baseline)
+    if not now.programs[RAFTMQ]["commit"]:
+        print("the tree has uncommitted changes, so this run cannot be published")
+    if not options.results.exists():
+        return now
+    run = Run.read(options.results)
+    try:
+        run.resume(now)
+    except ValueError as error:
+        sys.exit(f"{options.results} cannot be continued: {error}. Delete it, or give --results.")
+    return run
+
+
+def summary(workload: Workload, cell: Cell) -> str:
+    if workload.kind is Kind.IDLE:
+        return f"{tables.node_percent(cell):.1f} % of a core per node"
+    cost = per_message(cell.windows, lambda usage: (usage.server_user + usage.server_kernel) * 1e6)
+    return (f"{tables.median(cell)}/s, p99 {tables.median(cell, tables.p99)} ms, {cost:.1f} µs of "
+            f"server CPU each, {len(cell.warm_up) * cell.timing.window} s of warm-up")
+
+
+def measure(run: Run, wanted: list[tuple[str, str]], options: argparse.Namespace) -> list[str]:
+    """Returns the cells that failed."""
+    quick = options.quick
+    timing = Timing(1, quick, quick, quick, quick) if quick else Timing()
+    failed, probed = [], None
+    for position, (name, system) in enumerate(wanted, 1):
+        began, workload = time.monotonic(), WORKLOADS[name]
+        print(f"[{position}/{len(wanted)}] {name}/{system}: ", end="", flush=True)
+        try:
+            cell = cells.measure(workload, system,
+                                 options.baseline if system == BASELINE else BINARIES, timing)
+        except (RuntimeError, AssertionError, OSError, subprocess.SubprocessError) as error:
+            print(f"FAILED: {error}", flush=True)
+            failed.append(f"{name}/{system}")
+            continue
+        run.cells[name, system] = cell
+        doubts = faults(cell, run.machine["cores"])
+        if probed != name and not doubts:
+            os.sync()
+            run.disk.append(machine.synced_rates())
+            probed = name
+        run.save(options.results)
+        print(f"{summary(workload, cell)} ({time.monotonic() - began:.0f} s)", *doubts,
+              sep="\n    ", flush=True)
+    return failed
+
+
+def show(run: Run) -> None:
+    texts = [*tables.pages(run)[report.PERFORMANCE].values(), tables.gate(run)]
+    print("", *(text for text in texts if not text.endswith("---: |\n")), sep="\n")
+
+
+def write_docs(run: Run) -> None:
+    if found := objections(run):
+        sys.exit("\n  ".join(["the docs were not written:", *found]))
+    for name, workload in WORKLOADS.items():
+        for system in workload.others:
+            if (name, system) not in run.cells:
+                print(f"{name}/{system} was not measured, and is left out")
+    report.write(tables.pages(run))
+
+
+def main() -> None:
+    options = parse()
+    if options.docs or options.print:
+        if not options.results.exists():
+            sys.exit(f"{options.results} does not exist: measure first")
+        (write_docs if options.docs else show)(Run.read(options.results))
+        return
+    if not machine.disk_statistics().exists():
+        sys.exit("TMPDIR must be on a block device")
+    wanted = selected(options)
+    if not wanted:
+        sys.exit("the matrix has no such cell; see tests/bench/workloads.py")
+    if INSIDE not in os.environ:
+        prepare(wanted)
+    run = open_run(options)
+    if not options.workload and not options.system:
+        wanted = [key for key in wanted
+                  if key not in run.cells or faults(run.cells[key], run.machine["cores"])]
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # So that servers and data go.
+    failed = measure(run, wanted, options)
+    show(run)
+    if failed:
+        sys.exit(f"no result: {', '.join(failed)}")
 
 
 if __name__ == "__main__":

@@ -15,12 +15,12 @@ import threading
 import time
 
 import report
+from apache_system import FullApache
 from load import begin, result
-from systems import FullApache, raftmq
 
 # isort: split
 from apache import BROKER
-from cluster import wait_for
+from cluster import Cluster, wait_for
 from mirroring import Mirror, send
 from remoting import Connection
 from secured import Signed
@@ -84,7 +84,7 @@ def write_pause(mirror, source):
 
 
 def measure(options):
-    with FullApache("ASYNC_FLUSH") as source:
+    with FullApache() as source:
         create_topic(source, TOPIC, options.queues)
         create_topic(source, LIVE, 1)
         for number in range(options.idle_topics):
@@ -94,7 +94,7 @@ def measure(options):
         # The first run warms the JVM.
         pulled = [result(begin(source, "pull", TOPIC, seconds=600))["messagesPerSecond"]
                   for _ in range(2)][-1]
-        with raftmq(options.nodes, [BROKER]) as cluster:
+        with Cluster(options.nodes, [BROKER]) as cluster:
             cluster.open = lambda address, timeout=30.0: Signed(address, None, timeout=timeout)
             cluster.wait_ready(120)
             wait_for("feature level 3", lambda: cluster.status(

@@ -1,70 +1,55 @@
-"""Writes measurements into docs/performance.md, between the markers of their part."""
+"""Markdown tables, and their place between markers in the docs."""
 
-import pathlib
 import re
 import statistics
+from collections.abc import Mapping, Sequence
+from pathlib import Path
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
-BASELINE = "baseline"  # Printed, but not published.
-COLOURS = ("#1d4ed8", "#7aa7f7", "#4b5563", "#8b93a1", "#c3c8d0")
-
-
-def number(value):
-    return f"{float(f'{value:.3g}'):,.0f}" if value >= 100 else f"{value:.3g}"
+ROOT = Path(__file__).resolve().parents[2]
+PERFORMANCE = "docs/performance.md"
 
 
-def table(rows):
+def number(value: float) -> str:
+    """Three significant digits."""
+    rounded = float(f"{value:.3g}")
+    return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"
+
+
+def markdown(head: Sequence[str], rows: Sequence[Sequence[str]], text_columns: int = 1) -> str:
+    rule = ["---"] * text_columns + ["---:"] * (len(head) - text_columns)
+    return "".join(f"| {' | '.join(line)} |\n" for line in (head, rule, *rows))
+
+
+def table(rows: Mapping[str, Mapping[str, float]]) -> str:
+    """`rows` is {figure: {column: value}}."""
     names = list(max(rows.values(), key=len))
-    lines = [["", *names], ["---", *["---:"] * len(names)]]
-    lines += [
+    return markdown(["", *names], [
         [figure, *(number(row[name]) if name in row else "failed" for name in names)]
-        for figure, row in rows.items()
-    ]
-    return "".join(f"| {' | '.join(line)} |\n" for line in lines)
+        for figure, row in rows.items()])
 
 
-def chart(rows):
-    """Horizontal bars as SVG; each workload has its own scale."""
-    parts, y = [], 8
-    for figure, row in rows.items():
-        y += 22
-        parts.append(f'<text x="12" y="{y}" font-weight="bold">{figure} (messages/s)</text>')
-        for (name, value), colour in zip(row.items(), COLOURS, strict=False):
-            y += 19
-            width = 460 * value / max(row.values())
-            parts += [
-                f'<text x="150" y="{y}" text-anchor="end">{name}</text>',
-                f'<rect x="158" y="{y - 12}" width="{width:.0f}" height="15" fill="{colour}"/>',
-                f'<text x="{164 + width:.0f}" y="{y}">{number(value)}</text>',
-            ]
-        y += 8
-    return (
-        f'<svg xmlns="http://www.w3.org/2000/svg" width="710" height="{y + 10}" font-size="13" '
-        'font-family="sans-serif">\n<rect width="100%" height="100%" fill="white"/>\n'
-        + "\n".join(parts)
-        + "\n</svg>\n"
-    )
-
-
-def publish(part, found):
-    """`found` is {figure: {contender: values}}; the medians are published."""
-    rows = {
-        figure: {name: statistics.median(values) for name, values in row.items()}
-        for figure, row in found.items()
-    }
-    print(table(rows), flush=True)
-    if part == "brokers":
-        (DOCS.parent / "build" / "performance.svg").write_text(chart(rows), "utf-8")
-    for row in rows.values():
-        # Apache's JVM is not warm yet when it is measured.
-        for name in [name for name in row if name == BASELINE or name.startswith("Apache")]:
-            del row[name]
-    page = DOCS / "performance.md"
-    text, count = re.subn(
-        rf"(?s)(<!-- {part} -->\n).*?(<!-- end -->)",
-        lambda match: f"{match[1]}\n{table(rows)}\n{match[2]}",
-        page.read_text("utf-8"),
-    )
+def fill(text: str, part: str, content: str) -> str:
+    """Replaces what stands between <!-- part --> and the next <!-- end -->."""
+    text, count = re.subn(rf"(?s)(<!-- {re.escape(part)} -->\n)(?:(?!<!--).)*(<!-- end -->)",
+                          lambda match: f"{match[1]}\n{content}\n{match[2]}", text)
     if count != 1:
-        raise ValueError(f"{page} has no markers for {part}")
-    page.write_text(text, "utf-8")
+        raise ValueError(f"the page needs one pair of markers for {part}")
+    return text
+
+
+def write(pages: Mapping[str, Mapping[str, str]], root: Path = ROOT) -> None:
+    """`pages` is {path: {part: content}}. If a marker is missing, no page changes."""
+    texts = {page: (root / page).read_text("utf-8") for page in pages}
+    for page, parts in pages.items():
+        for part, content in parts.items():
+            texts[page] = fill(texts[page], part, content)
+    for page, text in texts.items():
+        (root / page).write_text(text, "utf-8")
+
+
+def publish(part: str, found: Mapping[str, Mapping[str, Sequence[float]]]) -> None:
+    """`found` is {figure: {column: values}}. Prints and writes the medians."""
+    content = table({figure: {name: statistics.median(values) for name, values in row.items()}
+                     for figure, row in found.items()})
+    print(content, flush=True)
+    write({PERFORMANCE: {part: content}})

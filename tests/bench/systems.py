@@ -1,160 +1,146 @@
-"""The brokers that compare.py measures, behind one interface."""
+"""The interface of a system under test, and raftmq behind it."""
 
+import collections
 import contextlib
+import dataclasses
 import os
-import re
-import signal
+import shutil
 import subprocess
 import sys
+import time
+from collections.abc import Iterator
+from pathlib import Path
 
 from load import ROOT
+from workloads import BACKLOG_TOPIC, Kind, Workload
 
 sys.path += [os.path.join(ROOT, "tests", name) for name in ("interop", "faults")]
-os.environ.setdefault("RAFTMQ_INTEROP", os.path.join(ROOT, "build", "interop"))
 
-import apache  # noqa: E402
-from cluster import BINARIES, Cluster, wait_for  # noqa: E402
-from ports import port_run  # noqa: E402
-from remoting import Connection, send_fields  # noqa: E402
-from world import World  # noqa: E402
+from cluster import BINARIES, Cluster, has_record, wait_for
+from ports import port_run
+from secured import SecuredCluster
+from world import World
 
-APACHE_VERSION = "5.5.0"
-TOPICS = ("load", "backlog")
-GET_ROUTE, SEND = 105, 310
+CLI = os.path.join(BINARIES, "raftmq")
+RETAINED_BYTES = 4 << 30  # By each node, so that no cell fills the disk.
+START_SECONDS = 90
+FEATURE_LEVEL = 3
+LEADERS_STAY_SECONDS = 2  # Longer than leaderBalanceDelayMs.
 
 
-class FullApache(apache.Apache):
-    """Apache RocketMQ with the JVM's default compiler and collector, and a 2 GB heap."""
+@dataclasses.dataclass(frozen=True)
+class System:
+    """Running servers whose topics exist."""
 
-    jvm_options = ()
+    directory: str
+    nodes: list[subprocess.Popen[bytes]]
+    nameservers: list[subprocess.Popen[bytes]]
+    address: str  # Of the nameserver, or Kafka's bootstrap servers.
+    grpc_address: str = ""
+    credentials: str = ""  # A file.
 
-    def __init__(self, flush, replicas=1):
-        super().__init__(APACHE_VERSION)
-        self.flush, self.replicas = flush, replicas
-
-    def __enter__(self):
-        if not os.path.isdir(self.jars):
-            subprocess.run(
-                [
-                    "mvn",
-                    "-q",
-                    "-B",
-                    "-f",
-                    f"{ROOT}/tests/interop/apache/pom.xml",
-                    f"-Drocketmq.version={APACHE_VERSION}",
-                    "dependency:copy-dependencies",
-                    "-DincludeScope=runtime",
-                    f"-DoutputDirectory={self.jars}",
-                ],
-                check=True,
-            )
-        try:
-            self._start(
-                "namesrv.NamesrvStartup",
-                {"listenPort": self.nameserver_port, "bindAddress": "127.0.0.1"},
-                "128m",
-            )
-            wait_for("the nameserver", self._brokers, 120)
-            peers = ";".join(f"n{n}-127.0.0.1:{port_run(1)}" for n in range(self.replicas))
-            for number in range(self.replicas):
-                self._start("broker.BrokerStartup", self._settings(number, peers), "2g")
-            wait_for("a master", lambda: re.search(r'[{,]"?0"?:', self._brokers()), 180)
-        except BaseException:
-            self.__exit__(True)
-            raise
-        return self
-
-    def _settings(self, number, peers):
-        port = port_run(4) + 2
-        store = os.path.join(self.directory, f"store-{number}")
-        dledger = {
-            "enableDLegerCommitLog": "true",
-            "dLegerGroup": apache.BROKER,
-            "dLegerPeers": peers,
-            "dLegerSelfId": f"n{number}",
-        }
-        return {
-            "brokerName": apache.BROKER,
-            "brokerIP1": "127.0.0.1",
-            "bindAddress": "127.0.0.1",
-            "namesrvAddr": self.namesrv,
-            "listenPort": port,
-            "haListenPort": port + 1,
-            "storePathRootDir": store,
-            "storePathCommitLog": os.path.join(store, "commitlog"),
-            "flushDiskType": self.flush,
-            "registerNameServerPeriod": 10000,
-            # It would otherwise reject pipelined sends as busy, and spend time on unused timers.
-            "waitTimeMillsInSendQueue": 5000,
-            "osPageCacheBusyTimeOutMills": 5000,
-            "timerFlushIntervalMs": 60000,
-            **(dledger if self.replicas > 1 else {}),
-        }
+    @property
+    def pids(self) -> list[int]:
+        """Raises RuntimeError if a server has ended."""
+        for process in self.nodes + self.nameservers:
+            if process.poll() is not None:
+                raise RuntimeError(f"a server ended with {process.returncode}")
+        return [process.pid for process in self.nodes + self.nameservers]
 
 
 class Distant(World):
     """One broker group whose replicas are a round trip of 2 ms apart, through a proxy."""
 
-    def __init__(self):
-        super().__init__(
-            os.path.join(BINARIES, "..", "tests", "libraftmq_fault.so"), None, groups=1
-        )
+    def __init__(self) -> None:
+        super().__init__(os.path.join(ROOT, "build/release/tests/libraftmq_fault.so"), None,
+                         groups=1)
         self.settings = {}
         self.links.change(delay=[(a, b, 1) for a in self.nodes for b in self.nodes if a != b])
 
-    def start(self, node):
-        self._spawn(
-            f"node-{node}",
-            self.node_arguments(node),
-            {
-                **os.environ,
-                "LD_PRELOAD": self.shim,
-                "RAFTMQ_FAULT_CONNECT": self.path(node, "connect"),
-            },
-        )
+    def start(self, node: int) -> None:
+        self._spawn(f"node-{node}", self.node_arguments(node), {
+            **os.environ, "LD_PRELOAD": self.shim,
+            "RAFTMQ_FAULT_CONNECT": self.path(node, "connect")})
 
 
-def raftmq(nodes=3, groups=1, binaries=BINARIES, **settings):
-    cluster = Cluster(nodes, groups, settings=settings)
+def topics(workload: Workload) -> list[str]:
+    return workload.topic_names + ([BACKLOG_TOPIC] if workload.backlog else [])
+
+
+def discard(directory: str, processes: list[subprocess.Popen[bytes]], failed: bool) -> None:
+    """Kills the servers and deletes their data. After a failure it shows their last words."""
+    for process in processes:
+        process.kill()
+    for process in processes:
+        process.wait()
+    for log in sorted(Path(directory).glob("*.log")) if failed else ():
+        lines = log.read_text(errors="replace").splitlines()[-8:]
+        print(f"--- {log.name}", *(line[:300] for line in lines), sep="\n  ", file=sys.stderr)
+    shutil.rmtree(directory, ignore_errors=True)
+
+
+def configure(workload: Workload, nodes: int, binaries: str) -> Cluster:
+    groups = [f"broker-{number:02}" for number in range(workload.groups)]
+    cluster = Distant() if workload.distant else (
+        SecuredCluster if workload.secured else Cluster)(nodes, groups)
     cluster.broker_program = os.path.join(binaries, "raftmq-broker")
+    if workload.kind is not Kind.IDLE:
+        cluster.settings["logSizeMax"] = RETAINED_BYTES // workload.groups
+    if workload.kind is Kind.GRPC:
+        cluster.node_settings = {node: {"grpcServerPort": port_run(1)} for node in cluster.nodes}
     return cluster
 
 
-def create_topics(system):
-    if isinstance(system, Cluster):
-        system.wait_ready(120)
-    for topic in TOPICS:
-        subprocess.run(
-            [os.path.join(BINARIES, "raftmq"), "topic", "create", topic, "-n", system.namesrv],
-            stdout=subprocess.DEVNULL,
-            check=True,
-        )
+def wait_spread(cluster: Cluster) -> None:
+    """Until the leaders are routed, spread evenly and stay. Cluster.wait_ready() expects each at a
+    certain node, but the cluster record may choose another even spread of many groups."""
+    def spread() -> dict[str, int] | None:
+        leaders = {group: cluster.leader(group) for group in cluster.group_names}
+        led = collections.Counter(leaders.values())
+        counts = [led[node] for node in cluster.nodes]
+        return leaders if None not in led and max(counts) - min(counts) <= 1 and all(
+            cluster.routed_leader(group) == cluster.address(node, group)
+            for group, node in leaders.items()) else None
+
+    def stays() -> bool:
+        before = spread()
+        time.sleep(LEADERS_STAY_SECONDS if before else 0.5)
+        return before is not None and spread() == before
+
+    wait_for("evenly spread leaders", stays, START_SECONDS)
 
 
-def send_signal(system, number):
-    processes = system.processes
-    for process in processes.values() if isinstance(processes, dict) else processes:
-        process.send_signal(number)
-
-
-def accepts_sends(system):
-    with Connection(system.namesrv) as connection:
-        route = connection.invoke(GET_ROUTE, {"topic": TOPICS[0]}, expect=None).body.decode()
-    masters = re.findall(r'[{,]"?0"?:"([^"]+)"', route)
-    for master in masters:
-        with Connection(master) as connection:
-            if connection.invoke(SEND, send_fields(TOPICS[0], 0, {}), b"x", expect=None).code != 0:
-                return False
-    return bool(masters)
+def wait_ready(cluster: Cluster) -> None:
+    """Until it writes its newest formats, too. Earlier releases have none to wait for."""
+    cluster.level = level = FEATURE_LEVEL if has_record(cluster.broker_program) else 0
+    if cluster.group_count > len(cluster.nodes):
+        wait_spread(cluster)
+    else:
+        cluster.wait_ready(START_SECONDS)
+    wait_for(f"feature level {level}", lambda: all(
+        (cluster.status(node, group) or {}).get("featureLevel", 0) >= level
+        for node in cluster.nodes for group in cluster.group_names))
 
 
 @contextlib.contextmanager
-def turn(system):
-    """A system is frozen outside its turns, so that its background work slows no other."""
-    send_signal(system, signal.SIGCONT)
-    wait_for("a broker that accepts sends", lambda: accepts_sends(system), 120)
-    if isinstance(system, Cluster):
-        system.wait_ready(120)
-    yield
-    send_signal(system, signal.SIGSTOP)
-    os.sync()  # Nor must its unsynced writes.
+def raftmq(workload: Workload, nodes: int, binaries: str) -> Iterator[System]:
+    cluster = configure(workload, nodes, binaries)
+    failed = True
+    try:
+        cluster.__enter__()
+        wait_ready(cluster)
+        for topic in topics(workload):
+            cluster.create_topic(topic, workload.queues)
+        if workload.secured:
+            cluster.add_user("writer", "Pub", *(f"Topic:{topic}" for topic in topics(workload)))
+        yield System(
+            cluster.directory, [cluster.processes[f"node-{node}"] for node in cluster.nodes],
+            [cluster.processes["nameserver-0"]], cluster.namesrv,
+            ";".join(f"127.0.0.1:{each['grpcServerPort']}"
+                     for each in cluster.node_settings.values()),
+            cluster.credentials("writer") if workload.secured else "")
+        failed = False
+    finally:
+        discard(cluster.directory, list(cluster.processes.values()), failed)
+        if workload.distant:
+            cluster.links.close()

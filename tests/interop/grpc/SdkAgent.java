@@ -179,25 +179,8 @@ public class SdkAgent {
                     thread.join();
                 }
             }
-            case "flood" -> flood(words[1], Long.parseLong(words[2]), Integer.parseInt(words[3]));
             default -> throw new IllegalArgumentException(words[0]);
         }
-    }
-
-    static void flood(String topic, long seconds, int inFlight) throws Exception {
-        Message message = SDK.newMessageBuilder().setTopic(topic).setBody(new byte[1024]).build();
-        Semaphore window = new Semaphore(inFlight);
-        var counts = new java.util.concurrent.atomic.AtomicLongArray(2);
-        long start = System.nanoTime();
-        while (System.nanoTime() - start < TimeUnit.SECONDS.toNanos(seconds)) {
-            window.acquire();
-            producer.sendAsync(message).whenComplete((receipt, error) -> {
-                counts.incrementAndGet(error == null ? 0 : 1);
-                window.release();
-            });
-        }
-        window.acquire(inFlight);
-        report("flooded", counts.get(0), counts.get(1), (System.nanoTime() - start) / 1e9);
     }
 
     public static void main(String[] arguments) {

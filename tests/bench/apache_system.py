@@ -1,0 +1,128 @@
+"""Apache RocketMQ as a system under test."""
+
+import contextlib
+import json
+import os
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import jars
+from systems import CLI, START_SECONDS, System, discard, topics
+from workloads import Kind, Workload
+
+# isort: split
+import apache
+from cluster import wait_for
+from ports import port_run
+from remoting import Connection, send_fields
+
+GET_ROUTE, SEND = 105, 310
+HEAP = "3g"  # Three brokers must leave room for their page cache.
+
+
+class FullApache(apache.Apache):
+    """One broker, or a synchronous master and its slaves. None syncs before it acknowledges."""
+
+    # Those of its bin/runbroker.sh.
+    jvm_options = ("-XX:+UseG1GC", "-XX:G1HeapRegionSize=16m", "-XX:G1ReservePercent=25",
+                   "-XX:InitiatingHeapOccupancyPercent=30", "-XX:SoftRefLRUPolicyMSPerMB=0",
+                   "-XX:+AlwaysPreTouch", "-XX:MaxDirectMemorySize=15g")
+
+    def __init__(self, replicas: int = 1, grpc: bool = False) -> None:
+        installed = jars.install(jars.PROXY if grpc else jars.APACHE)
+        super().__init__(jars.APACHE_VERSION)
+        self.jars = installed
+        self.ports = [self.port] + [port_run(4) + 2 for _ in range(replicas - 1)]
+        self.grpc_port = port_run(2) if grpc else 0
+
+    def __enter__(self) -> "FullApache":
+        try:
+            self.start()
+        except BaseException:
+            self.__exit__(True)
+            raise
+        return self
+
+    def start(self) -> None:
+        self._start("namesrv.NamesrvStartup",
+                    {"listenPort": self.nameserver_port, "bindAddress": "127.0.0.1"}, "256m")
+        self.jvm_options += (f"-Xms{HEAP}",)
+        wait_for("the nameserver", self._brokers, START_SECONDS)
+        if self.grpc_port:
+            self._start_proxy(self._settings(0))
+        else:
+            self._start("broker.BrokerStartup", self._settings(0), HEAP)
+        # A slave learns its master's address when it registers.
+        wait_for("the master", lambda: apache.BROKER in self._brokers(), START_SECONDS)
+        for number in range(1, len(self.ports)):
+            self._start("broker.BrokerStartup", self._settings(number), HEAP)
+        wait_for("the brokers", lambda: all(f":{port}" in self._brokers() for port in self.ports),
+                 START_SECONDS)
+
+    def _settings(self, number: int) -> dict[str, Any]:
+        store = os.path.join(self.directory, f"store-{number}")
+        # A SYNC_MASTER waits for no slave unless inSyncReplicas, which includes it, is above 1.
+        replicated = {
+            "brokerRole": "SLAVE" if number else "SYNC_MASTER", "totalReplicas": len(self.ports),
+            "inSyncReplicas": 2, "minInSyncReplicas": 2,
+            "haTransferBatchSize": 1 << 20,  # Fewer transfers than with the default of 32 KiB.
+        }
+        return {
+            "brokerName": apache.BROKER, "brokerId": number, "brokerIP1": "127.0.0.1",
+            "brokerIP2": "127.0.0.1", "bindAddress": "127.0.0.1", "namesrvAddr": self.namesrv,
+            "listenPort": self.ports[number], "haListenPort": self.ports[number] + 1,
+            "storePathRootDir": store, "storePathCommitLog": os.path.join(store, "commitlog"),
+            "flushDiskType": "ASYNC_FLUSH", "registerNameServerPeriod": 10000,
+            # It would otherwise reject pipelined sends as busy, and spend time on unused timers.
+            "waitTimeMillsInSendQueue": 5000, "osPageCacheBusyTimeOutMills": 5000,
+            "timerFlushIntervalMs": 60000,
+            **(replicated if len(self.ports) > 1 else {}),
+        }
+
+    def _start_proxy(self, settings: dict[str, Any]) -> None:
+        """In local mode, its cheapest: the broker runs inside the proxy's JVM."""
+        home = Path(self.directory)
+        (home / "broker.conf").write_text("".join(f"{k}={v}\n" for k, v in settings.items()))
+        (home / "proxy.json").write_text(json.dumps({
+            "proxyMode": "local", "namesrvAddr": self.namesrv, "localServeAddr": "127.0.0.1",
+            "rocketMQClusterName": "DefaultCluster", "brokerConfigPath": str(home / "broker.conf"),
+            "grpcServerPort": self.grpc_port, "remotingListenPort": self.grpc_port + 1}))
+        with (home / "proxy.log").open("wb") as log:
+            self.processes.append(subprocess.Popen(
+                ["java", *self.jvm_options, f"-Xmx{HEAP}",
+                 "--add-opens=java.base/java.nio=ALL-UNNAMED",
+                 "--add-exports=java.base/jdk.internal.ref=ALL-UNNAMED",
+                 "--add-exports=java.base/sun.nio.ch=ALL-UNNAMED", f"-Duser.home={home}",
+                 f"-Drocketmq.home.dir={home}", f"-Drocketmq.namesrv.addr={self.namesrv}",
+                 "-cp", f"{self.jars}/*", "org.apache.rocketmq.proxy.ProxyStartup",
+                 "-pc", home / "proxy.json"],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                env={**os.environ, "RMQ_PROXY_HOME": str(home)}))
+
+    def create_topic(self, topic: str, queues: int) -> None:
+        subprocess.run([CLI, "topic", "create", topic, "-q", str(queues), "-t", "60000", "-n",
+                        self.namesrv], stdout=subprocess.DEVNULL, check=True)
+        wait_for(f"a send to {topic}", lambda: self.accepts(topic), START_SECONDS)
+
+    def accepts(self, topic: str) -> bool:
+        """Whether the topic is routed, and a send gets all its acknowledgments."""
+        with Connection(self.namesrv) as nameserver, Connection(f"127.0.0.1:{self.port}") as master:
+            return (nameserver.invoke(GET_ROUTE, {"topic": topic}, expect=None).code == 0
+                    and master.invoke(SEND, send_fields(topic, 0, {}), b"x", expect=None).code == 0)
+
+
+@contextlib.contextmanager
+def rocketmq(workload: Workload, replicas: int) -> Iterator[System]:
+    servers = FullApache(replicas, grpc=workload.kind is Kind.GRPC)
+    failed = True
+    try:
+        servers.start()
+        for topic in topics(workload):
+            servers.create_topic(topic, workload.queues)
+        yield System(servers.directory, servers.processes[1:], servers.processes[:1],
+                     servers.namesrv, f"127.0.0.1:{servers.grpc_port}")
+        failed = False
+    finally:
+        discard(servers.directory, servers.processes, failed)

@@ -1,0 +1,94 @@
+"""The raw results of one run on one machine, their file, and whether they may be published."""
+
+import dataclasses
+import json
+from pathlib import Path
+from typing import Any
+
+from windows import Load, Timing, Usage, Window, per_second
+from workloads import BASELINE, RAFTMQ, WORKLOADS
+
+# Shares of all cores.
+BUSY_BEFORE_MAX = 0.10
+FOREIGN_MAX = 0.02
+FOREIGN_WINDOW_MAX = 0.10
+STOLEN_MAX = 0.05
+
+
+@dataclasses.dataclass(frozen=True)
+class Cell:
+    """One workload on one fresh system."""
+
+    timing: Timing
+    busy_before: float  # Share of all cores, stolen time included, before the system started.
+    warm_up: list[Window]
+    settled: bool
+    windows: list[Window]
+    nodes: int
+    node_threads: float
+    node_megabytes: float
+
+
+@dataclasses.dataclass
+class Run:
+    machine: dict[str, Any]
+    programs: dict[str, dict[str, Any]]  # Of RAFTMQ and BASELINE: version, commit and digest.
+    disk: list[dict[str, float]] = dataclasses.field(default_factory=list)  # MB/s, by probe.
+    cells: dict[tuple[str, str], Cell] = dataclasses.field(default_factory=dict)
+
+    def save(self, path: Path) -> None:
+        cells = {"/".join(key): dataclasses.asdict(cell) for key, cell in self.cells.items()}
+        path.parent.mkdir(parents=True, exist_ok=True)
+        part = path.with_suffix(".part")
+        part.write_text(json.dumps({**vars(self), "cells": cells}, indent=1), "utf-8")
+        part.replace(path)
+
+    @classmethod
+    def read(cls, path: Path) -> "Run":
+        def windows(raw: list[dict[str, Any]]) -> list[Window]:
+            return [Window(Load(**each["load"]), Usage(**each["usage"])) for each in raw]
+
+        run = json.loads(path.read_text("utf-8"))
+        cells = {
+            tuple(key.split("/")): Cell(**cell | {
+                "timing": Timing(**cell["timing"]), "warm_up": windows(cell["warm_up"]),
+                "windows": windows(cell["windows"])})
+            for key, cell in run["cells"].items()}
+        return cls(**run | {"cells": cells})
+
+    def resume(self, now: "Run") -> None:
+        """Raises ValueError if cells that are measured `now` would not compare with these."""
+        if now.machine != self.machine:
+            raise ValueError("it is from another machine, or from before a reboot")
+        for name, program in now.programs.items():
+            if self.programs.setdefault(name, program)["digest"] != program["digest"]:
+                raise ValueError(f"it is from another build of {name}")
+
+
+def busy(cell: Cell, cores: int) -> list[str]:
+    """Signs that the cell did not have the machine to itself."""
+    shares = {
+        "CPU in use before the start": (cell.busy_before, BUSY_BEFORE_MAX),
+        "foreign CPU": (per_second(cell.windows, lambda u: u.foreign) / cores, FOREIGN_MAX),
+        "foreign CPU in one window": (
+            max(w.usage.foreign / w.usage.seconds for w in cell.windows) / cores,
+            FOREIGN_WINDOW_MAX),
+        "stolen CPU": (per_second(cell.windows, lambda u: u.stolen) / cores, STOLEN_MAX),
+    }
+    return [f"busy machine: {share:.1%} {name} (limit {limit:.0%})"
+            for name, (share, limit) in shares.items() if share > limit]
+
+
+def faults(cell: Cell, cores: int) -> list[str]:
+    return busy(cell, cores) + (["shortened parameters"] if cell.timing != Timing() else [])
+
+
+def objections(run: Run) -> list[str]:
+    """Why the run must not be published. Other systems' cells may be missing, raftmq's not."""
+    found = [f"{workload}/{system}: {fault}" for (workload, system), cell in run.cells.items()
+             if system != BASELINE for fault in faults(cell, run.machine["cores"])]
+    found += [f"{name}/{RAFTMQ}: not measured" for name in WORKLOADS
+              if (name, RAFTMQ) not in run.cells]
+    if not run.programs[RAFTMQ]["commit"]:
+        found.append("the programs were built with uncommitted changes")
+    return found

@@ -1,0 +1,83 @@
+"""The benchmark's matrix: which loads there are, and which systems run each."""
+
+import dataclasses
+import enum
+
+RAFTMQ, BASELINE, SINGLE = "raftmq3", "baseline", "raftmq1"
+APACHE, APACHE_REPLICATED, KAFKA = "apache1", "apache3", "kafka3"
+SYSTEMS = {RAFTMQ: "raftmq ×3", BASELINE: "baseline ×3", APACHE_REPLICATED: "RocketMQ ×3",
+           KAFKA: "Kafka ×3", SINGLE: "raftmq ×1", APACHE: "RocketMQ ×1"}
+
+
+class Kind(enum.Enum):
+    """The first five are verbs of `raftmq bench`."""
+
+    SEND = "send"
+    TXN = "txn"
+    LATENCY = "latency"
+    PULL = "pull"
+    POP = "pop"
+    GRPC = "grpc"
+    IDLE = "idle"
+
+
+@dataclasses.dataclass(frozen=True)
+class Workload:
+    title: str
+    kind: Kind
+    others: tuple[str, ...] = ()  # Systems besides RAFTMQ and BASELINE.
+    connections: int = 0  # To each broker group, for each topic.
+    depth: int = 0  # Requests in flight on each.
+    size: int = 1024
+    batch: int = 1
+    rate: int = 0  # Requests per second; 0: a closed loop.
+    topics: int = 1
+    queues: int = 8  # Of each topic in each broker group.
+    backlog: int = 0  # Messages that are stored first.
+    cold_reader: bool = False  # A consumer reads the backlog from the disk meanwhile.
+    groups: int = 1
+    secured: bool = False
+    distant: bool = False
+    length: float = 1  # Multiplies the measured time.
+
+    @property
+    def systems(self) -> tuple[str, ...]:
+        return (RAFTMQ, BASELINE, *self.others)
+
+    @property
+    def topic_names(self) -> list[str]:
+        return [f"load-{number}" for number in range(self.topics)]
+
+
+BACKLOG_TOPIC = "backlog"
+ALL = (SINGLE, APACHE, APACHE_REPLICATED, KAFKA)
+
+WORKLOADS = {
+    # Longer, because an index that compacts does so late and seldom.
+    "batch": Workload("batches of 32 × 100 B, 8 × 16", Kind.SEND, ALL, 8, 16, size=100, batch=32,
+                      length=1.5),
+    "sync": Workload("send, 64 × 1", Kind.SEND, ALL, 64, 1),
+    "pipelined": Workload("send, 8 × 128", Kind.SEND, ALL, 8, 128),
+    "txn": Workload("transactions, 8 × 64", Kind.TXN, (SINGLE, APACHE, APACHE_REPLICATED), 8, 64),
+    "pull": Workload("pull, cached", Kind.PULL, (SINGLE, APACHE), 4, backlog=500_000),
+    "pop": Workload("pop of 32, single acks, 8 × 1", Kind.POP, (APACHE,), 8, 1, backlog=500_000),
+    "grpc": Workload("gRPC send, 256 in flight", Kind.GRPC, (APACHE,), 1, 256),
+    "queues": Workload("send to 10,000 queues, 10 × 100", Kind.SEND, (APACHE,), 1, 100, topics=10,
+                       queues=1000),
+    "groups1": Workload("send to 1 group, 15 × 64", Kind.SEND, (), 15, 64),
+    "groups15": Workload("send to 15 groups, 15 × 64", Kind.SEND, (), 1, 64, groups=15),
+    "open": Workload("send to 3 open groups, 12 × 64", Kind.SEND, (), 4, 64, groups=3),
+    "secured": Workload("send to 3 secured groups, 12 × 64", Kind.SEND, (), 4, 64, groups=3,
+                        secured=True),
+    "distant-sync": Workload("send, 64 × 1, replicas 2 ms apart", Kind.SEND, (), 64, 1,
+                             distant=True),
+    "latency": Workload("end to end at 2,000/s", Kind.LATENCY, (SINGLE, APACHE, KAFKA), 2, 256,
+                        rate=2000),
+    "distant-latency": Workload("end to end at 2,000/s, replicas 2 ms apart", Kind.LATENCY, (), 2,
+                                256, rate=2000, distant=True),
+    "cold": Workload("send at 2,000/s while a cold backlog is read", Kind.SEND, (APACHE,), 2, 256,
+                     rate=2000, backlog=1_000_000, cold_reader=True),
+    "idle1": Workload("1 group", Kind.IDLE, length=1 / 3),
+    "idle15": Workload("15 groups", Kind.IDLE, groups=15, length=1 / 3),
+    "idle64": Workload("64 groups", Kind.IDLE, groups=64, length=1 / 3),
+}
