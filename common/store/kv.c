@@ -1,4 +1,5 @@
 #include "common/store/kv_internal.h"
+#include "common/store/kv_once.h"
 
 #include <stdlib.h>
 
@@ -163,6 +164,13 @@ void kv_batch_delete(struct kv_batch *batch, struct slice key)
 void kv_batch_delete_range(struct kv_batch *batch, struct slice from, struct slice to)
 {
     add(batch, KV_DELETE_RANGE, from, to);
+}
+
+void kv_batch_retire(struct kv_batch *batch, struct slice end)
+{
+    static const uint8_t first[] = {KV_ONCE_PREFIX};
+    ASSERT(end.size > 0 && end.data[0] == KV_ONCE_PREFIX);
+    add(batch, KV_DELETE_RANGE, slice_of(first, sizeof first), end);
 }
 
 size_t kv_batch_size(const struct kv_batch *batch)

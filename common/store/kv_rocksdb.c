@@ -1,10 +1,13 @@
-/* The store on disk: RocksDB, one column family, no write-ahead log.
+/* The store on disk: RocksDB, no write-ahead log.
  *
- * With one family and no log, memtables reach the disk in the order of the writes, and a batch is
- * never in two of them: after a crash the store is as it was after some batch. */
+ * Ordinary rows are one column family. Its memtables reach the disk in the order of the writes, and
+ * a batch is never in two of them: after a crash the store is as it was after some batch.
+ * Write-once rows are a second family, which is never behind: RocksDB's own flushes are atomic over
+ * both, and ours take that family first. */
 #include "common/base/descriptors.h"
 #include "common/store/kv_internal.h"
 #include "common/store/kv_rocksdb_append.h"
+#include "common/store/kv_rocksdb_once.h"
 
 #include <rocksdb/c.h>
 
@@ -37,7 +40,8 @@ struct rocks {
     struct kv kv;
     char *path;
     char *condemned; /* The path of a file of ours, which is there if the store is. */
-    rocksdb_t *db;
+    rocksdb_t *db;   /* Belongs to `once`. */
+    struct once_family once;
     rocksdb_env_t *env;
     rocksdb_options_t *options;
     rocksdb_block_based_table_options_t *table;
@@ -52,7 +56,9 @@ struct rocks_iterator {
     rocksdb_readoptions_t *read;
     rocksdb_t *db;
     const rocksdb_snapshot_t *snapshot;
-    rocksdb_iterator_t *it; /* Made at the first step, because that may read tables. */
+    rocksdb_iterator_t *it;      /* Made at the first step, because that may read tables. */
+    rocksdb_iterator_t *then;    /* Over write-once rows, while `it` is over the others. */
+    struct once_family *pending; /* Until the first step, if the range has write-once keys. */
     struct buf from;
     struct buf to; /* The upper bound is borrowed by `read`. */
     bool started;
@@ -111,8 +117,10 @@ static void options_set(struct rocks *rocks, size_t cache_size)
     rocksdb_options_set_block_based_table_factory(options, rocks->table);
     rocksdb_options_set_merge_operator(options, kv_rocksdb_append_operator());
     rocksdb_options_set_create_if_missing(options, 1);
-    rocksdb_options_set_write_buffer_size(
-        options, 2 * cache_size < WRITE_BUFFER_SIZE ? 2 * cache_size : WRITE_BUFFER_SIZE);
+    size_t buffer_size = 2 * cache_size < WRITE_BUFFER_SIZE ? 2 * cache_size : WRITE_BUFFER_SIZE;
+    rocksdb_options_set_write_buffer_size(options, buffer_size);
+    rocksdb_options_set_db_write_buffer_size(options, WRITE_BUFFERS * buffer_size);
+    rocksdb_options_set_atomic_flush(options, 1);
     rocksdb_options_set_max_write_buffer_number(options, WRITE_BUFFERS);
     rocksdb_options_set_target_file_size_base(options, TABLE_SIZE);
     rocksdb_options_set_level0_file_num_compaction_trigger(options, FLUSHES_MERGED);
@@ -128,6 +136,7 @@ static void options_set(struct rocks *rocks, size_t cache_size)
     rocksdb_options_set_keep_log_file_num(options, 1);
     rocksdb_options_set_stats_dump_period_sec(options, 0);
     rocksdb_options_set_stats_persist_period_sec(options, 0);
+    once_init(&rocks->once, options, buffer_size);
 
     rocks->read = rocksdb_readoptions_create();
     rocks->write = rocksdb_writeoptions_create();
@@ -144,9 +153,7 @@ static void rocks_set_cache_size(struct kv *kv, size_t size)
 static void rocks_close(struct kv *kv)
 {
     struct rocks *rocks = (struct rocks *)kv;
-    if (rocks->db != NULL) {
-        rocksdb_close(rocks->db);
-    }
+    once_close(&rocks->once);
     rocksdb_flushoptions_destroy(rocks->flush);
     rocksdb_writeoptions_destroy(rocks->write);
     rocksdb_readoptions_destroy(rocks->read);
@@ -217,14 +224,13 @@ enum status kv_open_rocksdb(const char *path, size_t cache_size, struct kv **out
         return STATUS_DISK_FULL;
     }
     char *failure = NULL;
-    rocks->db = rocksdb_open(rocks->options, path, &failure);
+    rocks->db = once_open(&rocks->once, rocks->options, path, false, &failure);
     if (failure == NULL) {
         *out = &rocks->kv;
         return STATUS_OK;
     }
     *error = mem_copy_text(slice_text(failure));
     bool misled = names_what_is_missing(path, failure);
-    rocks->db = NULL;
     rocks_close(&rocks->kv);
     enum status status = status_of(failure);
     return status == STATUS_IO && misled ? STATUS_CORRUPT : status;
@@ -234,8 +240,12 @@ static enum status rocks_get(struct kv *kv, struct slice key, struct buf *out)
 {
     struct rocks *rocks = (struct rocks *)kv;
     char *failure = NULL;
+    const char *bytes = (const char *)key.data;
+    rocksdb_column_family_handle_t *once = is_once_key(key) ? rocks->once.handle : NULL;
     rocksdb_pinnableslice_t *pinned =
-        rocksdb_get_pinned(rocks->db, rocks->read, (const char *)key.data, key.size, &failure);
+        once == NULL
+            ? rocksdb_get_pinned(rocks->db, rocks->read, bytes, key.size, &failure)
+            : rocksdb_get_pinned_cf(rocks->db, rocks->read, once, bytes, key.size, &failure);
     if (failure != NULL) {
         return status_of(failure);
     }
@@ -259,15 +269,44 @@ static enum status write_status_of(const struct rocks *rocks, char *error)
                                                                                     : status;
 }
 
+/* Creates the family of write-once rows if the batch has the first of them. */
+static enum status prepare_for(struct rocks *rocks, const struct kv_batch *batch)
+{
+    size_t at = 0;
+    struct kv_change change;
+    char *failure = NULL;
+    while (!rocks->once.ready && failure == NULL && kv_batch_next(batch, &at, &change)) {
+        if (change.type == KV_PUT && is_once_key(change.key)) {
+            if (lacks_space_to_open(rocks)) {
+                return STATUS_DISK_FULL;
+            }
+            once_prepare(&rocks->once, rocks->path, &failure);
+        }
+    }
+    return write_status_of(rocks, failure);
+}
+
 static enum status rocks_write(struct kv *kv, const struct kv_batch *batch)
 {
     struct rocks *rocks = (struct rocks *)kv;
+    enum status status = prepare_for(rocks, batch);
+    if (status != STATUS_OK) {
+        return status;
+    }
     rocksdb_writebatch_t *changes = rocksdb_writebatch_create();
     size_t at = 0;
     struct kv_change change;
     while (kv_batch_next(batch, &at, &change)) {
         const char *key = (const char *)change.key.data;
         const char *value = (const char *)change.value.data;
+        if (is_once_key(change.key)) {
+            ASSERT(change.type == KV_PUT || change.type == KV_DELETE_RANGE);
+            if (change.type == KV_PUT) {
+                rocksdb_writebatch_put_cf(changes, rocks->once.handle, key, change.key.size, value,
+                                          change.value.size);
+            }
+            continue;
+        }
         switch (change.type) {
         case KV_PUT:
             rocksdb_writebatch_put(changes, key, change.key.size, value, change.value.size);
@@ -287,6 +326,9 @@ static enum status rocks_write(struct kv *kv, const struct kv_batch *batch)
     char *failure = NULL;
     rocksdb_write(rocks->db, rocks->write, changes, &failure);
     rocksdb_writebatch_destroy(changes);
+    if (failure == NULL) {
+        once_written(&rocks->once, batch);
+    }
     return write_status_of(rocks, failure);
 }
 
@@ -294,7 +336,13 @@ static enum status rocks_flush(struct kv *kv)
 {
     struct rocks *rocks = (struct rocks *)kv;
     char *failure = NULL;
-    rocksdb_flush(rocks->db, rocks->flush, &failure);
+    once_flush(&rocks->once, rocks->flush, &failure);
+    if (failure == NULL) {
+        rocksdb_flush(rocks->db, rocks->flush, &failure);
+    }
+    if (failure == NULL) {
+        once_reclaim(&rocks->once, &failure);
+    }
     return write_status_of(rocks, failure);
 }
 
@@ -320,21 +368,57 @@ static struct kv_iterator *rocks_iterate(struct kv *kv, struct slice from, struc
                                                 iterator->to.size);
     buf_put_slice(&iterator->from, from);
     iterator->db = rocks->db;
+    if (to.size > 0 && to.data[0] >= KV_ONCE_PREFIX) {
+        iterator->pending = &rocks->once;
+        rocks->once.starting++;
+    }
     iterator->snapshot = rocksdb_create_snapshot(rocks->db);
     rocksdb_readoptions_set_snapshot(iterator->read, iterator->snapshot);
     return &iterator->iterator;
+}
+
+static void iterator_start(struct rocks_iterator *iterator)
+{
+    static const char first = (char)KV_ONCE_PREFIX;
+    iterator->it = rocksdb_create_iterator(iterator->db, iterator->read);
+    rocksdb_iter_seek(iterator->it, buf_text(&iterator->from), iterator->from.size);
+    struct once_family *once = iterator->pending;
+    if (once == NULL) {
+        return;
+    }
+    if (once->handle != NULL) {
+        bool within = is_once_key(buf_slice(&iterator->from));
+        iterator->then = rocksdb_create_iterator_cf(iterator->db, iterator->read, once->handle);
+        rocksdb_iter_seek(iterator->then, within ? buf_text(&iterator->from) : &first,
+                          within ? iterator->from.size : 1);
+    }
+    once->starting--;
+    iterator->pending = NULL;
+}
+
+/* At the end of the ordinary rows, unless an error ended them. */
+static void iterator_cross(struct rocks_iterator *iterator)
+{
+    char *failure = NULL;
+    rocksdb_iter_get_error(iterator->it, &failure);
+    rocksdb_iter_destroy(failure == NULL ? iterator->it : iterator->then);
+    iterator->it = failure == NULL ? iterator->then : iterator->it;
+    iterator->then = NULL;
+    free(failure);
 }
 
 static bool rocks_iterator_next(struct kv_iterator *base, struct slice *key, struct slice *value)
 {
     struct rocks_iterator *iterator = (struct rocks_iterator *)base;
     if (iterator->it == NULL) {
-        iterator->it = rocksdb_create_iterator(iterator->db, iterator->read);
-        rocksdb_iter_seek(iterator->it, buf_text(&iterator->from), iterator->from.size);
+        iterator_start(iterator);
     } else if (iterator->started) {
         rocksdb_iter_next(iterator->it);
     }
     iterator->started = true;
+    if (iterator->then != NULL && !rocksdb_iter_valid(iterator->it)) {
+        iterator_cross(iterator);
+    }
     if (!rocksdb_iter_valid(iterator->it)) {
         // Asking for the next of an ended walk is not defined: seek nowhere again.
         iterator->started = false;
@@ -355,6 +439,12 @@ static enum status rocks_iterator_close(struct kv_iterator *base)
     if (iterator->it != NULL) {
         rocksdb_iter_get_error(iterator->it, &failure);
         rocksdb_iter_destroy(iterator->it);
+    }
+    if (iterator->then != NULL) {
+        rocksdb_iter_destroy(iterator->then);
+    }
+    if (iterator->pending != NULL) {
+        iterator->pending->starting--;
     }
     rocksdb_release_snapshot(iterator->db, iterator->snapshot);
     buf_close(&iterator->from);
@@ -378,7 +468,7 @@ static enum status verify_afresh(const char *path, bool direct, struct kv_cursor
     rocksdb_options_set_max_open_files(fresh->options, VERIFY_OPEN_FILES);
     rocksdb_options_set_max_file_opening_threads(fresh->options, 1);
     rocksdb_options_set_skip_stats_update_on_db_open(fresh->options, 1);
-    fresh->db = rocksdb_open_for_read_only(fresh->options, path, 0, &failure);
+    fresh->db = once_open(&fresh->once, fresh->options, path, true, &failure);
     // RocksDB calls the manifest corrupt whatever kept it from opening a table.
     bool environment = failure != NULL && strstr(failure, "IO error") != NULL &&
                        !is_unreadable(failure) && !names_what_is_missing(path, failure);

@@ -1,1 +1,2 @@
 raftmq_unit_test(store/kv LINK raftmq_store)
+raftmq_unit_test(store/kv_once LINK raftmq_store)
