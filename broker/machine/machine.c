@@ -467,6 +467,7 @@ struct kv_batch *machine_checkpoint_begin(struct machine *machine)
     machine->deletes = kv_batch_new();
     topics_checkpoint(machine, batch);
     queues_checkpoint(machine, batch);
+    index_pages_freeze(machine, batch);
     queue_indexes_freeze(machine);
     groups_checkpoint(machine, batch);
     offsets_checkpoint(machine, batch);

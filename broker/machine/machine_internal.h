@@ -17,6 +17,7 @@
 #include "broker/machine/operations/operation_fields.h"
 #include "broker/machine/paged_life.h"
 #include "broker/machine/pop_table.h"
+#include "broker/machine/queues/index_page.h"
 #include "broker/machine/relocation.h"
 #include "broker/machine/segment_table.h"
 #include "broker/machine/state/keys.h"
@@ -221,6 +222,7 @@ struct machine {
     uint64_t keys_frozen_applied; /* Its applied index, */
     uint64_t keys_frozen_ms;      /* and its clock. */
     uint32_t keys_trimmed;        /* Stretches of the log, from the first, whose runs are gone. */
+    struct index_pages pages;
 
     /* From the segment of meta.log_first to that of the newest entry. */
     struct segment *segments;
@@ -577,7 +579,8 @@ void keys_checkpoint_written(struct machine *machine);
 /* Runs below this applied index are in the store; the others are in memory, or yet to come. */
 uint64_t keys_unstored_index(const struct machine *machine);
 uint64_t keys_hash(const struct machine *machine); /* Of those in memory. */
-/* Adds the others to *hash. Any thread. Errors as kv_iterator_close(). */
+/* Adds the others to *hash. Any thread. Errors as kv_iterator_close(); STATUS_NOT_FOUND  a page is
+ * missing or is not its filter's. */
 enum status stored_keys_hash(struct kv *kv, uint64_t cut_position, uint64_t unstored_index,
                              uint64_t *hash);
 void keys_close(struct machine *machine);

@@ -1,5 +1,7 @@
 /* Values of the machine's store. A value that decodes is exactly such a row: encoded again it is
  * the same bytes. The first byte picks the row. */
+#include "broker/machine/queues/index_page.h"
+#include "broker/machine/queues/key_filter.h"
 #include "broker/machine/state/keys.h"
 #include "broker/machine/state/rows.h"
 #include "tests/fuzz/fuzz.h"
@@ -124,10 +126,43 @@ static bool trip_popped(struct slice value, struct buf *out)
     return true;
 }
 
+static bool trip_page_reference(struct slice value, struct buf *out)
+{
+    struct index_page page;
+    if (!page_reference_decode(value, &page)) {
+        return false;
+    }
+    page_reference_encode(&page, buf_extend(out, PAGE_REFERENCE_SIZE));
+    return true;
+}
+
+/* By way of a page that it describes. */
+static bool trip_filter(struct slice value, struct buf *out)
+{
+    struct key_filter filter;
+    struct buf page = {0};
+    if (!key_filter_decode(value, &filter)) {
+        return false;
+    }
+    bool has_zero = false;
+    for (size_t at = 0; at < filter.fingerprints.size; at += 2) {
+        const struct key_entry entry = {.hash = le16_get(filter.fingerprints.data + at),
+                                        .store_time_ms = filter.earliest_ms};
+        has_zero |= entry.hash == 0;
+        key_entry_encode(&entry, buf_extend(&page, KEY_ENTRY_SIZE));
+    }
+    ASSERT(key_filter_admits(&filter, 0) == has_zero);
+    ASSERT(key_filter_describes(&filter, buf_slice(&page)));
+    key_filter_encode(filter.segment, buf_slice(&page), out);
+    buf_close(&page);
+    return true;
+}
+
 /* In the order of tests/fuzz/seed.py. */
 static trip *const trips[] = {
-    trip_meta,    trip_topic, trip_queue,   trip_transaction, trip_group,  trip_offsets,
-    trip_entries, trip_key,   trip_segment, trip_mode,        trip_popped,
+    trip_meta,    trip_topic,          trip_queue,  trip_transaction, trip_group,
+    trip_offsets, trip_entries,        trip_key,    trip_segment,     trip_mode,
+    trip_popped,  trip_page_reference, trip_filter,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

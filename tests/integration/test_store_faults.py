@@ -74,12 +74,12 @@ class Reads(unittest.TestCase):
             self.assertEqual(disk.loop_table_reads, 0)
 
     def test_other_requests_read_the_store_off_the_loop(self):
-        with cold_cluster(queues=32, keys=1, nodes=1, settings={"logScrubRate": 0}) as cluster:
+        with cold_cluster(queues=32, keys=8, nodes=1, settings={"logScrubRate": 0}) as cluster:
             disk = cluster.disks[1]
             disk.table_delay_ms = 1
             pop = {"maxMsgNums": "1", "invisibleTime": "60000", "pollTime": "0", "initMode": "0",
                    "bornTime": str(int(time.time() * 1000))}
-            query = {"key": "missing", "maxNum": "1"}
+            query = {"key": "c", "maxNum": "1"}  # Its filter is not in a block that a start reads.
             requests = [(14, {}, 0), (29, {"timestamp": "1"}, 0), (32, {}, 0), (200050, pop, 0),
                         (12, query, 22), (202, {}, 0), (7100, {"hash": "true"}, 0)]
             with patient(cluster) as connection:

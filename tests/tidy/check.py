@@ -48,7 +48,8 @@ LAYERS = [
     ),
     (
         "broker/machine/",
-        BASE + ["common/remoting/", "common/store/kv.h", "broker/machine/"],
+        BASE + ["common/remoting/", "common/store/kv.h", "common/store/kv_once.h",
+                "broker/machine/"],
         ["msgpack.h", "xxhash.h"],
     ),
     ("broker/filter/", BASE + ["common/remoting/properties.h", "broker/filter/"], []),

@@ -38,16 +38,21 @@ enum status index_chunk_read(struct kv *kv, const struct index_place *place,
     struct slice key;
     struct slice value;
     buf_clear(&chunk->entries);
-    if (kv_iterator_next(iterator, &key, &value)) {
-        size_t count = value.size / INDEX_ENTRY_SIZE;
-        if (value.size % INDEX_ENTRY_SIZE == 0 && count <= CHUNK_ENTRIES_MAX &&
-            key_index_parse(key, &topic_id, &queue_id, &chunk->first) &&
-            place->offset < chunk->first + (int64_t)count) {
-            buf_put_slice(&chunk->entries, value);
-        }
+    if (kv_iterator_next(iterator, &key, &value) &&
+        key_index_parse(key, &topic_id, &queue_id, &chunk->first)) {
+        buf_put_slice(&chunk->entries, value);
     }
     enum status status = kv_iterator_close(iterator);
-    return status == STATUS_OK && chunk->entries.size == 0 ? STATUS_NOT_FOUND : status;
+    struct index_page page;
+    if (status == STATUS_OK && page_reference_decode(buf_slice(&chunk->entries), &page)) {
+        buf_clear(&chunk->entries);
+        status = index_page_get(kv, &page, &chunk->entries);
+    }
+    size_t count = chunk->entries.size / INDEX_ENTRY_SIZE;
+    bool has = count > 0 && count <= CHUNK_ENTRIES_MAX &&
+               chunk->entries.size % INDEX_ENTRY_SIZE == 0 &&
+               place->offset < chunk->first + (int64_t)count;
+    return status == STATUS_OK && !has ? STATUS_NOT_FOUND : status;
 }
 
 struct index_scope *machine_index_scope(struct machine *machine, struct index_scope *scope)

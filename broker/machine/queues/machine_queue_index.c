@@ -6,7 +6,10 @@
  * and not on how long chunks are. A part that is written is only a cached copy, and the least
  * recently used of these are given up: memory depends neither on the backlog nor on the number of
  * queues. Apply never has to read: the queue knows where its last chunk begins. After a restart it
- * does not, and begins a new one. */
+ * does not, and begins a new one.
+ *
+ * Many new entries at once become a chunk of their own in a page (index_page.h), which is never
+ * appended to. */
 #include "broker/machine/history_table.h"
 #include "broker/machine/machine_internal.h"
 
@@ -35,6 +38,7 @@ struct part_write {
     int64_t chunk_first;
     uint32_t at; /* Entries that the chunk has by then. */
     uint32_t count;
+    bool paged;
     const uint8_t *entries; /* Borrowed from the part. */
 };
 
@@ -242,6 +246,17 @@ void queue_index_cut(struct machine *machine, struct queue *queue, int64_t befor
     kv_batch_delete_range(machine->deletes, key_slice(&from), key_slice(&to));
 }
 
+/* The part keeps its chunk_first, which still bounds where it ends. */
+static void write_as_page(struct part_write *write, struct queue *queue)
+{
+    if (queue->chunk_first == write->chunk_first) {
+        queue->chunk_first = -1;
+    }
+    write->chunk_first += write->at;
+    write->at = 0;
+    write->paged = true;
+}
+
 void queue_indexes_freeze(struct machine *machine)
 {
     size_t capacity = 0;
@@ -253,7 +268,8 @@ void queue_indexes_freeze(struct machine *machine)
             machine->parts_frozen =
                 mem_realloc(machine->parts_frozen, capacity * sizeof *machine->parts_frozen);
         }
-        machine->parts_frozen[machine->parts_frozen_count++] = (struct part_write){
+        struct part_write *write = &machine->parts_frozen[machine->parts_frozen_count++];
+        *write = (struct part_write){
             .topic_id = part->queue->topic->id,
             .queue_id = part->queue->id,
             .chunk_first = part->chunk_first,
@@ -261,6 +277,9 @@ void queue_indexes_freeze(struct machine *machine)
             .count = part->count - part->written,
             .entries = part->entries + (size_t)part->written * INDEX_ENTRY_SIZE,
         };
+        if (machine->pages.allowed && write->count >= PAGED_CHUNK_ENTRIES_MIN) {
+            write_as_page(write, part->queue);
+        }
         part->written = part->count;
         part->state = PART_WRITING;
         part->queue->open = NULL;
@@ -274,7 +293,15 @@ void queue_indexes_fill(const struct machine *machine, struct kv_batch *batch)
         const struct part_write *write = &machine->parts_frozen[i];
         struct key key = key_index(write->topic_id, write->queue_id, write->chunk_first);
         struct slice entries = slice_of(write->entries, (size_t)write->count * INDEX_ENTRY_SIZE);
-        if (write->at == 0) {
+        if (write->paged) {
+            ASSERT(i < PAGE_NUMBER_KEYS);
+            const struct index_page page = {machine->pages.segment, machine->pages.applied,
+                                            (uint32_t)i};
+            uint8_t reference[PAGE_REFERENCE_SIZE];
+            page_reference_encode(&page, reference);
+            index_page_put(batch, &page, entries);
+            kv_batch_put(batch, key_slice(&key), slice_of(reference, sizeof reference));
+        } else if (write->at == 0) {
             kv_batch_put(batch, key_slice(&key), entries);
         } else {
             kv_batch_append(batch, key_slice(&key), (size_t)write->at * INDEX_ENTRY_SIZE, entries);

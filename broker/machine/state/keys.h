@@ -8,7 +8,7 @@
  *   c  user name                                        user and its policies
  *   t  topic id                                         topic
  *   q  topic id, queue id (4)                           head of a queue
- *   i  topic id, queue id (4), ~first offset            chunk of a queue's index
+ *   i  topic id, queue id (4), ~first offset            chunk of a queue's index, or its page
  *   g  group id                                         consumer group
  *   o  group name, 0, topic name                        its offsets in all queues of a topic
  *   l  group name, 0, topic name, 0, queue id (4)       queue lock
@@ -20,6 +20,7 @@
  *   y  number of the row (outcome number / OUTCOMES_PER_ROW)   remembered outcomes
  *   w  number of the row (number / UNIQUES_PER_ROW)     messages recognised when sent again
  *   k  ~stretch of the log (4), bucket (2), ~time, ~applied index   run of the key index
+ *   K  the same                                         filter of a page of the key index
  *   r  position of the copy                             relocated message
  *   z                                                   early deletion, if there was any
  *   G  0 (1), segment, position that made it visible    message that pins that segment
@@ -44,6 +45,7 @@
  *   V                                                   the group's backup, if it has one
  *   W to Z                                              history (packs/pack_rows.c)
  *   L to P                                              lite queues (lite/lite_rows.c)
+ *   0xFE  segment, applied index, number (4)            page of an index (queues/index_page.h)
  *
  * Ids are given in order of creation and never again, so what is left of a deleted topic cannot be
  * taken for its successor's. 8 bytes where nothing is said. */
@@ -70,6 +72,7 @@ enum key_family {
     KEY_OUTCOMES = 'y',
     KEY_UNIQUES = 'w',
     KEY_RUN = 'k',
+    KEY_FILTER = 'K',
     KEY_RELOCATION = 'r',
     KEY_EARLY_DELETION = 'z',
     KEY_PIN = 'G',

@@ -1,0 +1,275 @@
+/* Searches of the key index (machine_key.c): first its entries in memory, then stretch by stretch
+ * the runs and filters of one bucket, newest first. */
+#include "broker/machine/machine_internal.h"
+#include "broker/machine/queues/key_rows.h"
+
+enum {
+    /* Of runs in the store, one step of a search: a millisecond or so, if they are in memory. */
+    STEP_RUNS_MAX = LIMITS_PICK(1024, 4),
+    STRETCH_RUNS = LIMITS_PICK(16, 1), /* To find a bucket in a stretch costs as much as these, */
+    PAGE_RUNS = LIMITS_PICK(16, 1),    /* and so does a page. */
+};
+
+/* Walks the rows of one family in the search's bucket and stretch. */
+struct row_cursor {
+    enum key_family family;
+    uint32_t stretches; /* From this one up, those that are yet to be searched have no row. */
+    struct kv_iterator *iterator;
+    bool at_row;
+    uint64_t time_ms;
+    uint64_t applied;
+    struct slice value;
+};
+
+/* One call of machine_key_search_run(). */
+struct step {
+    struct machine *machine;
+    struct key_search *search;
+    struct row_cursor runs;
+    struct row_cursor filters;
+    uint32_t left; /* Runs that it may still read. */
+    bool more;     /* Older entries can matter. */
+};
+
+static bool search_run(struct key_search *search, const struct key_run *run);
+
+void machine_key_search_begin(const struct machine *machine, struct slice topic_name,
+                              struct slice key, struct key_search *search)
+{
+    bool known = search->deleted_topic_too || topic_find(machine, topic_name) != NULL;
+    search->count = 0;
+    search->phase = !known || key.size == 0 ? KEY_SEARCH_DONE : KEY_SEARCH_MEMORY;
+    search->hash = known ? message_key_hash(map_hash(topic_name), key) : 0;
+    search->stretch = stretch_of(machine_segment_newest(machine) * SEGMENT_SIZE);
+    search->next_time_ms = UINT64_MAX;
+    search->next_applied = UINT64_MAX;
+}
+
+/* What gets into the store while a search goes on is younger than what it has seen there: it was in
+ * memory when that was searched. */
+bool machine_key_search_prepare(const struct machine *machine, struct key_search *search)
+{
+    search->cut_position = machine->meta.cut_position;
+    uint64_t refill_end = machine->backup.refill_end;
+    uint64_t import_end = machine->mirror.import_end;
+    search->import_end = refill_end > import_end ? refill_end : import_end;
+    if (search->phase == KEY_SEARCH_MEMORY) {
+        search->unstored_index = keys_unstored_index(machine);
+        bool more = search_run(search, &machine->keys) && search_run(search, &machine->keys_frozen);
+        search->phase = more ? KEY_SEARCH_STORE : KEY_SEARCH_DONE;
+    }
+    return search->phase == KEY_SEARCH_STORE;
+}
+
+enum status machine_key_search(struct machine *machine, struct key_search *search)
+{
+    return machine_key_search_prepare(machine, search) ? machine_key_search_run(machine, search)
+                                                       : STATUS_OK;
+}
+
+/* False when nothing older can matter. Entries come newest first. */
+static bool search_add(struct key_search *search, const struct key_entry *entry)
+{
+    if (entry->position < search->cut_position || search->count == search->max) {
+        return false;
+    }
+    if (entry->store_time_ms < search->begin_ms) {
+        return entry->position < search->import_end;
+    }
+    if (entry->hash == search->hash && entry->store_time_ms <= search->end_ms &&
+        (search->body_position == 0 || search->body_position == entry->body_position ||
+         search->first_position == entry->body_position)) {
+        search->entries[search->count++] = (struct index_entry){
+            .position = entry->position,
+            .body_position = entry->body_position,
+            .size = entry->size,
+            .crc = entry->crc,
+            .store_time_ms = entry->store_time_ms,
+        };
+    }
+    return true;
+}
+
+static bool search_run(struct key_search *search, const struct key_run *run)
+{
+    for (size_t i = run->count; i-- > 0;) {
+        if (!search_add(search, &run->entries[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool search_row(struct key_search *search, struct slice value)
+{
+    for (size_t i = value.size / KEY_ENTRY_SIZE; i-- > 0;) {
+        struct key_entry entry;
+        key_entry_decode(value.data + i * KEY_ENTRY_SIZE, &entry);
+        if (!search_add(search, &entry)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void step_spend(struct step *step, uint32_t runs)
+{
+    step->left -= runs < step->left ? runs : step->left;
+}
+
+/* The first row beyond the bucket tells which stretches need no look, so that a family that is not
+ * in use costs next to nothing. */
+static enum status cursor_next(struct step *step, struct row_cursor *cursor)
+{
+    const struct key_search *search = step->search;
+    struct slice key;
+    uint32_t stretch;
+    uint16_t bucket;
+    cursor->at_row = false;
+    if (!kv_iterator_next(cursor->iterator, &key, &cursor->value)) {
+        cursor->stretches = 0;
+        return STATUS_OK;
+    }
+    if (!key_run_parse(key, &stretch, &bucket, &cursor->time_ms, &cursor->applied)) {
+        return machine_note_damage(step->machine);
+    }
+    cursor->stretches = stretch + 1;
+    cursor->at_row =
+        stretch == search->stretch && bucket == bucket_of(cursor->family, search->hash);
+    return STATUS_OK;
+}
+
+static enum status cursor_open(struct step *step, struct row_cursor *cursor)
+{
+    const struct key_search *search = step->search;
+    if (search->stretch >= cursor->stretches) {
+        return STATUS_OK;
+    }
+    struct key from =
+        key_row(cursor->family, search->stretch, bucket_of(cursor->family, search->hash),
+                search->next_time_ms, search->next_applied);
+    struct key to = key_row(cursor->family, stretch_of(search->cut_position), UINT16_MAX, 0, 0);
+    cursor->iterator = kv_iterate(step->machine->kv, key_slice(&from), key_slice(&to));
+    return cursor_next(step, cursor);
+}
+
+/* Returns `status`, unless the walk failed. */
+static enum status cursor_close(struct row_cursor *cursor, enum status status)
+{
+    enum status closed = cursor->iterator == NULL ? STATUS_OK : kv_iterator_close(cursor->iterator);
+    cursor->iterator = NULL;
+    cursor->at_row = false;
+    return closed == STATUS_OK || status == STATUS_CORRUPT ? status : closed;
+}
+
+static enum status search_page(struct step *step, const struct key_filter *filter,
+                               const struct index_page *page)
+{
+    struct buf entries = {0};
+    enum status status = index_page_get(step->machine->kv, page, &entries);
+    if (status == STATUS_OK && key_filter_describes(filter, buf_slice(&entries))) {
+        step->more = search_row(step->search, buf_slice(&entries));
+    } else if (status == STATUS_NOT_FOUND && index_page_is_retired(step->machine->kv, page)) {
+        step->more = false; // Cut since this step began.
+        status = STATUS_OK;
+    } else if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+        status = machine_note_damage(step->machine);
+    }
+    buf_close(&entries);
+    step_spend(step, PAGE_RUNS);
+    return status;
+}
+
+static enum status search_filter(struct step *step, const struct row_cursor *cursor)
+{
+    const struct key_search *search = step->search;
+    struct key_filter filter;
+    if (!key_filter_decode(cursor->value, &filter)) {
+        return machine_note_damage(step->machine);
+    }
+    step->more = filter.segment >= search->cut_position / SEGMENT_SIZE;
+    if (!step->more || filter.earliest_ms > search->end_ms ||
+        !key_filter_admits(&filter, search->hash)) {
+        return STATUS_OK;
+    }
+    struct index_page page =
+        key_page(filter.segment, cursor->applied, bucket_of(KEY_FILTER, search->hash));
+    return search_page(step, &filter, &page);
+}
+
+static enum status search_at(struct step *step, const struct row_cursor *cursor)
+{
+    struct key_search *search = step->search;
+    // No entry of a run is younger than the run; what is frozen was searched in memory.
+    step->more = cursor->time_ms >= search->begin_ms;
+    if (!step->more || cursor->applied >= search->unstored_index) {
+        return STATUS_OK;
+    }
+    if (cursor->family == KEY_FILTER) {
+        return search_filter(step, cursor);
+    }
+    if (cursor->value.size % KEY_ENTRY_SIZE != 0) {
+        return machine_note_damage(step->machine);
+    }
+    step->more = search_row(search, cursor->value);
+    return STATUS_OK;
+}
+
+/* The one whose row is next; NULL at the end of the stretch. */
+static struct row_cursor *cursor_newer(struct step *step)
+{
+    if (step->runs.at_row && step->filters.at_row) {
+        return step->runs.applied > step->filters.applied ? &step->runs : &step->filters;
+    }
+    return step->runs.at_row ? &step->runs : step->filters.at_row ? &step->filters : NULL;
+}
+
+/* A bucket's rows in one stretch, from where the search stands. STATUS_PENDING: there are more. */
+static enum status search_stretch(struct step *step)
+{
+    struct key_search *search = step->search;
+    enum status status = cursor_open(step, &step->runs);
+    status = status == STATUS_OK ? cursor_open(step, &step->filters) : status;
+    for (struct row_cursor *cursor;
+         status == STATUS_OK && step->more && (cursor = cursor_newer(step)) != NULL;) {
+        if (step->left == 0) {
+            search->next_time_ms = cursor->time_ms;
+            search->next_applied = cursor->applied;
+            status = STATUS_PENDING;
+            break;
+        }
+        step_spend(step, 1);
+        status = search_at(step, cursor);
+        step->more &= search->count < search->max;
+        status = status == STATUS_OK && step->more ? cursor_next(step, cursor) : status;
+    }
+    return cursor_close(&step->filters, cursor_close(&step->runs, status));
+}
+
+/* A part of it; PENDING: there is more. */
+enum status machine_key_search_run(struct machine *machine, struct key_search *search)
+{
+    struct step step = {
+        .machine = machine,
+        .search = search,
+        .runs = {.family = KEY_RUN, .stretches = UINT32_MAX},
+        .filters = {.family = KEY_FILTER, .stretches = UINT32_MAX},
+        .left = STEP_RUNS_MAX,
+        .more = true,
+    };
+    uint32_t oldest = stretch_of(search->cut_position);
+    enum status status = STATUS_OK;
+    // A cut since the last step may have passed where the search stands.
+    while (search->stretch >= oldest && (status = search_stretch(&step)) == STATUS_OK &&
+           step.more && search->stretch > oldest) {
+        search->stretch--;
+        search->next_time_ms = search->next_applied = UINT64_MAX;
+        if (step.left < STRETCH_RUNS) {
+            status = STATUS_PENDING;
+            break;
+        }
+        step_spend(&step, STRETCH_RUNS);
+    }
+    search->phase = status == STATUS_PENDING ? KEY_SEARCH_STORE : KEY_SEARCH_DONE;
+    return status;
+}
