@@ -2,6 +2,7 @@
  * the same bytes. The first byte picks the row. */
 #include "broker/machine/queues/index_page.h"
 #include "broker/machine/queues/key_filter.h"
+#include "broker/machine/queues/page_columns.h"
 #include "broker/machine/state/keys.h"
 #include "broker/machine/state/rows.h"
 #include "tests/fuzz/fuzz.h"
@@ -158,6 +159,23 @@ static bool trip_filter(struct slice value, struct buf *out)
     return true;
 }
 
+/* Columns may be wider than they need be, so here it is the entries that must come back. */
+static void check_columns(enum page_kind kind, struct slice value)
+{
+    struct buf entries = {0};
+    struct buf again = {0};
+    struct buf back = {0};
+    if (page_columns_decode(kind, value, &entries)) {
+        ASSERT(entries.size <= value.size * KEY_ENTRY_SIZE);
+        page_columns_encode(kind, buf_slice(&entries), &again);
+        ASSERT(page_columns_decode(kind, buf_slice(&again), &back));
+        ASSERT(slice_equals(buf_slice(&back), buf_slice(&entries)));
+    }
+    buf_close(&entries);
+    buf_close(&again);
+    buf_close(&back);
+}
+
 /* In the order of tests/fuzz/seed.py. */
 static trip *const trips[] = {
     trip_meta,    trip_topic,          trip_queue,  trip_transaction, trip_group,
@@ -173,6 +191,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (go(input.rest, &out)) {
         ASSERT(slice_equals(buf_slice(&out), input.rest));
     }
+    check_columns(PAGE_OF_QUEUE, input.rest);
+    check_columns(PAGE_OF_KEYS, input.rest);
     buf_close(&out);
     return 0;
 }

@@ -120,6 +120,7 @@ def rows():
     both = golden("machine/row_index_entry.hex")[:32] + golden("machine/row_key_entry.hex")[:36]
     yield "entries", bytes([6]) + both
     yield "page_reference", bytes([11, *range(20)])
+    yield "page", bytes([11, 2, *bytes(26), 1, *bytes(26), *range(6), *bytes(7)])
     yield "key_filter", bytes([12, *range(16), 1, 0, 0, 2, 0, 0])
     with open(os.path.join(ROOT, "tests/golden/machine/keys.hex"), encoding="utf-8") as file:
         for number, line in enumerate(file):

@@ -13,7 +13,7 @@ from store_faults import FaultyCluster
 
 GROUP = "broker-a"
 BATCH = 4000
-KEYS = 16  # Of each message, so that a batch is 2.7 MB of index.
+KEYS = 32  # Of each message, so that the pages of a batch are enough for a flush.
 SETTINGS = {"checkpointSize": 1 << 20, "checkpointIntervalMs": 200, "storeCacheSize": 1 << 20}
 
 
@@ -24,7 +24,7 @@ def start(cluster):
 
 
 def send_batch(cluster, number):
-    """To queue 0. The message at offset N has the body N and the keys N-0 to N-15."""
+    """To queue 0. The message at offset N has the body N and the keys N-0 to N-31."""
     def one(offset):
         keys = " ".join(f"{offset}-{key}" for key in range(KEYS))
         pairs = f"KEYS\x01{keys}\x02".encode()

@@ -59,7 +59,7 @@ def cold_cluster(queues=1, count=256, keys=0, **options):
 
 class Reads(unittest.TestCase):
     def test_slow_table_reads_stay_off_the_loop(self):
-        with cold_cluster(queues=128, settings={"logScrubRate": 0}) as cluster:
+        with cold_cluster(queues=128, count=1536, settings={"logScrubRate": 0}) as cluster:
             disk = cluster.disks[1]
             disk.table_delay_ms = 10
             term = cluster.field(1, "term")
@@ -74,7 +74,8 @@ class Reads(unittest.TestCase):
             self.assertEqual(disk.loop_table_reads, 0)
 
     def test_other_requests_read_the_store_off_the_loop(self):
-        with cold_cluster(queues=32, keys=8, nodes=1, settings={"logScrubRate": 0}) as cluster:
+        with cold_cluster(queues=32, count=2048, keys=1, nodes=1,
+                          settings={"logScrubRate": 0}) as cluster:
             disk = cluster.disks[1]
             disk.table_delay_ms = 1
             pop = {"maxMsgNums": "1", "invisibleTime": "60000", "pollTime": "0", "initMode": "0",
@@ -193,10 +194,12 @@ class Progress(unittest.TestCase):
             self.assertLess(left, 66e6)
 
     def test_the_store_scrub_resumes(self):
-        with cold_cluster(count=4000, keys=64, nodes=1) as cluster:
+        with cold_cluster(queues=3, count=4000, keys=64, nodes=1) as cluster:
+            tables = glob.glob(cluster.data(1, GROUP, "store", "*.sst"))
+            size = sum(map(os.path.getsize, tables))
             left = self.bytes_left_after_a_restart(
                 cluster, "storeScrubbedBytes", "storeScrubPasses", 1)
-            self.assertLess(left, 4000 * 64 * 40)
+            self.assertLess(left, size - 2**20)
 
     @long_only
     def test_a_rebuild_waits_for_its_checkpoints(self):

@@ -31,6 +31,7 @@ static void begin(struct checkpointer *checkpointer, bool flush)
     checkpointer->busy = true;
     checkpointer->batch_index = machine_applied_index(checkpointer->machine);
     checkpointer->batch_log_first = machine_cut_done(checkpointer->machine).log_first;
+    checkpointer->batch_changes = machine_dirty_size(checkpointer->machine);
     checkpointer->batch = machine_checkpoint_begin(checkpointer->machine);
     checkpointer->filled = false;
     checkpointer->flushing = flush;
@@ -164,7 +165,10 @@ static void on_done(uv_work_t *work, int uv_status)
         checkpointer->waiting = false;
         log_info(checkpointer->log, "the state machine's store has free space again", "");
     }
-    checkpointer->unflushed_size += kv_batch_size(checkpointer->batch);
+    // Pages are smaller than their changes, but a crash would have as much to apply again.
+    size_t size = kv_batch_size(checkpointer->batch);
+    checkpointer->unflushed_size +=
+        size > checkpointer->batch_changes ? size : checkpointer->batch_changes;
     machine_checkpoint_written(checkpointer->machine);
     kv_batch_free(checkpointer->batch);
     checkpointer->batch = NULL;

@@ -32,6 +32,7 @@ struct checkpointer {
     bool filled;
     uint64_t batch_index;
     uint64_t batch_log_first;
+    size_t batch_changes; /* machine_dirty_size() when it began. */
     uint64_t flushed_log_first;
     uint64_t written_index;
     uint64_t last_ms;

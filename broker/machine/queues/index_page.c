@@ -1,6 +1,7 @@
 #include "broker/machine/queues/index_page.h"
 
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/queues/page_columns.h"
 #include "common/base/bytes.h"
 #include "common/store/kv_once.h"
 
@@ -50,16 +51,30 @@ void index_pages_freeze(struct machine *machine, struct kv_batch *batch)
     }
 }
 
+static enum page_kind kind_of(const struct index_page *page)
+{
+    return page->number >= PAGE_NUMBER_KEYS ? PAGE_OF_KEYS : PAGE_OF_QUEUE;
+}
+
 void index_page_put(struct kv_batch *batch, const struct index_page *page, struct slice entries)
 {
     uint8_t key[PAGE_KEY_SIZE];
-    kv_batch_put(batch, page_key(page, key), entries);
+    struct buf value = {0};
+    page_columns_encode(kind_of(page), entries, &value);
+    kv_batch_put(batch, page_key(page, key), buf_slice(&value));
+    buf_close(&value);
 }
 
 enum status index_page_get(struct kv *kv, const struct index_page *page, struct buf *out)
 {
     uint8_t key[PAGE_KEY_SIZE];
-    return kv_get(kv, page_key(page, key), out);
+    struct buf value = {0};
+    enum status status = kv_get(kv, page_key(page, key), &value);
+    if (status == STATUS_OK && !page_columns_decode(kind_of(page), buf_slice(&value), out)) {
+        status = STATUS_NOT_FOUND;
+    }
+    buf_close(&value);
+    return status;
 }
 
 bool index_page_is_retired(struct kv *kv, const struct index_page *page)

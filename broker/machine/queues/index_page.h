@@ -44,7 +44,8 @@ void index_pages_freeze(struct machine *machine, struct kv_batch *batch);
 
 void index_page_put(struct kv_batch *batch, const struct index_page *page, struct slice entries);
 
-/* Appends its entries to `out`. Errors: as kv_get(); a retired page may be STATUS_NOT_FOUND. */
+/* Appends its entries to `out`. Errors: as kv_get(); a retired page may be STATUS_NOT_FOUND, and a
+ * malformed one is. */
 WARN_UNUSED enum status index_page_get(struct kv *kv, const struct index_page *page,
                                        struct buf *out);
 

@@ -9,7 +9,7 @@
 enum {
     STRETCH_SEGMENTS = LIMITS_PICK(16, 2),
     RUN_BUCKET_BITS = 12,
-    /* A checkpoint of 8 MiB then has pages of 8 KiB, and one in 300 admits a key that it lacks. */
+    /* A checkpoint of 8 MiB then has pages of 4 KiB, and one in 300 admits a key that it lacks. */
     FILTER_BUCKET_BITS = LIMITS_PICK(9, 2),
 };
 

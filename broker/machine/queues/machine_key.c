@@ -10,7 +10,7 @@
  * buckets of their own: only those of the newest one are merged, older ones rest.
  *
  * A large checkpoint writes each bucket's part as a page, which is never merged, and in the run's
- * place a filter of a twentieth of its size (key_filter.h).
+ * place a filter of two bytes an entry (key_filter.h).
  *
  * What retention cut is skipped from then on; its runs leave the store a stretch at a time. */
 #include "broker/machine/machine_internal.h"

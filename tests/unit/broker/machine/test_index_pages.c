@@ -2,6 +2,7 @@
 #include "tests/support/machine_fixture.h"
 
 #include "broker/machine/queues/key_rows.h"
+#include "broker/machine/queues/page_columns.h"
 #include "broker/machine/state/rows.h"
 #include "broker/machine/store_access.h"
 #include "common/base/feature_level.h"
@@ -260,6 +261,48 @@ static void a_filter_admits_exactly_its_fingerprints(void **state)
     buf_close(&value);
 }
 
+static void columns_keep_any_entries(void **state)
+{
+    (void)state;
+    struct random random = {7};
+    for (int round = 0; round < 2000; round++) {
+        enum page_kind kind = round % 2 == 0 ? PAGE_OF_QUEUE : PAGE_OF_KEYS;
+        size_t step = kind == PAGE_OF_QUEUE ? INDEX_ENTRY_SIZE : KEY_ENTRY_SIZE;
+        uint8_t entries[8 * KEY_ENTRY_SIZE];
+        size_t size = (1 + random_below(&random, 8)) * step;
+        uint64_t rarity = 1 + random_below(&random, 60);
+        for (size_t at = 0; at < size; at++) { // Mostly like the entry before.
+            bool same = at >= step && random_below(&random, rarity) > 0;
+            entries[at] = same ? entries[at - step] : (uint8_t)random_below(&random, 256);
+        }
+        struct buf value = {0};
+        struct buf back = {0};
+        page_columns_encode(kind, slice_of(entries, size), &value);
+        assert_true(page_columns_decode(kind, buf_slice(&value), &back));
+        assert_true(slice_equals(buf_slice(&back), slice_of(entries, size)));
+        value.data[0] = round % 4 < 2 ? 0 : 9;
+        assert_false(page_columns_decode(kind, buf_slice(&value), &back));
+        buf_close(&value);
+        buf_close(&back);
+    }
+}
+
+static void columns_are_as_narrow_as_their_differences(void **state)
+{
+    (void)state;
+    uint8_t entries[2 * INDEX_ENTRY_SIZE];
+    index_entry_encode(&(struct index_entry){16, 16, 9, 1, 5, 7}, entries);
+    index_entry_encode(&(struct index_entry){16 + 0x102, 16 + 0x102, 9, 4, 5, 7},
+                       entries + INDEX_ENTRY_SIZE);
+    struct buf value = {0};
+    page_columns_encode(PAGE_OF_QUEUE, slice_of(entries, sizeof entries), &value);
+    static const uint8_t stored[54 + 6 + 7] = {
+        2, 16, [19] = 9, [28] = 5, [37] = 7, [45] = 1, 1, [54] = 0, 0, 2, 1, 0, 3};
+    assert_true(slice_equals(buf_slice(&value), slice_of(stored, sizeof stored)));
+    assert_false(page_columns_decode(PAGE_OF_QUEUE, slice_of(stored, sizeof stored - 1), &value));
+    buf_close(&value);
+}
+
 #define TWIN_TEST(test) cmocka_unit_test_setup_teardown(test, open_both, close_both)
 
 int main(void)
@@ -270,6 +313,8 @@ int main(void)
         TWIN_TEST(pages_go_with_the_last_segment_that_they_cover),
         TWIN_TEST(a_page_that_is_cut_during_a_step_is_no_corruption),
         TWIN_TEST(a_missing_page_is_corruption),
+        cmocka_unit_test(columns_keep_any_entries),
+        cmocka_unit_test(columns_are_as_narrow_as_their_differences),
         cmocka_unit_test(a_filter_admits_exactly_its_fingerprints),
     };
     return cmocka_run_group_tests_name("index_pages", tests, NULL, NULL);
