@@ -162,22 +162,15 @@ static uint64_t descriptors_left(const struct settings *settings)
     return limit.rlim_cur > taken ? limit.rlim_cur - taken : 1;
 }
 
-/* For reads, checkpoints and scrubs. Each log has a thread of its own for synced writes. */
-static void size_thread_pool(size_t group_count)
-{
-    char size[24];
-    snprintf(size, sizeof size, "%zu", 8 + 4 * group_count);
-    setenv("UV_THREADPOOL_SIZE", size, 0);
-}
-
 /* What one thread takes and another gives back stays in the arena of the first: with an arena for
  * each of the pool's threads, as glibc would have it, a node under load grows to several times what
- * it uses (docs/performance.md). One for each group, and one, is no slower. */
+ * it uses (docs/performance.md). One for each turn that can run at once, and one, is no slower. */
 static void limit_arenas(size_t group_count)
 {
 #ifdef __GLIBC__
     if (getenv("MALLOC_ARENA_MAX") == NULL) {
-        mallopt(M_ARENA_MAX, (int)group_count + 1);
+        size_t cores = uv_available_parallelism();
+        mallopt(M_ARENA_MAX, (int)(group_count < cores ? group_count : cores) + 1);
     }
 #else
     (void)group_count;
@@ -355,9 +348,7 @@ int main(int argc, char **argv)
     log.level = settings.log_level;
     settings.memory_size = memory_size();
     raise_file_limit();
-    size_t group_count = node_expected_groups(&settings);
-    limit_arenas(group_count);
-    size_thread_pool(group_count);
+    limit_arenas(node_expected_groups(&settings));
     // Before any thread starts, so that all inherit it and only sigwait() below sees them.
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);

@@ -23,6 +23,10 @@ list(FILTER NET_SOURCES EXCLUDE
 raftmq_library(raftmq_net SOURCES ${NET_SOURCES}
                LINK raftmq_dial raftmq_remoting raftmq_base PkgConfig::UV OpenSSL::SSL)
 
+# loops: many loops, and their blocking work, on few threads.
+file(GLOB LOOPS_SOURCES CONFIGURE_DEPENDS loops/*.c)
+raftmq_library(raftmq_loops SOURCES ${LOOPS_SOURCES} LINK raftmq_base PkgConfig::UV)
+
 # store: the one place that includes rocksdb/c.h.
 file(GLOB STORE_SOURCES CONFIGURE_DEPENDS store/*.c)
 raftmq_library(raftmq_store SOURCES ${STORE_SOURCES} LINK raftmq_base ${ROCKSDB_LIBRARY})

@@ -32,10 +32,7 @@ static void start(struct replica_disk *disk, uv_work_t *work, uv_work_cb run,
                   uv_after_work_cb after)
 {
     disk->under_way++;
-    int result = uv_queue_work(disk->loop, work, run, after);
-    if (result != 0) {
-        FATAL("libuv does not take work: %s", uv_strerror(result));
-    }
+    loop_work(disk->loop, disk->seat, WORK_ORDINARY, work, run, after);
 }
 
 static void start_last_mark(struct replica_disk *disk);
@@ -73,13 +70,10 @@ static void after_job(uv_work_t *work, int status)
 
 static void start_job(struct replica_disk *disk)
 {
-    if (disk->job_thread == NULL) {
-        disk->job_thread = disk_thread_start(disk->loop);
-    }
     disk->under_way++;
     sync_history_begin(&disk->syncs, segment_log_unwritten(disk->segments),
                        clock_monotonic_ms(disk->clock));
-    disk_thread_run(disk->job_thread, &disk->job_work, run_job, after_job);
+    loop_work(disk->loop, disk->seat, WORK_SYNC, &disk->job_work, run_job, after_job);
 }
 
 static void run_load(uv_work_t *work)
@@ -152,10 +146,6 @@ static void start_last_mark(struct replica_disk *disk)
         return;
     }
     disk->mark_last = true;
-    if (disk->job_thread != NULL) {
-        disk_thread_stop(disk->job_thread);
-        disk->job_thread = NULL;
-    }
     if (segment_log_mark_begin(disk->segments, &disk->mark)) {
         start(disk, &disk->mark_work, run_mark, after_mark);
     }

@@ -8,7 +8,6 @@
 
 #include "common/base/clock.h"
 #include "common/base/list.h"
-#include "raft-glue/disk/disk_thread.h"
 #include "raft-glue/disk/sync_history.h"
 #include "raft-glue/log/log_scrub.h"
 #include "raft-glue/replica/replica.h"
@@ -24,6 +23,7 @@ enum {
 
 struct replica_disk {
     uv_loop_t *loop;
+    struct loop_seat *seat; /* May be NULL; set it before the first pump. */
     const struct clock *clock;
     struct replica *replica;
     struct segment_log *segments;
@@ -36,8 +36,7 @@ struct replica_disk {
     uint64_t sync_count;
     struct latency sync_latency;
     struct sync_history syncs;
-    uint64_t job_ns;                /* How long the job took; written by its thread. */
-    struct disk_thread *job_thread; /* From the first job until closing. */
+    uint64_t job_ns; /* How long the job took; written by its thread. */
     uv_work_t job_work;
     struct replica_disk_job job;
     uv_work_t load_work;

@@ -177,6 +177,7 @@ static void start_fetch_server(struct replica_host *host)
 {
     struct fetch_server_options options = {
         .loop = host->options.loop,
+        .seat = host->options.seat,
         .log = host->options.log,
         .replica = host->replica,
         .storage = &host->storage,
@@ -254,6 +255,7 @@ enum status replica_host_start(const struct replica_host_options *options,
     host->armed_ms = UINT64_MAX;
     host->had_room = true;
     host->repair.server = (struct repair_server){.loop = options->loop,
+                                                 .seat = options->seat,
                                                  .log = host->storage.log,
                                                  .peers = host->peers,
                                                  .on_read = on_repair_read,
@@ -262,6 +264,7 @@ enum status replica_host_start(const struct replica_host_options *options,
     host->timer.data = host;
     replica_disk_init(&host->disk, options->loop, options->clock, host->replica, host->storage.log,
                       on_disk_done, host);
+    host->disk.seat = options->seat;
     replica_disk_scrub(&host->disk, options->log, scrub_rate(options));
     log_scrub_resume(&host->disk.scrub, options->scrub_index, clock_monotonic_ms(options->clock));
     log_info(options->log, "replica started", "id=%" PRIu64 " last=%" PRIu64 " applied=%" PRIu64,

@@ -14,6 +14,7 @@
 #include "common/base/list.h"
 #include "common/base/log.h"
 #include "common/base/name.h"
+#include "common/loops/loop_pool.h"
 #include "common/remoting/message.h"
 #include "raft-glue/fetch_image.h"
 #include "raft-glue/replica_machine.h"
@@ -38,6 +39,7 @@ enum { REPLICA_MEMBERS_KNOWN = MEMBERS_MAX + 4 };
 
 struct replica_host_options {
     uv_loop_t *loop;
+    struct loop_seat *seat; /* Of the loop, for blocking work; NULL: libuv's pool does that. */
     const struct log *log;
     struct node_tls *tls; /* NULL: there is no cluster key. */
     const struct clock *clock;

@@ -265,6 +265,7 @@ struct replica_peers_options replica_host_peers_options(const struct replica_hos
 enum status replica_host_start_peers(struct replica_host *host, char **error)
 {
     struct replica_peers_options options = replica_host_peers_options(&host->options);
+    options.seat = host->options.seat;
     options.segments = host->storage.log;
     options.context = host;
     options.on_message = on_message;

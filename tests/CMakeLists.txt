@@ -2,6 +2,7 @@
 include(unit/base/tests.cmake)
 include(unit/remoting/tests.cmake OPTIONAL)
 include(unit/net/tests.cmake OPTIONAL)
+include(unit/loops/tests.cmake)
 include(unit/store/tests.cmake OPTIONAL)
 include(unit/raft-glue/tests.cmake OPTIONAL)
 include(unit/broker/machine/tests.cmake OPTIONAL)

@@ -9,6 +9,8 @@
 enum { TRANSFER_WAIT_MS = 2000 /* At an orderly stop. */ };
 
 static void thread_main(void *argument);
+static void start_thread(struct group_host *host, uv_thread_cb entry);
+static void on_loop_ended(void *context);
 static void on_stop(uv_async_t *async);
 static void close_network(struct group_host *host);
 static void on_clients_gone(struct group_host *host);
@@ -23,6 +25,7 @@ struct group_host *group_host_start(const struct group_start *start)
     host->own_group = *group;
     host->group = &host->own_group;
     host->board = start->board;
+    host->machinery = start->machinery;
     host->thread.optional = start->optional;
     host->access.files = start->acl_files;
     group_monitor_init(host, start->feed);
@@ -32,6 +35,8 @@ struct group_host *group_host_start(const struct group_start *start)
              group->name.text);
     int failed = uv_sem_init(&host->thread.started, 0);
     ASSERT(failed == 0);
+    failed = uv_sem_init(&host->thread.finished, 0);
+    ASSERT(failed == 0);
     failed = uv_mutex_init(&host->thread.stop_lock);
     ASSERT(failed == 0);
     failed = uv_loop_init(&host->loop);
@@ -40,8 +45,8 @@ struct group_host *group_host_start(const struct group_start *start)
     ASSERT(failed == 0);
     host->thread.stop.data = host;
     uv_unref((uv_handle_t *)&host->thread.stop); // The loop ends when all else is closed.
-    failed = uv_thread_create(&host->thread.id, thread_main, host);
-    ASSERT(failed == 0);
+    host->seat = loop_seat_new(machinery_pool(host->machinery), &host->loop);
+    start_thread(host, thread_main);
     return host;
 }
 
@@ -79,7 +84,9 @@ void group_host_stop(struct group_host *host)
 
 enum status group_host_join(struct group_host *host)
 {
+    uv_sem_wait(&host->thread.finished);
     uv_thread_join(&host->thread.id);
+    uv_sem_destroy(&host->thread.finished);
     enum status failure = host->thread.failure;
     uv_sem_destroy(&host->thread.started);
     uv_mutex_destroy(&host->thread.stop_lock);
@@ -126,36 +133,79 @@ static void init_data(struct group_host *host)
     };
 }
 
-/* Open, run until all is closed, and again if it was closed to get a copy. */
-static void run(struct group_host *host)
+static void start_thread(struct group_host *host, uv_thread_cb entry)
 {
-    bool again = true;
-    while (again) {
-        group_follow_view(host, false);
-        enum status status = group_open(host);
-        host->thread.opened = host->thread.opened || status == STATUS_OK;
-        tell_started(host, status);
-        if (status != STATUS_OK) {
-            break;
-        }
-        stopping_move(&host->stopping, RUNNING);
-        if (host->stop_wanted) {
-            close_network(host); // Asked for while it waited for others.
-        }
-        uv_run(&host->loop, UV_RUN_DEFAULT);
-        broker_close(&host->broker);
-        uploader_free(host->uploader);
-        host->uploader = NULL;
-        group_close_store(host);
-        log_info(&host->log, "stopped", "");
-        again = recovery_closes(host->recovery) && !host->stop_wanted;
-        if (again) {
-            status = host->recovery == RECOVERY_REOPEN ? STATUS_OK : group_get_copy(host);
-            status = status == STATUS_DISK_FULL ? STATUS_OK : status; // Opening waits for space.
-            tell_started(host, status);
-            again = status == STATUS_OK;
-        }
+    uv_mutex_lock(&host->thread.stop_lock);
+    host->thread.former = host->thread.id;
+    int error = uv_thread_create(&host->thread.id, entry, host);
+    if (error != 0) {
+        FATAL("cannot start a thread: %s; raise the limit on tasks", uv_strerror(error));
     }
+    uv_mutex_unlock(&host->thread.stop_lock);
+}
+
+static void finish(struct group_host *host)
+{
+    uv_mutex_lock(&host->thread.stop_lock);
+    host->thread.ended = true;
+    uv_mutex_unlock(&host->thread.stop_lock);
+    uv_close((uv_handle_t *)&host->thread.stop, NULL);
+    uv_run(&host->loop, UV_RUN_DEFAULT);
+    archive_lanes_free(host->archive);
+    loop_seat_free(host->seat);
+    uv_run(&host->loop, UV_RUN_DEFAULT);
+    group_tls_close(&host->tls);
+    group_access_close(host);
+    int failed = uv_loop_close(&host->loop);
+    ASSERT(failed == 0);
+    uv_sem_post(&host->thread.finished);
+}
+
+/* Afterwards the group is no longer this thread's. */
+static void open_and_run(struct group_host *host)
+{
+    group_follow_view(host, false);
+    enum status status = group_open(host);
+    host->thread.opened = host->thread.opened || status == STATUS_OK;
+    tell_started(host, status);
+    if (status != STATUS_OK) {
+        finish(host);
+        return;
+    }
+    stopping_move(&host->stopping, RUNNING);
+    if (host->stop_wanted) {
+        close_network(host); // Asked for while it waited for others.
+    }
+    loop_seat_run(host->seat, on_loop_ended, host);
+}
+
+/* All is closed. Open again if that was to get a copy. */
+static void after_run(void *argument)
+{
+    struct group_host *host = argument;
+    uv_thread_join(&host->thread.former);
+    broker_close(&host->broker);
+    uploader_free(host->uploader);
+    host->uploader = NULL;
+    group_close_store(host);
+    log_info(&host->log, "stopped", "");
+    bool again = recovery_closes(host->recovery) && !host->stop_wanted;
+    if (again) {
+        enum status status = host->recovery == RECOVERY_REOPEN ? STATUS_OK : group_get_copy(host);
+        status = status == STATUS_DISK_FULL ? STATUS_OK : status; // Opening waits for space.
+        tell_started(host, status);
+        again = status == STATUS_OK;
+    }
+    if (again) {
+        open_and_run(host);
+    } else {
+        finish(host);
+    }
+}
+
+static void on_loop_ended(void *context)
+{
+    start_thread(context, after_run);
 }
 
 static void thread_main(void *argument)
@@ -163,24 +213,16 @@ static void thread_main(void *argument)
     struct group_host *host = argument;
     init_data(host);
     enum status status = group_tls_open(&host->tls, host->settings, &host->log);
-    status = status == STATUS_OK ? archive_lanes_open(&host->loop, &host->settings->archive,
-                                                      &host->log, &host->archive)
-                                 : status;
+    status = status == STATUS_OK
+                 ? archive_lanes_open(&host->loop, host->seat, &host->settings->archive, &host->log,
+                                      &host->archive)
+                 : status;
     if (status == STATUS_OK) {
-        run(host);
+        open_and_run(host);
     } else {
         tell_started(host, status);
+        finish(host);
     }
-    uv_mutex_lock(&host->thread.stop_lock);
-    host->thread.ended = true;
-    uv_mutex_unlock(&host->thread.stop_lock);
-    uv_close((uv_handle_t *)&host->thread.stop, NULL);
-    uv_run(&host->loop, UV_RUN_DEFAULT);
-    archive_lanes_free(host->archive);
-    group_tls_close(&host->tls);
-    group_access_close(host);
-    int failed = uv_loop_close(&host->loop);
-    ASSERT(failed == 0);
 }
 
 static void alert_mirror_engine(const struct group_host *host)
@@ -194,9 +236,10 @@ static void alert_mirror_engine(const struct group_host *host)
 
 /* --- Time --------------------------------------------------------------------------------- */
 
-void group_on_tick(uv_timer_t *timer)
+static void on_tick(uv_timer_t *timer)
 {
     struct group_host *host = timer->data;
+    group_await_tick(host);
     uint64_t now = clock_monotonic_ms(clock_system());
     if (host->stopping == TRANSFERRING &&
         (now >= host->stop_deadline_ms || !broker_leads(&host->broker))) {
@@ -236,6 +279,12 @@ void group_on_tick(uv_timer_t *timer)
     group_observe_elections(host, now);
     group_monitor_tick(host, now);
     alert_mirror_engine(host);
+}
+
+/* All groups tick at the same moments, so that one wake-up serves them. */
+void group_await_tick(struct group_host *host)
+{
+    uv_timer_start(&host->tick, on_tick, BROKER_TICK_MS - uv_now(&host->loop) % BROKER_TICK_MS, 0);
 }
 
 void group_on_turn_end(void *context)

@@ -14,6 +14,7 @@
 #include "broker/host/links/leader_link.h"
 #include "broker/host/links/peer_calls.h"
 #include "broker/host/links/registrar.h"
+#include "broker/host/machinery.h"
 #include "broker/host/members/group_members.h"
 #include "broker/host/monitor/group_monitor.h"
 #include "broker/host/node_view.h"
@@ -31,10 +32,13 @@
 #include "broker/host/turns.h"
 #include "raft-glue/replica_host.h"
 
-/* What the main thread and the loop's thread share. */
+/* What the main thread and the loop's thread share. A running group's loop is in the node's pool.
+ * Opening and closing block, so each has a thread of its own. */
 struct group_thread {
-    uv_thread_t id;
+    uv_thread_t id;     /* Of the last of those; under stop_lock. */
+    uv_thread_t former; /* Which that one joins. */
     uv_sem_t started;
+    uv_sem_t finished;
     enum status start_status; /* Once start_told. */
     bool start_told;
     bool optional;
@@ -50,6 +54,7 @@ struct group_host {
     const struct group_settings *group; /* Points to the next field. */
     struct group_settings own_group;    /* Its members and sizes follow the view. */
     struct node_board *board;
+    struct machinery *machinery;
     struct node_view *view; /* Held by the loop's thread. */
     struct log log;
     _Atomic bool log_level_live; /* A run-time setting decides the level, and a reload does not. */
@@ -57,6 +62,7 @@ struct group_host {
     struct group_thread thread;
 
     uv_loop_t loop; /* Everything below belongs to the loop's thread. */
+    struct loop_seat *seat;
     uv_timer_t tick;
     struct turns turns;
     enum stopping stopping;
@@ -107,7 +113,7 @@ void group_follow_view(struct group_host *host, bool open);
 /* Give the view to the core. */
 void group_show_view(struct group_host *host);
 
-void group_on_tick(uv_timer_t *timer);
+void group_await_tick(struct group_host *host);
 void group_on_turn_end(void *context);
 
 /* The broker core's ports: replica, log, nameservers and connections of this group. */

@@ -64,6 +64,7 @@ static enum status open_replica(struct group_host *host, struct replica_setup *s
     group_data_path(&host->data, "log", path);
     setup->options = (struct replica_host_options){
         .loop = &host->loop,
+        .seat = host->seat,
         .log = &host->log,
         .clock = clock_system(),
         .tls = &host->tls.node,
@@ -112,7 +113,7 @@ static void start_handles(struct group_host *host)
     int failed = uv_timer_init(&host->loop, &host->tick);
     ASSERT(failed == 0);
     host->tick.data = host;
-    uv_timer_start(&host->tick, group_on_tick, BROKER_TICK_MS, BROKER_TICK_MS);
+    group_await_tick(host);
     turns_start(&host->turns, &host->loop, group_on_turn_end, host);
 }
 
@@ -142,6 +143,7 @@ static void start_checkpointer(struct group_host *host)
 {
     host->checkpointer = (struct checkpointer){
         .loop = &host->loop,
+        .seat = host->seat,
         .clock = clock_system(),
         .log = &host->log,
         .kv = host->kv,

@@ -94,8 +94,8 @@ static void port_run_store_job(void *context, struct store_job *job)
     struct group_host *host = context;
     struct pool_job *pool_job = mem_alloc(sizeof *pool_job);
     *pool_job = (struct pool_job){.broker = &host->broker, .job = job};
-    int failed = uv_queue_work(&host->loop, &pool_job->work, run_pool_job, after_pool_job);
-    ASSERT(failed == 0);
+    loop_work(&host->loop, host->seat, WORK_ORDINARY, &pool_job->work, run_pool_job,
+              after_pool_job);
 }
 
 static void port_suspect(void *context, uint64_t position)

@@ -127,8 +127,8 @@ enum status node_check(const struct settings *settings, const struct log *log)
     status = status == STATUS_OK ? acl_files_open(settings, &errors, &files) : status;
     acl_files_close(files);
     struct archive_lanes *lanes = NULL;
-    status =
-        status == STATUS_OK ? archive_lanes_open(NULL, &settings->archive, log, &lanes) : status;
+    status = status == STATUS_OK ? archive_lanes_open(NULL, NULL, &settings->archive, log, &lanes)
+                                 : status;
     archive_lanes_free(lanes);
     return status;
 }

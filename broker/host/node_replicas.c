@@ -26,7 +26,7 @@ static const struct state_rule slot_rules[] = {
     [SLOT_STOPPING] = {"stopping", STATE_BIT(SLOT_IDLE)},
 };
 
-/* A replica that is planned or still has a thread. */
+/* A replica that is planned or still runs. */
 struct slot {
     struct list link;
     struct name name;
@@ -221,6 +221,7 @@ static void start(struct node_replicas *replicas, struct slot *slot,
         .settings = replicas->options.settings,
         .group = &planned->group,
         .board = replicas->options.board,
+        .machinery = replicas->options.machinery,
         .feed = slot->feed,
         .acl_files = replicas->options.acl_files,
         .optional = !slot->required,

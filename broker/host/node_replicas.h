@@ -9,6 +9,7 @@
 
 struct acl_files;
 struct group_host;
+struct machinery;
 struct node_replicas;
 
 /* Everything is borrowed for life. */
@@ -17,6 +18,7 @@ struct node_replicas_options {
     const struct log *log;
     uv_loop_t *loop;
     struct node_board *board;
+    struct machinery *machinery;
     struct acl_files *acl_files; /* May be NULL. */
     uint64_t descriptors;        /* To divide among the groups; 0: leave the budget as it is. */
 };

@@ -2,6 +2,7 @@
 
 #include "broker/host/links/group_tls.h"
 #include "broker/host/links/topology_search.h"
+#include "broker/host/machinery.h"
 #include "broker/host/rules/topology_offer.h"
 #include "broker/host/storage/topology_file.h"
 #include "common/remoting/codes.h"
@@ -36,6 +37,7 @@ struct steward {
     const struct settings *settings;
     struct node_signals *signals;
     struct log log;
+    struct machinery *machinery;
     struct node_replicas *replicas;
     enum { STEWARD_UNTHREADED, STEWARD_THREADED } mode;
     uv_thread_t thread;
@@ -322,11 +324,13 @@ enum status steward_start(const struct steward_options *options, struct steward 
     log_init(&steward->log, stderr, settings->log_level, "node");
     int failed = uv_loop_init(&steward->loop);
     ASSERT(failed == 0);
+    steward->machinery = machinery_start();
     steward->replicas = node_replicas_new(&(struct node_replicas_options){
         .settings = settings,
         .log = &steward->log,
         .loop = &steward->loop,
         .board = options->board,
+        .machinery = steward->machinery,
         .acl_files = options->acl_files,
         .descriptors = options->descriptors,
     });
@@ -371,6 +375,7 @@ void steward_stop(struct steward *steward)
         node_replicas_stop(steward->replicas);
     }
     node_replicas_free(steward->replicas);
+    machinery_stop(steward->machinery);
     group_tls_close(&steward->tls);
     int failed = uv_loop_close(&steward->loop);
     ASSERT(failed == 0);

@@ -252,10 +252,8 @@ static void start_work(struct fetch_session *session)
 {
     session->in_pool = true;
     session->work.data = session;
-    int result = uv_queue_work(session->server->options.loop, &session->work, run, after_run);
-    if (result != 0) {
-        FATAL("libuv does not take work: %s", uv_strerror(result));
-    }
+    const struct fetch_server_options *options = &session->server->options;
+    loop_work(options->loop, options->seat, WORK_ORDINARY, &session->work, run, after_run);
 }
 
 /* ---- Requests ---- */

@@ -8,6 +8,7 @@
 #ifndef RAFT_GLUE_NET_FETCH_SERVER_H
 #define RAFT_GLUE_NET_FETCH_SERVER_H
 
+#include "common/loops/loop_pool.h"
 #include "common/net/node_stream.h"
 #include "raft-glue/fetch_image.h"
 #include "raft-glue/replica/replica.h"
@@ -22,6 +23,7 @@ struct fetch_session;
 
 struct fetch_server_options {
     uv_loop_t *loop;
+    struct loop_seat *seat; /* May be NULL. */
     const struct log *log;
     struct replica *replica;
     struct replica_storage *storage;

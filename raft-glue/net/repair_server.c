@@ -68,8 +68,7 @@ static bool begin_read(struct repair_server *server, uint64_t to,
     struct repair_read *read = mem_alloc(sizeof *read);
     *read = (struct repair_read){.server = server, .to = to, .response = *response, .load = load};
     server->reads++;
-    int failed = uv_queue_work(server->loop, &read->work, run_read, after_read);
-    ASSERT(failed == 0);
+    loop_work(server->loop, server->seat, WORK_ORDINARY, &read->work, run_read, after_read);
     return true;
 }
 

@@ -15,6 +15,7 @@ enum repair_standing {
 /* The owner fills in all but `reads`, and keeps the log open until that is 0. */
 struct repair_server {
     uv_loop_t *loop;
+    struct loop_seat *seat; /* May be NULL. */
     struct segment_log *log;
     struct replica_peers *peers; /* Set to NULL when closing. */
     /* A read has ended; `corrupt` is an entry that it could not verify, or 0. May be NULL. */

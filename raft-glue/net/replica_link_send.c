@@ -288,7 +288,8 @@ static bool begin_load(struct link *link, const struct raft_append_entries *appe
     }
     link->load = load;
     peers->handles++;
-    uv_queue_work(peers->options.loop, &load->work, run_load, after_load);
+    loop_work(peers->options.loop, peers->options.seat, WORK_ORDINARY, &load->work, run_load,
+              after_load);
     return true;
 }
 

@@ -17,6 +17,7 @@ struct replica_peers;
 
 struct replica_peers_options {
     uv_loop_t *loop;
+    struct loop_seat *seat; /* May be NULL. */
     const struct log *log;
     struct node_tls *tls; /* NULL: there is no cluster key. */
     uint64_t self;

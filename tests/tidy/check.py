@@ -24,6 +24,7 @@ LAYERS = [
     ("common/remoting/", BASE + ["common/remoting/"],
      ["jansson.h", "zlib.h", "lz4frame.h", "zstd.h", "openssl", "yaml.h", "xxhash.h"]),
     ("common/net/", BASE + ["common/remoting/", "common/net/"], ["uv.h", "openssl"]),
+    ("common/loops/", BASE + ["common/loops/"], ["uv.h"]),
     ("common/archive/", BASE + ["common/archive/", "common/net/cluster_key.h"],
      ["curl/curl.h", "expat.h", "openssl"]),
     ("common/http/", BASE + ["common/remoting/json_text.h", "common/net/listen_socket.h",
@@ -43,7 +44,7 @@ LAYERS = [
     (
         "raft-glue/",
         BASE + ["common/remoting/message.h", "common/net/dial.h", "common/net/listen_socket.h",
-                "common/net/node_stream.h", "raft-glue/"],
+                "common/net/node_stream.h", "common/loops/loop_pool.h", "raft-glue/"],
         ["raft.h", "uv.h", "xxhash.h"],
     ),
     (
@@ -67,7 +68,7 @@ LAYERS = [
          "raft-glue/net/replica_admit.h", "raft-glue/state/replica_recover.h",
          "raft-glue/net/fetch.h", "raft-glue/fetch_image.h", "raft-glue/replica_repair.h",
                 "raft-glue/replica_export.h", "raft-glue/replica_import.h",
-                "raft-glue/disk/disk_thread.h", "common/archive/archive.h",
+                "common/loops/loop_pool.h", "common/archive/archive.h",
                 "common/archive/archive_keys.h", "broker/"],
         ["uv.h"],
     ),

@@ -45,8 +45,7 @@ void group_access_tick(struct group_host *host, uint64_t now)
     // Any running group may reload, so a group that is closed for a resync delays nothing.
     if (access->reload.data == NULL && acl_files_take_turn(access->files, now)) {
         access->reload.data = access;
-        int failed = uv_queue_work(&host->loop, &access->reload, reload, after_reload);
-        ASSERT(failed == 0);
+        loop_work(&host->loop, host->seat, WORK_ORDINARY, &access->reload, reload, after_reload);
     }
 }
 

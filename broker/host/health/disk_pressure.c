@@ -59,8 +59,7 @@ static void start_purge(struct group_host *host)
     }
     pressure->state = PRESSURE_PURGING;
     pressure->work.data = host;
-    int failed = uv_queue_work(&host->loop, &pressure->work, purge, after_purge);
-    ASSERT(failed == 0);
+    loop_work(&host->loop, host->seat, WORK_ORDINARY, &pressure->work, purge, after_purge);
 }
 
 static void measure(struct group_host *host, uint64_t now)

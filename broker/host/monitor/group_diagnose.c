@@ -111,7 +111,6 @@ enum status group_diagnose(void *context, const struct reply_to *to)
     host->diagnosis = diagnosis;
     json_begin(&diagnosis->json, '{');
     json_member_int(&diagnosis->json, "requestTime", (int64_t)clock_wall_ms(clock_system()));
-    int failed = uv_queue_work(&host->loop, &diagnosis->work, measure, respond);
-    ASSERT(failed == 0);
+    loop_work(&host->loop, host->seat, WORK_ORDINARY, &diagnosis->work, measure, respond);
     return STATUS_PENDING;
 }

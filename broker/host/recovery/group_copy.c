@@ -116,6 +116,6 @@ void group_look_at_copy(struct group_host *host)
     }
     host->resync.leftover = false;
     host->resync.removal.data = host;
-    int failed = uv_queue_work(&host->loop, &host->resync.removal, remove_copy, on_copy_removed);
-    ASSERT(failed == 0);
+    loop_work(&host->loop, host->seat, WORK_ORDINARY, &host->resync.removal, remove_copy,
+              on_copy_removed);
 }

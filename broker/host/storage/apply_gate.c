@@ -37,8 +37,7 @@ static void after_paging(uv_work_t *work, int status)
     struct group_host *host = work->data;
     (void)status; // Work is never canceled.
     if (paged_fetch_end(host->apply_gate.rows)) {
-        int failed = uv_queue_work(&host->loop, work, run_paging, after_paging);
-        ASSERT(failed == 0);
+        loop_work(&host->loop, host->seat, WORK_ORDINARY, work, run_paging, after_paging);
     } else {
         resume(host);
     }
@@ -51,8 +50,7 @@ static bool admits_rows(struct group_host *host, struct slice payload)
     if (status == STATUS_BUSY) {
         gate->state = GATE_PAGING;
         gate->work.data = host;
-        int failed = uv_queue_work(&host->loop, &gate->work, run_paging, after_paging);
-        ASSERT(failed == 0);
+        loop_work(&host->loop, host->seat, WORK_ORDINARY, &gate->work, run_paging, after_paging);
         return false;
     }
     apply_gate_close(gate);
@@ -90,8 +88,7 @@ bool apply_gate_admits(void *context, struct slice payload)
     }
     gate->state = GATE_FETCHING;
     gate->work.data = host;
-    int failed = uv_queue_work(&host->loop, &gate->work, run_fetch, after_fetch);
-    ASSERT(failed == 0);
+    loop_work(&host->loop, host->seat, WORK_ORDINARY, &gate->work, run_fetch, after_fetch);
     return false;
 }
 

@@ -1,7 +1,6 @@
 #include "broker/host/storage/archive_lanes.h"
 
 #include "common/base/clock.h"
-#include "raft-glue/disk/disk_thread.h"
 
 #include <stdlib.h>
 
@@ -17,7 +16,6 @@ static_assert(ARCHIVE_LANE_READ + 1 == ARCHIVE_LANES, "the last workers are the 
 struct worker {
     struct archive_lanes *lanes;
     enum archive_lane lane;
-    struct disk_thread *thread; /* NULL: not started. */
     uv_work_t work;
     struct archive_job *job; /* NULL: idle. */
     enum status status;
@@ -31,6 +29,7 @@ struct lane {
 
 struct archive_lanes {
     uv_loop_t *loop;
+    struct loop_seat *seat;
     const struct log *log;
     struct archive *archive;
     atomic_bool canceled;
@@ -42,11 +41,12 @@ struct archive_lanes {
 
 static void advance(struct worker *worker);
 
-static struct archive_lanes *lanes_new(uv_loop_t *loop, const struct log *log,
-                                       struct archive *archive)
+static struct archive_lanes *lanes_new(uv_loop_t *loop, struct loop_seat *seat,
+                                       const struct log *log, struct archive *archive)
 {
     struct archive_lanes *lanes = mem_zalloc(sizeof *lanes);
     lanes->loop = loop;
+    lanes->seat = seat;
     lanes->log = log;
     lanes->archive = archive;
     for (int i = 0; i < ARCHIVE_LANES; i++) {
@@ -59,8 +59,9 @@ static struct archive_lanes *lanes_new(uv_loop_t *loop, const struct log *log,
     return lanes;
 }
 
-enum status archive_lanes_open(uv_loop_t *loop, const struct archive_settings *settings,
-                               const struct log *log, struct archive_lanes **out)
+enum status archive_lanes_open(uv_loop_t *loop, struct loop_seat *seat,
+                               const struct archive_settings *settings, const struct log *log,
+                               struct archive_lanes **out)
 {
     struct object_call call = {0};
     struct archive *archive = NULL;
@@ -68,7 +69,7 @@ enum status archive_lanes_open(uv_loop_t *loop, const struct archive_settings *s
         log_error(log, "the archive's settings are not valid", "cause=\"%s\"", call.error);
         return STATUS_INVALID_ARGUMENT;
     }
-    *out = archive == NULL ? NULL : lanes_new(loop, log, archive);
+    *out = archive == NULL ? NULL : lanes_new(loop, seat, log, archive);
     return STATUS_OK;
 }
 
@@ -136,19 +137,9 @@ static void advance(struct worker *worker)
 {
     struct archive_lanes *lanes = worker->lanes;
     struct list *waiting = &lanes->lanes[worker->lane].waiting;
-    if (worker->job != NULL) {
-        return;
-    }
-    if (!list_empty(waiting)) {
-        worker->job = CONTAINER_OF(waiting->next, struct archive_job, link);
-        list_remove(&worker->job->link);
-        if (worker->thread == NULL) {
-            worker->thread = disk_thread_start(lanes->loop);
-        }
-        disk_thread_run(worker->thread, &worker->work, run, after_run);
-    } else if (lanes->canceled && worker->thread != NULL) {
-        disk_thread_stop(worker->thread);
-        worker->thread = NULL;
+    if (worker->job == NULL && !list_empty(waiting)) {
+        worker->job = CONTAINER_OF(list_pop(waiting), struct archive_job, link);
+        loop_work(lanes->loop, lanes->seat, WORK_UNQUEUED, &worker->work, run, after_run);
     }
 }
 
@@ -193,7 +184,6 @@ void archive_lanes_stop(struct archive_lanes *lanes)
 {
     if (lanes != NULL) {
         lanes->canceled = true;
-        advance_all(lanes);
     }
 }
 
@@ -208,7 +198,7 @@ void archive_lanes_free(struct archive_lanes *lanes)
 {
     if (lanes != NULL) {
         for (int i = 0; i < WORKERS; i++) {
-            ASSERT(lanes->workers[i].thread == NULL);
+            ASSERT(lanes->workers[i].job == NULL);
         }
         archive_close(lanes->archive);
         free(lanes);

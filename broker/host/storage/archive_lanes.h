@@ -1,10 +1,11 @@
-/* The threads behind a group's archive port (broker/core/archive_jobs.h). Each starts with the
- * first job that needs it. Loop thread only. */
+/* The lanes behind a group's archive port (broker/core/archive_jobs.h). A job has a thread to
+ * itself while it runs. Loop thread only. */
 #ifndef BROKER_HOST_STORAGE_ARCHIVE_LANES_H
 #define BROKER_HOST_STORAGE_ARCHIVE_LANES_H
 
 #include "broker/core/archive_jobs.h"
 #include "broker/core/config/settings.h"
+#include "common/loops/loop_pool.h"
 
 #include <uv.h>
 
@@ -12,14 +13,15 @@ struct archive_lanes;
 
 /* Borrows all, and touches the loop only for a job. *out is NULL if no archive is configured.
  * Errors: STATUS_INVALID_ARGUMENT  logged. */
-WARN_UNUSED enum status archive_lanes_open(uv_loop_t *loop, const struct archive_settings *settings,
+WARN_UNUSED enum status archive_lanes_open(uv_loop_t *loop, struct loop_seat *seat,
+                                           const struct archive_settings *settings,
                                            const struct log *log, struct archive_lanes **out);
 /* Accepts NULL. */
 struct archive_ports archive_lanes_ports(struct archive_lanes *lanes);
 /* For what does not block. */
 const struct archive *archive_lanes_archive(const struct archive_lanes *lanes);
 
-/* Cancels all jobs, which end while the loop runs; then the threads end. Accepts NULL. */
+/* Cancels all jobs, which end while the loop runs. Accepts NULL. */
 void archive_lanes_stop(struct archive_lanes *lanes);
 /* Takes jobs again, once the loop has ended after a stop. Accepts NULL. */
 void archive_lanes_resume(struct archive_lanes *lanes);

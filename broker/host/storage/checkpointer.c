@@ -22,8 +22,8 @@ void checkpointer_start(struct checkpointer *checkpointer)
 
 static void write_batch(struct checkpointer *checkpointer)
 {
-    int failed = uv_queue_work(checkpointer->loop, &checkpointer->work, run, on_done);
-    ASSERT(failed == 0);
+    loop_work(checkpointer->loop, checkpointer->seat, WORK_ORDINARY, &checkpointer->work, run,
+              on_done);
 }
 
 static void begin(struct checkpointer *checkpointer, bool flush)

@@ -10,11 +10,13 @@
 #include "broker/machine/machine.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/loops/loop_pool.h"
 
 #include <uv.h>
 
 struct checkpointer {
     uv_loop_t *loop;
+    struct loop_seat *seat; /* May be NULL. */
     const struct clock *clock;
     const struct log *log;
     struct kv *kv;

@@ -93,8 +93,7 @@ static void after_verify(uv_work_t *work, int status)
 static void start(struct group_host *host, uv_work_cb run, uv_after_work_cb after)
 {
     host->scrub.busy = true;
-    int failed = uv_queue_work(&host->loop, &host->scrub.work, run, after);
-    ASSERT(failed == 0);
+    loop_work(&host->loop, host->seat, WORK_ORDINARY, &host->scrub.work, run, after);
 }
 
 void store_scrub_tick(struct group_host *host, uint64_t now)

@@ -9,6 +9,7 @@
 
 #include <uv.h>
 
+struct poller;
 struct sim_thread;
 struct sim_socket;
 
@@ -16,7 +17,9 @@ struct sim_loop {
     struct list in_process;
     struct sim_process *process;
     struct sim_thread *thread; /* In uv_run(); NULL: nobody runs it. */
-    uint64_t now_ms;           /* As of the turn's begin. */
+    struct poller *poller;     /* Which is to report it once; NULL: none. */
+    uint32_t tag;
+    uint64_t now_ms; /* As of the turn's begin. */
     struct heap timers;
     uint64_t timer_tie;
     struct list idles;
@@ -60,6 +63,9 @@ struct sim_loop *sim_loop_of(const uv_loop_t *loop);
 struct sim_handle *sim_handle_of(const uv_handle_t *handle);
 struct sim_handle *sim_handle_new(uv_loop_t *loop, uv_handle_t *handle, uv_handle_type type);
 void sim_handle_activate(struct sim_handle *handle, bool active);
+
+/* A watched loop has become ready. */
+void sim_poller_report(struct sim_loop *loop);
 
 void sim_loops_free(struct sim_process *process);
 

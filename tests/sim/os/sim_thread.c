@@ -225,6 +225,19 @@ void sim_thread_wait_in(struct list *waiters)
     }
 }
 
+bool sim_thread_wait_until(struct list *waiters, uint64_t until_us)
+{
+    struct sim_thread *thread = running;
+    list_append(waiters, &thread->waiting);
+    while (list_linked(&thread->waiting) && sim_now_us() < until_us) {
+        sim_thread_wake_at(thread, until_us);
+        sim_thread_block();
+    }
+    bool woken = !list_linked(&thread->waiting);
+    list_remove(&thread->waiting);
+    return woken;
+}
+
 bool sim_thread_wake_first(struct list *waiters)
 {
     struct list *first = list_pop(waiters);

@@ -30,6 +30,8 @@ void sim_sleep(uint64_t us);
 
 /* A place to wait at: each thread is in one at most. */
 void sim_thread_wait_in(struct list *waiters);
+/* The same, but not beyond a time; false if that has come. */
+bool sim_thread_wait_until(struct list *waiters, uint64_t until_us);
 /* Wake the first that waits; false if none does. */
 bool sim_thread_wake_first(struct list *waiters);
 /* Wait until it has ended, then free it. */

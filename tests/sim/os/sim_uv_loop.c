@@ -92,6 +92,8 @@ void sim_loop_ready(struct sim_loop *loop, struct sim_ready *ready)
     }
     if (loop->thread != NULL) {
         sim_thread_wake(loop->thread);
+    } else if (loop->poller != NULL) {
+        sim_poller_report(loop);
     }
 }
 
@@ -203,7 +205,16 @@ int uv_run(uv_loop_t *uv, uv_run_mode mode)
 {
     sim_thread_set_duty(SIM_DUTY_LOOP);
     struct sim_loop *loop = sim_loop_of(uv);
-    ASSERT(mode != UV_RUN_NOWAIT && loop->thread == NULL);
+    ASSERT(loop->thread == NULL);
+    if (mode == UV_RUN_NOWAIT) {
+        if (alive(loop)) {
+            turn(uv, loop);
+        }
+        if (uv_backend_timeout(uv) == 0) {
+            sim_sleep(TURN_US); // Or a loop that is always busy would stop the clock.
+        }
+        return alive(loop);
+    }
     loop->thread = sim_thread_current();
     if (mode == UV_RUN_ONCE) {
         // What is due already is worth a turn of its own; else that of what comes next.
@@ -222,6 +233,21 @@ int uv_run(uv_loop_t *uv, uv_run_mode mode)
     loop->thread = NULL;
     sim_thread_set_duty(SIM_DUTY_OTHER);
     return 0;
+}
+
+int uv_backend_timeout(const uv_loop_t *uv)
+{
+    const struct sim_loop *loop = sim_loop_of(uv);
+    const struct heap_node *timer = heap_first(&loop->timers);
+    if (!list_empty(&loop->idles) || !list_empty(&loop->closing)) {
+        return 0;
+    }
+    return timer == NULL ? -1 : timer->due > loop->now_ms ? (int)(timer->due - loop->now_ms) : 0;
+}
+
+void uv_ref(uv_handle_t *handle)
+{
+    sim_handle_activate(sim_handle_of(handle), true);
 }
 
 void uv_unref(uv_handle_t *handle)

@@ -133,3 +133,17 @@ void uv_cond_wait(uv_cond_t *condition, uv_mutex_t *mutex)
     sim_thread_wait_in(&gate_of(condition)->waiters);
     uv_mutex_lock(mutex);
 }
+
+int uv_cond_timedwait(uv_cond_t *condition, uv_mutex_t *mutex, uint64_t timeout_ns)
+{
+    uv_mutex_unlock(mutex);
+    bool woken =
+        sim_thread_wait_until(&gate_of(condition)->waiters, sim_now_us() + timeout_ns / 1000);
+    uv_mutex_lock(mutex);
+    return woken ? 0 : UV_ETIMEDOUT;
+}
+
+unsigned uv_available_parallelism(void)
+{
+    return 1 + (unsigned)sim_draw(SIM_SCHEDULE, 4);
+}

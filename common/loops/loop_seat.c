@@ -1,0 +1,195 @@
+#include "common/base/buf.h"
+#include "common/base/check.h"
+#include "common/loops/loop_pool_internal.h"
+
+#include <stdlib.h>
+
+struct work {
+    struct work_job job;
+    struct loop_mail result;
+    struct loop_seat *seat;
+    uv_work_t *request;
+    uv_work_cb run;
+    uv_after_work_cb after;
+};
+
+/* ---- Mail ---- */
+
+/* Under the lock. True if that made the seat ready. */
+static bool post(struct loop_seat *seat, struct loop_mail *mail)
+{
+    if (list_linked(&mail->link)) {
+        return false;
+    }
+    list_append(&seat->mail, &mail->link);
+    if (seat->state == SEAT_OUTSIDE) {
+        uv_async_send(&seat->bell);
+    } else if (seat->state == SEAT_IDLE) {
+        pool_ready(seat->pool, seat);
+        return true;
+    }
+    return false;
+}
+
+void loop_mail_post(struct loop_seat *to, struct loop_mail *mail)
+{
+    uv_mutex_lock(&to->pool->lock);
+    post(to, mail);
+    uv_mutex_unlock(&to->pool->lock);
+}
+
+void loop_mail_recall(struct loop_seat *to, struct loop_mail *mail)
+{
+    uv_mutex_lock(&to->pool->lock);
+    list_remove(&mail->link);
+    uv_mutex_unlock(&to->pool->lock);
+}
+
+/* Only what is there now, so that a turn ends. Each is taken alone, since one may recall the next.
+ */
+static void deliver_mail(struct loop_seat *seat)
+{
+    uv_mutex_t *lock = &seat->pool->lock;
+    struct list batch;
+    list_init(&batch);
+    uv_mutex_lock(lock);
+    while (!list_empty(&seat->mail)) {
+        list_append(&batch, list_pop(&seat->mail));
+    }
+    for (struct list *link; (link = list_pop(&batch)) != NULL; uv_mutex_lock(lock)) {
+        struct loop_mail *mail = CONTAINER_OF(link, struct loop_mail, link);
+        uv_mutex_unlock(lock);
+        mail->deliver(mail);
+    }
+    uv_mutex_unlock(lock);
+}
+
+static void on_bell(uv_async_t *bell)
+{
+    deliver_mail(bell->data);
+}
+
+/* ---- Seats ---- */
+
+struct loop_seat *loop_seat_new(struct loop_pool *pool, uv_loop_t *loop)
+{
+    struct loop_seat *seat = mem_zalloc(sizeof *seat);
+    seat->pool = pool;
+    seat->loop = loop;
+    list_init(&seat->mail);
+    ASSERT(uv_async_init(loop, &seat->bell, on_bell) == 0);
+    seat->bell.data = seat;
+    uv_unref((uv_handle_t *)&seat->bell);
+    return seat;
+}
+
+void loop_seat_run(struct loop_seat *seat, void (*on_end)(void *context), void *context)
+{
+    struct loop_pool *pool = seat->pool;
+    seat->on_end = on_end;
+    seat->context = context;
+    uv_mutex_lock(&pool->lock);
+    pool_enter(pool, seat);
+    pool_unlock(pool);
+}
+
+static void on_bell_closed(uv_handle_t *bell)
+{
+    free(bell->data);
+}
+
+void loop_seat_free(struct loop_seat *seat)
+{
+    uv_mutex_lock(&seat->pool->lock); // The last poster may still be ringing.
+    ASSERT(seat->state == SEAT_OUTSIDE && seat->works == 0 && list_empty(&seat->mail));
+    uv_mutex_unlock(&seat->pool->lock);
+    uv_close((uv_handle_t *)&seat->bell, on_bell_closed);
+}
+
+struct turn seat_turn(struct loop_seat *seat, bool has_mail)
+{
+    seat->in_turn = true;
+    if (has_mail) {
+        uv_update_time(seat->loop);
+        deliver_mail(seat);
+    }
+    struct turn turn = {.alive = uv_run(seat->loop, UV_RUN_NOWAIT) != 0, .sync = seat->sync};
+    int timeout_ms = uv_backend_timeout(seat->loop);
+    turn.due_ms = timeout_ms < 0    ? UINT64_MAX
+                  : timeout_ms == 0 ? 0
+                                    : uv_now(seat->loop) + (uint64_t)timeout_ms;
+    turn.end_ns = uv_hrtime();
+    if (seat->sync_ns != 0) {
+        uint64_t tail_ns = turn.end_ns > seat->sync_ns ? turn.end_ns - seat->sync_ns : 0;
+        seat->tail_ns = recent_ns(seat->tail_ns, tail_ns);
+    }
+    seat->in_turn = false;
+    seat->sync = NULL;
+    seat->sync_ns = 0;
+    return turn;
+}
+
+/* ---- Work ---- */
+
+static void deliver_result(struct loop_mail *mail)
+{
+    struct work work = *CONTAINER_OF(mail, struct work, result);
+    free(CONTAINER_OF(mail, struct work, result));
+    if (--work.seat->works == 0) {
+        uv_unref((uv_handle_t *)&work.seat->bell);
+    }
+    work.after(work.request, 0);
+}
+
+/* Returns with the lock held; true if the seat has become ready. */
+static bool run_and_post(struct work *work)
+{
+    work->run(work->request);
+    uv_mutex_lock(&work->seat->pool->lock);
+    return post(work->seat, &work->result);
+}
+
+static void run_elsewhere(struct work_job *job)
+{
+    struct work *work = CONTAINER_OF(job, struct work, job);
+    struct loop_pool *pool = work->seat->pool;
+    if (run_and_post(work)) {
+        pool_summon(pool);
+    }
+    pool_unlock(pool);
+}
+
+void seat_sync(struct work_job *sync)
+{
+    run_and_post(CONTAINER_OF(sync, struct work, job));
+}
+
+void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind, uv_work_t *work,
+               uv_work_cb run, uv_after_work_cb after)
+{
+    if (seat == NULL) {
+        ASSERT(uv_queue_work(loop, work, run, after) == 0);
+        return;
+    }
+    ASSERT(seat->loop == loop);
+    struct work *own = mem_alloc(sizeof *own);
+    *own = (struct work){
+        .job = {.run = run_elsewhere, .urgent = kind != WORK_ORDINARY},
+        .result = {.deliver = deliver_result},
+        .seat = seat,
+        .request = work,
+        .run = run,
+        .after = after,
+    };
+    if (seat->works++ == 0) {
+        uv_ref((uv_handle_t *)&seat->bell);
+    }
+    if (kind == WORK_SYNC && seat->in_turn && seat->sync_ns == 0) {
+        seat->sync_ns = uv_hrtime();
+        if (seat->tail_ns < WAKE_NS) {
+            seat->sync = &own->job;
+            return;
+        }
+    }
+    work_pool_submit(seat->pool->works, &own->job);
+}

@@ -1,0 +1,194 @@
+#include "common/loops/work_pool.h"
+
+#include "common/base/buf.h"
+#include "common/base/check.h"
+
+#include <stdlib.h>
+#include <uv.h>
+
+struct worker {
+    struct list link; /* In `busy` or `idle`. */
+    struct work_pool *pool;
+    uv_thread_t thread;
+    uv_sem_t wake;
+    struct work_job *job; /* NULL when woken: end. */
+    bool counts;          /* Against the width. */
+    uint64_t since_ms;    /* Busy or idle. */
+};
+
+struct work_pool {
+    uv_mutex_t lock;
+    uv_cond_t drained;
+    size_t width;
+    size_t counted;
+    struct list waiting; /* Urgent jobs first. */
+    struct list busy;
+    struct list idle; /* The latest first, so that the others can end. */
+};
+
+static uint64_t now_ms(void)
+{
+    return uv_hrtime() / 1000000;
+}
+
+struct work_pool *work_pool_new(size_t width)
+{
+    struct work_pool *pool = mem_zalloc(sizeof *pool);
+    ASSERT(uv_mutex_init(&pool->lock) == 0 && uv_cond_init(&pool->drained) == 0);
+    pool->width = width;
+    list_init(&pool->waiting);
+    list_init(&pool->busy);
+    list_init(&pool->idle);
+    return pool;
+}
+
+/* The job that may start now, or NULL. */
+static struct work_job *next_job(const struct work_pool *pool)
+{
+    if (list_empty(&pool->waiting)) {
+        return NULL;
+    }
+    struct work_job *job = CONTAINER_OF(pool->waiting.next, struct work_job, link);
+    return job->urgent || pool->counted < pool->width ? job : NULL;
+}
+
+static void assign(struct worker *worker, struct work_job *job)
+{
+    struct work_pool *pool = worker->pool;
+    pool->counted -= worker->counts;
+    worker->counts = job != NULL && !job->urgent;
+    pool->counted += worker->counts;
+    worker->job = job;
+    worker->since_ms = now_ms();
+    list_remove(&worker->link);
+    list_prepend(job != NULL ? &pool->busy : &pool->idle, &worker->link);
+    if (job != NULL) {
+        list_remove(&job->link);
+    }
+}
+
+static struct work_job *take_next(struct worker *worker)
+{
+    struct work_pool *pool = worker->pool;
+    uv_mutex_lock(&pool->lock);
+    assign(worker, NULL);
+    struct work_job *job = next_job(pool);
+    if (job != NULL) {
+        assign(worker, job);
+    } else if (list_empty(&pool->busy)) {
+        uv_cond_signal(&pool->drained);
+    }
+    uv_mutex_unlock(&pool->lock);
+    return job;
+}
+
+static void worker_main(void *argument)
+{
+    struct worker *worker = argument;
+    for (uv_sem_wait(&worker->wake); worker->job != NULL; uv_sem_wait(&worker->wake)) {
+        for (struct work_job *job = worker->job; job != NULL; job = take_next(worker)) {
+            job->run(job);
+        }
+    }
+}
+
+/* NULL if the system gives no more threads; the next look tries again. */
+static struct worker *idle_worker(struct work_pool *pool)
+{
+    if (!list_empty(&pool->idle)) {
+        return CONTAINER_OF(pool->idle.next, struct worker, link);
+    }
+    struct worker *worker = mem_zalloc(sizeof *worker);
+    worker->pool = pool;
+    ASSERT(uv_sem_init(&worker->wake, 0) == 0);
+    int error = uv_thread_create(&worker->thread, worker_main, worker);
+    if (error == 0) {
+        return worker;
+    }
+    if (list_empty(&pool->busy)) {
+        FATAL("cannot start a thread: %s; raise the limit on tasks", uv_strerror(error));
+    }
+    uv_sem_destroy(&worker->wake);
+    free(worker);
+    return NULL;
+}
+
+/* Start one waiting job if that is possible. Unlocks, because the woken thread may run at once. */
+static bool start_and_unlock(struct work_pool *pool)
+{
+    struct work_job *job = next_job(pool);
+    struct worker *worker = job == NULL ? NULL : idle_worker(pool);
+    if (worker != NULL) {
+        assign(worker, job);
+    }
+    uv_mutex_unlock(&pool->lock);
+    if (worker != NULL) {
+        uv_sem_post(&worker->wake);
+    }
+    return worker != NULL;
+}
+
+void work_pool_submit(struct work_pool *pool, struct work_job *job)
+{
+    uv_mutex_lock(&pool->lock);
+    if (job->urgent) {
+        list_prepend(&pool->waiting, &job->link);
+    } else {
+        list_append(&pool->waiting, &job->link);
+    }
+    start_and_unlock(pool);
+}
+
+/* End the threads that have been idle since before a time. */
+static void end_idle(struct work_pool *pool, uint64_t before_ms)
+{
+    for (;;) {
+        uv_mutex_lock(&pool->lock);
+        struct worker *worker =
+            list_empty(&pool->idle) ? NULL : CONTAINER_OF(pool->idle.prev, struct worker, link);
+        bool ends = worker != NULL && worker->since_ms < before_ms;
+        if (ends) {
+            list_remove(&worker->link);
+        }
+        uv_mutex_unlock(&pool->lock);
+        if (!ends) {
+            return;
+        }
+        uv_sem_post(&worker->wake);
+        uv_thread_join(&worker->thread);
+        uv_sem_destroy(&worker->wake);
+        free(worker);
+    }
+}
+
+void work_pool_watch(struct work_pool *pool)
+{
+    uv_mutex_lock(&pool->lock);
+    uint64_t now = now_ms();
+    LIST_FOREACH(at, &pool->busy)
+    {
+        struct worker *worker = CONTAINER_OF(at, struct worker, link);
+        if (worker->counts && now >= worker->since_ms + WORK_LONG_MS) {
+            worker->counts = false;
+            pool->counted--;
+        }
+    }
+    while (start_and_unlock(pool)) {
+        uv_mutex_lock(&pool->lock);
+    }
+    end_idle(pool, now > THREAD_IDLE_MS ? now - THREAD_IDLE_MS : 0);
+}
+
+void work_pool_free(struct work_pool *pool)
+{
+    uv_mutex_lock(&pool->lock);
+    ASSERT(list_empty(&pool->waiting));
+    while (!list_empty(&pool->busy)) {
+        uv_cond_wait(&pool->drained, &pool->lock);
+    }
+    uv_mutex_unlock(&pool->lock);
+    end_idle(pool, UINT64_MAX);
+    uv_cond_destroy(&pool->drained);
+    uv_mutex_destroy(&pool->lock);
+    free(pool);
+}

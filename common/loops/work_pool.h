@@ -1,0 +1,37 @@
+/* Threads for work that blocks. They start when work needs them and end when they have been idle.
+ *
+ * At most `width` ordinary jobs run at once, but a job that takes long no longer counts, so a disk
+ * that hangs holds up only its own work. Callers bound how many jobs they have under way. Any
+ * thread. */
+#ifndef COMMON_LOOPS_WORK_POOL_H
+#define COMMON_LOOPS_WORK_POOL_H
+
+#include "common/base/limits.h"
+#include "common/base/list.h"
+
+#include <stdint.h>
+
+enum {
+    WORK_LONG_MS = 50,
+    /* A thread of either pool that was not needed for this long ends. */
+    THREAD_IDLE_MS = LIMITS_PICK(5000, 1000),
+};
+
+struct work_job {
+    struct list link;
+    void (*run)(struct work_job *job); /* Owns the job from then on. */
+    bool urgent;                       /* It waits for no other job. */
+};
+
+struct work_pool;
+
+struct work_pool *work_pool_new(size_t width);
+/* Waits for the jobs that run; none may be waiting. */
+void work_pool_free(struct work_pool *pool);
+
+void work_pool_submit(struct work_pool *pool, struct work_job *job);
+
+/* Find long jobs and idle threads. Call it more often than WORK_LONG_MS, from one thread. */
+void work_pool_watch(struct work_pool *pool);
+
+#endif
