@@ -21,8 +21,13 @@ static void arm_timer(struct replica_host *host)
     uint64_t repair_due = host_repair_due_ms(host);
     due = disk_due < due ? disk_due : due;
     due = repair_due < due ? repair_due : due;
-    // A timer that fires too early only looks again, so it is moved forward alone.
-    if (due == UINT64_MAX || due >= host->armed_ms) {
+    // A timer that fires too early only looks again, so it is moved forward alone; but for many
+    // idle groups, those wake-ups would be most of the work.
+    uint64_t soon_ms =
+        uv_now(host->options.loop) + 2 * (uint64_t)host->options.heartbeat_timeout_ms;
+    bool in_vain =
+        host->options.shares_heartbeats && due > host->armed_ms && host->armed_ms < soon_ms;
+    if (due == UINT64_MAX || (due >= host->armed_ms && !in_vain)) {
         return;
     }
     uint64_t now = clock_monotonic_ms(host->options.clock);
@@ -200,6 +205,7 @@ static enum status start_replica(struct replica_host *host, const struct replica
         .voter_count = host->options.member_count,
         .election_timeout_ms = host->options.election_timeout_ms,
         .heartbeat_timeout_ms = host->options.heartbeat_timeout_ms,
+        .heartbeats_in_step = host->options.shares_heartbeats,
         .applied_index = host->options.applied_index,
         .seed = (unsigned)random_next(&random),
         .log = host->options.log,

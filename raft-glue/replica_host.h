@@ -37,6 +37,8 @@ enum replica_member_role {
 
 enum { REPLICA_MEMBERS_KNOWN = MEMBERS_MAX + 4 };
 
+struct shared_links;
+
 struct replica_host_options {
     uv_loop_t *loop;
     struct loop_seat *seat; /* Of the loop, for blocking work; NULL: libuv's pool does that. */
@@ -58,6 +60,8 @@ struct replica_host_options {
     struct term_vote_state origin_state;
     uint32_t election_timeout_ms;  /* E; timers are drawn from [E, 2E]. */
     uint32_t heartbeat_timeout_ms; /* H < E */
+    struct shared_links *shared;   /* Of the node; may be NULL. */
+    bool shares_heartbeats;        /* Send them there, in step with other groups. H <= E / 4. */
     uint64_t applied_index;        /* What the machine's store already contains durably. */
     int64_t scrub_rate;            /* MB/s of the log; -1: a pass a day; 0: no scrub. */
     uint64_t scrub_index;          /* Where the scrub resumes; 0: at the beginning. */

@@ -50,6 +50,13 @@ struct replica_setup {
     struct replica_member members[MEMBERS_MAX];
 };
 
+/* With few groups, a node has hardly more than one heartbeat at a time for another. */
+static bool shares_heartbeats(const struct group_host *host)
+{
+    return host->view->plan.hosted > LIMITS_PICK(3, 1) &&
+           host->group->heartbeat_interval_ms <= host->group->election_timeout_ms / 4;
+}
+
 static enum status open_replica(struct group_host *host, struct replica_setup *setup)
 {
     char *path = setup->path;
@@ -79,6 +86,8 @@ static enum status open_replica(struct group_host *host, struct replica_setup *s
         .identity = &host->data.identity,
         .election_timeout_ms = host->group->election_timeout_ms,
         .heartbeat_timeout_ms = host->group->heartbeat_interval_ms,
+        .shared = machinery_links(host->machinery),
+        .shares_heartbeats = shares_heartbeats(host),
         .applied_index = machine_applied_index(host->machine),
         .scrub_index = host->scrub.log_index,
         .cache_size = host->group->log_cache_size,

@@ -1,27 +1,78 @@
 #include "broker/host/machinery.h"
 
-#include "common/base/buf.h"
+#include "broker/host/links/group_tls.h"
+#include "common/base/random.h"
+#include "raft-glue/net/shared_links.h"
 
 #include <stdlib.h>
 
 struct machinery {
     struct loop_pool *pool;
+    uv_sem_t ended;
+
+    uv_loop_t loop; /* Of the shared links. */
+    struct loop_seat *seat;
+    uv_async_t stop;
+    struct group_tls tls;
+    struct shared_links *links;
 };
 
-struct machinery *machinery_start(void)
+static void on_stop(uv_async_t *stop)
 {
-    struct machinery *machinery = mem_zalloc(sizeof *machinery);
+    shared_links_close(CONTAINER_OF(stop, struct machinery, stop)->links);
+    uv_close((uv_handle_t *)stop, NULL);
+}
+
+static void on_ended(void *context)
+{
+    struct machinery *machinery = context;
+    uv_sem_post(&machinery->ended);
+}
+
+enum status machinery_start(const struct settings *settings, const struct log *log,
+                            struct machinery **out)
+{
+    struct machinery *machinery = *out = mem_zalloc(sizeof *machinery);
+    struct random random = random_system();
+    enum status status = group_tls_open(&machinery->tls, settings, log);
     machinery->pool = loop_pool_new(uv_available_parallelism());
-    return machinery;
+    ASSERT(uv_sem_init(&machinery->ended, 0) == 0);
+    ASSERT(uv_loop_init(&machinery->loop) == 0);
+    ASSERT(uv_async_init(&machinery->loop, &machinery->stop, on_stop) == 0);
+    machinery->seat = loop_seat_new(machinery->pool, &machinery->loop);
+    machinery->links = shared_links_new(&(struct shared_links_options){
+        .loop = &machinery->loop,
+        .seat = machinery->seat,
+        .log = log,
+        .tls = &machinery->tls.node,
+        .self = settings->node_id,
+        .cluster = name_slice(&settings->cluster),
+        .process = random_next(&random) | 1,
+    });
+    loop_seat_run(machinery->seat, on_ended, machinery);
+    return status;
 }
 
 void machinery_stop(struct machinery *machinery)
 {
+    uv_async_send(&machinery->stop);
+    uv_sem_wait(&machinery->ended);
+    loop_seat_free(machinery->seat);
+    uv_run(&machinery->loop, UV_RUN_DEFAULT);
+    ASSERT(uv_loop_close(&machinery->loop) == 0);
     loop_pool_free(machinery->pool);
+    shared_links_free(machinery->links);
+    group_tls_close(&machinery->tls);
+    uv_sem_destroy(&machinery->ended);
     free(machinery);
 }
 
 struct loop_pool *machinery_pool(const struct machinery *machinery)
 {
     return machinery->pool;
+}
+
+struct shared_links *machinery_links(const struct machinery *machinery)
+{
+    return machinery->links;
 }

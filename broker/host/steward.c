@@ -324,7 +324,7 @@ enum status steward_start(const struct steward_options *options, struct steward 
     log_init(&steward->log, stderr, settings->log_level, "node");
     int failed = uv_loop_init(&steward->loop);
     ASSERT(failed == 0);
-    steward->machinery = machinery_start();
+    enum status status = machinery_start(settings, &steward->log, &steward->machinery);
     steward->replicas = node_replicas_new(&(struct node_replicas_options){
         .settings = settings,
         .log = &steward->log,
@@ -342,7 +342,7 @@ enum status steward_start(const struct steward_options *options, struct steward 
                  "%s/" TOPOLOGY_FILE " to run only the configured groups",
                  settings->store_path.text);
     }
-    enum status status = group_tls_open(&steward->tls, settings, &steward->log);
+    status = status == STATUS_OK ? group_tls_open(&steward->tls, settings, &steward->log) : status;
     status = status == STATUS_OK ? node_replicas_boot(steward->replicas, now_ms()) : status;
     if (status != STATUS_OK) {
         steward_stop(steward);

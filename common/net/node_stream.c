@@ -5,6 +5,7 @@
 #include "common/net/tls.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 enum {
     TLS_CLIENT_HELLO = 0x16,
@@ -84,6 +85,30 @@ void node_stream_release(struct node_stream *stream)
         free(cipher);
         stream->cipher = NULL;
     }
+}
+
+struct moved_stream node_stream_move_out(struct node_stream *stream, int copy, struct node_tls *tls)
+{
+    struct moved_stream moved = {.fd = copy};
+    struct stream_cipher *cipher = stream->cipher;
+    if (cipher != NULL && cipher->state == CIPHER_OPEN) {
+        moved.cipher = mem_alloc(sizeof *moved.cipher);
+        *moved.cipher =
+            (struct stream_cipher){.state = CIPHER_OPEN, .tls = tls, .session = cipher->session};
+        tls_session_move(cipher->session, tls->server);
+        cipher->session = NULL;
+    }
+    return moved;
+}
+
+int node_stream_move_in(struct node_stream *stream, struct moved_stream moved)
+{
+    stream->cipher = moved.cipher;
+    int result = uv_tcp_open(&stream->tcp, moved.fd);
+    if (result != 0) {
+        close(moved.fd);
+    }
+    return result;
 }
 
 /* --- Output ------------------------------------------------------------------------------- */

@@ -30,6 +30,20 @@ void node_stream_as_client(struct node_stream *stream, struct node_tls *tls);
 /* Call from the close callback of `tcp`. */
 void node_stream_release(struct node_stream *stream);
 
+/* An accepted connection on its way to another loop. */
+struct moved_stream {
+    int fd;
+    struct stream_cipher *cipher;
+};
+
+/* Call from the close callback of `tcp`, before node_stream_release(). `copy` is from
+ * socket_copy(), and `tls` is that of the other loop. Bytes that were read and not delivered are
+ * lost. */
+struct moved_stream node_stream_move_out(struct node_stream *stream, int copy,
+                                         struct node_tls *tls);
+/* Into an initialized `tcp`. Takes `moved`, also on an error, which is one of libuv. */
+int node_stream_move_in(struct node_stream *stream, struct moved_stream moved);
+
 /* May call on_read before it returns, with bytes that were decrypted earlier. */
 int node_stream_read_start(struct node_stream *stream, uv_alloc_cb on_alloc, uv_read_cb on_read);
 void node_stream_read_stop(struct node_stream *stream);

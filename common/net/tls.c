@@ -256,6 +256,9 @@ static bool renew(struct tls *tls, uint64_t now_ms, char why[TLS_WHY_SIZE])
     }
     SSL_CTX_free(tls->context); // Sessions hold it as long as they need it.
     tls->context = context;
+    if (tls->method == NULL) {
+        tls->method = make_method();
+    }
     return true;
 }
 
@@ -324,26 +327,28 @@ static int select_http2(SSL *ssl, const unsigned char **selected, unsigned char 
     return result == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
+void tls_session_move(struct tls_session *session, const struct tls *to)
+{
+    BIO *bio = BIO_new(to->method);
+    ASSERT(bio != NULL && session->ssl != NULL);
+    session->options = &to->options;
+    BIO_set_data(bio, session);
+    BIO_set_init(bio, 1);
+    SSL_set_bio(session->ssl, bio, bio);
+}
+
 struct tls_session *tls_session_new(struct tls *tls, uint64_t now_ms)
 {
     char why[TLS_WHY_SIZE];
     if (!renew(tls, now_ms, why)) {
         log_error(tls->options.log, "TLS keeps the previous certificates", "%s", why);
     }
-    if (tls->method == NULL) {
-        tls->method = make_method();
-    }
     if (tls->http2) {
         SSL_CTX_set_alpn_select_cb(tls->context, select_http2, NULL);
     }
     struct tls_session *session = mem_zalloc(sizeof *session);
-    BIO *bio = BIO_new(tls->method);
-    session->options = &tls->options;
     session->ssl = SSL_new(tls->context);
-    ASSERT(bio != NULL && session->ssl != NULL);
-    BIO_set_data(bio, session);
-    BIO_set_init(bio, 1);
-    SSL_set_bio(session->ssl, bio, bio);
+    tls_session_move(session, tls);
     if (tls->options.server) {
         SSL_set_accept_state(session->ssl);
     } else {

@@ -66,6 +66,9 @@ struct tls_session *tls_session_new(struct tls *tls, uint64_t now_ms);
 void tls_session_expect(struct tls_session *session, struct host host);
 /* Whether the peer has proved that it holds the cluster key. */
 bool tls_session_has_cluster_key(const struct tls_session *session);
+/* Let a session whose handshake is done outlive its `struct tls`: it borrows from `to` instead,
+ * which has the same options and may belong to another thread. */
+void tls_session_move(struct tls_session *session, const struct tls *to);
 void tls_session_free(struct tls_session *session);
 
 /* Append what was said in `received`, all of which is taken, to `said`; that is never more than was

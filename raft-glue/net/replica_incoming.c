@@ -1,4 +1,5 @@
 /* Connections of other members to us: the hello is judged, then messages are read. */
+#include "common/net/socket_copy.h"
 #include "raft-glue/net/replica_listen.h"
 #include "raft-glue/net/replica_peers_internal.h"
 
@@ -15,6 +16,10 @@ static void on_closed(uv_handle_t *handle)
     block_release(incoming->body);
     buf_close(&incoming->answer);
     free(incoming->buffer);
+    if (incoming->copy >= 0) {
+        shared_links_adopt(peers->options.shared, &incoming->stream, incoming->copy,
+                           incoming->process);
+    }
     node_stream_release(&incoming->stream);
     free(incoming);
     peers_released(peers);
@@ -27,6 +32,7 @@ void incoming_close(struct incoming *incoming)
     }
     incoming->state = INCOMING_CLOSING;
     list_remove(&incoming->queue);
+    shared_inbox_close(incoming->peers->options.shared, &incoming->inbox);
     fetch_session_end(incoming->session);
     incoming->session = NULL;
     uv_close((uv_handle_t *)&incoming->stream.tcp, on_closed);
@@ -54,6 +60,7 @@ void incoming_accept(struct replica_peers *peers)
 {
     struct incoming *incoming = mem_zalloc(sizeof *incoming);
     incoming->peers = peers;
+    incoming->copy = -1;
     incoming->stream.tcp.data = incoming;
     incoming->accepted_ms = uv_now(peers->options.loop);
     incoming->buffer_size = HELLO_SIZE_MAX; // A stranger gets no more.
@@ -102,6 +109,13 @@ static enum hello_answer judge(const struct replica_peers *peers, const struct h
     }
     if (!hello->sender || hello->sender == peers->options.self) {
         return HELLO_UNKNOWN_SENDER;
+    }
+    if (hello->kind == HELLO_SHARED) {
+        const struct shared_links *shared = peers->options.shared;
+        bool ours = shared != NULL && hello->members == shared_links_process(shared);
+        // It may be meant for the process that ran here before.
+        return ours && peers_link_from(peers, hello->sender) != NULL ? HELLO_WELCOME
+                                                                     : HELLO_NOT_READY;
     }
     return peers->options.judge(peers->options.context, hello);
 }
@@ -201,6 +215,16 @@ static void open_fetch(struct incoming *incoming)
     answer_hello(incoming, HELLO_WELCOME);
 }
 
+/* The connection goes to the node's shared links, which welcome it. A sender that is turned away
+ * loses nothing, and tries again. */
+static void hand_over(struct incoming *incoming, const struct hello *hello, bool welcome)
+{
+    node_stream_read_stop(&incoming->stream);
+    incoming->process = hello->identity;
+    incoming->copy = welcome ? socket_copy(&incoming->stream.tcp) : -1;
+    incoming_close(incoming);
+}
+
 /* false: no messages are to be read (yet, or ever). */
 static bool take_hello(struct incoming *incoming)
 {
@@ -223,6 +247,10 @@ static bool take_hello(struct incoming *incoming)
     if (hello.kind == HELLO_PROBE) {
         node_stream_read_stop(&incoming->stream);
         answer_probe(incoming, &hello, verdict);
+        return false;
+    }
+    if (hello.kind == HELLO_SHARED) {
+        hand_over(incoming, &hello, verdict == HELLO_WELCOME);
         return false;
     }
     if (verdict != HELLO_WELCOME) {
@@ -270,6 +298,9 @@ static void deliver(struct incoming *incoming)
             return;
         }
     }
+    if (inbound.header.repair.type == REPAIR_NONE) {
+        incoming_count_message(incoming);
+    }
     peers->options.on_message(peers->options.context, &inbound);
     block_release(inbound.body);
 }
@@ -306,8 +337,10 @@ static void take_messages(struct incoming *incoming)
             incoming->body_filled = 0;
         } else if (incoming->header.is_report) {
             peers_note_report(incoming->peers, incoming->from, incoming->header.report);
-        } else {
+        } else if (incoming->header.note.type == NOTE_NONE) {
             deliver(incoming);
+        } else if (!incoming_take_name(incoming, &incoming->header.note)) {
+            malformed(incoming);
         }
     }
     if (incoming->state == INCOMING_OPEN) {

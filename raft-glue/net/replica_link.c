@@ -54,6 +54,7 @@ static void disconnect(struct link *link)
     link->writing_bytes = 0;
     link->writing_count = 0;
     link->report_due_ms = 0;
+    link->notes = (struct link_notes){0};
     link_drop_pending(link);
 }
 

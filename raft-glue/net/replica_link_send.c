@@ -112,6 +112,16 @@ static void start_write(struct link *link, struct link_write *write, uv_buf_t *b
     }
 }
 
+static void write_message(struct link *link, const struct raft_message *message,
+                          struct link_write *write, uv_buf_t *bufs, unsigned count)
+{
+    if (link_note_message(link, message, write->header)) {
+        write_free(write);
+    } else {
+        start_write(link, write, bufs, count);
+    }
+}
+
 static void encode_header(const struct link *link, const struct replica_outbound *outbound,
                           size_t body_size, uint8_t *to)
 {
@@ -194,7 +204,7 @@ static void send_from_memory(struct link *link, const struct replica_outbound *o
     }
     encode_header(link, outbound, body_size, write->header);
     bufs[0] = uv_buf_init((char *)write->header, WIRE_HEADER_SIZE);
-    start_write(link, write, bufs, count);
+    write_message(link, message, write, bufs, count);
 }
 
 static void send_loaded(struct link *link, const struct replica_outbound *outbound,
@@ -208,7 +218,7 @@ static void send_loaded(struct link *link, const struct replica_outbound *outbou
         uv_buf_init((char *)write->header, WIRE_HEADER_SIZE),
         uv_buf_init((char *)load->block->data, (unsigned)load->size),
     };
-    start_write(link, write, bufs, 2);
+    write_message(link, &outbound->message, write, bufs, 2);
 }
 
 static void run_load(uv_work_t *work)
@@ -340,7 +350,12 @@ void link_send(struct link *link, const struct replica_outbound *outbound)
     const struct raft_message *message = &outbound->message;
     bool queued = link->writing_count > 0 || link->pending_count > 0;
     bool empty = message->type == RAFT_APPEND_ENTRIES && message->append_entries.n_entries == 0;
-    link_send_report(link, 0); // First, so that whoever has our vote knows our clock.
+    bool votes = message->type == RAFT_REQUEST_VOTE || message->type == RAFT_REQUEST_VOTE_RESULT;
+    if (votes && link->notes.report_noted) {
+        link->report_due_ms = 0; // That one may be lost.
+    }
+    // First, so that whoever has our vote knows our clock.
+    link_send_report(link, 0, link->notes.noted && !votes);
     if (link->state != LINK_OPEN || (empty && queued) ||
         link->writing_bytes > LINK_QUEUE_BYTES_MAX ||
         link->writing_count + link->pending_count >= LINK_QUEUE_MESSAGES_MAX) {
@@ -353,11 +368,11 @@ void link_send(struct link *link, const struct replica_outbound *outbound)
     link_pump(link);
 }
 
-void link_send_repair(struct link *link, const struct wire_header *header, struct block *frames)
+bool link_send_other(struct link *link, const struct wire_header *header, struct block *frames)
 {
     if (link->state != LINK_OPEN || link->writing_bytes > LINK_QUEUE_BYTES_MAX ||
         link->writing_count >= LINK_QUEUE_MESSAGES_MAX) {
-        return;
+        return false;
     }
     struct link_write *write = mem_zalloc(sizeof *write);
     uv_buf_t bufs[2] = {uv_buf_init((char *)write->header, WIRE_HEADER_SIZE)};
@@ -367,9 +382,10 @@ void link_send_repair(struct link *link, const struct wire_header *header, struc
         bufs[1] = uv_buf_init((char *)frames->data, (unsigned)header->body_size);
     }
     start_write(link, write, bufs, header->body_size > 0 ? 2 : 1);
+    return true;
 }
 
-void link_send_report(struct link *link, uint64_t late_ms)
+void link_send_report(struct link *link, uint64_t late_ms, bool as_note)
 {
     const struct replica_peers_options *options = &link->peers->options;
     uint64_t now = uv_now(options->loop);
@@ -381,5 +397,8 @@ void link_send_report(struct link *link, uint64_t late_ms)
     link->report_due_ms = now + options->report_period_ms;
     const struct wire_header header = {.is_report = true,
                                        .report = options->report(options->context)};
-    link_send_repair(link, &header, NULL);
+    link->notes.report_noted = as_note && link_note_report(link, header.report);
+    if (!link->notes.report_noted) {
+        link_send_other(link, &header, NULL);
+    }
 }

@@ -22,6 +22,7 @@ static void on_connection(uv_stream_t *listener, int status)
     struct replica_peers *peers = listener->data;
     if (status == 0 && !peers->closing) {
         incoming_accept(peers);
+        peers_start_sweep(peers);
     }
 }
 
@@ -41,12 +42,23 @@ static void on_sweep(uv_timer_t *timer)
 {
     struct replica_peers *peers = timer->data;
     uint64_t now = uv_now(peers->options.loop);
+    peers->sweeping = false;
     LIST_FOREACH(node, &peers->incoming)
     {
         struct incoming *incoming = CONTAINER_OF(node, struct incoming, queue);
         if (keeps_silent(incoming, now)) {
             incoming_close(incoming);
+        } else if (incoming->state != INCOMING_OPEN) {
+            peers_start_sweep(peers);
         }
+    }
+}
+
+void peers_start_sweep(struct replica_peers *peers)
+{
+    if (!peers->sweeping) {
+        peers->sweeping = true;
+        uv_timer_start(&peers->sweep, on_sweep, SWEEP_EVERY_MS, 0);
     }
 }
 
@@ -69,7 +81,6 @@ enum status replica_peers_start(const struct replica_peers_options *options,
     uv_timer_init(options->loop, &peers->sweep);
     peers->sweep.data = peers;
     peers->handles = 2;
-    uv_timer_start(&peers->sweep, on_sweep, SWEEP_EVERY_MS, SWEEP_EVERY_MS);
     *out = peers;
     return STATUS_OK;
 }
@@ -98,7 +109,7 @@ void replica_peers_close(struct replica_peers *peers, void (*on_closed)(void *co
     uv_close((uv_handle_t *)&peers->sweep, on_handle_closed);
 }
 
-static struct link *find_link(const struct replica_peers *peers, uint64_t id)
+struct link *peers_link_to(const struct replica_peers *peers, uint64_t id)
 {
     for (size_t i = 0; i < peers->link_count; i++) {
         if (peers->links[i]->member.id == id) {
@@ -201,7 +212,9 @@ bool replica_peers_report(const struct replica_peers *peers, uint64_t id,
 void replica_peers_send_reports(struct replica_peers *peers)
 {
     for (size_t i = 0; i < peers->link_count; i++) {
-        link_send_report(peers->links[i], peers->options.report_period_ms / 2);
+        link_send_name(peers->links[i]);
+        link_send_report(peers->links[i], peers->options.report_period_ms / 2,
+                         peers->options.shares_heartbeats);
     }
 }
 
@@ -255,7 +268,7 @@ void replica_peers_renew_from(struct replica_peers *peers, uint64_t id)
 
 void replica_peers_send(struct replica_peers *peers, const struct replica_outbound *outbound)
 {
-    struct link *link = find_link(peers, outbound->to);
+    struct link *link = peers_link_to(peers, outbound->to);
     if (link != NULL && !peers->closing) {
         link_send(link, outbound);
     }
@@ -275,29 +288,34 @@ void replica_peers_pause(struct replica_peers *peers, bool pause)
 
 bool replica_peers_connected(const struct replica_peers *peers, uint64_t id)
 {
-    const struct link *link = find_link(peers, id);
+    const struct link *link = peers_link_to(peers, id);
     return link != NULL && link->state == LINK_OPEN;
+}
+
+struct incoming *peers_link_from(const struct replica_peers *peers, uint64_t id)
+{
+    LIST_FOREACH(node, &peers->incoming)
+    {
+        struct incoming *incoming = CONTAINER_OF(node, struct incoming, queue);
+        if (incoming->state == INCOMING_OPEN && incoming->from == id) {
+            return incoming;
+        }
+    }
+    return NULL;
 }
 
 uint32_t replica_peers_feature_level(const struct replica_peers *peers, uint64_t id)
 {
-    LIST_FOREACH(node, &peers->incoming)
-    {
-        const struct incoming *incoming = CONTAINER_OF(node, struct incoming, queue);
-        if (incoming->state == INCOMING_OPEN && incoming->from == id) {
-            return incoming->feature_level;
-        }
-    }
-    return 0;
+    const struct incoming *incoming = peers_link_from(peers, id);
+    return incoming == NULL ? 0 : incoming->feature_level;
 }
 
 void replica_peers_send_repair(struct replica_peers *peers, uint64_t id,
                                const struct repair_message *message, struct block *frames,
                                size_t size)
 {
-    struct link *link = find_link(peers, id);
+    struct link *link = peers_link_to(peers, id);
     if (link != NULL) {
-        link_send_repair(link, &(struct wire_header){.repair = *message, .body_size = size},
-                         frames);
+        link_send_other(link, &(struct wire_header){.repair = *message, .body_size = size}, frames);
     }
 }

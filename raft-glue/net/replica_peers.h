@@ -9,6 +9,7 @@
 #define RAFT_GLUE_NET_REPLICA_PEERS_H
 
 #include "raft-glue/net/fetch_server.h"
+#include "raft-glue/net/shared_links.h"
 #include "raft-glue/replica/replica.h"
 #include "raft-glue/replica_host.h"
 #include "raft-glue/wire/replica_probe.h"
@@ -47,6 +48,8 @@ struct replica_peers_options {
     /* Our report, which goes to each member every report_period_ms; NULL: none is sent. */
     struct member_report (*report)(void *context);
     uint32_t report_period_ms;
+    struct shared_links *shared; /* May be NULL; needs `seat`. */
+    bool shares_heartbeats;      /* Ours go there; the answers to those of others always do. */
     /* What serves FETCH connections. */
     struct fetch_server *fetch;
 };

@@ -4,6 +4,7 @@
 
 #include "common/base/list.h"
 #include "raft-glue/net/replica_peers.h"
+#include "raft-glue/net/shared_links_internal.h"
 #include "raft-glue/wire/replica_hello.h"
 
 enum {
@@ -46,6 +47,18 @@ struct link_run {
     uint64_t repeat_ms; /* Loop time from which they may be written again; 0: not asked yet. */
 };
 
+/* Of a link's connection; see replica_link_notes.c. */
+struct link_notes {
+    uint64_t name;                  /* 0: the other side has been told none. */
+    uint64_t count;                 /* Raft messages that were written, */
+    uint8_t last[WIRE_HEADER_SIZE]; /* and the last one's header. */
+    bool noted;                     /* The last message was a note. */
+    bool report_noted;              /* So was the last report. */
+    bool answered;                  /* The member has spoken since the last heartbeat, */
+    bool asked_by_note;             /* and the last time through a note. */
+    uint64_t direct_until_ms;
+};
+
 /* Our direction to one member; lives until libuv has closed its timer. */
 struct link {
     struct replica_peers *peers;
@@ -61,6 +74,7 @@ struct link {
     size_t writing_bytes;
     size_t writing_count;
     struct link_run run;
+    struct link_notes notes;
     uint64_t report_due_ms; /* Loop time; 0: this connection has carried no report yet. */
     struct link_load *load; /* Under way, for the first pending message. */
     uint64_t suspect;       /* An entry that looked damaged; is read once more. 0: none. */
@@ -91,6 +105,11 @@ struct incoming {
     struct buf answer;
     uv_write_t answer_write;
     struct fetch_session *session; /* Of a FETCH. */
+    uint64_t process;              /* The sender's; 0: it has not said. */
+    uint64_t count;                /* Raft messages that were read, */
+    struct wire_header last;       /* and the last of them. */
+    struct shared_inbox inbox;
+    int copy; /* Of the socket, for the shared links once it is closed; -1: none. */
 };
 
 /* What a server said of itself. */
@@ -115,6 +134,7 @@ struct replica_peers {
     bool short_of_space;
     uv_tcp_t listener;
     uv_timer_t sweep;
+    bool sweeping;
     struct list incoming;
     bool paused;
     bool closing;
@@ -125,6 +145,11 @@ struct replica_peers {
 
 /* replica_peers.c */
 void peers_released(struct replica_peers *peers); /* One handle or load less. */
+/* NULL if there is none; the second only finds an open one. */
+struct link *peers_link_to(const struct replica_peers *peers, uint64_t id);
+struct incoming *peers_link_from(const struct replica_peers *peers, uint64_t id);
+/* Look for silent connections for as long as there are any but links. */
+void peers_start_sweep(struct replica_peers *peers);
 /* Remember what the sender of a hello said of itself. */
 void peers_note(struct replica_peers *peers, const struct hello *hello);
 void peers_note_report(struct replica_peers *peers, uint64_t id, struct member_report report);
@@ -140,10 +165,23 @@ void link_lost(struct link *link);
 
 /* replica_link_send.c */
 void link_pump(struct link *link);
-void link_send_repair(struct link *link, const struct wire_header *header, struct block *frames);
+/* Anything but a Raft message. False if it is lost. */
+bool link_send_other(struct link *link, const struct wire_header *header, struct block *frames);
 /* Send our report if it has been due for late_ms. */
-void link_send_report(struct link *link, uint64_t late_ms);
+void link_send_report(struct link *link, uint64_t late_ms, bool as_note);
 void link_drop_pending(struct link *link);
+
+/* replica_link_notes.c */
+/* Name the connection, once, if the member knows of notes. */
+void link_send_name(struct link *link);
+/* Call it for each Raft message. True if it went as a note, and is not to be written. */
+WARN_UNUSED bool link_note_message(struct link *link, const struct raft_message *message,
+                                   const uint8_t header[WIRE_HEADER_SIZE]);
+WARN_UNUSED bool link_note_report(struct link *link, struct member_report report);
+/* Call it before a Raft message that was read is handed up. */
+void incoming_count_message(struct incoming *incoming);
+/* False if that note has no place on the link. */
+WARN_UNUSED bool incoming_take_name(struct incoming *incoming, const struct wire_note *note);
 
 /* replica_incoming.c */
 void incoming_accept(struct replica_peers *peers);

@@ -226,7 +226,10 @@ static uint64_t timeout_due(const struct replica *replica)
     uint64_t due = raft_timeout(&replica->raft);
     if (replica_raft_state(replica) == RAFT_LEADER) {
         uint64_t check = replica->timeout_fired_ms + replica->options.election_timeout_ms / 4;
+        uint64_t step = replica->options.heartbeat_timeout_ms;
         due = check < due ? check : due;
+        due = replica->options.heartbeats_in_step ? (replica->timeout_fired_ms / step + 1) * step
+                                                  : due;
     }
     uint64_t soonest = replica->timeout_fired_ms + TIMEOUT_GAP_MS;
     if (replica_raft_state(replica) != RAFT_LEADER && replica->resigned_until_ms > soonest) {

@@ -2,7 +2,7 @@
  * raft_step().
  *
  * It is told what happened (a message, the time, a finished write) and says what there is to do;
- * replica_host.c does it on a libuv loop, the simulator on a virtual clock. Obeys the rules R1-R22
+ * replica_host.c does it on a libuv loop, the simulator on a virtual clock. Obeys the rules R1-R23
  * of docs/decisions/0002-driving-c-raft.md. After each call that may have changed something the
  * caller looks at replica_disk_take(), replica_load_take() and replica_due_ms(). One thread. */
 #ifndef RAFT_GLUE_REPLICA_REPLICA_H
@@ -39,6 +39,9 @@ struct replica_options {
     size_t voter_count;
     uint32_t election_timeout_ms;
     uint32_t heartbeat_timeout_ms;
+    /* Heartbeats leave when the clock is a multiple of their interval, like those of other groups.
+     */
+    bool heartbeats_in_step;
     uint64_t applied_index; /* What the machine already contains durably. */
     unsigned seed;          /* Of election timers. */
     uint32_t start_entries; /* Most that C-Raft is told of at the start; 0: as many as usual. */

@@ -130,7 +130,7 @@ enum status hello_decode(struct slice bytes, struct hello *hello, size_t *size)
     }
     if (*size < HELLO_SIZE_MIN ||
         (size_t)HELLO_SIZE_MIN + bytes.data[68] + bytes.data[69] > *size ||
-        le16_get(bytes.data + 12) > HELLO_FETCH) {
+        le16_get(bytes.data + 12) > HELLO_SHARED) {
         return STATUS_MALFORMED;
     }
     hello->kind = (enum hello_kind)le16_get(bytes.data + 12);

@@ -3,7 +3,8 @@
  * Whoever connects says who it is, whom it means and what it wants; the other side answers. After
  * a yes, a LINK carries messages (replica_wire.h) from the one to the other only, and a FETCH
  * carries requests for a copy of the data (fetch_wire.h). A PROBE is answered with what the
- * other side is (replica_probe.h), and the connection ends.
+ * other side is (replica_probe.h), and the connection ends. A SHARED connection carries notes for
+ * all groups of two processes; `members` names the receiver's process, and `identity` the sender's.
  *
  *   hello                            answer                  (little-endian)
  *   at  size  field                  at  size  field
@@ -46,7 +47,7 @@ enum {
     HELLO_VERSION = 2,
 };
 
-enum hello_kind { HELLO_LINK = 0, HELLO_PROBE = 1, HELLO_FETCH = 2 };
+enum hello_kind { HELLO_LINK = 0, HELLO_PROBE = 1, HELLO_FETCH = 2, HELLO_SHARED = 3 };
 
 enum hello_answer {
     HELLO_WELCOME = 0,

@@ -129,8 +129,35 @@ static enum status repair_from(const struct fields *in, uint8_t type, struct wir
     return STATUS_OK;
 }
 
+static bool report_from(const struct fields *in, struct member_report *report)
+{
+    *report = (struct member_report){in->term, in->index};
+    return in->term <= INT64_MAX / 2 && in->index <= UINT32_MAX;
+}
+
+static enum status note_from(const struct fields *in, uint8_t type, struct wire_header *header)
+{
+    struct wire_note *note = &header->note;
+    header->message = (struct raft_message){0};
+    *note = (struct wire_note){.type = (enum note_type)type,
+                               .link = in->index_term,
+                               .process = type == NOTE_NAME ? in->term : 0,
+                               .number = in->other};
+    bool valid = type == NOTE_NAME ? note->process != 0 : report_from(in, &note->report);
+    return valid && note->link != 0 && header->body_size == 0 ? STATUS_OK : STATUS_MALFORMED;
+}
+
 static uint8_t type_and_fields(const struct wire_header *header, struct fields *fields)
 {
+    const struct wire_note *note = &header->note;
+    if (note->type != NOTE_NONE) {
+        *fields =
+            (struct fields){.term = note->type == NOTE_NAME ? note->process : note->report.wall_ms,
+                            .index = note->report.sync_ms,
+                            .index_term = note->link,
+                            .other = note->number};
+        return (uint8_t)note->type;
+    }
     if (header->is_report) {
         *fields = (struct fields){.term = header->report.wall_ms, .index = header->report.sync_ms};
         return TYPE_REPORT;
@@ -243,12 +270,15 @@ enum status wire_header_decode(struct slice bytes, struct wire_header *header)
     header->body_size = le32_get(from + AT_BODY_SIZE);
     header->log_end = (fields.flags & FLAG_LOG_END) != 0;
     header->repair = (struct repair_message){0};
+    header->note = (struct wire_note){0};
     header->is_report = from[AT_TYPE] == TYPE_REPORT;
     if (header->is_report) {
         header->message = (struct raft_message){0};
-        header->report = (struct member_report){fields.term, fields.index};
-        bool bounded = fields.term <= INT64_MAX / 2 && fields.index <= UINT32_MAX;
+        bool bounded = report_from(&fields, &header->report);
         return bounded && header->body_size == 0 ? STATUS_OK : STATUS_MALFORMED;
+    }
+    if (from[AT_TYPE] >= NOTE_NAME && from[AT_TYPE] <= NOTE_REPORT) {
+        return note_from(&fields, from[AT_TYPE], header);
     }
     if (from[AT_TYPE] == REPAIR_REQUEST || from[AT_TYPE] == REPAIR_RESPONSE) {
         return repair_from(&fields, from[AT_TYPE], header);

@@ -25,7 +25,12 @@
  * the gap's anchor term, index its first entry, index_term its last, other its committed index;
  * version is the verdict, flag 1 says that a leader gave it. Frames may follow a response.
  *
- * Type 18, for members of feature level 3, is a member_report: term is wall_ms, index sync_ms. */
+ * Type 18, for members of feature level 3, is a member_report: term is wall_ms, index sync_ms.
+ *
+ * Types 19 to 21, for those members too, are notes about a link, whose name is in index_term.
+ * Type 19 gives a link's connection that name, and its term names the sender's process. The others
+ * travel on a shared connection, and `other` counts the Raft messages that the link has carried.
+ * Type 20 repeats the last of them, and type 21 is a member_report like type 18. */
 #ifndef RAFT_GLUE_WIRE_REPLICA_WIRE_H
 #define RAFT_GLUE_WIRE_REPLICA_WIRE_H
 
@@ -62,6 +67,16 @@ struct repair_message {
     bool from_leader;
 };
 
+enum note_type { NOTE_NONE = 0, NOTE_NAME = 19, NOTE_REPEAT = 20, NOTE_REPORT = 21 };
+
+struct wire_note {
+    enum note_type type;
+    uint64_t link;               /* Not 0. */
+    uint64_t process;            /* NOTE_NAME; not 0. */
+    uint64_t number;             /* The other two. */
+    struct member_report report; /* NOTE_REPORT */
+};
+
 struct wire_header {
     struct raft_message message; /* Without addresses and entries. */
     uint64_t position;
@@ -70,6 +85,7 @@ struct wire_header {
     struct repair_message repair; /* If it has a type, in place of message. */
     bool is_report;               /* `report` stands in place of both. */
     struct member_report report;
+    struct wire_note note; /* If it has a type, in place of all these. */
 };
 
 void wire_header_encode(const struct wire_header *header, uint8_t to[WIRE_HEADER_SIZE]);

@@ -15,7 +15,7 @@ list(APPEND SIM_CLUSTER_SOURCES ${CMAKE_SOURCE_DIR}/tests/sim/sim_disk.c)
 
 # Calls that the simulator wants to see, or to answer itself.
 set(SIM_WRAPPED_PRODUCT
-    loop_work relocator_plan entry_put_cut entry_finish history_propose apply_history
+    loop_work shared_links_receive relocator_plan entry_put_cut entry_finish history_propose apply_history
     log_write broker_apply broker_on_command broker_on_state channel_send_request suggest_broker
     log_writer_patch segment_log_open fetch_run group_data_set_store_aside group_tell_drained)
 set(SIM_WRAPPED ${SIM_WRAPPED_PRODUCT}
@@ -59,7 +59,7 @@ file(GLOB_RECURSE SIM_PRODUCT_SOURCES CONFIGURE_DEPENDS
      ${CMAKE_SOURCE_DIR}/common/archive/*.c
      ${CMAKE_SOURCE_DIR}/nameserver/*.c ${CMAKE_SOURCE_DIR}/client/*.c)
 list(FILTER SIM_PRODUCT_SOURCES EXCLUDE
-     REGEX "/(nameserver/main|nameserver/monitor|huge_page|poller_epoll|net/tls|kv_rocksdb|directory_posix|host/storage/tree)\\.c$")
+     REGEX "/(nameserver/main|nameserver/monitor|huge_page|poller_epoll|socket_copy|net/tls|kv_rocksdb|directory_posix|host/storage/tree)\\.c$")
 list(FILTER SIM_PRODUCT_SOURCES EXCLUDE REGEX "/common/archive/(back_ends|directory_store|s3_.*)\\.c$")
 # raftmq_simulated_product(NAME): the product, with the limits of limits.h that suit a simulator.
 function(raftmq_simulated_product name)

@@ -41,6 +41,7 @@ ENVIRONMENT = {**os.environ, "GLIBC_TUNABLES": ":".join([
 LEAST_PER_SEED = {
     "elections": 3,
     "faults": 4,
+    "shared heartbeats": 20,
     "calls acknowledged": 200,
     "commits": 50,
     "delayed messages fired": 20,

@@ -114,6 +114,7 @@ static void collect(struct sim_result *result)
     result->stores_set_aside = sim_watch_stores_set_aside();
     result->laggards = sim_watch_laggards();
     result->readers_sent = sim_watch_readers_sent();
+    result->heartbeat_notes = sim_watch_heartbeat_notes();
     result->readers_kept = sim_watch_readers_kept();
     result->ledger = *ledger_counts();
     result->clients = *sim_client_counts();

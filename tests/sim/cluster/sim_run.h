@@ -38,6 +38,7 @@ struct sim_result {
     uint64_t laggards;     /* Replicas that declined leadership because of what is to be applied. */
     uint64_t readers_sent; /* To followers, and */
     uint64_t readers_kept; /* by them. */
+    uint64_t heartbeat_notes;
     uint64_t faults[SIM_FAULTS];
     uint64_t faults_total;
     struct sim_deaths deaths;

@@ -7,6 +7,7 @@
 #include "raft-glue/log/segment_log.h"
 #include "raft-glue/log/segment_log_internal.h"
 #include "raft-glue/net/fetch.h"
+#include "raft-glue/net/shared_links_internal.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_record.h"
@@ -21,6 +22,7 @@ static uint64_t stores_set_aside;
 static uint64_t laggards;
 static uint64_t readers_sent;
 static uint64_t readers_kept;
+static uint64_t heartbeat_notes;
 
 void __real_broker_apply(struct broker *broker, const struct replica_entry *entry, void *proposal);
 void __wrap_broker_apply(struct broker *broker, const struct replica_entry *entry, void *proposal);
@@ -42,11 +44,13 @@ enum status __wrap_segment_log_open(const struct segment_log_options *options,
                                     struct segment_log **out, char **error);
 enum status __real_fetch_run(const struct fetch_options *options);
 enum status __wrap_fetch_run(const struct fetch_options *options);
+void __real_shared_links_receive(struct shared_links *shared, const struct wire_note *note);
+void __wrap_shared_links_receive(struct shared_links *shared, const struct wire_note *note);
 
 void sim_watch_open(size_t cache)
 {
     copies = stores_set_aside = laggards = readers_sent = readers_kept = 0;
-    frames_repaired = stores_fetched = 0;
+    frames_repaired = stores_fetched = heartbeat_notes = 0;
     cache_size = cache;
 }
 
@@ -158,6 +162,20 @@ uint64_t sim_watch_laggards(void)
 uint64_t sim_watch_readers_sent(void)
 {
     return readers_sent;
+}
+
+/* A shared connection may lose any note. */
+void __wrap_shared_links_receive(struct shared_links *shared, const struct wire_note *note)
+{
+    if (!sim_one_in(SIM_NETWORK, 200)) {
+        heartbeat_notes += note->type == NOTE_REPEAT;
+        __real_shared_links_receive(shared, note);
+    }
+}
+
+uint64_t sim_watch_heartbeat_notes(void)
+{
+    return heartbeat_notes;
 }
 
 uint64_t sim_watch_readers_kept(void)

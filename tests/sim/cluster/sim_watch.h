@@ -16,6 +16,8 @@ uint64_t sim_watch_stores_set_aside(void);
 uint64_t sim_watch_laggards(void);
 uint64_t sim_watch_readers_sent(void);
 uint64_t sim_watch_readers_kept(void);
+/* Heartbeats and their results that arrived on a shared connection. */
+uint64_t sim_watch_heartbeat_notes(void);
 
 uint64_t sim_watch_frames_repaired(void);
 uint64_t sim_watch_stores_fetched(void);

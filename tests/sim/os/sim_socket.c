@@ -123,6 +123,12 @@ void sim_socket_write(struct sim_socket *socket, uv_write_t *request, const uv_b
 
 /* ---- A turn of the loop ---- */
 
+/* A callback may have closed it, or taken it from its handle. */
+static bool is_served(const struct sim_socket *socket, uint64_t id)
+{
+    return sim_socket_find(id) != NULL && socket->handle != NULL && !socket->handle->closing;
+}
+
 static void run_connected(struct sim_socket *socket)
 {
     uv_connect_t *request = socket->connecting;
@@ -146,8 +152,7 @@ static void run_writes(struct sim_socket *socket)
 {
     uint64_t id = socket->id;
     move_unsent(socket);
-    while (sim_socket_find(id) != NULL && !socket->handle->closing &&
-           !list_empty(&socket->writes)) {
+    while (is_served(socket, id) && !list_empty(&socket->writes)) {
         struct sim_write *write = CONTAINER_OF(socket->writes.next, struct sim_write, link);
         if (socket->error == 0 && write->end > socket->moved) {
             return;
@@ -176,7 +181,7 @@ static void took(struct sim_socket *socket, size_t size)
 static void run_reads(struct sim_socket *socket)
 {
     uint64_t id = socket->id;
-    while (sim_socket_find(id) != NULL && !socket->handle->closing && socket->read != NULL) {
+    while (is_served(socket, id) && socket->read != NULL) {
         uv_stream_t *stream = (uv_stream_t *)socket->handle->uv;
         size_t there = socket->in.size - socket->in_at;
         uv_buf_t buffer = {0};
@@ -219,10 +224,10 @@ void sim_socket_turn(struct sim_ready *ready)
         }
     }
     run_connected(socket);
-    if (sim_socket_find(id) != NULL && !socket->handle->closing) {
+    if (is_served(socket, id)) {
         run_writes(socket);
     }
-    if (sim_socket_find(id) != NULL && !socket->handle->closing) {
+    if (is_served(socket, id)) {
         run_reads(socket);
     }
 }

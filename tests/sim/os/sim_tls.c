@@ -79,6 +79,11 @@ bool tls_session_has_cluster_key(const struct tls_session *session)
     return session->agreed && session->tls->has_key && session->hello[AT_KEY] != 0;
 }
 
+void tls_session_move(struct tls_session *session, const struct tls *to)
+{
+    session->tls = to;
+}
+
 void tls_session_free(struct tls_session *session)
 {
     if (session != NULL) {

@@ -2,6 +2,7 @@
 #include "tests/sim/os/sim_socket_internal.h"
 
 #include "common/base/buf.h"
+#include "common/net/socket_copy.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -9,6 +10,8 @@
 #include <sys/socket.h>
 
 enum { DESCRIPTOR_FIRST = 1000000, DESCRIPTORS_MAX = 64 };
+/* A connection between two handles has this plus its id. */
+enum { COPY_FIRST = DESCRIPTOR_FIRST + DESCRIPTORS_MAX };
 
 int __wrap_socket(int domain, int type, int protocol);
 int __wrap_bind(int fd, const struct sockaddr *address, socklen_t size);
@@ -111,8 +114,27 @@ int uv_tcp_init(uv_loop_t *loop, uv_tcp_t *tcp)
 int uv_tcp_open(uv_tcp_t *tcp, uv_os_sock_t fd)
 {
     struct sim_handle *handle = sim_handle_of((uv_handle_t *)tcp);
-    handle->socket = sim_socket_new(handle, bound[fd - DESCRIPTOR_FIRST]);
+    if (fd < COPY_FIRST) {
+        handle->socket = sim_socket_new(handle, bound[fd - DESCRIPTOR_FIRST]);
+        return 0;
+    }
+    struct sim_socket *socket = sim_socket_find((uint64_t)(fd - COPY_FIRST));
+    list_remove(&socket->in_process);
+    sim_socket_attach(socket, handle);
     return 0;
+}
+
+int socket_copy(uv_tcp_t *tcp)
+{
+    struct sim_handle *handle = sim_handle_of((uv_handle_t *)tcp);
+    struct sim_socket *socket = handle->socket;
+    if (!list_empty(&socket->writes) || sim_one_in(SIM_NETWORK, 16)) {
+        return -1;
+    }
+    sim_socket_silence(socket);
+    handle->socket = NULL;
+    socket->handle = NULL;
+    return COPY_FIRST + (int)socket->id;
 }
 
 int uv_tcp_nodelay(uv_tcp_t *tcp, int enable)

@@ -51,7 +51,11 @@ enum status start_node_as(struct cluster *cluster, size_t i, const char *name, c
         .members = cluster->members,
         .member_count = cluster->count,
         .election_timeout_ms = cluster->election_timeout_ms,
-        .heartbeat_timeout_ms = cluster->election_timeout_ms / 6,
+        .heartbeat_timeout_ms =
+            cluster->heartbeat_ms != 0 ? cluster->heartbeat_ms : cluster->election_timeout_ms / 6,
+        .seat = cluster->seat,
+        .shared = node->shared,
+        .shares_heartbeats = node->shared != NULL,
         .applied_index = node->applied_index,
         .on_damaged = on_damaged,
         .needs_context = node,

@@ -14,7 +14,8 @@ enum { NODES = 3, ENTRIES_MAX = 4096 };
 struct node {
     struct temp_directory directory;
     struct held_port port;
-    struct replica_host *host; /* NULL: not started. */
+    struct replica_host *host;   /* NULL: not started. */
+    struct shared_links *shared; /* May be NULL. */
     struct replica_state state;
     uint64_t applied_index;
     uint64_t applied[ENTRIES_MAX]; /* The number in each applied entry. */
@@ -29,11 +30,13 @@ struct node {
 
 struct cluster {
     uv_loop_t loop;
+    struct loop_seat *seat; /* May be NULL. */
     struct log log;
     struct replica_member members[NODES];
     struct node nodes[NODES];
     size_t count;
     uint32_t election_timeout_ms;
+    uint32_t heartbeat_ms; /* 0: a sixth of that. */
     struct clock clock;
     uint64_t ahead_ms; /* Of real time; it only grows. */
     size_t wanted;     /* See run_until_applied(). */

@@ -17,6 +17,7 @@ raftmq_unit_test(raft-glue/replica_host LINK raftmq_glue SOURCES ${HOSTS_FIXTURE
 raftmq_unit_test(raft-glue/host_storage LINK raftmq_glue SOURCES ${HOSTS_FIXTURE})
 raftmq_unit_test(raft-glue/net/link_send LINK raftmq_glue SOURCES ${LOG_FIXTURE})
 raftmq_unit_test(raft-glue/net/host_links LINK raftmq_glue SOURCES ${HOSTS_FIXTURE})
+raftmq_unit_test(raft-glue/net/shared_links LINK raftmq_glue SOURCES ${HOSTS_FIXTURE})
 raftmq_unit_test(raft-glue/formats LINK raftmq_glue
                  SOURCES ${SIM_DISK} ${CMAKE_SOURCE_DIR}/tests/support/golden.c)
 raftmq_unit_test(raft-glue/wire/hello_formats LINK raftmq_glue

@@ -1,0 +1,66 @@
+"""What the groups of a node share: threads, and a connection for their heartbeats."""
+
+import os
+import unittest
+
+from cluster import wait_for
+from remoting import send_fields
+from secured import SecuredCluster
+from store_faults import FaultyCluster
+
+GROUPS = 12
+
+
+class SecuredFaultyCluster(FaultyCluster, SecuredCluster):
+    pass
+
+
+def threads(cluster, node):
+    return len(os.listdir(f"/proc/{cluster.processes[f'node-{node}'].pid}/task"))
+
+
+def shared_links(cluster, node):
+    return cluster.log(node).count("shared link up")
+
+
+def send(cluster, group):
+    with cluster.connect(group) as connection:
+        return connection.invoke(310, send_fields("T", 0, {}), b"x", expect=None).code == 0
+
+
+class ManyGroups(unittest.TestCase):
+    def test_they_share_threads_and_heartbeats_and_fail_over_alone(self):
+        # One core, so that the number of threads does not depend on the machine.
+        launcher = ["taskset", "-c", str(min(os.sched_getaffinity(0)))]
+        settings = {"electionTimeoutMs": 1000}
+        with SecuredFaultyCluster(launcher, groups=GROUPS, settings=settings) as cluster:
+            cluster.wait_ready(120)
+            cluster.create_topic("T", 1)
+            for node in cluster.nodes:
+                wait_for("shared links", lambda node=node: shared_links(cluster, node) >= 2)
+                wait_for("fewer threads than groups",
+                         lambda node=node: threads(cluster, node) < GROUPS, 60)
+
+            # Every log of node 1 hangs in a sync, and each holds a thread.
+            cluster.disks[1].hold_syncs = 1
+            try:
+                for group in cluster.group_names:
+                    wait_for(f"a send to {group}", lambda group=group: send(cluster, group), 60)
+                    self.assertIsNotNone(cluster.status(1, group))
+            finally:
+                cluster.disks[1].hold_syncs = 0
+            cluster.wait_ready(120)
+
+            before = shared_links(cluster, 1)
+            cluster.kill(2)
+            for group in cluster.group_names:
+                cluster.wait_leader(group, other_than=2)
+                wait_for(f"a send to {group}", lambda group=group: send(cluster, group))
+            cluster.start(2)
+            cluster.wait_ready(120)
+            wait_for("a link to the new process", lambda: shared_links(cluster, 1) > before)
+            self.assertEqual([cluster.stop(node) for node in cluster.nodes], [0, 0, 0])
+
+
+if __name__ == "__main__":
+    unittest.main()
