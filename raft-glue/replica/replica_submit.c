@@ -59,6 +59,31 @@ enum status replica_propose(struct replica *replica, uint8_t *payload, size_t si
     return STATUS_OK;
 }
 
+/* Does each member that has answered lately have the whole log? */
+static bool all_have_the_log(const struct replica *replica)
+{
+    uint64_t last = segment_log_last_index(replica->log);
+    bool all = replica->commit == last;
+    for (size_t i = 0; all && i < replica->member_count; i++) {
+        const struct replica_member_state *member = &replica->members[i];
+        all = member->result_ms == 0 ||
+              replica->now_ms >= member->result_ms + replica->options.election_timeout_ms ||
+              replica_match_index(replica, member->voter.id) == last;
+    }
+    return all;
+}
+
+/* R23: a follower that answers late once is probed until it acknowledges another entry, and a probe
+ * waits for the next heartbeat. So for this step, that heartbeat is due. */
+static int step_submit(struct replica *replica, struct raft_event *event)
+{
+    unsigned heartbeat_ms = replica->raft.heartbeat_timeout;
+    raft_set_heartbeat_timeout(&replica->raft, all_have_the_log(replica) ? 0 : heartbeat_ms);
+    int result = replica_step(replica, event);
+    raft_set_heartbeat_timeout(&replica->raft, heartbeat_ms);
+    return result;
+}
+
 int replica_submit_entry(struct replica *replica, uint8_t type, uint8_t *payload, size_t size,
                          uint64_t *index)
 {
@@ -77,7 +102,7 @@ int replica_submit_entry(struct replica *replica, uint8_t type, uint8_t *payload
         replica->change_index = *index; // R20: synced before it is sent.
     }
     replica->given = (struct step_entries){.entries = &entry, .count = 1, .block = block};
-    int result = replica_step(replica, &event);
+    int result = step_submit(replica, &event);
     replica->given = (struct step_entries){0};
     if (result != 0 && type == LOG_FRAME_CHANGE) {
         replica->change_index = 0;

@@ -25,8 +25,9 @@ struct fixture {
     size_t bootstrap_count; /* How many of them are voters in entry 1. */
     enum replica_origin origin;
     struct term_vote_state origin_state;
-    uint64_t machine_index; /* What the machine's store contains at the next start. */
-    uint32_t start_entries; /* Most that C-Raft is told of then; 0: as many as usual. */
+    uint64_t machine_index;  /* What the machine's store contains at the next start. */
+    uint32_t start_entries;  /* Most that C-Raft is told of then; 0: as many as usual. */
+    bool heartbeats_in_step; /* From the next start. */
     struct replica_outbound sent[FIXTURE_SENT_MAX];
     size_t sent_count;
     uint64_t applied[FIXTURE_APPLIED_MAX]; /* Indexes. */

@@ -623,6 +623,74 @@ static void what_is_lacking_is_looked_at_anew_and_an_entry_that_conflicts_is_lac
     fixture_close(&f);
 }
 
+static size_t entries_sent_to(const struct fixture *f, uint64_t id)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < f->sent_count; i++) {
+        const struct raft_message *message = &f->sent[i].message;
+        if (f->sent[i].to == id && message->type == RAFT_APPEND_ENTRIES) {
+            count += message->append_entries.n_entries;
+        }
+    }
+    return count;
+}
+
+/* Its followers answer too late for one timeout, so C-Raft takes to probing them. */
+static void lead_and_probe(struct fixture *f, uint64_t behind_of_3)
+{
+    fixture_open(f, 3, 3);
+    fixture_lead(f);
+    uint64_t last = segment_log_last_index(f->storage.log);
+    fixture_append_result(f, 3, last - behind_of_3);
+    for (int i = 0; i < 3; i++) {
+        f->now = replica_due_ms(f->replica);
+        replica_tick(f->replica);
+    }
+    fixture_append_result(f, 2, last);
+    fixture_append_result(f, 3, last - behind_of_3);
+    f->sent_count = 0;
+}
+
+static void r23_an_entry_for_followers_that_have_all_others_leaves_at_once(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead_and_probe(&f, 0);
+    assert_int_equal(fixture_propose(&f, 10), STATUS_OK);
+    assert_int_equal(entries_sent_to(&f, 2), 1);
+    assert_int_equal(entries_sent_to(&f, 3), 1);
+    assert_int_equal(fixture_propose(&f, 10), STATUS_OK); // A probe is not repeated.
+    assert_int_equal(entries_sent_to(&f, 2), 1);
+    fixture_close(&f);
+
+    lead_and_probe(&f, 1);
+    assert_int_equal(fixture_propose(&f, 10), STATUS_OK);
+    assert_int_equal(entries_sent_to(&f, 3), 0);
+    fixture_close(&f);
+}
+
+static void heartbeats_in_step_leave_at_multiples_of_their_interval(void **state)
+{
+    (void)state;
+    struct fixture f;
+    fixture_open(&f, 3, 3);
+    f.heartbeats_in_step = true;
+    fixture_restart(&f);
+    fixture_lead(&f);
+    uint64_t step = f.replica->options.heartbeat_timeout_ms;
+    for (uint64_t round = 0; round < 10; round++) {
+        uint64_t due = replica_due_ms(f.replica);
+        assert_true(round == 0 || (due % step == 0 && due - f.now <= step));
+        f.now = (due > f.now ? due : f.now) + round % 2 * step / 3; // Every other timer is late.
+        f.sent_count = 0;
+        replica_tick(f.replica);
+        assert_true(round < 2 || f.sent_count == 2);
+        fixture_append_result(&f, 2, segment_log_last_index(f.storage.log));
+        fixture_append_result(&f, 3, segment_log_last_index(f.storage.log));
+    }
+    fixture_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -652,6 +720,8 @@ int main(void)
         cmocka_unit_test(r20_a_leader_syncs_a_change_before_it_is_sent),
         cmocka_unit_test(r21_no_tracer_no_capacity_threshold_and_a_seed),
         cmocka_unit_test(r22_out_of_memory_inside_c_raft_stops_the_process),
+        cmocka_unit_test(r23_an_entry_for_followers_that_have_all_others_leaves_at_once),
+        cmocka_unit_test(heartbeats_in_step_leave_at_multiples_of_their_interval),
     };
     return cmocka_run_group_tests_name("replica_rules", tests, NULL, NULL);
 }
