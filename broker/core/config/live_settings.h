@@ -41,6 +41,7 @@ struct live_value {
 /* Zeroed but for `node`, it has the node's values. */
 struct live_settings {
     const struct settings *node; /* Borrowed. */
+    uint64_t unread_index;       /* The entry after the last one that a tick has looked at. */
     struct live_value values[LIVE_KEYS];
 };
 

@@ -32,7 +32,11 @@ static void read_values(struct broker *broker)
 
 void setting_changes_follow(struct broker *broker)
 {
-    read_values(broker);
+    uint64_t unread_index = machine_applied_index(broker->machine) + 1;
+    if (broker->live.unread_index != unread_index) {
+        broker->live.unread_index = unread_index;
+        read_values(broker);
+    }
     // A proposal may be rejected or dropped, so this repeats until the topic exists.
     if (broker->template_due) {
         broker->template_due = broker_leads(broker) && system_topics_propose_template(broker);

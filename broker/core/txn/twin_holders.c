@@ -15,6 +15,8 @@
 #include <stdlib.h>
 
 enum { SURVEY_PERIOD_MS = 5000, SURVEY_GAP_MS = 200 };
+/* A look costs more with each group, and a node leads more groups, too: so it looks less often. */
+enum { LOOK_GAP_PER_GROUP_MS = 8, LOOK_GAP_MAX_MS = 500 };
 
 struct surveyed_topic {
     struct map_node node;
@@ -32,6 +34,7 @@ struct twin_holders {
     uint64_t listed_version; /* and the version of our topics. */
     struct map surveyed;     /* Topics whose route was asked for since surveyed_ms. */
     uint64_t surveyed_ms;
+    uint64_t look_ms; /* When the table is next refreshed and its groups are probed. */
 };
 
 struct finding {
@@ -181,12 +184,19 @@ void twin_holders_tick(struct twin_holders *holders)
         return;
     }
     uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
-    peer_groups_refresh(&holders->groups);
+    bool looks = now_ms >= holders->look_ms || holders->groups.term != broker->state.term;
+    if (looks) {
+        uint64_t gap_ms = LOOK_GAP_PER_GROUP_MS * holders->groups.table.count;
+        holders->look_ms = now_ms + (gap_ms < LOOK_GAP_MAX_MS ? gap_ms : LOOK_GAP_MAX_MS);
+        peer_groups_refresh(&holders->groups);
+    }
     if (broker->settings->nameserver_count > 0) {
         survey_cluster(holders, now_ms);
         survey_route(holders, now_ms);
     }
-    peer_groups_tick(&holders->groups);
+    if (looks) {
+        peer_groups_tick(&holders->groups);
+    }
 }
 
 /* --- For the claimer ---------------------------------------------------------------------- */
