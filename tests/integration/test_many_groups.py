@@ -2,6 +2,7 @@
 
 import os
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import wait_for
 from remoting import send_fields
@@ -28,11 +29,19 @@ def send(cluster, group):
         return connection.invoke(310, send_fields("T", 0, {}), b"x", expect=None).code == 0
 
 
+def send_to_all(cluster):
+    def until_stored(group):
+        wait_for(f"a send to {group}", lambda: send(cluster, group), 60)
+
+    with ThreadPoolExecutor(GROUPS) as senders:
+        list(senders.map(until_stored, cluster.group_names))
+
+
 class ManyGroups(unittest.TestCase):
     def test_they_share_threads_and_heartbeats_and_fail_over_alone(self):
         # One core, so that the number of threads does not depend on the machine.
         launcher = ["taskset", "-c", str(min(os.sched_getaffinity(0)))]
-        settings = {"electionTimeoutMs": 1000}
+        settings = {"electionTimeoutMs": 1000, "leaderBalanceDelayMs": 0}
         with SecuredFaultyCluster(launcher, groups=GROUPS, settings=settings) as cluster:
             cluster.wait_ready(120)
             cluster.create_topic("T", 1)
@@ -44,8 +53,8 @@ class ManyGroups(unittest.TestCase):
             # Every log of node 1 hangs in a sync, and each holds a thread.
             cluster.disks[1].hold_syncs = 1
             try:
+                send_to_all(cluster)
                 for group in cluster.group_names:
-                    wait_for(f"a send to {group}", lambda group=group: send(cluster, group), 60)
                     self.assertIsNotNone(cluster.status(1, group))
             finally:
                 cluster.disks[1].hold_syncs = 0
@@ -53,9 +62,7 @@ class ManyGroups(unittest.TestCase):
 
             before = shared_links(cluster, 1)
             cluster.kill(2)
-            for group in cluster.group_names:
-                cluster.wait_leader(group, other_than=2)
-                wait_for(f"a send to {group}", lambda group=group: send(cluster, group))
+            send_to_all(cluster)
             cluster.start(2)
             cluster.wait_ready(120)
             wait_for("a link to the new process", lambda: shared_links(cluster, 1) > before)
