@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures raftmq beside Apache RocketMQ and Kafka, each workload on a fresh system.
 
-    tests/bench/compare.py                     all cells that the results file lacks
+    tests/bench/compare.py                     the cells that the results file lacks
     tests/bench/compare.py --baseline FOLDER   also another raftmq-broker, right after this one
     tests/bench/compare.py -w pop -s apache1   these cells, also if they were measured
     tests/bench/compare.py --docs              write the README's and docs/performance.md's tables
@@ -43,6 +43,7 @@ def parse() -> argparse.Namespace:
                         help=", ".join(WORKLOADS))
     parser.add_argument("-s", "--system", action="append", choices=SYSTEMS, metavar="NAME",
                         help=", ".join(SYSTEMS))
+    parser.add_argument("--all", action="store_true", help="also the optional cells")
     parser.add_argument("--baseline", metavar="FOLDER", help="of another raftmq-broker")
     parser.add_argument("--results", type=Path, default=jars.PLACE / "results.json", metavar="FILE",
                         help="raw results, saved after each cell (build/bench/results.json)")
@@ -67,6 +68,7 @@ def output(*command: str | Path) -> str:
 def selected(options: argparse.Namespace) -> list[tuple[str, str]]:
     return [(name, system) for name, workload in WORKLOADS.items() for system in workload.systems
             if name in (options.workload or WORKLOADS) and system in (options.system or SYSTEMS)
+            and (system not in workload.optional or options.all or options.system)
             and (system != BASELINE or options.baseline)]
 
 

@@ -41,8 +41,9 @@ def java_commands(system: System, workload: Workload, window: int) -> list[list[
                                 if workload.kind is Kind.GRPC else
                                 (jars.KAFKA, "KafkaDriver", system.address))
     in_flight = workload.connections * workload.depth * workload.batch
-    return [["java", *JVM_OPTIONS, f"-Duser.home={system.directory}", "-cp",
-             jars.class_path(library), driver, address, workload.topic_names[0],
+    return [["java", *JVM_OPTIONS, f"-Duser.home={system.directory}",
+             f"-Dlinger.ms={workload.kafka_linger_ms}", "-cp", jars.class_path(library), driver,
+             address, workload.topic_names[0],
              *map(str, (workload.size, in_flight, workload.rate, window))]]
 
 

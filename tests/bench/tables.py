@@ -14,7 +14,8 @@ UNSETTLED, WITH_FAILURES, ABSENT = "†", "‡", "–"
 NOTES = {UNSETTLED: "The load did not settle within the warm-up.",
          WITH_FAILURES: "Some requests failed, and do not count."}
 PUBLISHED = [name for name in SYSTEMS if name != BASELINE]
-COMPARED = [name for name, workload in WORKLOADS.items() if workload.others and not workload.rate]
+COMPARED = [name for name, workload in WORKLOADS.items()
+            if APACHE in workload.systems and not workload.rate]
 HEADLINE = {"pipelined": "1 KiB, 1,024 in flight", "sync": "1 KiB, 64 synchronous senders",
             "batch": "100 B in batches, 4,096 in flight", "txn": "Transactions, 512 in flight"}
 GUARANTEES = {RAFTMQ: "synced to disk on 2 of 3", APACHE_REPLICATED: "in memory on 2 of 3",

@@ -38,11 +38,13 @@ class Workload:
     groups: int = 1
     secured: bool = False
     distant: bool = False
+    kafka_linger_ms: int = 0  # The value at which its producer did best.
     length: float = 1  # Multiplies the measured time.
+    optional: tuple[str, ...] = ()  # Systems that are measured only on request, to save time.
 
     @property
     def systems(self) -> tuple[str, ...]:
-        return (RAFTMQ, BASELINE, *self.others)
+        return (RAFTMQ, BASELINE, *self.others, *self.optional)
 
     @property
     def topic_names(self) -> list[str]:
@@ -55,15 +57,15 @@ ALL = (SINGLE, APACHE, APACHE_REPLICATED, KAFKA)
 WORKLOADS = {
     # Longer, because an index that compacts does so late and seldom.
     "batch": Workload("batches of 32 × 100 B, 8 × 16", Kind.SEND, ALL, 8, 16, size=100, batch=32,
-                      length=1.5),
-    "sync": Workload("send, 64 × 1", Kind.SEND, ALL, 64, 1),
+                      length=1.5, kafka_linger_ms=1),
+    "sync": Workload("send, 64 × 1", Kind.SEND, ALL, 64, 1, kafka_linger_ms=1),
     "pipelined": Workload("send, 8 × 128", Kind.SEND, ALL, 8, 128),
     "txn": Workload("transactions, 8 × 64", Kind.TXN, (SINGLE, APACHE, APACHE_REPLICATED), 8, 64),
     "pull": Workload("pull, cached", Kind.PULL, (SINGLE, APACHE), 4, backlog=500_000),
     "pop": Workload("pop of 32, single acks, 8 × 1", Kind.POP, (APACHE,), 8, 1, backlog=500_000),
     "grpc": Workload("gRPC send, 256 in flight", Kind.GRPC, (APACHE,), 1, 256),
-    "queues": Workload("send to 10,000 queues, 10 × 100", Kind.SEND, (APACHE,), 1, 100, topics=10,
-                       queues=1000),
+    "queues": Workload("send to 10,000 queues, 10 × 100", Kind.SEND, (), 1, 100, topics=10,
+                       queues=1000, optional=(APACHE,)),
     "groups1": Workload("send to 1 group, 15 × 64", Kind.SEND, (), 15, 64),
     "groups15": Workload("send to 15 groups, 15 × 64", Kind.SEND, (), 1, 64, groups=15),
     "open": Workload("send to 3 open groups, 12 × 64", Kind.SEND, (), 4, 64, groups=3),
@@ -71,8 +73,8 @@ WORKLOADS = {
                         secured=True),
     "distant-sync": Workload("send, 64 × 1, replicas 2 ms apart", Kind.SEND, (), 64, 1,
                              distant=True),
-    "latency": Workload("end to end at 2,000/s", Kind.LATENCY, (SINGLE, APACHE, KAFKA), 2, 256,
-                        rate=2000),
+    "latency": Workload("end to end at 2,000/s", Kind.LATENCY, (SINGLE,), 2, 256, rate=2000,
+                        optional=(APACHE, APACHE_REPLICATED, KAFKA)),
     "distant-latency": Workload("end to end at 2,000/s, replicas 2 ms apart", Kind.LATENCY, (), 2,
                                 256, rate=2000, distant=True),
     "cold": Workload("send at 2,000/s while a cold backlog is read", Kind.SEND, (APACHE,), 2, 256,

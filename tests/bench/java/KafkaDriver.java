@@ -47,10 +47,11 @@ public final class KafkaDriver {
     public static void main(String[] arguments) throws Exception {
         Pace pace = new Pace(arguments);
         createTopic(pace);
-        // With a bounded number in flight, lingering only waits for messages that cannot come.
+        // Its defaults, 5 ms and 16 KiB, are slower with a bounded number of messages in flight.
         var producer = new KafkaProducer<>(
             Map.<String, Object>of("bootstrap.servers", pace.address, "acks", "all",
-                "linger.ms", Integer.getInteger("linger", 0), "batch.size", Integer.getInteger("batch", 128 << 10), "send.buffer.bytes", -1),
+                "linger.ms", Integer.getInteger("linger.ms"), "batch.size", 128 << 10,
+                "send.buffer.bytes", -1),
             new ByteArraySerializer(), new ByteArraySerializer());
         List<TopicPartition> partitions = producer.partitionsFor(pace.topic).stream()
             .map(each -> new TopicPartition(pace.topic, each.partition())).toList();
