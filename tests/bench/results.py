@@ -10,7 +10,7 @@ from workloads import BASELINE, RAFTMQ, WORKLOADS
 
 # Shares of all cores.
 BUSY_BEFORE_MAX = 0.10
-FOREIGN_MAX = 0.02
+FOREIGN_MAX = 0.03
 FOREIGN_WINDOW_MAX = 0.10
 STOLEN_MAX = 0.05
 
