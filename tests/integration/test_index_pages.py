@@ -7,6 +7,8 @@ import shutil
 import struct
 import unittest
 
+from archives import DirectoryArchive
+from backups import QUICK, destroy, quiet_moment, restore_nodes, start_nodes, wait_archived
 from cluster import wait_for
 from remoting import messages, pull, send_fields
 from store_faults import FaultyCluster
@@ -75,6 +77,24 @@ class Pages(unittest.TestCase):
             cluster.restart()
             self.assertTrue(has_pages(cluster, 3))
             self.assert_readable(cluster, 4)
+
+    def test_a_backup_of_pages_is_restored(self):
+        with (DirectoryArchive() as archive,
+              FaultyCluster(nodes=1, groups=1, settings={**QUICK, **SETTINGS}) as cluster):
+            start(cluster)
+            send_batch(cluster, 0)
+            wait_for("pages", lambda: has_pages(cluster, 1))
+            cluster.settings.update(archive.settings)  # So that its first checkpoint has them.
+            cluster.restart()
+            wait_archived(cluster)
+            moment, states = quiet_moment(cluster)
+            send_batch(cluster, 1)
+            wait_archived(cluster)
+            destroy(cluster)
+            restored = restore_nodes(cluster, "--to", moment)[GROUP]
+            self.assertEqual((restored["index"], restored["stateHash"]), states[GROUP])
+            start_nodes(cluster)
+            self.assert_readable(cluster, 1)
 
     def fill_the_disk(self, error, batches_before):
         with FaultyCluster(nodes=1, groups=1, settings=SETTINGS) as cluster:
