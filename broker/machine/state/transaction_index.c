@@ -9,12 +9,15 @@ enum { BUCKETS_MIN = 256, SHRINK_BELOW = 32 /* Entries for this many buckets: to
 
 static void resize(struct transaction_index *index, size_t bucket_count);
 
-/* Positions rise in steps of similar size: spread them (the finaliser of splitmix64). */
+/* Positions rise in steps of similar size: spread them (the finaliser of splitmix64). Those within
+ * 64 KiB keep their order, because neighbors come and go together and may share cache lines. */
 static uint64_t position_mix(uint64_t position)
 {
+    uint64_t within = (position & UINT16_MAX) >> 8;
+    position >>= 16;
     position = (position ^ (position >> 30)) * 0xBF58476D1CE4E5B9u;
     position = (position ^ (position >> 27)) * 0x94D049BB133111EBu;
-    return position ^ (position >> 31);
+    return (position ^ (position >> 31)) + within;
 }
 
 /* Many may have one id, and differ in what they contain. */
@@ -33,6 +36,21 @@ static uint64_t hash_of(const struct transaction_index *index,
 static struct transaction **bucket_of(const struct transaction_index *index, uint64_t hash)
 {
     return &index->buckets[hash & (index->bucket_count - 1)];
+}
+
+void transaction_index_expect_position(const struct transaction_index *index, uint64_t position)
+{
+    if (index->bucket_count > 0) {
+        __builtin_prefetch(bucket_of(index, position_mix(position)), 1);
+    }
+}
+
+void transaction_index_expect_identity(const struct transaction_index *index,
+                                       const uint8_t identity[16])
+{
+    if (index->bucket_count > 0) {
+        __builtin_prefetch(bucket_of(index, identity_mix(identity)), 1);
+    }
 }
 
 struct transaction *transaction_index_find_position(const struct transaction_index *index,

@@ -22,6 +22,10 @@ struct transaction *transaction_index_find_position(const struct transaction_ind
                                                     uint64_t position);
 struct transaction *transaction_index_find_identity(const struct transaction_index *index,
                                                     const uint8_t identity[16]);
+/* Start to fetch the bucket that a look-up, a put or a removal is about to need. */
+void transaction_index_expect_position(const struct transaction_index *index, uint64_t position);
+void transaction_index_expect_identity(const struct transaction_index *index,
+                                       const uint8_t identity[16]);
 /* The newest with that id. Looks at all there are: for a person who asks. */
 struct transaction *transaction_index_find_id(const struct transaction_index *index,
                                               struct slice producer_group, struct slice id);

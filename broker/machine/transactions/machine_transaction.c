@@ -121,6 +121,10 @@ void apply_half(struct machine *machine, const struct operation *operation,
                 struct operation_result *result)
 {
     struct slice bytes = operation->half.message;
+    uint64_t prefix = (uint64_t)(bytes.data - operation->body.data);
+    uint64_t position =
+        machine->entry_position + operation->offset + OPERATION_HEADER_SIZE + prefix;
+    transaction_index_expect_position(&machine->transactions, position);
     struct message message;
     size_t size;
     if (message_decode(bytes, &message, &size) != STATUS_OK || size != bytes.size) {
@@ -150,9 +154,6 @@ void apply_half(struct machine *machine, const struct operation *operation,
     if (result->status != STATUS_OK) {
         return;
     }
-    uint64_t prefix = (uint64_t)(operation->half.message.data - operation->body.data);
-    uint64_t position =
-        machine->entry_position + operation->offset + OPERATION_HEADER_SIZE + prefix;
     struct transaction *transaction =
         half_write(machine, position, bytes, operation->half.delay, &terms, queue);
     if (has_identity) {
@@ -443,8 +444,20 @@ void apply_settle(struct machine *machine, const struct operation *operation,
     result->transaction.changed = true;
 }
 
+/* Outcomes go in order, and their buckets are in no cache by then: fetch several at once. */
+static void expect_outcomes(const struct machine *machine, uint32_t count)
+{
+    for (const struct list *at = machine->outcomes.next; at != &machine->outcomes && count > 0;
+         at = at->next, count--) {
+        const struct transaction *decided = CONTAINER_OF(at, const struct transaction, outcome);
+        transaction_index_expect_position(&machine->transactions, decided->position);
+        transaction_index_expect_identity(&machine->identities, decided->identity);
+    }
+}
+
 void transactions_forget(struct machine *machine)
 {
+    enum { AHEAD = 16 };
     const struct meta_row *meta = &machine->meta;
     for (uint32_t count = 0; !list_empty(&machine->outcomes); count++) {
         struct transaction *oldest =
@@ -453,6 +466,9 @@ void transactions_forget(struct machine *machine)
         bool too_old = oldest->decided_ms + OUTCOME_RETENTION_MS <= meta->clock_ms;
         if (!too_many && !(too_old && count < FORGET_MAX)) {
             return;
+        }
+        if (count % AHEAD == 0) {
+            expect_outcomes(machine, AHEAD);
         }
         machine->meta.outcome_first = oldest->outcome_number + 1;
         transaction_free(machine, oldest);
