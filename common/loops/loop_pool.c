@@ -357,7 +357,7 @@ struct loop_pool *loop_pool_new(size_t cores)
     ASSERT(cores > 0);
     struct loop_pool *pool = mem_zalloc(sizeof *pool);
     pool->poller = poller_new();
-    pool->works = work_pool_new(8 + 4 * cores); // Most of it waits for a disk.
+    pool->works = work_pool_new(cores);
     pool->cores = cores;
     list_init(&pool->light);
     list_init(&pool->heavy);

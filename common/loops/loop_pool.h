@@ -33,7 +33,9 @@ void loop_seat_free(struct loop_seat *seat);
 /* ---- Blocking work; on the loop's thread ---- */
 
 enum loop_work_kind {
-    WORK_ORDINARY, /* Reads, checkpoints: it may wait for other work. */
+    WORK_ORDINARY, /* Such as a read: it may wait for other work. */
+    WORK_BULK, /* It keeps a core busy, like a checkpoint, so it leaves half of them to the loops.
+                */
     WORK_UNQUEUED, /* It may hang for a long time, so it neither waits nor makes others wait. */
     /* A synced write: unqueued, and if the turn is about to end, its own thread goes on with it and
      * then with the next turn. That saves two wake-ups. */

@@ -167,6 +167,10 @@ void seat_sync(struct work_job *sync)
 void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind, uv_work_t *work,
                uv_work_cb run, uv_after_work_cb after)
 {
+    static const enum work_lane lanes[] = {[WORK_ORDINARY] = LANE_ORDINARY,
+                                           [WORK_BULK] = LANE_BULK,
+                                           [WORK_UNQUEUED] = LANE_UNQUEUED,
+                                           [WORK_SYNC] = LANE_UNQUEUED};
     if (seat == NULL) {
         ASSERT(uv_queue_work(loop, work, run, after) == 0);
         return;
@@ -174,7 +178,7 @@ void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind
     ASSERT(seat->loop == loop);
     struct work *own = mem_alloc(sizeof *own);
     *own = (struct work){
-        .job = {.run = run_elsewhere, .urgent = kind != WORK_ORDINARY},
+        .job = {.run = run_elsewhere, .lane = lanes[kind]},
         .result = {.deliver = deliver_result},
         .seat = seat,
         .request = work,

@@ -6,22 +6,26 @@
 #include <stdlib.h>
 #include <uv.h>
 
+struct lane {
+    size_t width;
+    size_t counted;
+    struct list waiting;
+};
+
 struct worker {
     struct list link; /* In `busy` or `idle`. */
     struct work_pool *pool;
     uv_thread_t thread;
     uv_sem_t wake;
-    struct work_job *job; /* NULL when woken: end. */
-    bool counts;          /* Against the width. */
-    uint64_t since_ms;    /* Busy or idle. */
+    struct work_job *job;   /* NULL when woken: end. */
+    struct lane *counts_in; /* NULL: its job is long, or it has none. */
+    uint64_t since_ms;      /* Busy or idle. */
 };
 
 struct work_pool {
     uv_mutex_t lock;
     uv_cond_t drained;
-    size_t width;
-    size_t counted;
-    struct list waiting; /* Urgent jobs first. */
+    struct lane lanes[WORK_LANES];
     struct list busy;
     struct list idle; /* The latest first, so that the others can end. */
 };
@@ -31,12 +35,16 @@ static uint64_t now_ms(void)
     return uv_hrtime() / 1000000;
 }
 
-struct work_pool *work_pool_new(size_t width)
+struct work_pool *work_pool_new(size_t cores)
 {
     struct work_pool *pool = mem_zalloc(sizeof *pool);
     ASSERT(uv_mutex_init(&pool->lock) == 0 && uv_cond_init(&pool->drained) == 0);
-    pool->width = width;
-    list_init(&pool->waiting);
+    pool->lanes[LANE_UNQUEUED].width = SIZE_MAX;
+    pool->lanes[LANE_ORDINARY].width = 8 + 4 * cores; // Most of it waits for a disk.
+    pool->lanes[LANE_BULK].width = (cores + 1) / 2;
+    for (size_t i = 0; i < WORK_LANES; i++) {
+        list_init(&pool->lanes[i].waiting);
+    }
     list_init(&pool->busy);
     list_init(&pool->idle);
     return pool;
@@ -45,19 +53,29 @@ struct work_pool *work_pool_new(size_t width)
 /* The job that may start now, or NULL. */
 static struct work_job *next_job(const struct work_pool *pool)
 {
-    if (list_empty(&pool->waiting)) {
-        return NULL;
+    for (const struct lane *lane = pool->lanes; lane < pool->lanes + WORK_LANES; lane++) {
+        if (!list_empty(&lane->waiting) && lane->counted < lane->width) {
+            return CONTAINER_OF(lane->waiting.next, struct work_job, link);
+        }
     }
-    struct work_job *job = CONTAINER_OF(pool->waiting.next, struct work_job, link);
-    return job->urgent || pool->counted < pool->width ? job : NULL;
+    return NULL;
+}
+
+static void count_in(struct worker *worker, struct lane *lane)
+{
+    if (worker->counts_in != NULL) {
+        worker->counts_in->counted--;
+    }
+    worker->counts_in = lane;
+    if (lane != NULL) {
+        lane->counted++;
+    }
 }
 
 static void assign(struct worker *worker, struct work_job *job)
 {
     struct work_pool *pool = worker->pool;
-    pool->counted -= worker->counts;
-    worker->counts = job != NULL && !job->urgent;
-    pool->counted += worker->counts;
+    count_in(worker, job == NULL ? NULL : &pool->lanes[job->lane]);
     worker->job = job;
     worker->since_ms = now_ms();
     list_remove(&worker->link);
@@ -131,11 +149,7 @@ static bool start_and_unlock(struct work_pool *pool)
 void work_pool_submit(struct work_pool *pool, struct work_job *job)
 {
     uv_mutex_lock(&pool->lock);
-    if (job->urgent) {
-        list_prepend(&pool->waiting, &job->link);
-    } else {
-        list_append(&pool->waiting, &job->link);
-    }
+    list_append(&pool->lanes[job->lane].waiting, &job->link);
     start_and_unlock(pool);
 }
 
@@ -168,9 +182,8 @@ void work_pool_watch(struct work_pool *pool)
     LIST_FOREACH(at, &pool->busy)
     {
         struct worker *worker = CONTAINER_OF(at, struct worker, link);
-        if (worker->counts && now >= worker->since_ms + WORK_LONG_MS) {
-            worker->counts = false;
-            pool->counted--;
+        if (now >= worker->since_ms + WORK_LONG_MS) {
+            count_in(worker, NULL);
         }
     }
     while (start_and_unlock(pool)) {
@@ -182,7 +195,7 @@ void work_pool_watch(struct work_pool *pool)
 void work_pool_free(struct work_pool *pool)
 {
     uv_mutex_lock(&pool->lock);
-    ASSERT(list_empty(&pool->waiting));
+    ASSERT(next_job(pool) == NULL);
     while (!list_empty(&pool->busy)) {
         uv_cond_wait(&pool->drained, &pool->lock);
     }

@@ -1,7 +1,7 @@
 /* Threads for work that blocks. They start when work needs them and end when they have been idle.
  *
- * At most `width` ordinary jobs run at once, but a job that takes long no longer counts, so a disk
- * that hangs holds up only its own work. Callers bound how many jobs they have under way. Any
+ * Each lane runs a limited number of jobs at once, but a job that takes long no longer counts, so a
+ * disk that hangs holds up only its own work. Callers bound how many jobs they have under way. Any
  * thread. */
 #ifndef COMMON_LOOPS_WORK_POOL_H
 #define COMMON_LOOPS_WORK_POOL_H
@@ -17,15 +17,17 @@ enum {
     THREAD_IDLE_MS = LIMITS_PICK(5000, 1000),
 };
 
+enum work_lane { LANE_UNQUEUED, LANE_ORDINARY, LANE_BULK, WORK_LANES };
+
 struct work_job {
     struct list link;
     void (*run)(struct work_job *job); /* Owns the job from then on. */
-    bool urgent;                       /* It waits for no other job. */
+    enum work_lane lane;
 };
 
 struct work_pool;
 
-struct work_pool *work_pool_new(size_t width);
+struct work_pool *work_pool_new(size_t cores);
 /* Waits for the jobs that run; none may be waiting. */
 void work_pool_free(struct work_pool *pool);
 

@@ -22,8 +22,7 @@ void checkpointer_start(struct checkpointer *checkpointer)
 
 static void write_batch(struct checkpointer *checkpointer)
 {
-    loop_work(checkpointer->loop, checkpointer->seat, WORK_ORDINARY, &checkpointer->work, run,
-              on_done);
+    loop_work(checkpointer->loop, checkpointer->seat, WORK_BULK, &checkpointer->work, run, on_done);
 }
 
 static void begin(struct checkpointer *checkpointer, bool flush)

@@ -152,6 +152,6 @@ void __wrap_loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_ki
                       uv_work_t *work, uv_work_cb run, uv_after_work_cb after)
 {
     work->work_cb = run;
-    __real_loop_work(loop, seat, kind, work, kind == WORK_ORDINARY ? run_ordinary : run_unqueued,
+    __real_loop_work(loop, seat, kind, work, kind < WORK_UNQUEUED ? run_ordinary : run_unqueued,
                      after);
 }
