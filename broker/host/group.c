@@ -236,10 +236,10 @@ static void alert_mirror_engine(const struct group_host *host)
 
 /* --- Time --------------------------------------------------------------------------------- */
 
-static void on_tick(uv_timer_t *timer)
+void group_on_tick(uv_timer_t *timer)
 {
     struct group_host *host = timer->data;
-    group_await_tick(host);
+    ticks_await_next(host);
     uint64_t now = clock_monotonic_ms(clock_system());
     if (host->stopping == TRANSFERRING &&
         (now >= host->stop_deadline_ms || !broker_leads(&host->broker))) {
@@ -281,12 +281,6 @@ static void on_tick(uv_timer_t *timer)
     alert_mirror_engine(host);
 }
 
-/* All groups tick at the same moments, so that one wake-up serves them. */
-void group_await_tick(struct group_host *host)
-{
-    uv_timer_start(&host->tick, on_tick, BROKER_TICK_MS - uv_now(&host->loop) % BROKER_TICK_MS, 0);
-}
-
 void group_on_turn_end(void *context)
 {
     struct group_host *host = context;
@@ -296,6 +290,7 @@ void group_on_turn_end(void *context)
     leader_link_update(&host->leader);
     broker_turn_end(&host->broker);
     registrar_turn_end(host->registrar);
+    ticks_turn_end(host);
 }
 
 /* --- Stopping ----------------------------------------------------------------------------- */
@@ -371,7 +366,7 @@ static void on_checkpointed(void *context)
 {
     struct group_host *host = context;
     stopping_move(&host->stopping, STOPPED);
-    uv_close((uv_handle_t *)&host->tick, NULL);
+    uv_close((uv_handle_t *)&host->ticks.timer, NULL);
     turns_close(&host->turns);
 }
 

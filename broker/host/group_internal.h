@@ -29,6 +29,7 @@
 #include "broker/host/storage/group_data.h"
 #include "broker/host/storage/store_image.h"
 #include "broker/host/storage/store_scrub.h"
+#include "broker/host/ticks.h"
 #include "broker/host/turns.h"
 #include "raft-glue/replica_host.h"
 
@@ -63,7 +64,7 @@ struct group_host {
 
     uv_loop_t loop; /* Everything below belongs to the loop's thread. */
     struct loop_seat *seat;
-    uv_timer_t tick;
+    struct ticks ticks;
     struct turns turns;
     enum stopping stopping;
     bool stop_wanted;
@@ -113,7 +114,7 @@ void group_follow_view(struct group_host *host, bool open);
 /* Give the view to the core. */
 void group_show_view(struct group_host *host);
 
-void group_await_tick(struct group_host *host);
+void group_on_tick(uv_timer_t *timer);
 void group_on_turn_end(void *context);
 
 /* The broker core's ports: replica, log, nameservers and connections of this group. */

@@ -119,10 +119,7 @@ static void on_durable(void *context, uint64_t index, uint64_t log_first)
 
 static void start_handles(struct group_host *host)
 {
-    int failed = uv_timer_init(&host->loop, &host->tick);
-    ASSERT(failed == 0);
-    host->tick.data = host;
-    group_await_tick(host);
+    ticks_start(host, group_on_tick, shares_heartbeats(host));
     turns_start(&host->turns, &host->loop, group_on_turn_end, host);
 }
 

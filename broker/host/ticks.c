@@ -1,0 +1,72 @@
+#include "broker/host/group_internal.h"
+#include "broker/machine/mirror.h"
+#include "broker/machine/pops.h"
+
+enum { DOZE_AFTER_MS = LIMITS_PICK(2000, 100), DOZING_TICK_MS = 4 * BROKER_TICK_MS };
+
+static uint64_t activity(const struct broker *broker)
+{
+    return broker->counters.requests + machine_applied_index(broker->machine) +
+           (broker->state.term << 32) + (broker->state.leader_id << 48);
+}
+
+/* A leader sees to these when their time comes, and clients notice if it is late. */
+static bool has_deadlines(const struct broker *broker)
+{
+    struct machine_counters counters;
+    machine_counters(broker->machine, &counters);
+    enum mirror_phase phase = machine_mirror(broker->machine)->phase;
+    return counters.delayed_waiting > 0 || counters.delayed_halves > 0 ||
+           machine_transaction_next(broker->machine, TRANSACTION_PENDING, NULL) != NULL ||
+           machine_popped_total(broker->machine) > 0 ||
+           (phase != MIRROR_NONE && phase != MIRROR_FINISHED);
+}
+
+/* The watches of the disk and the store count ticks, so nothing may be waiting for either. */
+static bool is_at_rest(const struct group_host *host)
+{
+    struct replica_view view;
+    if (host->stopping != RUNNING || host->recovery != RECOVERY_NONE) {
+        return false;
+    }
+    replica_host_glance(host->replica, &view);
+    return view.state.leader_id != 0 && !view.syncing && view.applied_index == view.last_index &&
+           host->faults.disk.slower_ms == 0 &&
+           !(broker_leads(&host->broker) && has_deadlines(&host->broker));
+}
+
+static void arm(struct group_host *host, bool dozes)
+{
+    uint64_t period_ms = dozes ? DOZING_TICK_MS : BROKER_TICK_MS;
+    host->ticks.dozes = dozes;
+    uv_timer_start(&host->ticks.timer, host->ticks.on_tick,
+                   period_ms - uv_now(&host->loop) % period_ms, 0);
+}
+
+void ticks_start(struct group_host *host, uv_timer_cb on_tick, bool may_doze)
+{
+    host->ticks = (struct ticks){.on_tick = on_tick, .may_doze = may_doze};
+    int failed = uv_timer_init(&host->loop, &host->ticks.timer);
+    ASSERT(failed == 0);
+    host->ticks.timer.data = host;
+    arm(host, false);
+}
+
+void ticks_await_next(struct group_host *host)
+{
+    struct ticks *ticks = &host->ticks;
+    uint64_t now = uv_now(&host->loop);
+    if (ticks->activity != activity(&host->broker)) {
+        ticks->activity = activity(&host->broker);
+        ticks->active_ms = now;
+    }
+    arm(host, ticks->may_doze && now >= ticks->active_ms + DOZE_AFTER_MS && is_at_rest(host));
+}
+
+void ticks_turn_end(struct group_host *host)
+{
+    if (host->ticks.dozes &&
+        (host->ticks.activity != activity(&host->broker) || host->stopping != RUNNING)) {
+        arm(host, false);
+    }
+}
