@@ -46,6 +46,7 @@ struct group_host *group_host_start(const struct group_start *start)
     host->thread.stop.data = host;
     uv_unref((uv_handle_t *)&host->thread.stop); // The loop ends when all else is closed.
     host->seat = loop_seat_new(machinery_pool(host->machinery), &host->loop);
+    node_caller_init(&host->node_caller, machinery_calls(host->machinery), host->seat);
     start_thread(host, thread_main);
     return host;
 }
@@ -358,6 +359,7 @@ static void close_network(struct group_host *host)
         peer_calls_close(host->broker_calls);
         host->broker_calls = NULL;
     }
+    node_caller_close(&host->node_caller);
     registrar_close(host->registrar, on_registrar_closed, host);
     group_clients_close(host, on_clients_gone);
 }

@@ -12,6 +12,7 @@
 #include "broker/host/health/group_faults.h"
 #include "broker/host/links/group_tls.h"
 #include "broker/host/links/leader_link.h"
+#include "broker/host/links/node_calls.h"
 #include "broker/host/links/peer_calls.h"
 #include "broker/host/links/registrar.h"
 #include "broker/host/machinery.h"
@@ -89,6 +90,7 @@ struct group_host {
     struct registrar *registrar;
     struct peer_calls *peer_calls;   /* NULL until first used. */
     struct peer_calls *broker_calls; /* The same, without the cluster key. */
+    struct node_caller node_caller;
     struct group_clients clients;
     struct group_access access;
 
@@ -110,6 +112,12 @@ WARN_UNUSED enum status group_open(struct group_host *host);
 
 /* Take the node's newest view. Between ticks of the core, or while the group is closed. */
 void group_follow_view(struct group_host *host, bool open);
+
+/* Whether the node has so many groups that they gain from sharing connections. */
+static inline bool group_is_one_of_many(const struct group_host *host)
+{
+    return host->view->plan.hosted > LIMITS_PICK(3, 1);
+}
 
 /* Give the view to the core. */
 void group_show_view(struct group_host *host);

@@ -50,10 +50,9 @@ struct replica_setup {
     struct replica_member members[MEMBERS_MAX];
 };
 
-/* With few groups, a node has hardly more than one heartbeat at a time for another. */
 static bool shares_heartbeats(const struct group_host *host)
 {
-    return host->view->plan.hosted > LIMITS_PICK(3, 1) &&
+    return group_is_one_of_many(host) &&
            host->group->heartbeat_interval_ms <= host->group->election_timeout_ms / 4;
 }
 
@@ -119,7 +118,7 @@ static void on_durable(void *context, uint64_t index, uint64_t log_first)
 
 static void start_handles(struct group_host *host)
 {
-    ticks_start(host, group_on_tick, shares_heartbeats(host));
+    ticks_start(host, group_on_tick);
     turns_start(&host->turns, &host->loop, group_on_turn_end, host);
 }
 

@@ -1,6 +1,7 @@
 /* How the broker core reaches the world: each port is a call into the host's parts. */
 #include "broker/host/group_internal.h"
 #include "broker/host/monitor/group_describe.h"
+#include "common/remoting/extension.h"
 
 #include <stdlib.h>
 
@@ -183,6 +184,12 @@ static void port_ask_peer(void *context, struct host peer, struct command *reque
     struct group_host *host = context;
     if (host->stopping != RUNNING) {
         done(done_context, NULL);
+        return;
+    }
+    bool of_all =
+        request->code == REQUEST_RAFTMQ_TXN_CLOCK || request->code == REQUEST_RAFTMQ_HOLDER_NOTICE;
+    if (of_all && group_is_one_of_many(host)) {
+        node_caller_ask(&host->node_caller, peer, request, done, done_context);
         return;
     }
     if (host->peer_calls == NULL) {

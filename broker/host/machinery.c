@@ -1,6 +1,7 @@
 #include "broker/host/machinery.h"
 
 #include "broker/host/links/group_tls.h"
+#include "broker/host/links/node_calls.h"
 #include "common/base/random.h"
 #include "raft-glue/net/shared_links.h"
 
@@ -10,16 +11,20 @@ struct machinery {
     struct loop_pool *pool;
     uv_sem_t ended;
 
-    uv_loop_t loop; /* Of the shared links. */
+    uv_loop_t loop; /* Of the shared connections. */
     struct loop_seat *seat;
     uv_async_t stop;
     struct group_tls tls;
+    struct random random;
     struct shared_links *links;
+    struct node_calls *calls;
 };
 
 static void on_stop(uv_async_t *stop)
 {
-    shared_links_close(CONTAINER_OF(stop, struct machinery, stop)->links);
+    struct machinery *machinery = CONTAINER_OF(stop, struct machinery, stop);
+    shared_links_close(machinery->links);
+    node_calls_close(machinery->calls);
     uv_close((uv_handle_t *)stop, NULL);
 }
 
@@ -33,7 +38,7 @@ enum status machinery_start(const struct settings *settings, const struct log *l
                             struct machinery **out)
 {
     struct machinery *machinery = *out = mem_zalloc(sizeof *machinery);
-    struct random random = random_system();
+    machinery->random = random_system();
     enum status status = group_tls_open(&machinery->tls, settings, log);
     machinery->pool = loop_pool_new(uv_available_parallelism());
     ASSERT(uv_sem_init(&machinery->ended, 0) == 0);
@@ -47,8 +52,11 @@ enum status machinery_start(const struct settings *settings, const struct log *l
         .tls = &machinery->tls.node,
         .self = settings->node_id,
         .cluster = name_slice(&settings->cluster),
-        .process = random_next(&random) | 1,
+        .process = random_next(&machinery->random) | 1,
     });
+    machinery->calls =
+        node_calls_new(machinery->seat, peer_calls_new(&machinery->loop, log, &machinery->random,
+                                                       group_tls_to_leader(&machinery->tls)));
     loop_seat_run(machinery->seat, on_ended, machinery);
     return status;
 }
@@ -62,6 +70,7 @@ void machinery_stop(struct machinery *machinery)
     ASSERT(uv_loop_close(&machinery->loop) == 0);
     loop_pool_free(machinery->pool);
     shared_links_free(machinery->links);
+    node_calls_free(machinery->calls);
     group_tls_close(&machinery->tls);
     uv_sem_destroy(&machinery->ended);
     free(machinery);
@@ -75,4 +84,9 @@ struct loop_pool *machinery_pool(const struct machinery *machinery)
 struct shared_links *machinery_links(const struct machinery *machinery)
 {
     return machinery->links;
+}
+
+struct node_calls *machinery_calls(const struct machinery *machinery)
+{
+    return machinery->calls;
 }

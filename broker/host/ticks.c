@@ -43,9 +43,9 @@ static void arm(struct group_host *host, bool dozes)
                    period_ms - uv_now(&host->loop) % period_ms, 0);
 }
 
-void ticks_start(struct group_host *host, uv_timer_cb on_tick, bool may_doze)
+void ticks_start(struct group_host *host, uv_timer_cb on_tick)
 {
-    host->ticks = (struct ticks){.on_tick = on_tick, .may_doze = may_doze};
+    host->ticks = (struct ticks){.on_tick = on_tick};
     int failed = uv_timer_init(&host->loop, &host->ticks.timer);
     ASSERT(failed == 0);
     host->ticks.timer.data = host;
@@ -60,7 +60,8 @@ void ticks_await_next(struct group_host *host)
         ticks->activity = activity(&host->broker);
         ticks->active_ms = now;
     }
-    arm(host, ticks->may_doze && now >= ticks->active_ms + DOZE_AFTER_MS && is_at_rest(host));
+    arm(host,
+        group_is_one_of_many(host) && now >= ticks->active_ms + DOZE_AFTER_MS && is_at_rest(host));
 }
 
 void ticks_turn_end(struct group_host *host)

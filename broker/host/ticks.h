@@ -11,14 +11,13 @@ struct group_host;
 struct ticks {
     uv_timer_t timer;
     uv_timer_cb on_tick;
-    bool may_doze;
     bool dozes;
     uint64_t activity;  /* Changes with each request, entry and leader. */
     uint64_t active_ms; /* Loop time of the last tick that saw a change. */
 };
 
 /* The timer's data is the host. The caller closes it. */
-void ticks_start(struct group_host *host, uv_timer_cb on_tick, bool may_doze);
+void ticks_start(struct group_host *host, uv_timer_cb on_tick);
 
 /* Call it in each tick. */
 void ticks_await_next(struct group_host *host);

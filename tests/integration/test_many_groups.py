@@ -9,7 +9,7 @@ from remoting import send_fields
 from secured import SecuredCluster
 from store_faults import FaultyCluster
 
-GROUPS = 12
+GROUPS = 14
 
 
 class SecuredFaultyCluster(FaultyCluster, SecuredCluster):
@@ -18,6 +18,14 @@ class SecuredFaultyCluster(FaultyCluster, SecuredCluster):
 
 def threads(cluster, node):
     return len(os.listdir(f"/proc/{cluster.processes[f'node-{node}'].pid}/task"))
+
+
+def connections_to(cluster, group):
+    """Open ones, to the client ports of its replicas."""
+    ports = {int(cluster.address(node, group).split(":")[1]) for node in cluster.nodes}
+    with open("/proc/net/tcp", encoding="ascii") as table:
+        rows = [line.split() for line in table.readlines()[1:]]
+    return sum(int(row[2].split(":")[1], 16) in ports and row[3] == "01" for row in rows)
 
 
 def shared_links(cluster, node):
@@ -49,6 +57,8 @@ class ManyGroups(unittest.TestCase):
                 wait_for("shared links", lambda node=node: shared_links(cluster, node) >= 2)
                 wait_for("fewer threads than groups",
                          lambda node=node: threads(cluster, node) < GROUPS, 60)
+            wait_for("fewer connections to a group than there are other groups",
+                     lambda: connections_to(cluster, "broker-l") < GROUPS - 1)
 
             # Every log of node 1 hangs in a sync, and each holds a thread.
             cluster.disks[1].hold_syncs = 1
