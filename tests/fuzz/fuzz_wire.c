@@ -87,6 +87,7 @@ static void fuzz_message(struct slice bytes, uint8_t how)
         enum status status = wire_header_decode(slice_of(again, sizeof again), &decoded);
         ASSERT(status == STATUS_OK && decoded.body_size == header.body_size);
         ASSERT(decoded.message.type == header.message.type);
+        ASSERT(decoded.note.type == header.note.type && decoded.note.link == header.note.link);
         struct slice body = slice_from(buf_slice(&copy), WIRE_HEADER_SIZE);
         if (header.message.type == RAFT_APPEND_ENTRIES && body.size >= header.body_size) {
             ASSERT(header.message.append_entries.n_entries <= WIRE_ENTRIES_MAX);

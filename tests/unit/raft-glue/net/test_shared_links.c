@@ -269,9 +269,41 @@ static void only_a_member_that_names_our_process_is_welcome_and_only_with_notes(
     close_shared(cluster);
 }
 
+static enum status round_trip(struct wire_note note, size_t body_size, struct wire_note *out)
+{
+    uint8_t bytes[WIRE_HEADER_SIZE];
+    struct wire_header header = {.note = note, .body_size = body_size};
+    wire_header_encode(&header, bytes);
+    enum status status = wire_header_decode(slice_of(bytes, sizeof bytes), &header);
+    *out = header.note;
+    return status;
+}
+
+static void a_note_names_a_link_and_has_no_body(void **state)
+{
+    (void)state;
+    struct wire_note read;
+    const struct wire_note name = {.type = NOTE_NAME, .link = 5, .process = UINT64_MAX};
+    const struct wire_note report = {.type = NOTE_REPORT, .link = 5, .number = 6, .report = {7, 8}};
+    assert_int_equal(round_trip(name, 0, &read), STATUS_OK);
+    assert_true(read.type == NOTE_NAME && read.link == 5 && read.process == UINT64_MAX);
+    assert_int_equal(round_trip(report, 0, &read), STATUS_OK);
+    assert_true(read.number == 6 && read.report.wall_ms == 7 && read.report.sync_ms == 8);
+    assert_int_equal(round_trip(report, 64, &read), STATUS_MALFORMED);
+    const struct wire_note bad[] = {
+        {.type = NOTE_NAME, .link = 5},
+        {.type = NOTE_REPEAT},
+        {.type = NOTE_REPORT, .link = 5, .report.wall_ms = UINT64_MAX},
+    };
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        assert_int_equal(round_trip(bad[i], 0, &read), STATUS_MALFORMED);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_note_names_a_link_and_has_no_body),
         cmocka_unit_test(entries_go_over_the_link_and_notes_resume_after_them),
         cmocka_unit_test(a_silent_shared_connection_causes_no_election),
         cmocka_unit_test(a_leader_that_is_gone_is_replaced_although_its_node_is_connected),
