@@ -1,7 +1,7 @@
 /* A running replica: the sans-I/O replica.h with its disk, network and timer on a libuv loop.
  *
- * One data directory, one log, one Raft port, all on the loop of the thread that starts it. Synced
- * writes run in the thread pool, one at a time, in order; everything that was proposed meanwhile
+ * One data directory, one log, one Raft port, all on one loop. Synced
+ * writes run beside it, one at a time, in order; everything that was proposed meanwhile
  * goes into the next one (group commit without a timer). A failed write or fsync of log or vote is
  * FATAL: the process stops, other replicas take over. The process must ignore SIGPIPE (libuv
  * writes to sockets that may be closed). Loop thread only. */
