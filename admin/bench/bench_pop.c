@@ -12,6 +12,8 @@
 #include <stdlib.h>
 
 enum { POP_MESSAGES = 32, INVISIBLE_MS = 60000, NUMBERS_SIZE = 128 };
+/* Each pass leaves a consumer group, and a small topic would use up the cluster's in minutes. */
+enum { PASSES_MAX = 256 };
 static_assert((int)POP_MESSAGES < (int)BENCH_STEPS_MAX, "each acknowledgment is a step");
 
 /* One reading of a broker's backlog by one consumer group. A broker may return nothing while other
@@ -33,6 +35,7 @@ struct round {
 struct pop_bench {
     struct pass *passes;  /* One for each target. */
     struct round *rounds; /* One for each slot. */
+    bool out_of_passes;
     struct buf group;
     struct buf topic;
     struct buf handle;
@@ -100,7 +103,11 @@ static bool start(struct bench *bench, struct bench_conn *conn, uint32_t slot)
     // An empty topic ends the run, or --repeat would create groups as fast as it can.
     if (pass->drained && pass->progress > 0 && bench->options->repeat &&
         target_idle(bench, conn->target)) {
-        *pass = (struct pass){.number = pass->number + 1};
+        if (pass->number + 1 < PASSES_MAX) {
+            *pass = (struct pass){.number = pass->number + 1};
+        } else {
+            pop->out_of_passes = true;
+        }
     }
     if (pass->drained) {
         return false;
@@ -251,6 +258,10 @@ enum cli_exit bench_pop(struct cli *cli, const void *opaque, char **arguments)
     }
     if (code == CLI_OK) {
         bench_print(bench, bench_result(bench));
+    }
+    if (code == CLI_OK && pop.out_of_passes) {
+        (void)cli_fail(cli, CLI_OK, "--repeat stopped after %d passes; fill the topic further",
+                       PASSES_MAX);
     }
     free(pop.passes);
     free(pop.rounds);

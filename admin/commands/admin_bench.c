@@ -225,7 +225,7 @@ const struct cli_command bench_commands[] = {
         .notes =
             "It consumes as --group (default: raftmq-bench), 32 messages per pop, until none is\n"
             "left. Latency runs from a pop to its last acknowledgment. With --repeat, each pass\n"
-            "creates a consumer group whose name begins with --group; delete them "
+            "creates a consumer group whose name begins with --group, 256 at most; delete them\n"
             "afterwards.\n\n" NOTE_INTERVAL,
         .flags = pop_flags,
         .defaults = &pop_defaults,

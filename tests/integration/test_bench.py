@@ -62,19 +62,27 @@ class Bench(OneCluster):
 
     def test_repeat_starts_over_and_intervals_arrive_during_the_run(self):
         count = self.fill("Repeated", 40)
-        for verb in ("pull", "pop"):
-            with self.subTest(verb), subprocess.Popen(
-                    [self.cluster.cli_program, "bench", verb, "-T", "Repeated", "--repeat", "-c1",
-                     "-s60", "-i1", "-ojson", "-n", self.cluster.namesrv],
-                    stdout=subprocess.PIPE) as bench:
-                read = 0
-                while read <= count:
-                    interval = json.loads(bench.stdout.readline())
-                    self.assertIn("elapsedSeconds", interval)
-                    self.assertEqual(interval["failed"], 0)
-                    read += interval["messages"]
-                self.assertIsNone(bench.poll())
-                bench.kill()
+        with subprocess.Popen(
+                [self.cluster.cli_program, "bench", "pull", "-T", "Repeated", "--repeat", "-c1",
+                 "-s60", "-i1", "-ojson", "-n", self.cluster.namesrv],
+                stdout=subprocess.PIPE) as bench:
+            read = 0
+            while read <= count:
+                interval = json.loads(bench.stdout.readline())
+                self.assertIn("elapsedSeconds", interval)
+                self.assertEqual(interval["failed"], 0)
+                read += interval["messages"]
+            self.assertIsNone(bench.poll())
+            bench.kill()
+
+    def test_repeated_pops_create_a_bounded_number_of_consumer_groups(self):
+        count = self.fill("Small", 1)
+        printed = self.cluster.cli("bench", "pop", "-T", "Small", "-g", "Pass", "--repeat", "-c1",
+                                   "-s60", "-ojson")
+        result, end = json.JSONDecoder().raw_decode(printed)
+        self.assertEqual((result["messages"], result["failed"]), (256 * count, 0))
+        self.assertIn("256 passes", printed[end:])
+        self.assertEqual(self.cluster.cli("group", "list").count("Pass-"), 256)
 
     def test_repeat_ends_on_an_empty_topic(self):
         self.fill("Empty", 0)
