@@ -114,8 +114,11 @@ enum cli_exit bench_run(struct bench *bench)
             return cli_denied(bench->cli, CLI_UNREACHABLE,
                               "access denied: every request got NO_PERMISSION");
         }
-        return cli_fail(bench->cli, CLI_UNREACHABLE, "no request succeeded, %llu failed",
-                        (unsigned long long)bench->total.failed);
+        bool named = bench->failure_count > 0;
+        return cli_fail(bench->cli, CLI_UNREACHABLE, "no request succeeded, %llu failed%s%s%s%s",
+                        (unsigned long long)bench->total.failed, named ? "; the first with " : "",
+                        named ? bench_failure_name(bench->failures[0].code) : "",
+                        bench->first_remark[0] != '\0' ? ": " : "", bench->first_remark);
     }
     return CLI_OK;
 }
@@ -184,10 +187,15 @@ static void on_command(struct conn *uv_conn, const struct command *command, stru
         }
         return; // It came too late, or answers a greeting.
     }
-    if (!bench->kind->on_reply(bench, conn, slot, command)) {
-        return;
+    bool had_failures = bench->failure_count > 0;
+    bool done = bench->kind->on_reply(bench, conn, slot, command);
+    if (!had_failures && bench->failure_count > 0 && command->remark.size > 0) {
+        (void)snprintf(bench->first_remark, sizeof bench->first_remark, "%.*s",
+                       SLICE_ARGS(command->remark));
     }
-    slot_free(conn, slot);
+    if (done) {
+        slot_free(conn, slot);
+    }
 }
 
 static void on_close(struct conn *uv_conn, enum status why)
@@ -355,6 +363,7 @@ static void on_tick(uv_timer_t *timer)
         bench->measured_from_ns = now;
         bench->total = (struct bench_counts){0};
         bench->failure_count = 0;
+        bench->first_remark[0] = '\0';
     }
     if (!bench->draining && now >= end_ns) {
         bench->draining = true;

@@ -138,6 +138,7 @@ struct bench {
         uint64_t count;
     } failures[BENCH_CODES_MAX];
     size_t failure_count;
+    char first_remark[256]; /* Of the response that was the first failure; may be empty. */
 };
 
 /* A load of that kind; the caller frees it with bench_close(). Options are borrowed. */
@@ -153,6 +154,7 @@ void bench_count(struct bench *bench, const struct bench_slot *slot, uint64_t me
                  uint64_t bytes);
 /* A request failed, with a response code or a (negative) status. */
 void bench_count_failure(struct bench *bench, int32_t code);
+const char *bench_failure_name(int32_t code);
 
 /* The opaque of a slot. */
 uint32_t bench_opaque(uint32_t slot);

@@ -57,12 +57,16 @@ void bench_report_interval(struct bench *bench, uint64_t now_ns)
     bench->second_ns = now_ns;
 }
 
+const char *bench_failure_name(int32_t code)
+{
+    return code < 0 ? status_name((enum status) - code) : response_code_name(code);
+}
+
 static json_t *failures_json(const struct bench *bench)
 {
     json_t *failures = json_object();
     for (size_t i = 0; i < bench->failure_count; i++) {
-        int32_t code = bench->failures[i].code;
-        const char *name = code < 0 ? status_name((enum status) - code) : response_code_name(code);
+        const char *name = bench_failure_name(bench->failures[i].code);
         json_object_set_new(failures, name, json_integer((json_int_t)bench->failures[i].count));
     }
     return failures;

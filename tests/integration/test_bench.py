@@ -84,6 +84,11 @@ class Bench(OneCluster):
         self.assertIn("256 passes", printed[end:])
         self.assertEqual(self.cluster.cli("group", "list").count("Pass-"), 256)
 
+    def test_a_run_without_success_gives_the_reason(self):
+        self.fill("Rejected", 0)
+        printed = self.cluster.cli("bench", "pop", "-T", "Rejected", "-g", "a/b", "-s1", expect=4)
+        self.assertRegex(printed, r"no request succeeded, \d+ failed; the first with \w+: .*group")
+
     def test_repeat_ends_on_an_empty_topic(self):
         self.fill("Empty", 0)
         for verb in ("pull", "pop"):
