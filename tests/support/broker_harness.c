@@ -88,6 +88,7 @@ static enum status copy_out(const struct harness *harness, uint64_t position, si
 static enum status port_read_now(void *context, uint64_t position, size_t size, uint8_t *to)
 {
     struct harness *harness = ((struct harness_replica *)context)->harness;
+    harness->reads_now++;
     return harness->block_reads ? STATUS_BUSY : copy_out(harness, position, size, to);
 }
 

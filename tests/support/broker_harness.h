@@ -93,6 +93,7 @@ struct harness {
     struct buf log_bytes;
     struct harness_span spans[HARNESS_SPANS_MAX];
     size_t span_count;
+    size_t reads_now; /* Calls of read_now(). */
     bool block_reads; /* read_now() says BUSY; reads complete in harness_run_reads(). */
     struct position_read *blocked[HARNESS_READS_MAX];
     size_t blocked_count;

@@ -334,10 +334,39 @@ static void read_packed(struct message_reader *reader)
 
 /* --- The log ------------------------------------------------------------------------------ */
 
+/* Bytes from the next message on that lie one behind the other, as those of a batch do. */
+static size_t adjacent_size(struct message_reader *reader)
+{
+    uint32_t first = reader->next;
+    uint64_t position = next_position(reader);
+    size_t size = 0;
+    do {
+        size += reader->refs[reader->next++].entry.size;
+    } while (reader->next < reader->count && !next_is_packed(reader) && !next_is_unknown(reader) &&
+             next_position(reader) == position + size);
+    reader->next = first;
+    return size;
+}
+
+/* One system call instead of one for each message. False if that needs the disk, or fails. */
+static bool take_adjacent(struct message_reader *reader, size_t size, enum status *status)
+{
+    const struct broker_ports *ports = reader->broker->ports;
+    if (ports->read_now(ports->context, next_position(reader), size, reader->data + reader->at) !=
+        STATUS_OK) {
+        return false;
+    }
+    for (size_t end = reader->at + size; *status == STATUS_OK && reader->at < end;) {
+        *status = take(reader, STATUS_OK);
+    }
+    return true;
+}
+
 static void go_on(struct message_reader *reader)
 {
     const struct broker_ports *ports = reader->broker->ports;
     enum status status = STATUS_OK;
+    bool joins = true;
     while (status == STATUS_OK && reader->next < reader->count) {
         if (next_is_packed(reader)) {
             read_packed(reader);
@@ -346,6 +375,11 @@ static void go_on(struct message_reader *reader)
         if (next_is_unknown(reader)) {
             store_attempt(reader->broker, attempt_find_copies, reader, 0, reader->cold.size);
             return;
+        }
+        size_t size = joins ? adjacent_size(reader) : 0;
+        if (size > reader->refs[reader->next].entry.size) {
+            joins = take_adjacent(reader, size, &status);
+            continue;
         }
         struct position_read *read = &reader->read;
         read->position = next_position(reader);

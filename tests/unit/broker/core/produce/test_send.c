@@ -158,10 +158,21 @@ static void a_batch_gets_dense_offsets_and_one_id_each(void **state)
     struct slice ids;
     assert_true(command_find(&response, "msgId", &ids));
     assert_int_equal(ids.size, 3 * 32 + 2);
+    harness->reads_now = 0;
     send_pull(pipe, 2, "0", "4", "*");
     assert_true(harness_receive(pipe, &response));
     assert_int_equal(expect_field(&response, "nextBeginOffset"), 3);
     assert_null(memmem(response.body.data, response.body.size, "POP_CK", 6));
+    assert_int_equal(harness->reads_now, 1);
+    struct buf at_once = {0};
+    buf_put_slice(&at_once, response.body);
+    harness->block_reads = true; // From the disk they come one by one, and the same.
+    send_pull(pipe, 2, "0", "4", "*");
+    harness_run_reads(harness);
+    harness_turn(harness);
+    assert_true(slice_equals(expect_answer(pipe, 2, 0).body, buf_slice(&at_once)));
+    harness->block_reads = false;
+    buf_close(&at_once);
     // A batch whose lengths lie is refused as a whole, at every cut.
     for (size_t cut = 1; cut < body.size; cut++) {
         harness_send(pipe, 320, 3, 0, slice_of(body.data, cut), "a", "P", "b", "T", "c", "TBW102",
