@@ -22,7 +22,8 @@ static bool has_deadlines(const struct broker *broker)
            (phase != MIRROR_NONE && phase != MIRROR_FINISHED);
 }
 
-/* The watches of the disk and the store count ticks, so nothing may be waiting for either. */
+/* The watches of the disk and the store count ticks, so nothing may be waiting for either. The
+ * store's scrub takes a step a tick, and would fall short of its rate. */
 static bool is_at_rest(const struct group_host *host)
 {
     struct replica_view view;
@@ -32,6 +33,7 @@ static bool is_at_rest(const struct group_host *host)
     replica_host_glance(host->replica, &view);
     return view.state.leader_id != 0 && !view.syncing && view.applied_index == view.last_index &&
            host->faults.disk.slower_ms == 0 &&
+           !store_scrub_needs_tick(host, uv_now(&host->loop) + DOZING_TICK_MS) &&
            !(broker_leads(&host->broker) && has_deadlines(&host->broker));
 }
 

@@ -96,6 +96,11 @@ static void start(struct group_host *host, uv_work_cb run, uv_after_work_cb afte
     loop_work(&host->loop, host->seat, WORK_ORDINARY, &host->scrub.work, run, after);
 }
 
+bool store_scrub_needs_tick(const struct group_host *host, uint64_t at_ms)
+{
+    return host->settings->scrub_rate != 0 && at_ms >= host->scrub.due_ms;
+}
+
 void store_scrub_tick(struct group_host *host, uint64_t now)
 {
     struct store_scrub *scrub = &host->scrub;

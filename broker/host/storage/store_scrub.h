@@ -28,6 +28,8 @@ struct store_scrub {
 /* Loads the saved progress; blocks. Without a valid file both scrubs start over. */
 void store_scrub_open(struct group_host *host);
 void store_scrub_tick(struct group_host *host, uint64_t now);
+/* Whether a tick at that monotonic time may find a step to take. */
+bool store_scrub_needs_tick(const struct group_host *host, uint64_t at_ms);
 /* Saves the progress; blocks. The loop must have ended. */
 void store_scrub_close(struct group_host *host);
 
