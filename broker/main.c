@@ -152,13 +152,14 @@ static void raise_file_limit(void)
 /* What is left for the broker groups and their clients; 0: not known. */
 static uint64_t descriptors_left(const struct settings *settings)
 {
-    enum { FOR_RECORD = 64 }; // The steward, and the metadata group with its few files.
+    enum { FOR_RECORD = 64 };    // The steward, and the metadata group with its few files.
+    enum { FOR_MACHINERY = 16 }; // The loop pool, and shared links with four other nodes.
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0) {
         return 0;
     }
-    uint64_t taken =
-        http_service_descriptors(settings) + (settings->metadata_offset != 0 ? FOR_RECORD : 0);
+    uint64_t taken = FOR_MACHINERY + http_service_descriptors(settings) +
+                     (settings->metadata_offset != 0 ? FOR_RECORD : 0);
     return limit.rlim_cur > taken ? limit.rlim_cur - taken : 1;
 }
 
