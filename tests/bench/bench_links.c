@@ -171,6 +171,12 @@ static void *send_heartbeats(void *argument)
     return NULL;
 }
 
+static double delay_ms(size_t percentile)
+{
+    size_t rank = (delay_count - 1) * percentile / 100;
+    return (double)delays_ns[rank] / 1e6;
+}
+
 static void print_delays(bool shared, double seconds)
 {
     pthread_t threads[2];
@@ -195,10 +201,9 @@ static void print_delays(bool shared, double seconds)
     close_end(&near);
     ASSERT(delay_count > 0);
     qsort(delays_ns, delay_count, sizeof *delays_ns, by_value);
-    printf(
-        "%-16s a heartbeat takes %.1f ms, p99 %.1f ms, at most %.1f ms\n",
-        shared ? "one connection" : "a connection each", (double)delays_ns[delay_count / 2] / 1e6,
-        (double)delays_ns[delay_count * 99 / 100] / 1e6, (double)delays_ns[delay_count - 1] / 1e6);
+    printf("%-16s a heartbeat takes %.1f ms, p99 %.1f ms, at most %.1f ms\n",
+           shared ? "one connection" : "a connection each", delay_ms(50), delay_ms(99),
+           delay_ms(100));
 }
 
 int main(int argc, char **argv)

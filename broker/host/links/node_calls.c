@@ -131,8 +131,10 @@ void node_caller_ask(struct node_caller *caller, struct host host, const struct 
 
 void node_caller_close(struct node_caller *caller)
 {
-    for (struct list *link; (link = list_pop(&caller->under_way)) != NULL;) {
+    LIST_FOREACH(link, &caller->under_way)
+    {
         struct call *call = CONTAINER_OF(link, struct call, in_caller);
+        list_remove(link);
         nameserver_cb *done = call->done;
         void *context = call->context;
         uv_mutex_lock(&caller->calls->lock);

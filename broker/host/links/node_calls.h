@@ -25,7 +25,7 @@ void node_caller_init(struct node_caller *caller, struct node_calls *calls, stru
 /* As peer_calls_ask(), but `done` is never called from in here. */
 void node_caller_ask(struct node_caller *caller, struct host host, const struct command *request,
                      nameserver_cb *done, void *context);
-/* End all its calls without a response. It may ask again afterwards. */
+/* End all its calls without a response. It may ask again afterwards, but not meanwhile. */
 void node_caller_close(struct node_caller *caller);
 
 #endif
