@@ -28,6 +28,11 @@ struct machine;
 WARN_UNUSED enum status paged_get(const struct machine *machine, struct slice key,
                                   struct slice *value);
 
+/* The same, for a key that holds a log position. If that lies in the entry that is being applied,
+ * the store cannot have the row yet, and is not read. */
+WARN_UNUSED enum status paged_get_at(const struct machine *machine, struct slice key,
+                                     uint64_t position, struct slice *value);
+
 /* The rows of [from, to) by rising key. It owns nothing, and rows may be written between steps. */
 struct paged_walk {
     const struct machine *machine;

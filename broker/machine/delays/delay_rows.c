@@ -126,8 +126,9 @@ enum status waiting_find(const struct machine *machine, uint64_t position, struc
         return STATUS_NOT_FOUND;
     }
     struct slice place;
-    struct key key = key_place_in_log(machine_body_position(machine, position));
-    enum status status = paged_get(machine, key_slice(&key), &place);
+    uint64_t body = machine_body_position(machine, position);
+    struct key key = key_place_in_log(body);
+    enum status status = paged_get_at(machine, key_slice(&key), body, &place);
     if (status == STATUS_NOT_FOUND) {
         key = key_place(PLACE_PARKED, position);
         status = paged_get(machine, key_slice(&key), &place);

@@ -39,6 +39,15 @@ enum status paged_get(const struct machine *machine, struct slice key, struct sl
     return status;
 }
 
+enum status paged_get_at(const struct machine *machine, struct slice key, uint64_t position,
+                         struct slice *value)
+{
+    if (!machine->paged->applying || position < machine->entry_position) {
+        return paged_get(machine, key, value);
+    }
+    return get_resident(machine->paged, key, value) == STATUS_OK ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
 void paged_walk_begin(struct paged_walk *walk, const struct machine *machine, struct slice from,
                       struct slice to, uint32_t ahead)
 {

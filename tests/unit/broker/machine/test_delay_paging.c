@@ -300,6 +300,30 @@ static void a_deleted_topic_ceases_to_wait_at_once_and_its_commits_are_rescued(v
     assert_int_equal(driver_cut(&driver, 1).cut.log_first, SEGMENT_SIZE);
 }
 
+/* The second one looks for a waiting message where the first has put the copy. */
+static void a_half_that_one_entry_relocates_twice_needs_no_read_of_the_store(void **state)
+{
+    (void)state;
+    const struct driver_message half = {
+        .topic = "orders", .producer_group = "P", .unique_key = "h1", .body_size = 100};
+    struct buf bytes = {0};
+    raise_level();
+    driver_half(&driver, &half, 0);
+    uint64_t position = driver_apply(&driver).message.position;
+    send_many(100); // Their rows lie between the two places, so one read does not cover both.
+    begin_segment();
+    driver_restart_unchanged(&driver);
+    driver_message_encode(&half, &bytes);
+    for (int i = 0; i < 2; i++) {
+        entry_put_relocate(&driver.entry, &(struct operation_relocate){
+                                              .position = position, .message = buf_slice(&bytes)});
+    }
+    driver_apply(&driver);
+    assert_int_equal(driver.results[0].status, STATUS_OK);
+    assert_true(machine_body_position(driver.machine, position) > position);
+    buf_close(&bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -310,6 +334,7 @@ int main(void)
         ORDERS_TEST(a_recall_finds_a_message_in_the_log_or_parked),
         ORDERS_TEST(a_message_that_level_2_relocated_is_paged_where_its_copy_is),
         ORDERS_TEST(a_deleted_topic_ceases_to_wait_at_once_and_its_commits_are_rescued),
+        ORDERS_TEST(a_half_that_one_entry_relocates_twice_needs_no_read_of_the_store),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
