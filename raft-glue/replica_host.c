@@ -425,6 +425,18 @@ void replica_host_resume_apply(struct replica_host *host)
     }
 }
 
+void replica_host_set_heartbeats(struct replica_host *host, uint32_t timeout_ms, bool shares)
+{
+    if (host->closing) {
+        return;
+    }
+    host->options.heartbeat_timeout_ms = timeout_ms;
+    host->options.shares_heartbeats = shares;
+    replica_set_heartbeats(host->replica, timeout_ms, shares);
+    replica_peers_share_heartbeats(host->peers, shares);
+    replica_host_pump(host);
+}
+
 void replica_host_report_space(struct replica_host *host, bool short_of_space)
 {
     if (host->peers != NULL) {

@@ -168,6 +168,10 @@ void replica_host_report_space(struct replica_host *host, bool short_of_space);
  * election timeout. */
 void replica_host_send_reports(struct replica_host *host);
 
+/* Change the options heartbeat_timeout_ms and shares_heartbeats. Does nothing once it is closing.
+ */
+void replica_host_set_heartbeats(struct replica_host *host, uint32_t timeout_ms, bool shares);
+
 /* See replica_machine.ready. Does nothing once it is closing. */
 void replica_host_resume_apply(struct replica_host *host);
 

@@ -29,6 +29,8 @@ void group_follow_view(struct group_host *host, bool open)
     if (open) {
         group_show_view(host);
         host->checkpointer.size_max = host->group->checkpoint_size;
+        replica_host_set_heartbeats(host->replica, host->group->heartbeat_interval_ms,
+                                    group_shares_heartbeats(host));
     }
     if (open && host->group->log_cache_size != log_cache_size) {
         replica_host_set_cache_size(host->replica, host->group->log_cache_size);

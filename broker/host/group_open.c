@@ -50,12 +50,6 @@ struct replica_setup {
     struct replica_member members[MEMBERS_MAX];
 };
 
-static bool shares_heartbeats(const struct group_host *host)
-{
-    return group_is_one_of_many(host) &&
-           host->group->heartbeat_interval_ms <= host->group->election_timeout_ms / 4;
-}
-
 static enum status open_replica(struct group_host *host, struct replica_setup *setup)
 {
     char *path = setup->path;
@@ -86,7 +80,7 @@ static enum status open_replica(struct group_host *host, struct replica_setup *s
         .election_timeout_ms = host->group->election_timeout_ms,
         .heartbeat_timeout_ms = host->group->heartbeat_interval_ms,
         .shared = machinery_links(host->machinery),
-        .shares_heartbeats = shares_heartbeats(host),
+        .shares_heartbeats = group_shares_heartbeats(host),
         .applied_index = machine_applied_index(host->machine),
         .scrub_index = host->scrub.log_index,
         .cache_size = host->group->log_cache_size,

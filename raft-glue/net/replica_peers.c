@@ -218,6 +218,11 @@ void replica_peers_send_reports(struct replica_peers *peers)
     }
 }
 
+void replica_peers_share_heartbeats(struct replica_peers *peers, bool shares)
+{
+    peers->options.shares_heartbeats = shares;
+}
+
 struct host replica_peers_client_host(const struct replica_peers *peers, uint64_t id)
 {
     return find_word(peers, id)->client_host;

@@ -83,6 +83,9 @@ bool replica_peers_draining(const struct replica_peers *peers, uint64_t id);
 void replica_peers_report_space(struct replica_peers *peers, bool short_of_space);
 bool replica_peers_short_of_space(const struct replica_peers *peers, uint64_t id);
 
+/* Change the option shares_heartbeats. */
+void replica_peers_share_heartbeats(struct replica_peers *peers, bool shares);
+
 /* Close what a server has connected to us: it comes back, and is judged anew. */
 void replica_peers_renew_from(struct replica_peers *peers, uint64_t id);
 

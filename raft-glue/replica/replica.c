@@ -219,6 +219,15 @@ static void fire_timeout(struct replica *replica)
     replica_step(replica, &event);
 }
 
+void replica_set_heartbeats(struct replica *replica, uint32_t timeout_ms, bool in_step)
+{
+    ASSERT(!replica->stepping);
+    replica->options.heartbeat_timeout_ms = timeout_ms;
+    replica->options.heartbeats_in_step = in_step;
+    // In step, each timeout must find a heartbeat due, also after one that came late.
+    raft_set_heartbeat_timeout(&replica->raft, in_step ? timeout_ms / 2 : timeout_ms);
+}
+
 /* When RAFT_TIMEOUT is to be fired next. A leader checks its contact to the majority four times an
  * election timeout, so that it steps down before another one is elected. */
 static uint64_t timeout_due(const struct replica *replica)

@@ -146,6 +146,9 @@ void replica_disk_abandon(struct replica *replica, struct replica_disk_job *job)
 bool replica_load_take(struct replica *replica, struct log_load *load);
 void replica_load_done(struct replica *replica, struct log_load *load);
 
+/* Change the options heartbeat_timeout_ms and heartbeats_in_step. */
+void replica_set_heartbeats(struct replica *replica, uint32_t timeout_ms, bool in_step);
+
 /* The machine, which was not ready, may be asked again. */
 void replica_resume_apply(struct replica *replica);
 

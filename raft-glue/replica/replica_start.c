@@ -116,9 +116,7 @@ void replica_open_raft(struct replica *replica, const struct term_vote_state *st
     raft->tracer = NULL;
     raft_seed(raft, options->seed + (unsigned)replica->vote_wanted);
     raft_set_pre_vote(raft, true);
-    // In step, each timeout must find a heartbeat due, also after one that came late.
-    raft_set_heartbeat_timeout(raft, options->heartbeat_timeout_ms /
-                                         (options->heartbeats_in_step ? 2 : 1));
+    replica_set_heartbeats(replica, options->heartbeat_timeout_ms, options->heartbeats_in_step);
     raft_set_election_timeout(raft, options->election_timeout_ms);
     raft_set_max_inflight_entries(raft, WIRE_ENTRIES_MAX);
     raft_set_capacity_threshold(raft, 0);

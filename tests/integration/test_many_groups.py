@@ -1,6 +1,8 @@
 """What the groups of a node share: threads, and a connection for their heartbeats."""
 
 import os
+import re
+import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -8,8 +10,10 @@ from cluster import wait_for
 from remoting import send_fields
 from secured import SecuredCluster
 from store_faults import FaultyCluster
+from written_cluster import WrittenCluster
 
 GROUPS = 14
+FIRST_RAFT_PORT = 20911
 
 
 class SecuredFaultyCluster(FaultyCluster, SecuredCluster):
@@ -26,6 +30,15 @@ def connections_to(cluster, group):
     with open("/proc/net/tcp", encoding="ascii") as table:
         rows = [line.split() for line in table.readlines()[1:]]
     return sum(int(row[2].split(":")[1], 16) in ports and row[3] == "01" for row in rows)
+
+
+def talking_links(cluster, groups):
+    """Connections to the Raft ports of the first groups that have sent in the last second."""
+    sockets = subprocess.check_output(
+        ["ss", "-tinHO", "state", "established", "dst", f"{cluster.network}.0/24", "dport", "ge",
+         f":{FIRST_RAFT_PORT}", "dport", "lt", f":{FIRST_RAFT_PORT + 10 * groups}"], text=True)
+    silences = (re.search(r"lastsnd:(\d+)", line) for line in sockets.splitlines())
+    return sum(not silence or int(silence[1]) < 1000 for silence in silences)
 
 
 def shared_links(cluster, node):
@@ -77,6 +90,14 @@ class ManyGroups(unittest.TestCase):
             cluster.wait_ready(120)
             wait_for("a link to the new process", lambda: shared_links(cluster, 1) > before)
             self.assertEqual([cluster.stop(node) for node in cluster.nodes], [0, 0, 0])
+
+    def test_running_groups_share_heartbeats_once_their_node_has_a_fourth(self):
+        cluster = self.enterContext(WrittenCluster())
+        cluster.wait_well()
+        pairs = 6  # One shared connection each way between three nodes.
+        self.assertGreater(talking_links(cluster, 3), pairs)
+        cluster.cli("broker-group", "add", "broker-d", "--nodes", "1,2,3")
+        wait_for("silent links of the first groups", lambda: talking_links(cluster, 3) <= pairs)
 
 
 if __name__ == "__main__":

@@ -155,6 +155,25 @@ static void a_silent_shared_connection_causes_no_election(void **state)
     close_shared(cluster);
 }
 
+static bool leader_sends_directly(struct cluster *cluster)
+{
+    return !link_of(leader(cluster), follower(cluster))->notes.noted;
+}
+
+static void a_running_leader_stops_and_begins_to_send_notes(void **state)
+{
+    (void)state;
+    struct cluster *cluster = open_shared();
+    struct replica_host *host = leader(cluster)->host;
+    replica_host_set_heartbeats(host, 2 * cluster->heartbeat_ms, false);
+    run_until(cluster, leader_sends_directly);
+    assert_the_leader_stays(cluster);
+    assert_true(leader_sends_directly(cluster));
+    replica_host_set_heartbeats(host, cluster->heartbeat_ms, true);
+    run_until(cluster, all_is_noted);
+    close_shared(cluster);
+}
+
 static void a_leader_that_is_gone_is_replaced_although_its_node_is_connected(void **state)
 {
     (void)state;
@@ -306,6 +325,7 @@ int main(void)
         cmocka_unit_test(a_note_names_a_link_and_has_no_body),
         cmocka_unit_test(entries_go_over_the_link_and_notes_resume_after_them),
         cmocka_unit_test(a_silent_shared_connection_causes_no_election),
+        cmocka_unit_test(a_running_leader_stops_and_begins_to_send_notes),
         cmocka_unit_test(a_leader_that_is_gone_is_replaced_although_its_node_is_connected),
         cmocka_unit_test(a_note_repeats_only_the_latest_message_of_its_connection),
         cmocka_unit_test(only_a_member_that_names_our_process_is_welcome_and_only_with_notes),
