@@ -72,38 +72,6 @@ void buf_shrink(struct buf *buf)
     }
 }
 
-uint8_t *buf_extend(struct buf *buf, size_t size)
-{
-    if (size > buf->capacity - buf->size) {
-        buf_reserve(buf, size);
-    }
-    uint8_t *at = buf->data + buf->size;
-    buf->size += size;
-    return at;
-}
-
-void buf_put(struct buf *buf, const void *data, size_t size)
-{
-    if (size > 0) {
-        memcpy(buf_extend(buf, size), data, size);
-    }
-}
-
-void buf_put_slice(struct buf *buf, struct slice slice)
-{
-    buf_put(buf, slice.data, slice.size);
-}
-
-void buf_put_text(struct buf *buf, const char *text)
-{
-    buf_put(buf, text, strlen(text));
-}
-
-void buf_put_u8(struct buf *buf, uint8_t value)
-{
-    *buf_extend(buf, 1) = value;
-}
-
 void buf_put_be16(struct buf *buf, uint16_t value)
 {
     be16_put(buf_extend(buf, 2), value);

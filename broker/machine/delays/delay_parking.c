@@ -9,6 +9,7 @@
 static void park_commit(struct machine *machine, const struct waiting *waiting,
                         struct slice message)
 {
+    ASSERT(message.size >= MESSAGE_SIZE_MIN);
     struct buf copy = {0};
     buf_put_slice(&copy, message);
     uint32_t sys_flag = be32_get(copy.data + MESSAGE_AT_SYS_FLAG);
