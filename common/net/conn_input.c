@@ -158,6 +158,7 @@ static void dispatch(struct conn *conn)
         return;
     }
     conn->dispatching = true;
+    conn->turn.began_ns = 0;
     if (conn->on_bytes != NULL && conn->in.size > 0 && conn->input == CONN_FLOWING &&
         conn_turn_begin(conn)) {
         conn->in_start = conn->in.size;

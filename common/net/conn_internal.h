@@ -16,7 +16,7 @@ enum conn_input { CONN_FLOWING, CONN_AWAITS_TURN, CONN_AWAITS_MEMORY, CONN_AWAIT
 /* A connection's use of its loop's time. */
 struct conn_turn {
     struct conn_turns *turns; /* During a request. */
-    uint64_t began_ns;
+    uint64_t began_ns;        /* Also the end of the request before it in this read; 0: none. */
     uint64_t iteration;
     uint64_t spent_ns;  /* In that iteration. */
     uint64_t served_ns; /* In virtual time. */

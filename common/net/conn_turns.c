@@ -99,7 +99,9 @@ bool conn_turn_begin(struct conn *conn)
         return false;
     }
     conn->turn.turns = turns;
-    conn->turn.began_ns = uv_hrtime();
+    if (conn->turn.began_ns == 0) {
+        conn->turn.began_ns = uv_hrtime();
+    }
     return true;
 }
 
@@ -111,7 +113,8 @@ void conn_turn_end(struct conn *conn)
         return;
     }
     uint64_t began_ns = conn->turn.began_ns;
-    uint64_t took_ns = larger(uv_hrtime(), began_ns + REQUEST_MIN_NS) - began_ns;
+    conn->turn.began_ns = uv_hrtime();
+    uint64_t took_ns = larger(conn->turn.began_ns, began_ns + REQUEST_MIN_NS) - began_ns;
     conn->turn.turns = NULL;
     conn->turn.spent_ns += took_ns;
     conn->turn.served_ns += conn->trusted ? took_ns / TRUSTED_WEIGHT : took_ns;
