@@ -212,7 +212,7 @@ static enum status check_kind(struct broker *broker, struct request *request, st
         }
         return STATUS_OK;
     }
-    if (send->dead_letter.size == 0) {
+    if (send->dead_letter.size == 0 && send_delay_asked(header->properties)) {
         // The leader decides what is due: our clock may be ahead of its.
         uint64_t now = log_clock_guess_ms(&broker->log_clock);
         uint64_t logged = machine_clock_ms(broker->machine);
@@ -385,10 +385,10 @@ static void put_prefix(const struct broker *broker, const struct send *send, str
 }
 
 /* What the answer needs and apply does not know. */
-static struct stored_context *context_new(const struct broker *broker, const struct send *send)
+static struct stored_context *context_new(struct broker *broker, const struct send *send)
 {
     struct slice id = send->transaction_id;
-    struct stored_context *context = mem_alloc(sizeof *context + id.size);
+    struct stored_context *context = send_scratch_take(&broker->send_scratch, id.size);
     context->sizes = NULL;
     context->count = 1;
     context->recall = (struct buf){0};
@@ -604,5 +604,5 @@ static void on_stored(struct broker *broker, const struct waiter *waiter,
     } else if (!waiter->to.oneway) {
         answer_stored(broker, waiter, result);
     }
-    stored_context_free(waiter->context);
+    send_scratch_give(&broker->send_scratch, waiter->context);
 }

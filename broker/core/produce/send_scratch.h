@@ -1,19 +1,27 @@
-/* Buffers that the processors which store messages reuse. Their content is valid within one
- * request. Loop thread only. */
+/* Memory that the processors which store messages reuse. Loop thread only. */
 #ifndef BROKER_CORE_PRODUCE_SEND_SCRATCH_H
 #define BROKER_CORE_PRODUCE_SEND_SCRATCH_H
 
+#include "broker/core/produce/send_batch.h"
 #include "common/base/buf.h"
+#include "common/base/limits.h"
+
+enum { SPARE_CONTEXTS_MAX = LIMITS_PICK(1024, 4) };
 
 struct send_scratch {
-    struct buf properties;
+    struct buf properties; /* The content of both is valid within one request. */
     struct buf ids;
+    /* A whole entry's are freed at once, which is more than the allocator's own cache takes. */
+    struct stored_context *spares[SPARE_CONTEXTS_MAX];
+    size_t spare_count;
 };
 
-static inline void send_scratch_close(struct send_scratch *scratch)
-{
-    buf_close(&scratch->properties);
-    buf_close(&scratch->ids);
-}
+/* An uninitialised context of a single message, with room for an id of `id_size` bytes. */
+struct stored_context *send_scratch_take(struct send_scratch *scratch, size_t id_size);
+
+/* As stored_context_free(), but it may keep the memory. */
+void send_scratch_give(struct send_scratch *scratch, struct stored_context *context);
+
+void send_scratch_close(struct send_scratch *scratch);
 
 #endif

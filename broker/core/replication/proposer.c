@@ -118,6 +118,7 @@ static void ready_remove(struct proposer *proposer, struct batch *batch)
 {
     list_remove(&batch->link);
     proposer->ready_size -= batch->counted;
+    proposer->last_size = batch->counted < ENTRY_SIZE_TARGET ? batch->counted : ENTRY_SIZE_TARGET;
 }
 
 /* Before all that were opened later: what one client sends stays in its order. */
@@ -359,6 +360,8 @@ static struct batch *batch_open(struct proposer *proposer)
     batch->counted = 0;
     batch->opened_ms = clock_monotonic_ms(proposer->broker->ports->clock);
     buf_clear(&batch->entry);
+    buf_reserve(&batch->entry, proposer->last_size); // Growing would copy it again and again.
+    proposer->last_size = 0;
     entry_begin(&batch->entry);
     list_append(&proposer->ready, &batch->link);
     return batch;

@@ -62,6 +62,7 @@ struct proposer {
     uint32_t operation_count; /* Waiting, in all batches. */
     size_t ready_size;        /* Bytes in ready batches, */
     size_t forwarded_size;    /* and in forwarded ones. */
+    size_t last_size;         /* Bytes that the next batch reserves, as the last one had. */
     int32_t next_opaque;
     uint64_t refused_ms;        /* Monotonic: the leader we know said it is none; 0: it did not. */
     uint64_t silent_connection; /* The last one on which a batch was not answered in time. */

@@ -1,0 +1,37 @@
+#include "broker/core/produce/send_scratch.h"
+
+#include <stdlib.h>
+
+/* The ids of RocketMQ's clients have 32 to 56 characters. */
+enum { SPARE_ID_SIZE = 72 };
+
+struct stored_context *send_scratch_take(struct send_scratch *scratch, size_t id_size)
+{
+    if (id_size <= SPARE_ID_SIZE && scratch->spare_count > 0) {
+        struct stored_context *context = scratch->spares[--scratch->spare_count];
+        __builtin_prefetch(scratch->spares[scratch->spare_count - (scratch->spare_count > 0)], 1);
+        return context;
+    }
+    return mem_alloc(sizeof(struct stored_context) +
+                     (id_size > SPARE_ID_SIZE ? id_size : SPARE_ID_SIZE));
+}
+
+void send_scratch_give(struct send_scratch *scratch, struct stored_context *context)
+{
+    if (context == NULL || context->sizes != NULL || context->transaction_id_size > SPARE_ID_SIZE ||
+        scratch->spare_count == SPARE_CONTEXTS_MAX) {
+        stored_context_free(context);
+        return;
+    }
+    buf_close(&context->recall);
+    scratch->spares[scratch->spare_count++] = context;
+}
+
+void send_scratch_close(struct send_scratch *scratch)
+{
+    buf_close(&scratch->properties);
+    buf_close(&scratch->ids);
+    while (scratch->spare_count > 0) {
+        free(scratch->spares[--scratch->spare_count]);
+    }
+}
