@@ -348,6 +348,11 @@ bool replica_host_has_room(const struct replica_host *host)
            replica_uncommitted(host->replica) < REPLICA_UNCOMMITTED_MAX / 2;
 }
 
+bool replica_host_writing(const struct replica_host *host)
+{
+    return segment_log_unwritten(host->storage.log) > 0;
+}
+
 void replica_host_on_room(struct replica_host *host, void (*on_room)(void *context), void *context)
 {
     host->on_room = on_room;

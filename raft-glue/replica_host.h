@@ -107,6 +107,9 @@ WARN_UNUSED enum status replica_host_propose(struct replica_host *host, uint8_t 
 bool replica_host_has_room(const struct replica_host *host);
 void replica_host_on_room(struct replica_host *host, void (*on_room)(void *context), void *context);
 
+/* Whether the log has entries that are not synced yet. The end of their write is an event. */
+bool replica_host_writing(const struct replica_host *host);
+
 /* Leader that has heard from a majority within the election timeout. */
 bool replica_host_quorum_fresh(const struct replica_host *host);
 /* As replica_knows_all(). */

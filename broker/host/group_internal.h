@@ -23,6 +23,7 @@
 #include "broker/host/recovery/group_damage.h"
 #include "broker/host/recovery/group_fitness.h"
 #include "broker/host/recovery/group_store.h"
+#include "broker/host/rules/gathering.h"
 #include "broker/host/rules/group_states.h"
 #include "broker/host/storage/apply_gate.h"
 #include "broker/host/storage/archive_lanes.h"
@@ -79,6 +80,7 @@ struct group_host {
     struct replica_host *replica;
     struct broker_ports ports;
     struct broker broker;
+    struct gathering gathering;
     struct checkpointer checkpointer;
     struct apply_gate apply_gate;
     struct store_scrub scrub;

@@ -17,8 +17,16 @@ static enum status port_propose(void *context, uint8_t *payload, size_t size, vo
 
 static bool port_has_room(void *context)
 {
-    const struct group_host *host = context;
-    return replica_host_has_room(host->replica);
+    struct group_host *host = context;
+    if (!replica_host_has_room(host->replica)) {
+        return false;
+    }
+    enum gather_verdict verdict = gathering_decide(
+        &host->gathering, host->broker.proposer.ready_size, replica_host_writing(host->replica));
+    if (verdict == GATHER_LOOK_AGAIN) {
+        turns_again(&host->turns);
+    }
+    return verdict == GATHER_PROPOSE;
 }
 
 static bool port_quorum_fresh(void *context)

@@ -1,0 +1,32 @@
+/* When the open batch becomes an entry. An entry costs every replica a sync, whatever its size, so
+ * a small batch takes what is about to arrive (docs/decisions/0082). No clock is involved. Pure. */
+#ifndef BROKER_HOST_RULES_GATHERING_H
+#define BROKER_HOST_RULES_GATHERING_H
+
+#include "common/base/limits.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+enum {
+    /* From this size on, overlapping the stages of a commit gains more than gathering does. */
+    GATHER_SIZE = ENTRY_SIZE_TARGET / 4,
+    GATHER_LOOKS_MAX = 4,
+};
+
+/* Zeroed at first. */
+struct gathering {
+    size_t seen_size; /* At the last look. */
+    unsigned looks;
+};
+
+enum gather_verdict {
+    GATHER_PROPOSE,
+    GATHER_AWAIT_WRITE,
+    GATHER_LOOK_AGAIN, /* After one more loop iteration. */
+};
+
+/* `size`: bytes that wait to be proposed. `writing`: the log has entries that are not synced. */
+enum gather_verdict gathering_decide(struct gathering *gathering, size_t size, bool writing);
+
+#endif
