@@ -70,10 +70,12 @@ static void after_job(uv_work_t *work, int status)
 
 static void start_job(struct replica_disk *disk)
 {
+    enum { SMALL_WRITE_MAX = LIMITS_PICK(64, 4) * 1024 };
+    uint64_t size = segment_log_unwritten(disk->segments);
     disk->under_way++;
-    sync_history_begin(&disk->syncs, segment_log_unwritten(disk->segments),
-                       clock_monotonic_ms(disk->clock));
-    loop_work(disk->loop, disk->seat, WORK_SYNC, &disk->job_work, run_job, after_job);
+    sync_history_begin(&disk->syncs, size, clock_monotonic_ms(disk->clock));
+    loop_work(disk->loop, disk->seat, size <= SMALL_WRITE_MAX ? WORK_SYNC : WORK_LARGE_SYNC,
+              &disk->job_work, run_job, after_job);
 }
 
 static void run_load(uv_work_t *work)

@@ -16,6 +16,7 @@ enum {
     LIGHT_SHARE_NS = NS_PER_MS,
     POLL_PERIOD_NS = NS_PER_MS, /* While every worker has turns to run. */
     IDLE_WORKERS_KEPT = 2,
+    FEW_SEATS_PER_CORE = 4,
 };
 
 struct worker {
@@ -83,6 +84,7 @@ void pool_enter(struct loop_pool *pool, struct loop_seat *seat)
         pool->seats = mem_realloc(pool->seats, ++pool->seat_capacity * sizeof(struct loop_seat *));
     }
     pool->seats[seat->tag] = seat;
+    pool->seat_count++;
     seat->state = SEAT_IDLE;
     seat->watched = true;
     poller_add(pool->poller, seat->loop, seat->tag);
@@ -166,6 +168,7 @@ static void leave_pool(struct loop_pool *pool, struct loop_seat *seat)
 {
     poller_remove(pool->poller, seat->loop);
     pool->seats[seat->tag] = NULL;
+    pool->seat_count--;
     seat->state = SEAT_OUTSIDE;
     if (!list_empty(&seat->mail)) {
         uv_async_send(&seat->bell);
@@ -186,17 +189,42 @@ static void rest(struct loop_pool *pool, struct loop_seat *seat, uint64_t due_ms
     }
 }
 
+/* Another worker must be left for the other loops, and the system may give no more threads. */
+static bool may_attend(struct loop_pool *pool, const struct loop_seat *seat)
+{
+    if (!seat_is_loaded(seat) || pool->seat_count > FEW_SEATS_PER_CORE * pool->cores) {
+        return false;
+    }
+    pool_summon(pool);
+    return pool->polling + pool->parked + pool->coming + pool->running > 0;
+}
+
+/* The kernel keeps the cores busier if each loaded loop's events wake a thread of its own. The turn
+ * that follows at once finds out whether the loop has ended. */
+static void attend(struct loop_pool *pool, struct loop_seat *seat, uint64_t now_ns)
+{
+    seat->state = SEAT_ATTENDED;
+    leave_to_others(pool, now_ns, true);
+    seat_attend(seat);
+    uv_mutex_lock(&pool->lock);
+    seat->state = SEAT_RUNNING;
+}
+
 static void run_turn(struct worker *worker, uint64_t now_ns)
 {
     struct loop_pool *pool = worker->pool;
     struct loop_seat *seat = take_ready(pool);
+    if (may_attend(pool, seat)) {
+        attend(pool, seat, now_ns);
+        now_ns = uv_hrtime();
+    }
     bool has_mail = !list_empty(&seat->mail);
     worker->state = WORKER_IN_TURN;
     worker->began_ns = now_ns;
     pool->running++;
     leave_to_others(pool, now_ns, seat->turn_ns >= WAKE_NS || pool->extra > 0);
 
-    struct turn turn = seat_turn(seat, has_mail);
+    struct turn turn = seat_turn(seat, has_mail, now_ns);
     if (turn.alive && !atomic_exchange(&seat->watched, true)) {
         poller_renew(pool->poller, seat->loop, seat->tag);
     }

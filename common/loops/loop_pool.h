@@ -37,9 +37,12 @@ enum loop_work_kind {
     WORK_BULK, /* It keeps a core busy, like a checkpoint, so it leaves half of them to the loops.
                 */
     WORK_UNQUEUED, /* It may hang for a long time, so it neither waits nor makes others wait. */
-    /* A synced write: unqueued, and if the turn is about to end, its own thread goes on with it and
-     * then with the next turn. That saves two wake-ups. */
+    /* A small synced write: unqueued, and if the turn is about to end, its own thread goes on with
+     * it and then with the next turn. That saves two wake-ups. */
     WORK_SYNC,
+    /* A large one: unqueued, and a sign of heavy load. While the pool has few seats for its cores,
+     * such a loop keeps a thread to itself. */
+    WORK_LARGE_SYNC,
 };
 
 /* As uv_queue_work(), which it calls if `seat` is NULL. */
@@ -48,10 +51,12 @@ void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind
 
 /* ---- Mail ---- */
 
-/* Zeroed at first, apart from `deliver`, which is called on the loop's thread. */
+/* Zeroed at first, apart from the last two members. */
 struct loop_mail {
     struct list link;
-    void (*deliver)(struct loop_mail *mail);
+    void (*deliver)(struct loop_mail *mail); /* On the loop's thread. */
+    /* It leaves nothing urgent for the end of an iteration, so on its own it causes none. */
+    bool quiet;
 };
 
 /* From the turn of any loop. Posting mail that is still waiting does nothing. It wakes no thread:

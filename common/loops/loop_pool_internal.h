@@ -21,6 +21,7 @@ enum seat_state {
     SEAT_IDLE,
     SEAT_READY,
     SEAT_RUNNING,
+    SEAT_ATTENDED, /* A worker stays with it, and waits in the loop itself. */
 };
 
 struct loop_seat {
@@ -39,12 +40,13 @@ struct loop_seat {
     _Atomic bool watched; /* The poller will report it. */
 
     /* Of the loop's thread. */
-    uv_async_t bell; /* For mail while it is outside. */
+    uv_async_t bell; /* For mail while it is outside or attended. */
     size_t works;
     bool in_turn;
-    struct work_job *sync; /* Left for the end of the turn. */
-    uint64_t sync_ns;      /* When this turn asked for a sync; 0: it did not. */
-    uint64_t tail_ns;      /* How long recent turns went on after that. */
+    struct work_job *sync;    /* Left for the end of the turn. */
+    uint64_t sync_ns;         /* When this turn asked for a sync; 0: it did not. */
+    uint64_t tail_ns;         /* How long recent turns went on after that. */
+    uint64_t loaded_until_ms; /* Loop time. */
 };
 
 struct loop_pool {
@@ -58,6 +60,7 @@ struct loop_pool {
     uv_cond_t watchdog_wake;
     struct loop_seat **seats; /* In the pool, by tag; NULL: free. */
     uint32_t seat_capacity;
+    size_t seat_count;
     struct heap timers;
     uint64_t wake_ms; /* When the poller ends a wait; past: never. */
     uint64_t polled_ns;
@@ -100,7 +103,11 @@ struct turn {
     uint64_t end_ns;
 };
 
-struct turn seat_turn(struct loop_seat *seat, bool has_mail);
+struct turn seat_turn(struct loop_seat *seat, bool has_mail, uint64_t began_ns);
+/* It has asked for a large sync just now. */
+bool seat_is_loaded(const struct loop_seat *seat);
+/* Run the loop, waiting in it, until it is no longer loaded or has ended. */
+void seat_attend(struct loop_seat *seat);
 /* Returns with the lock held, and the result posted. */
 void seat_sync(struct work_job *sync);
 

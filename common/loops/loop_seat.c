@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+enum { LOADED_MS = 20 };
+
 struct work {
     struct work_job job;
     struct loop_mail result;
@@ -22,7 +24,7 @@ static bool post(struct loop_seat *seat, struct loop_mail *mail)
         return false;
     }
     list_append(&seat->mail, &mail->link);
-    if (seat->state == SEAT_OUTSIDE) {
+    if (seat->state == SEAT_OUTSIDE || seat->state == SEAT_ATTENDED) {
         uv_async_send(&seat->bell);
     } else if (seat->state == SEAT_IDLE) {
         pool_ready(seat->pool, seat);
@@ -46,9 +48,10 @@ void loop_mail_recall(struct loop_seat *to, struct loop_mail *mail)
 }
 
 /* Only what is there now, so that a turn ends. Each is taken alone, since one may recall the next.
- */
-static void deliver_mail(struct loop_seat *seat)
+ * True if all of it was quiet. */
+static bool deliver_mail(struct loop_seat *seat)
 {
+    bool quiet = true;
     uv_mutex_t *lock = &seat->pool->lock;
     struct list batch;
     list_init(&batch);
@@ -59,9 +62,11 @@ static void deliver_mail(struct loop_seat *seat)
     for (struct list *link; (link = list_pop(&batch)) != NULL; uv_mutex_lock(lock)) {
         struct loop_mail *mail = CONTAINER_OF(link, struct loop_mail, link);
         uv_mutex_unlock(lock);
+        quiet = quiet && mail->quiet;
         mail->deliver(mail);
     }
     uv_mutex_unlock(lock);
+    return quiet;
 }
 
 static void on_bell(uv_async_t *bell)
@@ -106,14 +111,28 @@ void loop_seat_free(struct loop_seat *seat)
     uv_close((uv_handle_t *)&seat->bell, on_bell_closed);
 }
 
-struct turn seat_turn(struct loop_seat *seat, bool has_mail)
+/* False if the loop has ended. */
+static bool iterate(struct loop_seat *seat, uint64_t began_ns)
 {
+    bool alive = uv_run(seat->loop, UV_RUN_NOWAIT) != 0;
+    // Responses leave in the next iteration, which should not wait behind the other loops' turns.
+    if (alive && seat->sync == NULL && uv_backend_timeout(seat->loop) == 0 &&
+        uv_hrtime() < began_ns + NS_PER_MS) {
+        alive = uv_run(seat->loop, UV_RUN_NOWAIT) != 0;
+    }
+    return alive;
+}
+
+struct turn seat_turn(struct loop_seat *seat, bool has_mail, uint64_t began_ns)
+{
+    bool quiet = false;
     seat->in_turn = true;
     if (has_mail) {
         uv_update_time(seat->loop);
-        deliver_mail(seat);
+        quiet = deliver_mail(seat) && seat->watched && uv_backend_timeout(seat->loop) != 0;
     }
-    struct turn turn = {.alive = uv_run(seat->loop, UV_RUN_NOWAIT) != 0, .sync = seat->sync};
+    bool alive = quiet || iterate(seat, began_ns);
+    struct turn turn = {.alive = alive, .sync = seat->sync};
     int timeout_ms = uv_backend_timeout(seat->loop);
     turn.due_ms = timeout_ms < 0    ? UINT64_MAX
                   : timeout_ms == 0 ? 0
@@ -127,6 +146,18 @@ struct turn seat_turn(struct loop_seat *seat, bool has_mail)
     seat->sync = NULL;
     seat->sync_ns = 0;
     return turn;
+}
+
+bool seat_is_loaded(const struct loop_seat *seat)
+{
+    return uv_now(seat->loop) < seat->loaded_until_ms;
+}
+
+void seat_attend(struct loop_seat *seat)
+{
+    uv_async_send(&seat->bell); // Waiting mail needs the end of an iteration after it.
+    while (seat_is_loaded(seat) && uv_run(seat->loop, UV_RUN_ONCE) != 0) {
+    }
 }
 
 /* ---- Work ---- */
@@ -170,7 +201,8 @@ void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind
     static const enum work_lane lanes[] = {[WORK_ORDINARY] = LANE_ORDINARY,
                                            [WORK_BULK] = LANE_BULK,
                                            [WORK_UNQUEUED] = LANE_UNQUEUED,
-                                           [WORK_SYNC] = LANE_UNQUEUED};
+                                           [WORK_SYNC] = LANE_UNQUEUED,
+                                           [WORK_LARGE_SYNC] = LANE_UNQUEUED};
     if (seat == NULL) {
         ASSERT(uv_queue_work(loop, work, run, after) == 0);
         return;
@@ -187,6 +219,9 @@ void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind
     };
     if (seat->works++ == 0) {
         uv_ref((uv_handle_t *)&seat->bell);
+    }
+    if (kind == WORK_LARGE_SYNC) {
+        seat->loaded_until_ms = uv_now(loop) + LOADED_MS;
     }
     if (kind == WORK_SYNC && seat->in_turn && seat->sync_ns == 0) {
         seat->sync_ns = uv_hrtime();

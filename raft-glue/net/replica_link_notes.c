@@ -121,7 +121,8 @@ bool incoming_take_name(struct incoming *incoming, const struct wire_note *note)
     }
     incoming->process = note->process;
     if (options->shared != NULL) {
-        incoming->inbox = (struct shared_inbox){.seat = options->seat, .mail.deliver = on_notes};
+        incoming->inbox = (struct shared_inbox){.seat = options->seat,
+                                                .mail = {.deliver = on_notes, .quiet = true}};
         shared_inbox_open(options->shared, &incoming->inbox, note->link);
     }
     return true;

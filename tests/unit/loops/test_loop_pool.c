@@ -17,6 +17,8 @@ struct member {
     void (*_Atomic task)(struct member *member);
     uv_timer_t timer;
     uv_pipe_t pipe;
+    uv_check_t check;
+    atomic_uint iterations;
     uv_work_t work;
     enum loop_work_kind kind;
     struct loop_mail mail;
@@ -67,6 +69,7 @@ static void open_member(struct member *member)
     uv_async_init(&member->loop, &member->call, on_call);
     uv_timer_init(&member->loop, &member->timer);
     uv_pipe_init(&member->loop, &member->pipe, 0);
+    uv_check_init(&member->loop, &member->check);
     member->seat = loop_seat_new(pool, &member->loop);
 }
 
@@ -85,6 +88,7 @@ static void close_handles(struct member *member)
     uv_close((uv_handle_t *)&member->call, NULL);
     uv_close((uv_handle_t *)&member->timer, NULL);
     uv_close((uv_handle_t *)&member->pipe, NULL);
+    uv_close((uv_handle_t *)&member->check, NULL);
 }
 
 static void free_member(struct member *member)
@@ -242,7 +246,7 @@ static void start_work(struct member *member)
 static void work_that_hangs_holds_up_no_loop_and_no_other_work(void **state)
 {
     (void)state;
-    for (enum loop_work_kind kind = WORK_ORDINARY; kind <= WORK_SYNC; kind++) {
+    for (enum loop_work_kind kind = WORK_ORDINARY; kind <= WORK_LARGE_SYNC; kind++) {
         struct member *last = &members[LOOPS - 1];
         start(1);
         for (size_t i = 0; i < LOOPS; i++) {
@@ -263,7 +267,7 @@ static void only_a_sync_is_done_by_the_thread_of_its_turn(void **state)
 {
     (void)state;
     start(2);
-    for (enum loop_work_kind kind = WORK_ORDINARY; kind <= WORK_SYNC; kind++) {
+    for (enum loop_work_kind kind = WORK_ORDINARY; kind <= WORK_LARGE_SYNC; kind++) {
         struct member *member = &members[kind];
         member->kind = kind;
         call(member, start_work);
@@ -369,6 +373,88 @@ static void mail_is_delivered_once_unless_it_is_recalled(void **state)
     assert_int_equal(members[1].count, 0);
 }
 
+static void on_iteration(uv_check_t *check)
+{
+    CONTAINER_OF(check, struct member, check)->iterations++;
+}
+
+static void count_iterations(struct member *member)
+{
+    uv_check_start(&member->check, on_iteration);
+}
+
+static void quiet_mail_causes_no_iteration(void **state)
+{
+    (void)state;
+    start(1);
+    members[0].next = &members[1];
+    members[1].mail = (struct loop_mail){.deliver = count_mail, .quiet = true};
+    call(&members[1], count_iterations);
+    for (unsigned lap = 1; lap <= LAPS; lap++) {
+        call(&members[0], post_to_next);
+        WAIT_UNTIL(members[1].count == lap);
+    }
+    stop_from(0);
+    assert_in_range(members[1].iterations, 1, LAPS / 10); // Those of its own calls.
+}
+
+static void read_by_mail(struct loop_mail *mail)
+{
+    start_reading(CONTAINER_OF(mail, struct member, mail));
+}
+
+static void input_is_read_that_quiet_mail_has_asked_for(void **state)
+{
+    (void)state;
+    start(1);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+    assert_int_equal(write(ends[1], "x", 1), 1);
+    members[0].next = &members[1];
+    members[1].mail = (struct loop_mail){.deliver = read_by_mail, .quiet = true};
+    call(&members[0], post_to_next);
+    WAIT_UNTIL(members[1].count == 1);
+    stop_from(0);
+    close(ends[1]);
+}
+
+static atomic_bool load_ends;
+static atomic_uint same_thread_run;
+
+static void after_large_sync(uv_work_t *work, int status)
+{
+    (void)status;
+    struct member *member = CONTAINER_OF(work, struct member, work);
+    same_thread_run = pthread_equal(pthread_self(), member->turn_thread) ? same_thread_run + 1 : 0;
+    member->turn_thread = pthread_self();
+    if (!load_ends) {
+        loop_work(&member->loop, member->seat, WORK_LARGE_SYNC, work, run_nothing,
+                  after_large_sync);
+    } else {
+        member->blocked = true;
+    }
+}
+
+static void start_load(struct member *member)
+{
+    after_large_sync(&member->work, 0);
+}
+
+static void a_loaded_loop_keeps_its_thread_and_holds_up_no_other(void **state)
+{
+    (void)state;
+    struct member *loaded = &members[0];
+    start(LOOPS / 4);
+    loaded->mail.deliver = count_mail;
+    members[1].next = loaded;
+    call(loaded, start_load);
+    call(&members[2], start_timer);
+    call(&members[1], post_to_next);
+    WAIT_UNTIL(same_thread_run >= 1000 && loaded->count == 1 && members[2].count >= 50);
+    load_ends = true;
+    WAIT_UNTIL(loaded->blocked);
+    stop_from(0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -381,6 +467,9 @@ int main(void)
         cmocka_unit_test(work_also_ends_while_the_owner_runs_the_loop),
         cmocka_unit_test(mail_goes_round_all_loops),
         cmocka_unit_test(mail_is_delivered_once_unless_it_is_recalled),
+        cmocka_unit_test(quiet_mail_causes_no_iteration),
+        cmocka_unit_test(input_is_read_that_quiet_mail_has_asked_for),
+        cmocka_unit_test(a_loaded_loop_keeps_its_thread_and_holds_up_no_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
