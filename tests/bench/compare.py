@@ -28,7 +28,7 @@ import jars
 import machine
 import report
 import tables
-from results import Cell, Run, faults, objections
+from results import Cell, Run, faults, objections, outstanding
 from systems import BINARIES
 from windows import Timing, per_message
 from workloads import BASELINE, RAFTMQ, SYSTEMS, WORKLOADS, Kind, Workload
@@ -177,8 +177,7 @@ def main() -> None:
         prepare(wanted)
     run = open_run(options)
     if not options.workload and not options.system:
-        wanted = [key for key in wanted
-                  if key not in run.cells or faults(run.cells[key], run.machine["cores"])]
+        wanted = outstanding(run, wanted)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # So that servers and data go.
     failed = measure(run, wanted, options)
     show(run)

@@ -83,6 +83,18 @@ def faults(cell: Cell, cores: int) -> list[str]:
     return busy(cell, cores) + (["shortened parameters"] if cell.timing != Timing() else [])
 
 
+def outstanding(run: Run, wanted: list[tuple[str, str]]) -> list[tuple[str, str]]:
+    """The cells that are missing or faulty. A machine's speed drifts, so a build and its baseline
+    are measured again together."""
+    def bad(key: tuple[str, str]) -> bool:
+        return key in wanted and (key not in run.cells
+                                  or bool(faults(run.cells[key], run.machine["cores"])))
+
+    pair = (RAFTMQ, BASELINE)
+    return [(name, system) for name, system in wanted
+            if any(bad((name, each)) for each in (pair if system in pair else (system,)))]
+
+
 def objections(run: Run) -> list[str]:
     """Why the run must not be published. Other systems' cells may be missing, raftmq's not."""
     found = [f"{workload}/{system}: {fault}" for (workload, system), cell in run.cells.items()

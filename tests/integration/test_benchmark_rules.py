@@ -10,7 +10,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "bench"))
 
 import report
 import tables
-from results import Cell, Run, busy, objections
+from results import Cell, Run, busy, objections, outstanding
 from windows import Load, Timing, Usage, Window, merge, per_message, settled, spread, warm_up
 from workloads import APACHE, BASELINE, KAFKA, RAFTMQ, WORKLOADS
 
@@ -109,6 +109,15 @@ class Publishing(unittest.TestCase):
                       Run(MACHINE, {RAFTMQ: {"digest": "3"}}),
                       Run(MACHINE, {BASELINE: {"digest": "3"}})):
             self.assertRaises(ValueError, run.resume, other)
+
+    def test_a_build_and_its_baseline_are_measured_again_together(self):
+        run = whole_run()
+        run.cells["pop", BASELINE] = cell(900, busy_before=0.5)
+        run.cells["pop", APACHE] = cell(900)
+        pair = [("pop", RAFTMQ), ("pop", BASELINE)]
+        rest = [("pop", APACHE), ("sync", RAFTMQ), ("sync", KAFKA)]
+        self.assertEqual(outstanding(run, pair + rest), [*pair, ("sync", KAFKA)])
+        self.assertEqual(outstanding(run, pair[:1]), [])
 
     def test_the_file_keeps_everything(self):
         path = Path(self.enterContext(tempfile.TemporaryDirectory()), "results.json")
