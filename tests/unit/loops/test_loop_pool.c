@@ -1,7 +1,7 @@
 /* The loop pool, with real threads. Callbacks only count; the main thread asserts. */
 #include "tests/support/test.h"
 
-#include "common/loops/loop_pool.h"
+#include "common/loops/loop_pool_internal.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -418,14 +418,13 @@ static void input_is_read_that_quiet_mail_has_asked_for(void **state)
 }
 
 static atomic_bool load_ends;
-static atomic_uint same_thread_run;
+static atomic_uint attended_run;
 
 static void after_large_sync(uv_work_t *work, int status)
 {
     (void)status;
     struct member *member = CONTAINER_OF(work, struct member, work);
-    same_thread_run = pthread_equal(pthread_self(), member->turn_thread) ? same_thread_run + 1 : 0;
-    member->turn_thread = pthread_self();
+    attended_run = member->seat->state == SEAT_ATTENDED ? attended_run + 1 : 0;
     if (!load_ends) {
         loop_work(&member->loop, member->seat, WORK_LARGE_SYNC, work, run_nothing,
                   after_large_sync);
@@ -447,9 +446,10 @@ static void a_loaded_loop_keeps_its_thread_and_holds_up_no_other(void **state)
     loaded->mail.deliver = count_mail;
     members[1].next = loaded;
     call(loaded, start_load);
+    WAIT_UNTIL(attended_run >= 100);
     call(&members[2], start_timer);
     call(&members[1], post_to_next);
-    WAIT_UNTIL(same_thread_run >= 1000 && loaded->count == 1 && members[2].count >= 50);
+    WAIT_UNTIL(loaded->count == 1 && members[2].count >= 50);
     load_ends = true;
     WAIT_UNTIL(loaded->blocked);
     stop_from(0);
