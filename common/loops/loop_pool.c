@@ -8,6 +8,7 @@
 
 enum {
     WATCH_PERIOD_MS = 25,
+    REST_PERIOD_MS = 500, /* While nothing waits for a thread, it only ends idle ones. */
     /* A turn that has taken this long no longer counts against the cores. */
     STUCK_NS = 5 * NS_PER_MS,
     /* Seats with longer turns take turns with all the others together, */
@@ -99,6 +100,12 @@ static bool cores_taken(const struct loop_pool *pool)
     return pool->running >= pool->cores + pool->extra;
 }
 
+void pool_alert(struct loop_pool *pool)
+{
+    pool->wakes |= pool->watch == WATCH_RESTING ? WAKE_WATCHDOG : 0;
+    pool->watch = WATCH_ALERTED;
+}
+
 /* If the system gives no more threads, the watchdog tries again. */
 static void start_worker(struct loop_pool *pool)
 {
@@ -112,6 +119,7 @@ static void start_worker(struct loop_pool *pool)
         FATAL("cannot start a thread: %s; raise the limit on tasks", uv_strerror(error));
     } else {
         free(worker);
+        pool_alert(pool);
     }
 }
 
@@ -150,6 +158,9 @@ void pool_unlock(struct loop_pool *pool)
     }
     if ((wakes & WAKE_PARKED) != 0) {
         uv_cond_signal(&pool->unpark);
+    }
+    if ((wakes & WAKE_WATCHDOG) != 0) {
+        uv_cond_signal(&pool->watchdog_wake);
     }
 }
 
@@ -222,6 +233,9 @@ static void run_turn(struct worker *worker, uint64_t now_ns)
     worker->state = WORKER_IN_TURN;
     worker->began_ns = now_ns;
     pool->running++;
+    if (cores_taken(pool)) {
+        pool_alert(pool);
+    }
     leave_to_others(pool, now_ns, seat->turn_ns >= WAKE_NS || pool->extra > 0);
 
     struct turn turn = seat_turn(seat, has_mail, now_ns);
@@ -353,12 +367,23 @@ static void join_ended(struct loop_pool *pool)
     }
 }
 
+/* Its wake-ups would be a good part of an idle node's work. */
+static void await_next_look(struct loop_pool *pool, bool work_waits)
+{
+    bool rests = pool->watch == WATCH_CALM && !work_waits && !pool->stopping && pool->extra == 0 &&
+                 !cores_taken(pool);
+    pool->watch = rests ? WATCH_RESTING : pool->watch;
+    (void)uv_cond_timedwait(&pool->watchdog_wake, &pool->lock,
+                            (uint64_t)(rests ? REST_PERIOD_MS : WATCH_PERIOD_MS) * NS_PER_MS);
+}
+
 static void watchdog_main(void *argument)
 {
     struct loop_pool *pool = argument;
     uv_mutex_lock(&pool->lock);
     while (!pool->stopping || !list_empty(&pool->workers)) {
         uint64_t now_ns = uv_hrtime();
+        pool->watch = pool->watch == WATCH_ALERTED ? WATCH_LOOKING : WATCH_CALM;
         find_stuck(pool, now_ns);
         find_surplus(pool, now_ns / NS_PER_MS);
         if (pool->stopping) {
@@ -368,12 +393,11 @@ static void watchdog_main(void *argument)
             pool_summon(pool);
         }
         pool_unlock(pool);
-        work_pool_watch(pool->works);
+        bool work_waits = work_pool_watch(pool->works);
         uv_mutex_lock(&pool->lock);
         join_ended(pool);
         if (!pool->stopping || !list_empty(&pool->workers)) {
-            (void)uv_cond_timedwait(&pool->watchdog_wake, &pool->lock,
-                                    (uint64_t)WATCH_PERIOD_MS * NS_PER_MS);
+            await_next_look(pool, work_waits);
         }
     }
     join_ended(pool);

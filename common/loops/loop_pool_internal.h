@@ -49,6 +49,9 @@ struct loop_seat {
     uint64_t loaded_until_ms; /* Loop time. */
 };
 
+/* The watchdog rests after two looks without an alert. */
+enum watch { WATCH_ALERTED, WATCH_LOOKING, WATCH_CALM, WATCH_RESTING };
+
 struct loop_pool {
     struct poller *poller;
     struct work_pool *works;
@@ -58,6 +61,7 @@ struct loop_pool {
     uv_mutex_t lock; /* For the rest. */
     bool stopping;
     uv_cond_t watchdog_wake;
+    enum watch watch;
     struct loop_seat **seats; /* In the pool, by tag; NULL: free. */
     uint32_t seat_capacity;
     size_t seat_count;
@@ -78,8 +82,12 @@ struct loop_pool {
     size_t unparks;    /* Parked workers that may go on. */
     size_t coming;     /* Workers that were started or unparked, and have not looked yet. */
     bool poller_woken; /* A polling one is on its way. */
-    enum { WAKE_POLLER = 1, WAKE_PARKED = 2 } wakes; /* For pool_unlock() to do. */
-    size_t idle_min;                                 /* The fewest idle workers since idle_ms. */
+    enum {
+        WAKE_POLLER = 1,
+        WAKE_PARKED = 2,
+        WAKE_WATCHDOG = 4
+    } wakes;         /* For pool_unlock() to do. */
+    size_t idle_min; /* The fewest idle workers since idle_ms. */
     uint64_t idle_ms;
     size_t surplus; /* Workers that are to end. */
 };
@@ -91,6 +99,8 @@ void pool_enter(struct loop_pool *pool, struct loop_seat *seat);
 void pool_ready(struct loop_pool *pool, struct loop_seat *seat);
 /* Have one more thread look at the ready seats, if the cores allow it. */
 void pool_summon(struct loop_pool *pool);
+/* A turn or a job may come to wait for a thread, so the watchdog must not rest. */
+void pool_alert(struct loop_pool *pool);
 /* Unlock, and wake who was summoned. */
 void pool_unlock(struct loop_pool *pool);
 

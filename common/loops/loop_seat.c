@@ -230,5 +230,9 @@ void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind
             return;
         }
     }
-    work_pool_submit(seat->pool->works, &own->job);
+    if (!work_pool_submit(seat->pool->works, &own->job)) {
+        uv_mutex_lock(&seat->pool->lock);
+        pool_alert(seat->pool);
+        pool_unlock(seat->pool);
+    }
 }

@@ -61,6 +61,15 @@ static struct work_job *next_job(const struct work_pool *pool)
     return NULL;
 }
 
+static bool has_waiting(const struct work_pool *pool)
+{
+    bool any = false;
+    for (size_t i = 0; i < WORK_LANES; i++) {
+        any = any || !list_empty(&pool->lanes[i].waiting);
+    }
+    return any;
+}
+
 static void count_in(struct worker *worker, struct lane *lane)
 {
     if (worker->counts_in != NULL) {
@@ -146,11 +155,12 @@ static bool start_and_unlock(struct work_pool *pool)
     return worker != NULL;
 }
 
-void work_pool_submit(struct work_pool *pool, struct work_job *job)
+bool work_pool_submit(struct work_pool *pool, struct work_job *job)
 {
     uv_mutex_lock(&pool->lock);
+    bool is_first = !has_waiting(pool);
     list_append(&pool->lanes[job->lane].waiting, &job->link);
-    start_and_unlock(pool);
+    return start_and_unlock(pool) && is_first;
 }
 
 /* End the threads that have been idle since before a time. */
@@ -175,7 +185,7 @@ static void end_idle(struct work_pool *pool, uint64_t before_ms)
     }
 }
 
-void work_pool_watch(struct work_pool *pool)
+bool work_pool_watch(struct work_pool *pool)
 {
     uv_mutex_lock(&pool->lock);
     uint64_t now = now_ms();
@@ -186,10 +196,13 @@ void work_pool_watch(struct work_pool *pool)
             count_in(worker, NULL);
         }
     }
+    bool waits = has_waiting(pool);
     while (start_and_unlock(pool)) {
         uv_mutex_lock(&pool->lock);
+        waits = has_waiting(pool);
     }
     end_idle(pool, now > THREAD_IDLE_MS ? now - THREAD_IDLE_MS : 0);
+    return waits;
 }
 
 void work_pool_free(struct work_pool *pool)

@@ -9,6 +9,7 @@
 #include "common/base/limits.h"
 #include "common/base/list.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum {
@@ -31,9 +32,11 @@ struct work_pool *work_pool_new(size_t cores);
 /* Waits for the jobs that run; none may be waiting. */
 void work_pool_free(struct work_pool *pool);
 
-void work_pool_submit(struct work_pool *pool, struct work_job *job);
+/* False if the job may have to wait. */
+bool work_pool_submit(struct work_pool *pool, struct work_job *job);
 
-/* Find long jobs and idle threads. Call it more often than WORK_LONG_MS, from one thread. */
-void work_pool_watch(struct work_pool *pool);
+/* Find long jobs and idle threads. True if jobs still wait; while they do, call it more often than
+ * WORK_LONG_MS. One thread. */
+bool work_pool_watch(struct work_pool *pool);
 
 #endif

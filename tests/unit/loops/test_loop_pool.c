@@ -5,6 +5,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -455,6 +456,73 @@ static void a_loaded_loop_keeps_its_thread_and_holds_up_no_other(void **state)
     stop_from(0);
 }
 
+static enum watch watch(void)
+{
+    uv_mutex_lock(&pool->lock);
+    enum watch now = pool->watch;
+    uv_mutex_unlock(&pool->lock);
+    return now;
+}
+
+static void note_alert(struct member *member)
+{
+    member->count += watch() == WATCH_ALERTED;
+}
+
+/* The watchdog may have looked already, so the task gets more than one chance. */
+static void assert_ends_the_rest(void (*task)(struct member *member))
+{
+    for (unsigned tries = 0; members[0].count == 0; tries++) {
+        assert_true(tries < 100);
+        WAIT_UNTIL(watch() == WATCH_RESTING);
+        call(&members[0], task);
+        call(&members[1], count);
+        WAIT_UNTIL(members[0].task == NULL && members[1].count > tries);
+    }
+}
+
+static void the_watchdog_rests_until_all_cores_have_a_turn(void **state)
+{
+    (void)state;
+    start(1);
+    assert_ends_the_rest(note_alert);
+    stop_from(0);
+}
+
+static void after_own_work(uv_work_t *work, int status)
+{
+    (void)status;
+    free(work);
+}
+
+static void wait_at_gate(uv_work_t *work)
+{
+    (void)work;
+    uv_sem_wait(&gate);
+}
+
+enum { MORE_THAN_BULK_LANE = 5 };
+
+static void fill_bulk_lane(struct member *member)
+{
+    for (size_t i = 0; i < MORE_THAN_BULK_LANE; i++) {
+        loop_work(&member->loop, member->seat, WORK_BULK, malloc(sizeof(uv_work_t)), wait_at_gate,
+                  after_own_work);
+    }
+    note_alert(member);
+    for (size_t i = 0; i < MORE_THAN_BULK_LANE; i++) {
+        uv_sem_post(&gate);
+    }
+}
+
+static void the_watchdog_rests_until_work_waits(void **state)
+{
+    (void)state;
+    start(4);
+    assert_ends_the_rest(fill_bulk_lane);
+    stop_from(0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -470,6 +538,8 @@ int main(void)
         cmocka_unit_test(quiet_mail_causes_no_iteration),
         cmocka_unit_test(input_is_read_that_quiet_mail_has_asked_for),
         cmocka_unit_test(a_loaded_loop_keeps_its_thread_and_holds_up_no_other),
+        cmocka_unit_test(the_watchdog_rests_until_all_cores_have_a_turn),
+        cmocka_unit_test(the_watchdog_rests_until_work_waits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
