@@ -1,5 +1,4 @@
-/* raftmq bench pull: read a topic from its beginning, every queue by itself, as fast as it comes.
- */
+/* raftmq bench pull: read a topic from its beginning, every queue by itself. */
 #include "admin/bench/bench.h"
 
 #include "common/base/clock.h"

@@ -85,7 +85,8 @@ static const struct cli_flag batch_flags[] = {
 };
 
 static const struct cli_flag pull_flags[] = {
-    FLAG_TOPIC, FLAG_CONNECTIONS, FLAG_SECONDS, FLAG_GROUP, FLAG_INTERVAL, FLAG_REPEAT, {0},
+    FLAG_TOPIC, FLAG_CONNECTIONS, FLAG_RATE,   FLAG_SECONDS,
+    FLAG_GROUP, FLAG_INTERVAL,    FLAG_REPEAT, {0},
 };
 
 static const struct cli_flag pop_flags[] = {

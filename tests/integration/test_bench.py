@@ -75,6 +75,13 @@ class Bench(OneCluster):
             self.assertIsNone(bench.poll())
             bench.kill()
 
+    def test_a_rate_limits_pulls(self):
+        self.fill("Paced", 1)
+        result = json.loads(self.cluster.cli("bench", "pull", "-T", "Paced", "--repeat", "--rate=20",
+                                             "-s2", "-ojson"))
+        # Each pull finds one message at most.
+        self.assertIn(result["messages"], range(1, int(20 * result["seconds"]) + 2))
+
     def test_repeated_pops_create_a_bounded_number_of_consumer_groups(self):
         count = self.fill("Small", 1)
         printed = self.cluster.cli("bench", "pop", "-T", "Small", "-g", "Pass", "--repeat", "-c1",
