@@ -17,6 +17,7 @@ from windows import Load, merge
 from workloads import BACKLOG_TOPIC, Kind, Workload
 
 UNTIL_KILLED = "--seconds=3600"
+MESSAGES_PER_PULL = 32
 JVM_OPTIONS = ("-Xms1g", "-Xmx1g", "-XX:+UseParallelGC")
 
 
@@ -87,8 +88,9 @@ def fill(system: System, messages: int) -> None:
 class ColdReader(threading.Thread):
     """Pulls the backlog again and again, each time after evicting it from the page cache."""
 
-    def __init__(self, system: System) -> None:
+    def __init__(self, system: System, messages_per_second: int) -> None:
         super().__init__()
+        self.pace = f"--rate={messages_per_second // MESSAGES_PER_PULL}"
         self.system = system
         self.files = {str(path) for path in Path(system.directory).resolve().rglob("*")
                       if path.is_file() and path.stat().st_size >= machine.MIB}
@@ -108,7 +110,7 @@ class ColdReader(threading.Thread):
     def _read_once(self) -> None:
         before = self.messages
         with running(self.system, bench(self.system, "pull", BACKLOG_TOPIC, UNTIL_KILLED,
-                                        "--interval=1")) as driver:
+                                        "--interval=1", self.pace)) as driver:
             for line in map(json.loads, driver.stdout):
                 if "elapsedSeconds" not in line:
                     self.messages = before + line["messages"]
@@ -136,7 +138,7 @@ def driving(system: System, workload: Workload, window: int,
     if workload.backlog:
         fill(system, workload.backlog)
     with contextlib.ExitStack() as stack:
-        reader = ColdReader(system) if workload.cold_reader else None
+        reader = ColdReader(system, workload.cold_rate) if workload.cold_reader else None
         if reader:
             reader.start()
             stack.callback(reader.join)

@@ -114,10 +114,10 @@ def latency(run: Run) -> str:
 
 
 def backlog(run: Run) -> str:
-    return markdown(["The backlog's consumer", "Messages per second", "Disk reads, MB/s"], [
-        [system, number(statistics.mean(window.load.backlog_rate for window in cell.windows)),
+    return markdown(["The backlog's consumer", "System", "Messages per second", "Disk reads, MB/s"], [
+        [workload, system, number(statistics.mean(window.load.backlog_rate for window in cell.windows)),
          number(per_second(cell.windows, lambda usage: usage.read_bytes / 1e6))]
-        for _, system, cell in cells(run, lambda w: w.cold_reader)])
+        for workload, system, cell in cells(run, lambda w: w.cold_reader)], text_columns=2)
 
 
 def node_percent(cell: Cell) -> float:

@@ -35,6 +35,7 @@ class Workload:
     queues: int = 8  # Of each topic in each broker group.
     backlog: int = 0  # Messages that are stored first.
     cold_reader: bool = False  # A consumer reads the backlog from the disk meanwhile.
+    cold_rate: int = 0  # Its messages per second; 0: as many as it can.
     groups: int = 1
     secured: bool = False
     distant: bool = False
@@ -77,8 +78,11 @@ WORKLOADS = {
                         optional=(APACHE, APACHE_REPLICATED, KAFKA)),
     "distant-latency": Workload("end to end at 2,000/s, replicas 2 ms apart", Kind.LATENCY, (), 2,
                                 256, rate=2000, distant=True),
-    "cold": Workload("send at 2,000/s while a cold backlog is read", Kind.SEND, (APACHE,), 2, 256,
-                     rate=2000, backlog=1_000_000, cold_reader=True),
+    # The reader shares the cores and the disk, so only equal read rates compare like with like.
+    "cold": Workload("send at 2,000/s beside a cold read of 100,000/s", Kind.SEND, (APACHE,), 2,
+                     256, rate=2000, backlog=1_000_000, cold_reader=True, cold_rate=100_000),
+    "cold-unpaced": Workload("send at 2,000/s beside an unpaced cold read", Kind.SEND, (), 2, 256,
+                             rate=2000, backlog=1_000_000, cold_reader=True, optional=(APACHE,)),
     "idle1": Workload("1 group", Kind.IDLE, length=1 / 3),
     "idle15": Workload("15 groups", Kind.IDLE, groups=15, length=1 / 3),
     "idle64": Workload("64 groups", Kind.IDLE, groups=64, length=1 / 3),
