@@ -21,12 +21,11 @@ static void arm_timer(struct replica_host *host)
     uint64_t repair_due = host_repair_due_ms(host);
     due = disk_due < due ? disk_due : due;
     due = repair_due < due ? repair_due : due;
-    // A timer that fires too early only looks again, so it is moved forward alone; but for many
-    // idle groups, those wake-ups would be most of the work.
+    // A timer that fires too early only looks again, so it is moved forward alone; but in an idle
+    // group, those wake-ups would be much of the work.
     uint64_t soon_ms =
         uv_now(host->options.loop) + 2 * (uint64_t)host->options.heartbeat_timeout_ms;
-    bool in_vain =
-        host->options.shares_heartbeats && due > host->armed_ms && host->armed_ms < soon_ms;
+    bool in_vain = due > host->armed_ms && host->armed_ms < soon_ms;
     if (due == UINT64_MAX || (due >= host->armed_ms && !in_vain)) {
         return;
     }
@@ -205,7 +204,7 @@ static enum status start_replica(struct replica_host *host, const struct replica
         .voter_count = host->options.member_count,
         .election_timeout_ms = host->options.election_timeout_ms,
         .heartbeat_timeout_ms = host->options.heartbeat_timeout_ms,
-        .heartbeats_in_step = host->options.shares_heartbeats,
+        .heartbeats_in_step = host->options.heartbeat_mode != HEARTBEATS_WHEN_DUE,
         .applied_index = host->options.applied_index,
         .seed = (unsigned)random_next(&random),
         .log = host->options.log,
@@ -430,15 +429,17 @@ void replica_host_resume_apply(struct replica_host *host)
     }
 }
 
-void replica_host_set_heartbeats(struct replica_host *host, uint32_t timeout_ms, bool shares)
+void replica_host_set_heartbeats(struct replica_host *host, uint32_t timeout_ms,
+                                 enum heartbeat_mode mode)
 {
-    if (host->closing) {
+    if (host->closing || (host->options.heartbeat_timeout_ms == timeout_ms &&
+                          host->options.heartbeat_mode == mode)) {
         return;
     }
     host->options.heartbeat_timeout_ms = timeout_ms;
-    host->options.shares_heartbeats = shares;
-    replica_set_heartbeats(host->replica, timeout_ms, shares);
-    replica_peers_share_heartbeats(host->peers, shares);
+    host->options.heartbeat_mode = mode;
+    replica_set_heartbeats(host->replica, timeout_ms, mode != HEARTBEATS_WHEN_DUE);
+    replica_peers_share_heartbeats(host->peers, mode == HEARTBEATS_SHARED);
     replica_host_pump(host);
 }
 

@@ -39,6 +39,13 @@ enum { REPLICA_MEMBERS_KNOWN = MEMBERS_MAX + 4 };
 
 struct shared_links;
 
+/* All but the first need H <= E / 4. */
+enum heartbeat_mode {
+    HEARTBEATS_WHEN_DUE,
+    HEARTBEATS_IN_STEP, /* At the same moments as those of other groups, */
+    HEARTBEATS_SHARED,  /* and on the node's shared links. */
+};
+
 struct replica_host_options {
     uv_loop_t *loop;
     struct loop_seat *seat; /* Of the loop, for blocking work; NULL: libuv's pool does that. */
@@ -61,11 +68,11 @@ struct replica_host_options {
     uint32_t election_timeout_ms;  /* E; timers are drawn from [E, 2E]. */
     uint32_t heartbeat_timeout_ms; /* H < E */
     struct shared_links *shared;   /* Of the node; may be NULL. */
-    bool shares_heartbeats;        /* Send them there, in step with other groups. H <= E / 4. */
-    uint64_t applied_index;        /* What the machine's store already contains durably. */
-    int64_t scrub_rate;            /* MB/s of the log; -1: a pass a day; 0: no scrub. */
-    uint64_t scrub_index;          /* Where the scrub resumes; 0: at the beginning. */
-    size_t cache_size;             /* Bytes of the newest entries kept in memory; 0: 32 MiB. */
+    enum heartbeat_mode heartbeat_mode;
+    uint64_t applied_index; /* What the machine's store already contains durably. */
+    int64_t scrub_rate;     /* MB/s of the log; -1: a pass a day; 0: no scrub. */
+    uint64_t scrub_index;   /* Where the scrub resumes; 0: at the beginning. */
+    size_t cache_size;      /* Bytes of the newest entries kept in memory; 0: 32 MiB. */
     struct replica_machine machine;
     struct image_source image; /* For members that need a copy of our data. */
     uint64_t copy_rate;        /* Bytes a second of such copies; 0: no limit. */
@@ -171,9 +178,10 @@ void replica_host_report_space(struct replica_host *host, bool short_of_space);
  * election timeout. */
 void replica_host_send_reports(struct replica_host *host);
 
-/* Change the options heartbeat_timeout_ms and shares_heartbeats. Does nothing once it is closing.
+/* Change the options heartbeat_timeout_ms and heartbeat_mode. Does nothing once it is closing.
  */
-void replica_host_set_heartbeats(struct replica_host *host, uint32_t timeout_ms, bool shares);
+void replica_host_set_heartbeats(struct replica_host *host, uint32_t timeout_ms,
+                                 enum heartbeat_mode mode);
 
 /* See replica_machine.ready. Does nothing once it is closing. */
 void replica_host_resume_apply(struct replica_host *host);

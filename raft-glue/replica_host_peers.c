@@ -267,7 +267,7 @@ enum status replica_host_start_peers(struct replica_host *host, char **error)
     struct replica_peers_options options = replica_host_peers_options(&host->options);
     options.seat = host->options.seat;
     options.shared = host->options.shared;
-    options.shares_heartbeats = host->options.shares_heartbeats;
+    options.shares_heartbeats = host->options.heartbeat_mode == HEARTBEATS_SHARED;
     options.segments = host->storage.log;
     options.context = host;
     options.on_message = on_message;

@@ -259,6 +259,7 @@ void group_on_tick(uv_timer_t *timer)
         return;
     }
     group_follow_view(host, true);
+    ticks_pace_heartbeats(host);
     replica_host_send_reports(host->replica);
     group_access_tick(host, now);
     group_look_at_disk(host, now);

@@ -7,6 +7,7 @@ static void adopt(struct group_settings *own, const struct group_settings *plann
     own->member_count = planned->member_count;
     memcpy(own->members, planned->members, sizeof own->members);
     own->heartbeat_interval_ms = planned->heartbeat_interval_ms;
+    own->idle_heartbeat_interval_ms = planned->idle_heartbeat_interval_ms;
     own->connection_memory = planned->connection_memory;
     own->log_cache_size = planned->log_cache_size;
     own->paged_cache_size = planned->paged_cache_size;
@@ -29,8 +30,6 @@ void group_follow_view(struct group_host *host, bool open)
     if (open) {
         group_show_view(host);
         host->checkpointer.size_max = host->group->checkpoint_size;
-        replica_host_set_heartbeats(host->replica, host->group->heartbeat_interval_ms,
-                                    group_shares_heartbeats(host));
     }
     if (open && host->group->log_cache_size != log_cache_size) {
         replica_host_set_cache_size(host->replica, host->group->log_cache_size);

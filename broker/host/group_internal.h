@@ -121,12 +121,6 @@ static inline bool group_is_one_of_many(const struct group_host *host)
     return host->view->plan.hosted > LIMITS_PICK(3, 1);
 }
 
-static inline bool group_shares_heartbeats(const struct group_host *host)
-{
-    return group_is_one_of_many(host) &&
-           host->group->heartbeat_interval_ms <= host->group->election_timeout_ms / 4;
-}
-
 /* Give the view to the core. */
 void group_show_view(struct group_host *host);
 

@@ -80,7 +80,6 @@ static enum status open_replica(struct group_host *host, struct replica_setup *s
         .election_timeout_ms = host->group->election_timeout_ms,
         .heartbeat_timeout_ms = host->group->heartbeat_interval_ms,
         .shared = machinery_links(host->machinery),
-        .shares_heartbeats = group_shares_heartbeats(host),
         .applied_index = machine_applied_index(host->machine),
         .scrub_index = host->scrub.log_index,
         .cache_size = host->group->log_cache_size,

@@ -4,10 +4,13 @@
 
 enum { DOZE_AFTER_MS = LIMITS_PICK(2000, 100), DOZING_TICK_MS = 4 * BROKER_TICK_MS };
 
-static uint64_t activity(const struct broker *broker)
+static uint64_t activity(const struct group_host *host)
 {
-    return broker->counters.requests + machine_applied_index(broker->machine) +
-           (broker->state.term << 32) + (broker->state.leader_id << 48);
+    const struct broker *broker = &host->broker;
+    // Every node reports to the metadata group each second.
+    uint64_t requests = host->group->metadata ? 0 : broker->counters.requests;
+    return requests + machine_applied_index(broker->machine) + (broker->state.term << 32) +
+           (broker->state.leader_id << 48);
 }
 
 /* A leader sees to these when their time comes, and clients notice if it is late. */
@@ -58,18 +61,29 @@ void ticks_await_next(struct group_host *host)
 {
     struct ticks *ticks = &host->ticks;
     uint64_t now = uv_now(&host->loop);
-    if (ticks->activity != activity(&host->broker)) {
-        ticks->activity = activity(&host->broker);
+    if (ticks->activity != activity(host)) {
+        ticks->activity = activity(host);
         ticks->active_ms = now;
     }
-    arm(host,
-        group_is_one_of_many(host) && now >= ticks->active_ms + DOZE_AFTER_MS && is_at_rest(host));
+    arm(host, now >= ticks->active_ms + DOZE_AFTER_MS && is_at_rest(host));
+}
+
+void ticks_pace_heartbeats(struct group_host *host)
+{
+    const struct group_settings *group = host->group;
+    bool dozes = host->ticks.dozes;
+    uint32_t interval_ms = dozes ? group->idle_heartbeat_interval_ms : group->heartbeat_interval_ms;
+    enum heartbeat_mode mode = interval_ms > group->election_timeout_ms / 4 ? HEARTBEATS_WHEN_DUE
+                               : group_is_one_of_many(host)                 ? HEARTBEATS_SHARED
+                               : dozes                                      ? HEARTBEATS_IN_STEP
+                                                                            : HEARTBEATS_WHEN_DUE;
+    replica_host_set_heartbeats(host->replica, interval_ms, mode);
 }
 
 void ticks_turn_end(struct group_host *host)
 {
     if (host->ticks.dozes &&
-        (host->ticks.activity != activity(&host->broker) || host->stopping != RUNNING)) {
+        (host->ticks.activity != activity(host) || host->stopping != RUNNING)) {
         arm(host, false);
     }
 }

@@ -1,5 +1,6 @@
 /* When a group's next tick is due. All groups tick at the same moments, so that one wake-up serves
- * them, and on a node with many groups an idle one leaves most of them out. Loop thread only. */
+ * them, and an idle one dozes: it leaves most of them out, and sends fewer heartbeats. Loop thread
+ * only. */
 #ifndef BROKER_HOST_TICKS_H
 #define BROKER_HOST_TICKS_H
 
@@ -21,6 +22,9 @@ void ticks_start(struct group_host *host, uv_timer_cb on_tick);
 
 /* Call it in each tick. */
 void ticks_await_next(struct group_host *host);
+
+/* Call it in each tick of an open group, after it has followed its node's view. */
+void ticks_pace_heartbeats(struct group_host *host);
 
 /* Call it at the end of each turn: a group that has had something to do stops dozing. */
 void ticks_turn_end(struct group_host *host);

@@ -114,8 +114,9 @@ static const struct config_key keys[] = {
     {"electionTimeoutMs", CONFIG_MS, "200", 50, MINUTE_MS,
      "A follower starts an election after one to two times this long without a leader."},
     {"raftHeartbeatMs", CONFIG_MS, "20", 5, MINUTE_MS / 2,
-     "Interval between leader heartbeats, at most a third of electionTimeoutMs. With more than "
-     "three groups and a timeout of 200 or more, the default is 50."},
+     "Interval between leader heartbeats, at most a third of electionTimeoutMs. If it is not "
+     "set and the timeout is 200 or more, it is 50 in an idle group and on a node with more than "
+     "three groups."},
     {"memoryBudget", CONFIG_BYTES, "0", 0, 1024LL * 1024 * MIB,
      "Memory for the caches and write buffers of all broker groups. 0: a quarter of the host's or "
      "cgroup's memory, at most 96 MiB per group."},
@@ -492,13 +493,15 @@ void settings_tune_replica(const struct settings *settings, size_t hosted,
     group->election_timeout_ms = settings->election_timeout_ms;
     group->heartbeat_interval_ms = (uint32_t)config_integer(config, "raftHeartbeatMs");
     // Heartbeats are most of an idle node's work, and each group has its own.
+    bool may_be_slow = !group->metadata && settings->election_timeout_ms >= 4 * SLOW_MS &&
+                       !config_is_set(config, "raftHeartbeatMs");
     if (group->metadata) {
         group->election_timeout_ms *= METADATA_SLOWER;
         group->heartbeat_interval_ms *= METADATA_SLOWER;
-    } else if (hosted > GROUPS_USUAL && settings->election_timeout_ms >= 4 * SLOW_MS &&
-               !config_is_set(config, "raftHeartbeatMs")) {
+    } else if (may_be_slow && hosted > GROUPS_USUAL) {
         group->heartbeat_interval_ms = SLOW_MS;
     }
+    group->idle_heartbeat_interval_ms = may_be_slow ? SLOW_MS : group->heartbeat_interval_ms;
     uint64_t budget =
         group->metadata ? MEMORY_SHARE_MIN : (uint64_t)config_integer(config, "memoryBudget");
     struct memory_share share = memory_budget_share(budget, settings->memory_size,

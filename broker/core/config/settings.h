@@ -37,6 +37,7 @@ struct group_settings {
     /* Set by settings_tune_replica(). */
     uint32_t election_timeout_ms;
     uint32_t heartbeat_interval_ms;
+    uint32_t idle_heartbeat_interval_ms;
     size_t log_cache_size;    /* Bytes of the newest log entries in memory. */
     size_t connection_memory; /* Bytes; the host raises it to its minimum. */
     size_t paged_cache_size;  /* Bytes of resident paged rows that the store has too. */

@@ -55,7 +55,7 @@ enum status start_node_as(struct cluster *cluster, size_t i, const char *name, c
             cluster->heartbeat_ms != 0 ? cluster->heartbeat_ms : cluster->election_timeout_ms / 6,
         .seat = cluster->seat,
         .shared = node->shared,
-        .shares_heartbeats = node->shared != NULL,
+        .heartbeat_mode = node->shared != NULL ? HEARTBEATS_SHARED : HEARTBEATS_WHEN_DUE,
         .applied_index = node->applied_index,
         .on_damaged = on_damaged,
         .needs_context = node,

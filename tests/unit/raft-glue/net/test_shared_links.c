@@ -165,12 +165,15 @@ static void a_running_leader_stops_and_begins_to_send_notes(void **state)
     (void)state;
     struct cluster *cluster = open_shared();
     struct replica_host *host = leader(cluster)->host;
-    replica_host_set_heartbeats(host, 2 * cluster->heartbeat_ms, false);
-    run_until(cluster, leader_sends_directly);
-    assert_the_leader_stays(cluster);
-    assert_true(leader_sends_directly(cluster));
-    replica_host_set_heartbeats(host, cluster->heartbeat_ms, true);
-    run_until(cluster, all_is_noted);
+    for (enum heartbeat_mode mode = HEARTBEATS_WHEN_DUE; mode < HEARTBEATS_SHARED; mode++) {
+        replica_host_set_heartbeats(
+            host, (mode == HEARTBEATS_WHEN_DUE ? 2 : 1) * cluster->heartbeat_ms, mode);
+        run_until(cluster, leader_sends_directly);
+        assert_the_leader_stays(cluster);
+        assert_true(leader_sends_directly(cluster));
+        replica_host_set_heartbeats(host, cluster->heartbeat_ms, HEARTBEATS_SHARED);
+        run_until(cluster, all_is_noted);
+    }
     close_shared(cluster);
 }
 

@@ -328,10 +328,28 @@ static void many_groups_send_fewer_heartbeats_unless_configured(void **state)
     }
 }
 
+static void idle_groups_send_fewer_heartbeats_unless_configured(void **state)
+{
+    (void)state;
+    const struct {
+        const char *key;
+        uint32_t idle_ms;
+    } cases[] = {{"groups=a;b;c", 50}, {"raftHeartbeatMs=20", 20}, {"electionTimeoutMs=199", 20}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct settings settings;
+        assert_int_equal(settings_load(&settings, NULL, &cases[i].key, 1, NULL), STATUS_OK);
+        settings_tune_replica(&settings, settings.group_count, &settings.groups[0]);
+        assert_int_equal(settings.groups[0].heartbeat_interval_ms, 20);
+        assert_int_equal(settings.groups[0].idle_heartbeat_interval_ms, cases[i].idle_ms);
+        settings_close(&settings);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(many_groups_send_fewer_heartbeats_unless_configured),
+        cmocka_unit_test(idle_groups_send_fewer_heartbeats_unless_configured),
         cmocka_unit_test(defaults_are_a_node_of_its_own),
         cmocka_unit_test(messages_are_kept_three_days_unless_told_otherwise),
         cmocka_unit_test(readers_stay_at_the_leader_unless_told_otherwise),
