@@ -188,6 +188,7 @@ struct broker {
     uint64_t led_since_ms;         /* Monotonic, as the next. */
     uint64_t readers_look_ms;      /* See untracked_readers.h. */
     bool readers_finished;
+    bool tick_stepped;      /* The last tick took a step of a job that takes one in each. */
     unsigned record_node;   /* The metadata group's replica to ask first. */
     bool record_reached;    /* It has responded to this leader's last report. */
     size_t record_requests; /* Of clients, passed on to it. */

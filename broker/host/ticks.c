@@ -35,7 +35,7 @@ static bool is_at_rest(const struct group_host *host)
     }
     replica_host_glance(host->replica, &view);
     return view.state.leader_id != 0 && !view.syncing && view.applied_index == view.last_index &&
-           host->faults.disk.slower_ms == 0 &&
+           host->faults.disk.slower_ms == 0 && !host->broker.tick_stepped &&
            !store_scrub_needs_tick(host, uv_now(&host->loop) + DOZING_TICK_MS) &&
            !(broker_leads(&host->broker) && has_deadlines(&host->broker));
 }
@@ -82,8 +82,8 @@ void ticks_pace_heartbeats(struct group_host *host)
 
 void ticks_turn_end(struct group_host *host)
 {
-    if (host->ticks.dozes &&
-        (host->ticks.activity != activity(host) || host->stopping != RUNNING)) {
+    if (host->ticks.dozes && (host->ticks.activity != activity(host) || host->broker.tick_stepped ||
+                              host->stopping != RUNNING)) {
         arm(host, false);
     }
 }

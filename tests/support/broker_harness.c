@@ -498,6 +498,16 @@ void harness_advance(struct harness *harness, uint64_t ms)
     }
 }
 
+unsigned harness_stepping_ticks(struct harness *harness, uint64_t ms)
+{
+    unsigned count = 0;
+    for (uint64_t passed = 0; passed < ms; passed += BROKER_TICK_MS) {
+        harness_advance(harness, BROKER_TICK_MS);
+        count += harness_leader(harness)->broker.tick_stepped;
+    }
+    return count;
+}
+
 /* --- Connections -------------------------------------------------------------------------- */
 
 static struct harness_pipe *pipe_new(struct harness_replica *replica, struct host host)

@@ -114,6 +114,8 @@ void harness_commit(struct harness *harness);
 void harness_turn(struct harness *harness);
 /* Let time pass in steps, committing what it brings. */
 void harness_advance(struct harness *harness, uint64_t ms);
+/* Advance, and count the leader's ticks that set `tick_stepped`. */
+unsigned harness_stepping_ticks(struct harness *harness, uint64_t ms);
 void harness_run_store_jobs(struct harness_replica *replica);
 void harness_run_reads(struct harness *harness);
 /* Only the one that has waited longest. */

@@ -177,6 +177,7 @@ static void scan_remains(struct record_sync *sync)
         sync->scanning = true;
         sync->scan_revision = broker->topology->revision;
     }
+    sync->broker->tick_stepped |= sync->scanning;
     if (sync->scanning &&
         machine_remains_step(broker->machine, sync->scan, REMAINS_STEP) == STATUS_OK) {
         sync->scanning = false;

@@ -153,6 +153,7 @@ void withdrawals_tick(struct broker *broker)
         topic_change_under_way(broker, node->key)) {
         return;
     }
+    broker->tick_stepped = true;
     struct item_key key = item_key(ITEM_TOPIC, node->key);
     const struct item *item = machine_item_find(broker->machine, item_key_slice(&key));
     const struct topic *topic = machine_topic_find(broker->machine, node->key);

@@ -188,6 +188,7 @@ void queue_drains_tick(struct broker *broker)
         const struct topic *topic = machine_topic_find(broker->machine, name_slice(&drain->topic));
         bool draining = topic != NULL && topic_readable_count(topic) > topic->read_queue_count;
         scanned = draining && broker_leads(broker) && now_ms >= drain->scan_ms;
+        broker->tick_stepped |= scanned;
         if (scanned && !scan(broker, drain, topic)) {
             return;
         }

@@ -136,6 +136,14 @@ static void it_needs_feature_level_3(void **state)
     put_topic("0", "+" ATTRIBUTE_WITHDRAW "=0", RESPONSE_INVALID_PARAMETER);
 }
 
+static void its_steps_keep_an_idle_group_from_dozing(void **state)
+{
+    (void)state;
+    assert_int_equal(harness_stepping_ticks(harness, 3000), 0);
+    put_topic("0", "+" ATTRIBUTE_WITHDRAW "=60", 0);
+    assert_in_range(harness_stepping_ticks(harness, 3000), 2, 8);
+}
+
 int main(void)
 {
     static int low;
@@ -143,6 +151,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(it_waits_for_the_grace_the_delays_and_the_consumers),
         TEST(write_queues_cancel_it_for_good),
+        TEST(its_steps_keep_an_idle_group_from_dozing),
         TEST(it_waits_until_each_broadcasting_consumer_is_at_the_end),
         cmocka_unit_test_prestate_setup_teardown(it_needs_feature_level_3, open_harness,
                                                  close_harness, &low),

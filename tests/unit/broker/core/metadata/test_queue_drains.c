@@ -254,6 +254,15 @@ static int raised;
     cmocka_unit_test_setup_teardown(test, open_harness, close_harness),                            \
         cmocka_unit_test_prestate_setup_teardown(test, open_harness, close_harness, &raised)
 
+static void its_steps_keep_an_idle_group_from_dozing(void **state)
+{
+    (void)state;
+    assert_int_equal(harness_stepping_ticks(harness, 3000), 0);
+    send_to("2", "", 0);
+    set_queues("1", "1");
+    assert_in_range(harness_stepping_ticks(harness, 3000), 2, 8);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -266,6 +275,7 @@ int main(void)
         AT_LEVELS(a_producer_with_the_old_route_does_not_fail),
         AT_LEVELS(a_closed_topic_takes_nothing_and_drains),
         AT_LEVELS(a_leader_without_a_majority_does_not_call_a_topic_empty),
+        AT_LEVELS(its_steps_keep_an_idle_group_from_dozing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
