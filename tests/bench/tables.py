@@ -114,8 +114,9 @@ def latency(run: Run) -> str:
 
 
 def backlog(run: Run) -> str:
-    return markdown(["The backlog's consumer", "System", "Messages per second", "Disk reads, MB/s"], [
-        [workload, system, number(statistics.mean(window.load.backlog_rate for window in cell.windows)),
+    return markdown(["Workload", "System", "Messages read per second", "Disk reads, MB/s"], [
+        [workload, system,
+         number(statistics.mean(window.load.backlog_rate for window in cell.windows)),
          number(per_second(cell.windows, lambda usage: usage.read_bytes / 1e6))]
         for workload, system, cell in cells(run, lambda w: w.cold_reader)], text_columns=2)
 

@@ -77,8 +77,8 @@ class Bench(OneCluster):
 
     def test_a_rate_limits_pulls(self):
         self.fill("Paced", 1)
-        result = json.loads(self.cluster.cli("bench", "pull", "-T", "Paced", "--repeat", "--rate=20",
-                                             "-s2", "-ojson"))
+        result = json.loads(self.cluster.cli("bench", "pull", "-T", "Paced", "--repeat",
+                                             "--rate=20", "-s2", "-ojson"))
         # Each pull finds one message at most.
         self.assertIn(result["messages"], range(1, int(20 * result["seconds"]) + 2))
 
