@@ -59,6 +59,7 @@ static void after_job(uv_work_t *work, int status)
     disk->sync_count++;
     sync_history_end(&disk->syncs, clock_monotonic_ms(disk->clock));
     latency_add(&disk->sync_latency, disk->job_ns);
+    disk->last_sync_ns = disk->job_ns;
     if (disk->closing) {
         replica_disk_check(&disk->job);
         replica_disk_abandon(disk->replica, &disk->job);

@@ -352,6 +352,11 @@ bool replica_host_writing(const struct replica_host *host)
     return segment_log_unwritten(host->storage.log) > 0;
 }
 
+uint64_t replica_host_last_sync_ns(const struct replica_host *host)
+{
+    return host->disk.last_sync_ns;
+}
+
 void replica_host_on_room(struct replica_host *host, void (*on_room)(void *context), void *context)
 {
     host->on_room = on_room;

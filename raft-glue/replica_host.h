@@ -116,6 +116,8 @@ void replica_host_on_room(struct replica_host *host, void (*on_room)(void *conte
 
 /* Whether the log has entries that are not synced yet. The end of their write is an event. */
 bool replica_host_writing(const struct replica_host *host);
+/* How long the last synced write took; 0: there was none. */
+uint64_t replica_host_last_sync_ns(const struct replica_host *host);
 
 /* Leader that has heard from a majority within the election timeout. */
 bool replica_host_quorum_fresh(const struct replica_host *host);

@@ -11,7 +11,10 @@ static void apply(void *context, const struct replica_entry *entry, void *propos
     struct group_host *host = context;
     const struct batch *batch = proposal;
     if (batch != NULL) {
-        latency_add(&host->monitor.commit_latency, clock_measure_ns() - batch->proposed_ns);
+        uint64_t commit_ns = clock_measure_ns() - batch->proposed_ns;
+        latency_add(&host->monitor.commit_latency, commit_ns);
+        gathering_note_commit(&host->gathering, host->broker.state.term, commit_ns,
+                              replica_host_last_sync_ns(host->replica));
     }
     broker_apply(&host->broker, entry, proposal);
 }

@@ -1,5 +1,5 @@
 /* When the open batch becomes an entry. An entry costs every replica a sync, whatever its size, so
- * a small batch takes what is about to arrive (docs/decisions/0082). No clock is involved. Pure. */
+ * a small batch takes what is about to arrive (docs/decisions/0082). No timer is involved. Pure. */
 #ifndef BROKER_HOST_RULES_GATHERING_H
 #define BROKER_HOST_RULES_GATHERING_H
 
@@ -7,17 +7,24 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 enum {
     /* From this size on, overlapping the stages of a commit gains more than gathering does. */
     GATHER_SIZE = ENTRY_SIZE_TARGET / 4,
     GATHER_LOOKS_MAX = 4,
+    /* If even the quickest commit takes this much longer than a sync, the followers are distant.
+     * Senders then wait for the network, and the disk has time for more entries. */
+    GATHER_DISTANT_NS = 1000 * 1000,
 };
 
 /* Zeroed at first. */
 struct gathering {
     size_t seen_size; /* At the last look. */
     unsigned looks;
+    uint64_t term;
+    uint64_t commit_ns; /* The quickest of that term, */
+    uint64_t sync_ns;   /* as is this. */
 };
 
 enum gather_verdict {
@@ -25,6 +32,10 @@ enum gather_verdict {
     GATHER_AWAIT_WRITE,
     GATHER_LOOK_AGAIN, /* After one more loop iteration. */
 };
+
+/* An entry that this leader proposed has committed. `sync_ns`: its own last synced write. */
+void gathering_note_commit(struct gathering *gathering, uint64_t term, uint64_t commit_ns,
+                           uint64_t sync_ns);
 
 /* `size`: bytes that wait to be proposed. `writing`: the log has entries that are not synced. */
 enum gather_verdict gathering_decide(struct gathering *gathering, size_t size, bool writing);

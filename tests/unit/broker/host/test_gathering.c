@@ -43,6 +43,35 @@ static void a_large_batch_waits_for_nothing(void **state)
     assert_int_equal(gathering_decide(&gathering, GATHER_SIZE, false), GATHER_PROPOSE);
 }
 
+enum { MS = 1000 * 1000 };
+
+static enum gather_verdict after_commit(struct gathering *gathering, uint64_t term,
+                                        uint64_t commit_ms, uint64_t sync_ms)
+{
+    gathering_note_commit(gathering, term, commit_ms * MS, sync_ms * MS);
+    return gathering_decide(gathering, 100, true);
+}
+
+static void nothing_waits_if_the_followers_are_distant(void **state)
+{
+    (void)state;
+    struct gathering gathering = {0};
+    assert_int_equal(after_commit(&gathering, 1, 3, 1), GATHER_PROPOSE);
+    assert_int_equal(gathering_decide(&gathering, 100, false), GATHER_PROPOSE);
+    assert_int_equal(after_commit(&gathering, 1, 9, 9), GATHER_PROPOSE); // One slow sync.
+}
+
+static void neither_a_slow_disk_nor_load_is_distance(void **state)
+{
+    (void)state;
+    struct gathering gathering = {0};
+    assert_int_equal(after_commit(&gathering, 1, 8, 8), GATHER_AWAIT_WRITE);
+    assert_int_equal(after_commit(&gathering, 1, 50, 8), GATHER_AWAIT_WRITE);
+    assert_int_equal(after_commit(&gathering, 2, 50, 8),
+                     GATHER_PROPOSE); // Each term measures anew.
+    assert_int_equal(after_commit(&gathering, 2, 8, 8), GATHER_AWAIT_WRITE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -50,6 +79,8 @@ int main(void)
         cmocka_unit_test(a_small_batch_grows_until_the_write_ends),
         cmocka_unit_test(a_trickle_cannot_keep_a_batch_open),
         cmocka_unit_test(a_large_batch_waits_for_nothing),
+        cmocka_unit_test(nothing_waits_if_the_followers_are_distant),
+        cmocka_unit_test(neither_a_slow_disk_nor_load_is_distance),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
