@@ -149,6 +149,7 @@ void group_monitor_tick(struct group_host *host, uint64_t now)
         group_series_free(atomic_exchange(&monitor->feed->series, series));
         monitor->scan_due_ms = now + SCAN_PERIOD_MS;
     }
+    host->broker.tick_stepped |= now >= monitor->scan_due_ms; // The scan needs further steps.
 }
 
 void group_monitor_closing(struct group_host *host)
