@@ -85,6 +85,7 @@ void broker_init(struct broker *broker, const struct settings *settings,
     commit_searches_init(&broker->commit_searches);
     settle_waits_init(&broker->settle_waits);
     route_waits_init(&broker->route_waits);
+    route_replies_init(&broker->route_replies);
     broker->route_changes = mem_zalloc(sizeof *broker->route_changes);
     broker->queue_drains = queue_drains_new();
     broker->withdrawals = withdrawals_new();
@@ -137,6 +138,7 @@ void broker_close(struct broker *broker)
     rates_close(&broker->rates);
     traffic_close(&broker->traffic);
     route_waits_close(&broker->route_waits);
+    route_replies_close(&broker->route_replies);
     topic_changes_close(&broker->topic_changes);
     queue_drains_free(broker->queue_drains);
     withdrawals_free(broker->withdrawals);
@@ -385,6 +387,7 @@ void broker_turn_end(struct broker *broker)
     access_evict_revoked(broker);
     client_announce(broker);
     route_waits_turn(broker);
+    route_replies_turn(broker);
     remains_requests_turn(broker);
     consumer_notices_turn(broker);
     publication_turn(broker->publication);

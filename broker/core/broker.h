@@ -19,6 +19,7 @@
 #include "broker/core/manage/process_client.h"
 #include "broker/core/manage/route_waits.h"
 #include "broker/core/metadata/retention.h"
+#include "broker/core/metadata/route_replies.h"
 #include "broker/core/metadata/topic_changes.h"
 #include "broker/core/produce/scheduler.h"
 #include "broker/core/produce/send_scratch.h"
@@ -97,6 +98,8 @@ struct broker_ports {
     void (*leader_flush)(void *context);
     /* The set of topics changed, or our role: tell the nameservers soon. */
     void (*register_soon)(void *context);
+    /* Is one of them about to confirm route changes below this number (route_changes.h)? */
+    bool (*is_registering)(void *context, uint64_t end);
     /* Send one of them a request, under a number of the host's own; done is called once, maybe
      * before this returns. Copies the request. */
     void (*ask_nameserver)(void *context, struct command *request, nameserver_cb *done,
@@ -203,6 +206,7 @@ struct broker {
     struct rates rates;
     struct traffic traffic;
     struct route_waits route_waits;
+    struct route_replies route_replies;
     struct day_totals day_totals;
     uint64_t started_ms; /* Wall clock. */
     uint64_t expired_ms; /* Monotonic time of the last look for silent clients. */

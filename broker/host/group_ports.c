@@ -164,6 +164,12 @@ static void port_register_soon(void *context)
     }
 }
 
+static bool port_is_registering(void *context, uint64_t end)
+{
+    const struct group_host *host = context;
+    return host->registrar != NULL && registrar_awaits(host->registrar, end);
+}
+
 static void ask(struct group_host *host, enum registrar_audience audience, struct command *request,
                 nameserver_cb *done, void *done_context)
 {
@@ -272,6 +278,7 @@ void group_ports_init(struct group_host *host)
         .leader_out = port_leader_out,
         .leader_flush = port_leader_flush,
         .register_soon = port_register_soon,
+        .is_registering = port_is_registering,
         .ask_nameserver = port_ask_nameserver,
         .ask_route = port_ask_route,
         .ask_peer = port_ask_peer,

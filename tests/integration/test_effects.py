@@ -225,6 +225,25 @@ class Effects(OneCluster):
             heartbeat((self.leader, self.follower)[i % 2], f"New{i}", self.name)
             call(self.nameserver, 105, topic=f"%RETRY%New{i}")
 
+    def test_a_topic_is_routed_when_its_change_is_answered(self):
+        """Also after a deletion, when the nameserver wants all topics again."""
+        def routed_queues():
+            route = json.loads(call(self.nameserver, 105, topic="Routed").body)
+            return [queues["writeQueueNums"] for queues in route["queueDatas"]]
+
+        for i in range(20):
+            broker = (self.leader, self.follower)[i % 2]
+            for count in (1, 2):
+                topic = {"readQueueNums": count, "writeQueueNums": count, "perm": 6}
+                if i % 4 < 2:
+                    call(broker, 17, topic="Routed", **topic)
+                else:
+                    broker.invoke(18, body=json.dumps(
+                        {"topicConfigList": [{"topicName": "Routed", **topic}]}).encode())
+                self.assertEqual(routed_queues(), [count])
+            call(broker, 215, topic="Routed")
+            call(self.nameserver, 216, topic="Routed")
+
     def test_a_nul_does_not_fail_a_heartbeat(self):
         for tag in ("a", "a\0b"):
             self.leader.send(send_fields(self.name, 0, {"TAGS": tag}), tag.encode())

@@ -277,6 +277,12 @@ static void port_register_soon(void *context)
     ((struct harness_replica *)context)->registrations++;
 }
 
+static bool port_is_registering(void *context, uint64_t end)
+{
+    const struct harness_replica *replica = context;
+    return replica->confirmed_changes != 0 && replica->confirmed_changes < end;
+}
+
 static void port_ask_nameserver(void *context, struct command *request, nameserver_cb *done,
                                 void *done_context)
 {
@@ -365,6 +371,7 @@ static void replica_open(struct harness *harness, size_t id)
         .leader_out = port_leader_out,
         .leader_flush = port_leader_flush,
         .register_soon = port_register_soon,
+        .is_registering = port_is_registering,
         .ask_nameserver = port_ask_nameserver,
         .ask_route = port_ask_nameserver,
         .ask_peer = port_ask_peer,

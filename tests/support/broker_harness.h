@@ -62,6 +62,7 @@ struct harness_replica {
     uint64_t transferred_to;     /* Target of the last transfer that was asked for; 0: none. */
     enum status transfer_status; /* How transfers end. */
     uint32_t registrations;
+    uint64_t confirmed_changes;     /* The nameservers have the route changes below it; 0: all. */
     const char *route;              /* What a nameserver answers, as JSON; NULL: none answers. */
     size_t applied;                 /* Of harness.entries. */
     struct harness_pipe *to_leader; /* Of a follower. */

@@ -1,6 +1,7 @@
 /* Topics: create and change (17, 18), delete (215), read (21, 351, 305).
  *
- * The answer comes once the change is applied. Source: AdminBrokerProcessor, TopicConfigManager. */
+ * The answer comes once the change is applied and registered. Source: AdminBrokerProcessor,
+ * TopicConfigManager. */
 #include "broker/core/broker.h"
 #include "broker/core/channel/request_bounds.h"
 #include "broker/core/metadata/auto_create.h"
@@ -142,6 +143,29 @@ static void mark_ignored_retention(const struct broker *broker, struct topic_spe
     }
 }
 
+static void on_put(struct broker *broker, const struct waiter *waiter,
+                   const struct operation *operation, const struct operation_result *result)
+{
+    (void)operation;
+    route_replies_add(broker, &waiter->to, result->status);
+}
+
+static void on_all_put(struct broker *broker, struct several *several, enum status status)
+{
+    route_replies_add(broker, &several->to, status);
+    free(several);
+}
+
+/* It waits too, or a registration under way could restore the route that the caller deletes next.
+ */
+static void on_deleted(struct broker *broker, const struct waiter *waiter,
+                       const struct operation *operation, const struct operation_result *result)
+{
+    (void)operation;
+    route_replies_add(broker, &waiter->to,
+                      result->status == STATUS_TOPIC_UNKNOWN ? STATUS_OK : result->status);
+}
+
 static enum status propose(struct broker *broker, const struct topic_spec *spec,
                            const struct waiter *waiter)
 {
@@ -230,7 +254,7 @@ enum status process_put_topic(struct broker *broker, struct request *request)
         status = quota_admit_creation(broker, request, QUOTA_TOPICS, &spec.name, 1);
     }
     if (status == STATUS_OK) {
-        const struct waiter waiter = {.done = reply_with_status, .to = request->to};
+        const struct waiter waiter = {.done = on_put, .to = request->to};
         status = propose(broker, &spec, &waiter);
     }
     buf_close(&attributes);
@@ -270,7 +294,7 @@ static void propose_all(struct broker *broker, struct request *request,
                         const struct topic_table *table, struct buf *attributes)
 {
     struct several *several = mem_alloc(sizeof *several);
-    several_begin(several, &request->to, several_answer);
+    several_begin(several, &request->to, on_all_put);
     enum status status = STATUS_PENDING;
     for (size_t i = 0; status == STATUS_PENDING && i < table->count; i++) {
         struct topic_spec spec;
@@ -359,7 +383,7 @@ enum status process_delete_topic(struct broker *broker, struct request *request)
     }
     entry_put_topic_delete(entry, name);
     // Deleting what is not there is no error: the caller wanted it gone.
-    const struct waiter waiter = {.done = reply_deleted, .to = request->to};
+    const struct waiter waiter = {.done = on_deleted, .to = request->to};
     const struct waiter noted = topic_change_waiter(broker, name, &waiter);
     proposer_add(&broker->proposer, &noted);
     return STATUS_PENDING;

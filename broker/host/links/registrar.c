@@ -53,6 +53,15 @@ struct link {
     bool leaving;      /* It gets no new connection. */
     bool takes_changes;
     struct told told;
+    uint64_t confirmed; /* It has responded to all route changes below this number. */
+    bool too_slow;      /* To wait for: each change costs it a large registration. */
+};
+
+/* A registration that awaits its response. */
+struct sent {
+    struct link *link;
+    enum { SENT_CHANGES, SENT_WHOLE, SENT_LARGE } kind;
+    uint64_t change; /* As in struct told. */
 };
 
 /* A request of ours that a nameserver is to answer. */
@@ -173,6 +182,17 @@ const char *registrar_name_holder(const struct registrar *registrar)
 void registrar_soon(struct registrar *registrar)
 {
     registrar->soon = true;
+}
+
+bool registrar_awaits(const struct registrar *registrar, uint64_t end)
+{
+    bool awaits = false;
+    for (size_t i = 0; i < registrar->link_count; i++) {
+        const struct link *link = &registrar->links[i];
+        awaits |= link->conn != NULL && link->admitted && !link->unreachable && !link->too_slow &&
+                  link->confirmed < end;
+    }
+    return awaits && registrar->listed && !registrar->bare;
 }
 
 void registrar_turn_end(struct registrar *registrar)
@@ -329,9 +349,8 @@ static uint64_t broker_id(const struct broker *broker, bool leads)
     return leads ? 0 : broker->self->id;
 }
 
-static void on_registered(void *context, enum status status, const struct command *response)
+static void note_response(struct link *link, enum status status, const struct command *response)
 {
-    struct link *link = context;
     const struct log *log = link->registrar->broker->log;
     struct slice field;
     link->takes_changes =
@@ -349,19 +368,22 @@ static void on_registered(void *context, enum status status, const struct comman
     }
 }
 
-static void on_large_registered(void *context, enum status status, const struct command *response)
+static void on_registered(void *context, enum status status, const struct command *response)
 {
-    struct link *link = context;
-    link->awaited = 0;
-    on_registered(link, status, response);
-}
-
-/* A nameserver that could not apply the changes needs all topics now. */
-static void on_changes_registered(void *context, enum status status, const struct command *response)
-{
-    struct link *link = context;
-    on_registered(link, status, response);
-    link->outdated |= status == STATUS_OK && !link->takes_changes;
+    const struct sent sent = *(struct sent *)context;
+    struct link *link = sent.link;
+    free(context);
+    link->awaited = sent.kind == SENT_LARGE ? 0 : link->awaited;
+    note_response(link, status, response);
+    if (status != STATUS_OK) {
+        return;
+    }
+    if (sent.kind == SENT_CHANGES && !link->takes_changes) {
+        link->registrar->soon = true; // It could not apply the changes, and needs all topics.
+        return;
+    }
+    link->confirmed = sent.change > link->confirmed ? sent.change : link->confirmed;
+    link->too_slow = sent.kind == SENT_LARGE && !link->takes_changes;
 }
 
 /* A REGISTER_BROKER request with what it borrows. */
@@ -403,6 +425,23 @@ static void registration_close(struct registration *registration)
     buf_close(&registration->texts);
 }
 
+/* Leaves the link outdated if nothing could be sent. */
+static void send_registration(struct sent what, struct registration *registration,
+                              uint64_t timeout_ms)
+{
+    struct link *link = what.link;
+    struct sent *sent = mem_alloc(sizeof *sent);
+    *sent = what;
+    sent->change = registration->told.change;
+    link->outdated = rpc_call(link->registrar->rpc, link->conn, &registration->request, timeout_ms,
+                              on_registered, sent) != STATUS_PENDING;
+    if (link->outdated) {
+        free(sent);
+    } else {
+        link->told = registration->told;
+    }
+}
+
 /* False if the nameserver needs all topics instead. */
 static bool send_changes(struct link *link)
 {
@@ -422,10 +461,8 @@ static bool send_changes(struct link *link)
     command_add_i64(&changes.request, FIELD_CHANGES_SINCE, link->told.version.counter,
                     &changes.texts);
     command_add(&changes.request, FIELD_DELETED_TOPICS, slice_text(deleted ? "true" : "false"));
-    link->outdated = rpc_call(link->registrar->rpc, link->conn, &changes.request,
-                              SILENCE_MAX_MS + link->awaited / BYTES_PER_PATIENCE_MS,
-                              on_changes_registered, link) != STATUS_PENDING;
-    link->told = link->outdated ? link->told : changes.told;
+    send_registration((struct sent){.link = link, .kind = SENT_CHANGES}, &changes,
+                      SILENCE_MAX_MS + link->awaited / BYTES_PER_PATIENCE_MS);
     registration_close(&changes);
     return true;
 }
@@ -453,11 +490,9 @@ static void send_whole(struct link *link, struct registration *whole, uint64_t n
         return;
     }
     uint64_t timeout_ms = SILENCE_MAX_MS + (link->awaited + large) / BYTES_PER_PATIENCE_MS;
-    link->outdated =
-        rpc_call(registrar->rpc, link->conn, &whole->request, timeout_ms,
-                 large != 0 ? on_large_registered : on_registered, link) != STATUS_PENDING;
+    send_registration((struct sent){.link = link, .kind = large != 0 ? SENT_LARGE : SENT_WHOLE},
+                      whole, timeout_ms);
     link->awaited += link->outdated ? 0 : large;
-    link->told = link->outdated ? link->told : whole->told;
 }
 
 /* brokerPermission is part of every topic's route. */

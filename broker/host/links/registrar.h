@@ -37,6 +37,9 @@ const char *registrar_name_holder(const struct registrar *registrar);
 
 /* Something changed: register at the end of this loop turn. */
 void registrar_soon(struct registrar *registrar);
+/* Is a nameserver about to confirm route changes below this number? One that cannot be reached is
+ * not, nor one that takes only whole registrations, if those are large. */
+bool registrar_awaits(const struct registrar *registrar, uint64_t end);
 void registrar_turn_end(struct registrar *registrar);
 /* Every BROKER_TICK_MS. */
 void registrar_tick(struct registrar *registrar);

@@ -385,6 +385,55 @@ static void all_topics_are_sent_whenever_changes_are_not_enough(void **state)
     stage_close(&stage);
 }
 
+static bool awaits(struct stage *stage)
+{
+    return registrar_awaits(stage->registrar,
+                            harness_leader(stage->harness)->broker.route_changes->next);
+}
+
+/* No time passes, and there is no tick. */
+static void turn_until_confirmed(struct stage *stage)
+{
+    assert_true(awaits(stage));
+    while (awaits(stage)) {
+        registrar_turn_end(stage->registrar);
+        uv_run(&stage->loop, UV_RUN_ONCE);
+    }
+}
+
+static void a_change_is_awaited_until_the_nameserver_has_it(void **state)
+{
+    (void)state;
+    struct stage stage;
+    stage_open(&stage);
+    stage.seen.takes_changes = true;
+    pass(&stage, 2000);
+    assert_false(awaits(&stage)); // Nor the one that does not listen.
+    stage.seen.topics_sent = 0;
+    create_topics(&stage, "taken", 1);
+    turn_until_confirmed(&stage);
+    assert_int_equal(stage.seen.topics_sent, 1);
+    stage.seen.forgot = true;
+    create_topics(&stage, "forgotten", 1);
+    turn_until_confirmed(&stage);
+    assert_int_equal(stage.seen.topics_sent, 2 + all_topics(&stage));
+    assert_int_equal(stage.nameserver.accepted, 1);
+    stage_close(&stage);
+}
+
+static void large_registrations_for_each_change_are_not_awaited(void **state)
+{
+    (void)state;
+    struct stage stage;
+    stage_open(&stage);
+    pass(&stage, 2000);
+    create_topics(&stage, "many", 1000);
+    turn_until_confirmed(&stage);
+    create_topics(&stage, "further", 1);
+    assert_false(awaits(&stage));
+    stage_close(&stage);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -394,6 +443,8 @@ int main(void)
         cmocka_unit_test(a_former_address_beside_a_member_holds_nothing_back),
         cmocka_unit_test(a_registration_costs_what_changed),
         cmocka_unit_test(all_topics_are_sent_whenever_changes_are_not_enough),
+        cmocka_unit_test(a_change_is_awaited_until_the_nameserver_has_it),
+        cmocka_unit_test(large_registrations_for_each_change_are_not_awaited),
         cmocka_unit_test(one_that_comes_back_hears_of_us_at_once),
         cmocka_unit_test(one_that_does_not_answer_gets_a_new_connection),
         cmocka_unit_test(a_leader_without_a_majority_says_nothing),

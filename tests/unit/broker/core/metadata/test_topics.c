@@ -2,6 +2,7 @@
  * no other one. */
 #include "tests/support/test.h"
 
+#include "broker/core/metadata/route_changes.h"
 #include "tests/support/broker_expect.h"
 
 static void changing_a_topics_queues_keeps_its_attributes(void **state)
@@ -121,6 +122,77 @@ static void a_send_may_come_before_the_template_of_topics(void **state)
     harness_free(harness);
 }
 
+/* The nameservers confirm nothing further. */
+static void hold_registrations(struct harness_replica *leader)
+{
+    leader->confirmed_changes = leader->broker.route_changes->next;
+}
+
+static void a_response_waits_for_the_route(void **state)
+{
+    (void)state;
+    struct harness *harness = harness_new(1);
+    struct harness_replica *leader = harness_leader(harness);
+    struct harness_pipe *pipe = harness_connect(leader, 5000);
+    hold_registrations(leader);
+    change_topic(pipe, 1, "6", "");
+    harness_commit(harness);
+    harness_send(pipe, 18, 2, 0,
+                 slice_text("{\"topicConfigList\":[{\"topicName\":\"U\",\"readQueueNums\":1,"
+                            "\"writeQueueNums\":1,\"perm\":6}]}"),
+                 NULL);
+    harness_commit(harness);
+    harness_send(pipe, 215, 3, 0, NO_BODY, "topic", "T", NULL);
+    harness_commit(harness);
+    for (int32_t opaque = 1; opaque <= 3; opaque++) {
+        expect_silence(pipe);
+        leader->confirmed_changes++;
+        harness_turn(harness);
+        expect_answer(pipe, opaque, 0);
+    }
+    harness_disconnect(pipe);
+    harness_free(harness);
+}
+
+static void a_committed_change_succeeds_without_its_route(void **state)
+{
+    (void)state;
+    struct harness *harness = harness_new(2);
+    struct harness_replica *leader = harness_leader(harness);
+    struct harness_pipe *pipe = harness_connect(leader, 5000);
+    hold_registrations(leader);
+    change_topic(pipe, 1, "6", "");
+    harness_advance(harness, ROUTE_REPLY_WAIT_MS / 2);
+    expect_silence(pipe);
+    harness_advance(harness, ROUTE_REPLY_WAIT_MS);
+    expect_answer(pipe, 1, 0);
+    change_topic(pipe, 2, "4", "");
+    harness_commit(harness);
+    expect_silence(pipe);
+    broker_on_state(&leader->broker,
+                    &(struct replica_state){.role = REPLICA_FOLLOWER, .term = 2, .leader_id = 2});
+    broker_turn_end(&leader->broker);
+    expect_answer(pipe, 2, 0);
+    harness_disconnect(pipe);
+    harness_free(harness);
+}
+
+static void the_responses_that_wait_are_bounded(void **state)
+{
+    (void)state;
+    struct harness *harness = harness_new(1);
+    struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
+    hold_registrations(harness_leader(harness));
+    for (int32_t opaque = 0; opaque <= ROUTE_REPLIES_MAX; opaque++) {
+        change_topic(pipe, opaque, "6", "");
+        harness_commit(harness);
+    }
+    expect_answer(pipe, ROUTE_REPLIES_MAX, 0);
+    expect_silence(pipe);
+    harness_disconnect(pipe);
+    harness_free(harness);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -128,6 +200,9 @@ int main(void)
         cmocka_unit_test(a_change_does_not_undo_one_that_is_under_way),
         cmocka_unit_test(a_change_that_is_under_way_ends_with_the_broker),
         cmocka_unit_test(a_send_may_come_before_the_template_of_topics),
+        cmocka_unit_test(a_response_waits_for_the_route),
+        cmocka_unit_test(a_committed_change_succeeds_without_its_route),
+        cmocka_unit_test(the_responses_that_wait_are_bounded),
     };
     return cmocka_run_group_tests_name("topics", tests, NULL, NULL);
 }
