@@ -27,6 +27,7 @@ raftmq_unit_test(broker/core/hostile SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/shares SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/work SOURCES ${HARNESS} ${WORK_COUNT} LINK raftmq_core)
 target_link_options(test_broker_core_work PRIVATE ${WORK_COUNT_OPTIONS})
+raftmq_unit_test(broker/core/cluster/record_sync SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/metadata/topics SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/proposer SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/read/cold_reads SOURCES ${HARNESS} LINK raftmq_core)
@@ -88,6 +89,9 @@ if(TARGET raftmq_host)
   raftmq_unit_test(broker/host/slow_disk LINK raftmq_host)
   raftmq_unit_test(broker/host/replica_plan LINK raftmq_host)
   raftmq_unit_test(broker/host/turns LINK raftmq_host)
+  raftmq_unit_test(broker/host/ticks SOURCES ${HARNESS} LINK raftmq_host)
+  target_link_options(test_broker_host_ticks PRIVATE
+      -Wl,--wrap=replica_host_glance,--wrap=replica_host_view,--wrap=replica_host_set_heartbeats)
   raftmq_unit_test(broker/host/registrar
                    SOURCES ${HARNESS} ${CMAKE_SOURCE_DIR}/tests/support/loop_peer.c
                    LINK raftmq_host)
