@@ -22,6 +22,7 @@ struct server {
     int64_t commits;
     int64_t bad_ends; /* Commits that fit no half. */
     int64_t end_lost; /* The commit of this half gets lost; then it is asked for. 0: none. */
+    bool end_was_lost;
     bool end_lost_asked;
     char lost_id[33];
     bool ended[HALVES_MAX];
@@ -102,6 +103,7 @@ static void take_end(const struct command *request)
     bool from_check = false;
     assert_int_equal(command_bool(request, "fromTransactionCheck", &from_check), STATUS_OK);
     if (offset > 0 && offset == server.end_lost && !from_check) {
+        server.end_was_lost = true;
         return;
     }
     server.ended[offset] = true;
@@ -111,7 +113,7 @@ static void take_end(const struct command *request)
 /* A heartbeat is answered by asking for the transaction whose commit was lost, if there is one. */
 static bool answer_heartbeat(struct command *response, struct buf *scratch)
 {
-    if (server.sends <= server.end_lost || server.end_lost == 0 || server.end_lost_asked) {
+    if (!server.end_was_lost || server.end_lost_asked) {
         return true;
     }
     server.end_lost_asked = true;
