@@ -69,7 +69,8 @@ def main(wanted):
     theirs, ours = {}, {}
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(Raftmq())
-        sides = Side(stack.enter_context(ApacheProxy(BROKERS))), Side(cluster, "admin")
+        apache = stack.enter_context(ApacheProxy(BROKERS))
+        sides = Side(apache, drops_receives=True), Side(cluster, "admin")
         cluster.wait_ready()
         for side in sides:
             stack.callback(side.close)

@@ -39,6 +39,7 @@ class Peer(Client):
         host, port = endpoint.split(":")
         self.access_point = {"scheme": pb.IPv4, "addresses": [{"host": host, "port": int(port)}]}
         self.stream = None
+        self.drops_receives = side.drops_receives
         side.peers.append(self)
 
     def close(self):
@@ -87,10 +88,15 @@ class Peer(Client):
 
     def ask(self, broker=BROKERS[0], expression="*", kind=pb.TAG, invisible=600, **fields):
         """One receive: its status and its messages."""
-        frames = list(self.poll(1, **{
-            "message_queue": {"topic": self.name, "broker": {"name": broker}, "id": -1},
-            "filter_expression": {"type": kind, "expression": expression},
-            "invisible_duration": {"seconds": invisible}, **fields}))
+        request = {"message_queue": {"topic": self.name, "broker": {"name": broker}, "id": -1},
+                   "filter_expression": {"type": kind, "expression": expression},
+                   "invisible_duration": {"seconds": invisible}, **fields}
+        try:
+            frames = list(self.poll(1, **request))
+        except grpc.RpcError as error:
+            if not self.drops_receives or error.code() != grpc.StatusCode.DEADLINE_EXCEEDED:
+                raise
+            frames = list(self.poll(1, **request))
         status = next(frame.status for frame in frames if frame.HasField("status"))
         return name_of(status), [frame.message for frame in frames if frame.HasField("message")]
 
@@ -124,10 +130,12 @@ class Peer(Client):
 
 
 class Side:
-    """`system` has endpoints(), namesrv, connect(broker), open(address) and shorten_retention()."""
+    """`system` has endpoints(), namesrv, connect(broker), open(address) and shorten_retention().
+    `drops_receives`: on rare occasions it never responds to a receive, which is then repeated."""
 
-    def __init__(self, system, user=None):
+    def __init__(self, system, user=None, drops_receives=False):
         self.system, self.user, self.peers = system, user, []
+        self.drops_receives = drops_receives
 
     def close(self):
         for peer in self.peers:
