@@ -8,6 +8,7 @@ from cluster import Cluster
 from remoting import RESPONSE, Connection, encode
 
 CREATE_TOPIC_LIST = 18
+REGISTER_BROKER = 103
 CLUSTER_INFO = 106
 
 
@@ -46,4 +47,6 @@ class SlowNameserver(unittest.TestCase):
                 for topic in ("Earlier", "Newest"):
                     cluster.create_topic(topic)  # The other nameserver is not held up.
                 slow.acknowledge(request)
-                self.assertEqual(slow.receive().body.count(b'"Newest":'), 1)
+                while (request := slow.receive()).code != REGISTER_BROKER:
+                    slow.acknowledge(request)
+                self.assertEqual(request.body.count(b'"Newest":'), 1)
