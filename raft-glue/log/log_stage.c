@@ -10,6 +10,9 @@ enum {
     SMALL_WRITE_MAX = LIMITS_PICK(32, 8) * 1024,
     /* How many times as long zeros make a small write. Senders wait for them. */
     AHEAD_FACTOR = FIRST_CAPACITY / SMALL_WRITE_MAX,
+    /* So many bytes in writes of several pages are worth the memory of a huge page. */
+    SCATTERED_WRITE_MIN = LIMITS_PICK(4, 1) * DIRECTORY_BLOCK_SIZE,
+    SCATTERED_BYTES_MAX = 2 * HUGE_PAGE_SIZE,
 };
 
 void log_stage_close(struct log_stage *stage)
@@ -86,6 +89,10 @@ enum status log_stage_flush(struct log_stage *stage, const struct directory *dir
 {
     if (stage->size == 0) {
         return STATUS_OK;
+    }
+    stage->scattered += stage->size >= SCATTERED_WRITE_MIN ? stage->size : 0;
+    if (stage->scattered > SCATTERED_BYTES_MAX && stage->capacity < HUGE_PAGE_SIZE) {
+        move_to_huge_page(stage);
     }
     size_t kept = stage->size % DIRECTORY_BLOCK_SIZE;
     size_t size = with_zeros_ahead(stage, stage->size - kept + DIRECTORY_BLOCK_SIZE);

@@ -13,11 +13,13 @@
 
 struct log_stage {
     uint8_t *bytes;   /* Aligned; taken with the first use. */
-    size_t capacity;  /* Of them: a huge page once a write was large. */
+    size_t capacity;  /* Of them: a huge page once a write was large, or many were scattered. */
     uint64_t start;   /* Offset in the file of the first byte: begins a block. */
     size_t size;      /* Bytes collected. */
     uint64_t written; /* Blocks below this offset were written once, as far as is known. */
     uint64_t end_max; /* Size of the file: nothing is written behind it. */
+
+    uint64_t scattered; /* Bytes of all writes that spanned several ordinary pages. */
 };
 
 void log_stage_close(struct log_stage *stage);

@@ -95,6 +95,30 @@ static void a_large_batch_is_one_write_from_a_huge_page(void **state)
     assert_file(rig);
 }
 
+static void steady_writes_of_many_pages_move_to_a_huge_page(void **state)
+{
+    struct rig *rig = *state;
+    for (int i = 0; i < 10; i++) {
+        write_bytes(rig, 50001);
+    }
+    assert_true(rig->stage.capacity < HUGE_PAGE_SIZE); // A short burst does not pay for one.
+    for (int i = 0; i < 100; i++) {
+        write_bytes(rig, 50001);
+    }
+    assert_int_equal(rig->stage.capacity, HUGE_PAGE_SIZE);
+    assert_int_equal(rig->writes, 110);
+    assert_file(rig);
+}
+
+static void a_trickle_never_takes_a_huge_page(void **state)
+{
+    struct rig *rig = *state;
+    while (log_stage_offset(&rig->stage) < FILE_SIZE - BLOCK) {
+        write_bytes(rig, 1200);
+    }
+    assert_true(rig->stage.capacity < HUGE_PAGE_SIZE);
+}
+
 static void more_than_the_stage_holds_is_written_in_parts(void **state)
 {
     struct rig *rig = *state;
@@ -156,6 +180,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_RIG(a_large_batch_is_one_write_from_a_huge_page),
+        WITH_RIG(steady_writes_of_many_pages_move_to_a_huge_page),
+        WITH_RIG(a_trickle_never_takes_a_huge_page),
         WITH_RIG(more_than_the_stage_holds_is_written_in_parts),
         WITH_RIG(writes_of_any_size_fill_the_file_to_its_last_byte),
         WITH_RIG(few_small_writes_reach_new_blocks),
