@@ -1,6 +1,35 @@
 #include "common/base/json_string.h"
 
+#include "common/base/bytes.h"
 #include "common/base/utf8.h"
+
+static bool is_plain(uint8_t byte)
+{
+    return byte >= 0x20 && byte < 0x7F && byte != '"' && byte != '\\';
+}
+
+/* is_plain() for eight bytes. Any other byte sets a high bit in one of the terms, and plain ones
+ * neither set one nor carry. */
+static bool are_plain(uint64_t word)
+{
+    const uint64_t ones = 0x0101010101010101U;
+    uint64_t outside = word | (word + ones) | (word - ones * 0x20);
+    uint64_t escaped = ((word ^ ones * '"') - ones) | ((word ^ ones * '\\') - ones);
+    return ((outside | escaped) & ones * 0x80) == 0;
+}
+
+/* Leading bytes that can be copied. */
+static size_t plain_size(struct slice text)
+{
+    size_t size = 0;
+    while (text.size - size >= sizeof(uint64_t) && are_plain(le64_get(text.data + size))) {
+        size += sizeof(uint64_t);
+    }
+    while (size < text.size && is_plain(text.data[size])) {
+        size++;
+    }
+    return size;
+}
 
 /* One character that cannot simply be copied; returns what follows it. */
 static struct slice put_special(struct buf *out, struct slice rest)
@@ -26,11 +55,7 @@ void json_put_string(struct buf *out, struct slice text)
     struct slice rest = text;
     buf_put_u8(out, '"');
     while (rest.size > 0) {
-        size_t plain = 0;
-        while (plain < rest.size && rest.data[plain] >= 0x20 && rest.data[plain] < 0x7F &&
-               rest.data[plain] != '"' && rest.data[plain] != '\\') {
-            plain++;
-        }
+        size_t plain = plain_size(rest);
         buf_put(out, rest.data, plain);
         rest = slice_from(rest, plain);
         if (rest.size > 0) {
