@@ -51,26 +51,37 @@ static void put_queue(const struct pop_message *messages, uint32_t count, struct
 {
     const char *separator = lists->start.size == 0 ? "" : ";";
     int32_t queue_id = messages[0].queue_id;
-    uint32_t least = UINT32_MAX;
     buf_printf(&lists->start, "%s0 %d %" PRId64, separator, queue_id, messages[0].ref.queue_offset);
-    buf_printf(&lists->offsets, "%s0 %d ", separator, queue_id);
-    buf_put_text(&lists->counts, separator);
+    buf_printf(&lists->offsets, "%s0 %d", separator, queue_id);
     for (uint32_t i = 0; i < count; i++) {
-        int64_t offset = messages[i].ref.queue_offset;
-        buf_printf(&lists->offsets, "%s%" PRId64, i == 0 ? "" : ",", offset);
-        buf_printf(&lists->counts, "0 qo%d%%%" PRId64 " %u;", queue_id, offset,
+        char text[DECIMAL_SIZE_MAX];
+        buf_put_u8(&lists->offsets, i == 0 ? ' ' : ',');
+        buf_put(&lists->offsets, text, decimal_format(messages[i].ref.queue_offset, text));
+    }
+}
+
+static void put_counts(const struct pop_message *messages, uint32_t count, struct buf *counts)
+{
+    int32_t queue_id = messages[0].queue_id;
+    uint32_t least = UINT32_MAX;
+    buf_put_text(counts, counts->size == 0 ? "" : ";");
+    for (uint32_t i = 0; i < count; i++) {
+        buf_printf(counts, "0 qo%d%%%" PRId64 " %u;", queue_id, messages[i].ref.queue_offset,
                    messages[i].repeats);
         least = messages[i].repeats < least ? messages[i].repeats : least;
     }
-    buf_printf(&lists->counts, "0 %d %u", queue_id, least);
+    buf_printf(counts, "0 %d %u", queue_id, least);
 }
 
-static void put_queues(const struct pop_batch *batch, struct queue_lists *lists)
+static void put_queues(const struct pop_batch *batch, bool ordered, struct queue_lists *lists)
 {
     for (uint32_t first = 0, end = 1; end <= batch->count; end++) {
         if (end == batch->count ||
             batch->messages[end].queue_id != batch->messages[first].queue_id) {
             put_queue(&batch->messages[first], end - first, lists);
+            if (ordered) {
+                put_counts(&batch->messages[first], end - first, &lists->counts);
+            }
             first = end;
         }
     }
@@ -104,7 +115,7 @@ static void send(struct broker *broker, const struct reply_to *to, const struct 
     command_add_i64(&response, "restNum", reading == NULL ? 0 : (int64_t)reading->batch.rest,
                     &numbers);
     if (reading != NULL && reading->pop_ms > 0) {
-        put_queues(&reading->batch, &lists);
+        put_queues(&reading->batch, ordered, &lists);
         command_add(&response, "startOffsetInfo", buf_slice(&lists.start));
         command_add(&response, "msgOffsetInfo", buf_slice(&lists.offsets));
         if (ordered) {
