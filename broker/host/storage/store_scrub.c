@@ -7,6 +7,8 @@ enum {
     /* After a pass the scrub rests this many times as long as the pass took, within the bounds. */
     REST_FACTOR = 100,
     REST_MIN_MS = 10 * 1000,
+    /* Even a pass over an empty store opens a database, so a node begins about one a second. */
+    REST_PER_GROUP_MS = 1000,
     REST_MAX_MS = 24 * 3600 * 1000,
     SAVE_PERIOD_MS = 10 * 1000,
     /* The file: CRC-32C of the rest, the log's next index, the store's next key. */
@@ -66,6 +68,13 @@ static void verify(uv_work_t *work)
     scrub->unsaved |= resumed || scrub->cursor.key_size > 0;
 }
 
+uint64_t store_scrub_rest_ms(uint64_t pass_ms, size_t groups)
+{
+    uint64_t shared_ms = (uint64_t)groups * REST_PER_GROUP_MS;
+    uint64_t rest_ms = (shared_ms > REST_MIN_MS ? shared_ms : REST_MIN_MS) + pass_ms * REST_FACTOR;
+    return rest_ms < REST_MAX_MS ? rest_ms : REST_MAX_MS;
+}
+
 static void after_verify(uv_work_t *work, int status)
 {
     struct group_host *host = work->data;
@@ -82,8 +91,7 @@ static void after_verify(uv_work_t *work, int status)
                   host->directory, status_text(scrub->status));
         pause_ms = REST_MIN_MS;
     } else if (scrub->cursor.key_size == 0) {
-        pause_ms = REST_MIN_MS + scrub->pass_bytes / bytes_per_ms * REST_FACTOR;
-        pause_ms = pause_ms < REST_MAX_MS ? pause_ms : REST_MAX_MS;
+        pause_ms = store_scrub_rest_ms(scrub->pass_bytes / bytes_per_ms, host->broker.hosted_count);
         scrub->passes++;
         scrub->pass_bytes = 0;
     }

@@ -30,6 +30,8 @@ void store_scrub_open(struct group_host *host);
 void store_scrub_tick(struct group_host *host, uint64_t now);
 /* Whether a tick at that monotonic time may find a step to take. */
 bool store_scrub_needs_tick(const struct group_host *host, uint64_t at_ms);
+/* The pause after a pass of that length, on a node with that many broker groups. Pure. */
+uint64_t store_scrub_rest_ms(uint64_t pass_ms, size_t groups);
 /* Saves the progress; blocks. The loop must have ended. */
 void store_scrub_close(struct group_host *host);
 
