@@ -154,9 +154,11 @@ static const char *judge_record(struct cli *cli, struct record *record, json_t *
     } else if (reply.response != NULL && response_status(&reply.command) == STATUS_NO_LEADER) {
         health = "no leader";
         findings_add(findings, "metadata", METADATA_GROUP,
-                     "Start its nodes (raftmq broker-group list). If most are lost for good, run "
+                     "Start its nodes (raftmq broker-group list). If they run, check their logs, "
+                     "metadata ports and certificates. If most are lost for good, run "
                      "raftmq broker-group unsafe-recover " METADATA_GROUP ".",
-                     "no leader; clients are served, but the topology cannot change");
+                     "no leader that the brokers can reach; clients are served, but the topology "
+                     "cannot change");
     } else {
         findings_add(findings, "metadata", METADATA_GROUP, NULL, "no status through %s",
                      record->address);

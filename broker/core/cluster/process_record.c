@@ -57,7 +57,8 @@ static void on_response(void *context, const struct command *response)
     broker->record_requests--;
     if (response == NULL) {
         broker_reply_status(broker, &passed->to, STATUS_NO_LEADER,
-                            "the metadata group has no leader; see docs/recovery.md");
+                            "the metadata group has no leader that this node can reach; "
+                            "run `raftmq doctor`");
     } else {
         reply_init(&reply, &passed->to, 0);
         reply.body = response->body;
