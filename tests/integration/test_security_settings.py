@@ -9,7 +9,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import BINARIES, Cluster, wait_for
+from cluster import BINARIES, METADATA_GROUP, Cluster, wait_for
 from secured import SecuredCluster, Signed
 
 KEY = "clusterKeyPath=key\n"
@@ -96,29 +96,60 @@ class Settings(unittest.TestCase):
              "-out", f"{name}.pem", "-keyout", f"{name}.key", "-addext", extension, *signer],
             cwd=self.directory, check=True, capture_output=True)
 
-    def test_an_intermediate_alone_is_trusted_and_host_names_are_verified(self):
+    def certified_cluster(self):
+        """One node and a nameserver, each with a certificate for its address from middle.pem."""
+        def settings(name):
+            self.issue(name, "middle", "subjectAltName=IP:127.0.0.1")
+            file = self.directory / f"{name}.properties"
+            file.write_text(f"tls.server.certPath={self.directory}/{name}.pem\ntls.enable=true\n"
+                            f"tls.server.keyPath={self.directory}/{name}.key\n"
+                            "tls.client.authServer=true\n")
+            return {"tls.config.file": file}
+
         self.issue("root", None, "keyUsage=keyCertSign")
         self.issue("middle", "root", "keyUsage=keyCertSign")
-        self.issue("server", "middle", "subjectAltName=IP:127.0.0.1")
-        file = self.directory / "tls.properties"
-        file.write_text(f"tls.server.certPath={self.directory}/server.pem\ntls.enable=true\n"
-                        f"tls.server.keyPath={self.directory}/server.key\n"
-                        "tls.client.authServer=true\n")
+        cluster = Cluster(1, 1, settings=settings("broker"))
+        cluster.nameserver_settings = settings("nameserver")
+        return cluster
+
+    def test_an_intermediate_alone_is_trusted_and_host_names_are_verified(self):
         trusted = f"{self.directory}/middle.pem"
-        cluster = Cluster(1, 1, settings={"tls.config.file": file})
-        cluster.nameserver_settings = {"tls.config.file": file}
-        with cluster:
+        with self.certified_cluster() as cluster:
             wait_for("distrust", lambda: "unable to get local issuer" in cluster.log(1))
             cluster.stop(1)
-            cluster.settings |= {"tls.client.trustCertPath": trusted,
-                                 "tls.client.verifyHostname": "true"}
+            # Only the CLI verifies names here: the node must still connect after the replacement.
+            cluster.settings["tls.client.trustCertPath"] = trusted
             cluster.start(1)
             cluster.wait_ready()
             status = ("cluster", "status", "--tls-trust", trusted)
             cluster.cli(*status, "--tls-verify-host")
-            self.issue("server", "middle", "subjectAltName=DNS:other.test")
+            for name in "broker", "nameserver":
+                self.issue(name, "middle", "subjectAltName=DNS:other.test")
             cluster.cli(*status)
             self.assertIn("mismatch", cluster.cli(*status, "--tls-verify-host", expect=4))
+
+    def test_a_node_verifies_host_names_and_a_rejected_leader_is_not_called_lost(self):
+        cluster = self.certified_cluster()
+        cluster.settings |= {"tls.client.trustCertPath": f"{self.directory}/middle.pem",
+                             "tls.client.verifyHostname": "true"}
+        with cluster:
+            cluster.wait_ready()
+            wait_for("the record", lambda: "topology stored" in cluster.log(1))
+            wait_for("its leader", lambda: "node 1 leads" in cluster.cli("doctor", expect=None))
+            cluster.stop(1)
+            wait_for("the route to go", lambda: not cluster.routed_leader("broker-a"))
+            self.issue("broker", "middle", "subjectAltName=DNS:other.test")
+            cluster.start(1)
+            cluster.wait_ready()
+            cluster.wait_leader(METADATA_GROUP)
+            wait_for("the reason", lambda: "IP address mismatch" in cluster.log(1))
+            said = cluster.cli("doctor", expect=5)
+            self.assertIn("no leader that the brokers can reach", said)
+            self.assertRegex(said, "certificates.*unsafe-recover")
+            with cluster.connect("broker-a") as broker:
+                self.assertIn("that this node can reach", broker.invoke(7171, expect=None).remark)
+            self.assertIn("has a leader", cluster.cli(
+                "broker-group", "unsafe-recover", METADATA_GROUP, "--yes-lose-data", expect=1))
 
 
 class Unauthenticated(unittest.TestCase):
