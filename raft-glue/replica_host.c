@@ -368,9 +368,14 @@ bool replica_host_quorum_fresh(const struct replica_host *host)
     return replica_quorum_fresh(host->replica);
 }
 
-bool replica_host_knows_all(const struct replica_host *host)
+uint64_t replica_host_commit_index(const struct replica_host *host)
 {
-    return replica_knows_all(host->replica);
+    return replica_commit_index(host->replica);
+}
+
+uint64_t replica_host_applied_index(const struct replica_host *host)
+{
+    return replica_applied_index(host->replica);
 }
 
 enum status replica_host_read_now(struct replica_host *host, uint64_t position, size_t size,

@@ -35,10 +35,16 @@ static bool port_quorum_fresh(void *context)
     return host->replica != NULL && replica_host_quorum_fresh(host->replica);
 }
 
-static bool port_knows_all(void *context)
+static uint64_t port_commit_index(void *context)
 {
     const struct group_host *host = context;
-    return host->replica != NULL && replica_host_knows_all(host->replica);
+    return host->replica == NULL ? 0 : replica_host_commit_index(host->replica);
+}
+
+static uint64_t port_applied_index(void *context)
+{
+    const struct group_host *host = context;
+    return host->replica == NULL ? 0 : replica_host_applied_index(host->replica);
 }
 
 static enum status port_read_now(void *context, uint64_t position, size_t size, uint8_t *to)
@@ -265,7 +271,8 @@ void group_ports_init(struct group_host *host)
         .propose = port_propose,
         .has_room = port_has_room,
         .quorum_fresh = port_quorum_fresh,
-        .knows_all = port_knows_all,
+        .commit_index = port_commit_index,
+        .applied_index = port_applied_index,
         .read_now = port_read_now,
         .read = port_read,
         .run_store_job = port_run_store_job,

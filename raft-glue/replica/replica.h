@@ -156,10 +156,6 @@ void replica_resume_apply(struct replica *replica);
 
 struct replica_state replica_state(const struct replica *replica);
 bool replica_quorum_fresh(const struct replica *replica);
-/* A leader that has applied all it knows to be committed and has heard from a majority lately: what
- * its machine lacks was given to nobody. Followers may apply an entry before the leader, whose disk
- * is slower. */
-bool replica_knows_all(const struct replica *replica);
 bool replica_write_under_way(const struct replica *replica);
 uint64_t replica_commit_index(const struct replica *replica);
 uint64_t replica_applied_index(const struct replica *replica);

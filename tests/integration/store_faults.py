@@ -5,6 +5,7 @@ import mmap
 import os
 
 from cluster import BINARIES, Cluster, wait_for
+from secured import SecuredCluster
 
 LIBRARY = os.environ.get("RAFTMQ_STORE_FAULTS_LIBRARY") or os.path.abspath(
     os.path.join(BINARIES, "..", "tests", "libraftmq_store_faults.so"))
@@ -65,6 +66,10 @@ class FaultyCluster(Cluster):
             return all(text in status for text in texts)
 
         wait_for(f"the status to say {texts}", printed, 60)
+
+
+class SecuredFaultyCluster(FaultyCluster, SecuredCluster):
+    pass
 
 
 def flip_byte(path, offset):

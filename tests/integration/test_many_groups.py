@@ -8,16 +8,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 from cluster import wait_for
 from remoting import send_fields
-from secured import SecuredCluster
-from store_faults import FaultyCluster
+from store_faults import SecuredFaultyCluster
 from written_cluster import WrittenCluster
 
 GROUPS = 14
 FIRST_RAFT_PORT = 20911
-
-
-class SecuredFaultyCluster(FaultyCluster, SecuredCluster):
-    pass
 
 
 def threads(cluster, node):

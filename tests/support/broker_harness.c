@@ -64,10 +64,14 @@ static bool port_quorum_fresh(void *context)
     return ((struct harness_replica *)context)->fresh;
 }
 
-static bool port_knows_all(void *context)
+static uint64_t port_applied_index(void *context)
 {
-    const struct harness_replica *replica = context;
-    return broker_leads(&replica->broker) && replica->fresh && !replica->behind;
+    return ((struct harness_replica *)context)->harness->committed;
+}
+
+static uint64_t port_commit_index(void *context)
+{
+    return port_applied_index(context) + (((struct harness_replica *)context)->behind ? 1 : 0);
 }
 
 static enum status copy_out(const struct harness *harness, uint64_t position, size_t size,
@@ -357,7 +361,8 @@ static void replica_open(struct harness *harness, size_t id)
         .propose = port_propose,
         .has_room = port_has_room,
         .quorum_fresh = port_quorum_fresh,
-        .knows_all = port_knows_all,
+        .commit_index = port_commit_index,
+        .applied_index = port_applied_index,
         .read_now = port_read_now,
         .read = port_read,
         .run_store_job = port_run_store_job,

@@ -45,7 +45,7 @@ struct harness_replica {
     bool silent;     /* The others do not know its clock. */
     bool room;
     bool fresh;
-    bool behind;                        /* Others may have applied more. */
+    bool behind;                        /* It is always one committed entry behind. */
     struct storage_view storage;        /* What the port says, but for log_end. */
     uint64_t preferred_id;              /* What the members port says, */
     bool peer_ready;                    /* and of all other members, */

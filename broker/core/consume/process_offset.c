@@ -47,8 +47,9 @@ static enum status place_decode(struct request *request, bool group_required,
 static int64_t within(struct broker *broker, const struct place_header *place,
                       const struct queue *queue, int64_t offset)
 {
+    const struct read_index read = read_index_take(broker);
     if (queue == NULL || offset <= queue->offset_next ||
-        !broker->ports->knows_all(broker->ports->context)) {
+        read_index_state(broker, &read) != READ_INDEX_APPLIED) {
         return offset;
     }
     const struct offset_commit commit = {

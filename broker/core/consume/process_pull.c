@@ -252,7 +252,7 @@ static void commit_offset(struct broker *broker, const struct pull_header *heade
 enum status process_pull(struct broker *broker, struct request *request)
 {
     struct pull_header header;
-    struct pull pull = {.to = request->to};
+    struct pull pull = {.to = request->to, .read = read_index_take(broker)};
     enum status status = header_decode(request->command, &header);
     if (status != STATUS_OK || !name_set(&pull.group, header.group) ||
         !name_set(&pull.topic, header.topic)) {

@@ -104,7 +104,7 @@ static void trust_only_who_knows_all(const struct broker *broker, const struct p
                                      struct pull_found *found)
 {
     if (found->code == PULL_OFFSET_MOVED && pull->offset > found->offset_max &&
-        !broker->ports->knows_all(broker->ports->context)) {
+        read_index_state(broker, &pull->read) != READ_INDEX_APPLIED) {
         found->code = PULL_NOT_FOUND;
         found->offset_next = pull->offset;
     }

@@ -64,7 +64,7 @@ static void refuse(struct broker *broker, const struct pull *pull, enum status s
 static void conclude(struct pulls *pulls, struct pull *pull, const struct pull_found *found,
                      const struct message_ref *refs);
 static void on_sieved(struct broker *broker, void *context, const struct sieved *sieved);
-static void park(struct pulls *pulls, struct pull *pull);
+static void park(struct pulls *pulls, struct pull *pull, uint64_t until_ms);
 static struct pull unpark(struct pulls *pulls, struct parked *parked);
 
 void pulls_init(struct pulls *pulls, struct broker *broker)
@@ -98,13 +98,18 @@ static struct channel *channel_of(const struct pulls *pulls, const struct pull *
     return channels_find(&pulls->broker->channels, pull->to.channel_id);
 }
 
-static bool may_park(const struct pulls *pulls, const struct pull *pull)
+static bool has_room(const struct pulls *pulls, const struct pull *pull)
 {
     struct broker *broker = pulls->broker;
     struct channel *channel = channel_of(pulls, pull);
-    return pull->suspend && !broker->stopping &&
+    return !broker->stopping &&
            holder_may_take(channel == NULL ? NULL : channel_holder(&broker->channels, channel),
                            SHARE_PULLS, pulls->count + 1, broker->settings->held_pulls_max);
+}
+
+static bool may_park(const struct pulls *pulls, const struct pull *pull)
+{
+    return pull->suspend && has_room(pulls, pull);
 }
 
 /* It has waited, and its connection cannot take what would have to be read for it. */
@@ -134,8 +139,13 @@ static bool attempt_pull(struct broker *broker, void *context)
         found.code = PULL_NOT_FOUND; // It comes back for that.
         found.offset_next = pull->offset;
     }
-    if (found.code == PULL_NOT_FOUND && may_park(pulls, pull)) {
-        park(pulls, pull);
+    uint64_t retry_ms = found.code == PULL_NOT_FOUND && pull->offset > found.offset_max
+                            ? read_index_retry_ms(broker, &pull->read, pull->deadline_ms)
+                            : 0;
+    if (retry_ms != 0 && has_room(pulls, pull)) {
+        park(pulls, pull, retry_ms);
+    } else if (found.code == PULL_NOT_FOUND && may_park(pulls, pull)) {
+        park(pulls, pull, pull->deadline_ms);
     } else if (found.reset && pulls_send_home(pulls, pull)) {
         message_filter_release(pull->filter); // The leader may have seen it pull there already.
     } else {
@@ -166,7 +176,7 @@ bool pulls_send_home(struct pulls *pulls, const struct pull *pull)
     home.homeward = true;
     home.filter = NULL;
     home.deadline_ms = clock_monotonic_ms(broker->ports->clock) + FOLLOWER_HOLD_MS;
-    park(pulls, &home);
+    park(pulls, &home, home.deadline_ms);
     return true;
 }
 
@@ -366,7 +376,7 @@ static void on_sieved(struct broker *broker, void *context, const struct sieved 
     if (nothing && at_end && pull->parked && may_park(&broker->pulls, pull)) {
         pull->moved |= sieved->offset_next > pull->offset;
         pull->offset = sieved->offset_next;
-        park(&broker->pulls, pull);
+        park(&broker->pulls, pull, pull->deadline_ms);
     } else {
         answer_sieved(broker, pull, &sieving->found, sieved);
         message_filter_release(pull->filter);
@@ -404,7 +414,7 @@ size_t pulls_parked_at_end(const struct pulls *pulls, const struct name *group,
 }
 
 /* Takes the pull. */
-static void park(struct pulls *pulls, struct pull *pull)
+static void park(struct pulls *pulls, struct pull *pull, uint64_t until_ms)
 {
     uint8_t key[NAME_MAX_SIZE + 4];
     struct channel *channel = channel_of(pulls, pull);
@@ -429,7 +439,7 @@ static void park(struct pulls *pulls, struct pull *pull)
     parked->round = queue->round; // It has just been looked at.
     list_append(&queue->parked, &parked->at_queue);
     list_append(&channel->held, &parked->at_channel);
-    heap_put(&pulls->due, &parked->timer, pull->deadline_ms, pulls->next_tie++);
+    heap_put(&pulls->due, &parked->timer, until_ms, pulls->next_tie++);
     pulls->count++;
     parked->holder = channel_holder(&pulls->broker->channels, channel);
     holder_take(parked->holder, SHARE_PULLS, 1);
@@ -612,7 +622,7 @@ void pulls_tick(struct pulls *pulls, uint64_t now_ms)
     while ((node = heap_first(&pulls->due)) != NULL && node->due <= now_ms &&
            !has_read_enough(pulls, began)) {
         struct pull pull = unpark(pulls, CONTAINER_OF(node, struct parked, timer));
-        pull.suspend = false;
+        pull.suspend &= now_ms < pull.deadline_ms;
         pulls_serve(pulls, &pull);
     }
 }

@@ -3,7 +3,8 @@
  * A parked pull waits at its queue. When the queue grows it is looked at again at the end of the
  * loop turn; if nothing there matches its filter it moves its offset on and stays parked (while an
  * SQL92 filter is looking through the messages it is not parked, and comes back). When its time is
- * over it is answered with 19, or with 20 if it moved.
+ * over it is answered with 19, or with 20 if it moved. A pull beyond the end is also parked, from
+ * tick to tick, while its read index is pending.
  *
  * Many may be woken at once, and each copies what it gets. One turn reads so much for them, and the
  * next one goes on. Nothing is read for a connection that is full or closing: its pulls stay parked
@@ -17,6 +18,7 @@
 
 #include "broker/core/channel/message_filter.h"
 #include "broker/core/channel/request.h"
+#include "broker/core/read/read_index.h"
 #include "broker/machine/machine.h"
 
 struct pulls {
@@ -37,6 +39,7 @@ struct pull {
     struct name topic;
     int32_t queue_id;
     int64_t offset;
+    struct read_index read;
     uint32_t messages_max;
     uint32_t bytes_max;
     uint64_t deadline_ms; /* Monotonic; 0: answer at once. */

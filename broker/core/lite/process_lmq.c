@@ -30,6 +30,7 @@ struct lmq_pull {
     struct name guarded; /* Whose rights and quotas count: the parent, or else the LMQ. */
     struct name group;
     int64_t offset;
+    struct read_index read;
     uint32_t messages_max;
     uint32_t bytes_max;
     uint64_t deadline_ms;
@@ -186,8 +187,11 @@ static void park(struct broker *broker, struct lmq_pull *pull, struct lite_place
 {
     struct buf key = {0};
     lite_queue_key(place, &key);
-    if (pull->deadline_ms <= clock_monotonic_ms(broker->ports->clock) ||
-        !lite_wait_park(broker, &pull->wait, buf_slice(&key), pull->deadline_ms)) {
+    uint64_t retry_ms =
+        pull->offset > pull->end ? read_index_retry_ms(broker, &pull->read, pull->deadline_ms) : 0;
+    uint64_t until_ms = retry_ms != 0 ? retry_ms : pull->deadline_ms;
+    if ((retry_ms == 0 && until_ms <= clock_monotonic_ms(broker->ports->clock)) ||
+        !lite_wait_park(broker, &pull->wait, buf_slice(&key), until_ms)) {
         respond(broker, pull, RESPONSE_PULL_NOT_FOUND, slice_text(""));
     }
     buf_close(&key);
@@ -217,7 +221,8 @@ static bool attempt_pull(struct broker *broker, void *context)
         !access_may_still_consume(broker, &pull->wait.to, &pull->guarded, &pull->group)) {
         fail(broker, pull, status != STATUS_OK ? status : STATUS_DENIED);
     } else if (pull->offset == pull->end ||
-               (pull->offset > pull->end && !broker->ports->knows_all(broker->ports->context))) {
+               (pull->offset > pull->end &&
+                read_index_state(broker, &pull->read) != READ_INDEX_APPLIED)) {
         park(broker, pull, place); // Beyond the end, this replica may be behind.
     } else if (pull->offset < pull->first || pull->offset > pull->end) {
         pull->next = pull->first; // Beyond the end: the queue has gone, and begins anew.
@@ -294,7 +299,8 @@ static enum status serve_pull(struct broker *broker, struct request *request, st
                               struct operation_lite *seek)
 {
     const struct command *command = request->command;
-    struct lmq_pull pull = {.wait = {.resume = resume, .to = request->to}};
+    struct lmq_pull pull = {.wait = {.resume = resume, .to = request->to},
+                            .read = read_index_take(broker)};
     int32_t messages_max = 0;
     int32_t bytes_max = 0;
     int32_t flags = 0;

@@ -74,6 +74,7 @@ raftmq_unit_test(broker/core/metadata/queue_drains SOURCES ${HALVES} LINK raftmq
 raftmq_unit_test(broker/core/manage/withdrawals SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/metadata/relocation SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/read/store_reads SOURCES ${HARNESS} LINK raftmq_core)
+raftmq_unit_test(broker/core/read/read_index SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/filter/sql_filter LINK raftmq_filter)
 raftmq_unit_test(broker/core/read/sql_pull SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/config/settings LINK raftmq_core)

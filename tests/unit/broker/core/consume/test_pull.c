@@ -125,6 +125,8 @@ static void a_replica_that_may_be_behind_moves_no_consumer_back(void **state)
     assert_int_equal(expect_field(&response, "nextBeginOffset"), 7);
     harness_leader(harness)->behind = true; // Its disk is slow, so others apply before it does.
     send_pull(leader, 4, "7", "4", "*");
+    harness->now_ms += READ_INDEX_WAIT_MS; // And it applies nothing meanwhile.
+    broker_tick(&harness_leader(harness)->broker);
     assert_true(harness_receive(leader, &response));
     assert_int_equal(response.code, 19);
     assert_int_equal(expect_field(&response, "nextBeginOffset"), 7);
