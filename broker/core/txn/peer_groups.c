@@ -276,6 +276,7 @@ static void ask_clock(struct errand *errand)
     struct command request;
     command_init_request(&request, REQUEST_RAFTMQ_TXN_CLOCK, 0);
     command_add(&request, "target", name_slice(&errand->name));
+    command_add(&request, "sender", name_slice(&errand->groups->broker->group->name));
     ports->ask_peer(ports->context, errand->host, &request, on_clock, errand);
 }
 
@@ -375,6 +376,15 @@ bool peer_groups_note(struct peer_groups *groups, const struct broker_data *data
         }
     }
     return true;
+}
+
+bool peer_groups_probed_by(struct peer_groups *groups, struct slice name)
+{
+    struct peer_group *group = peer_groups_find(groups, name);
+    if (group != NULL && !group->may_hold) {
+        group->probe_ms = 0;
+    }
+    return group != NULL && group->may_hold;
 }
 
 void peer_groups_tick(struct peer_groups *groups)

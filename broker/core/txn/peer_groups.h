@@ -60,6 +60,8 @@ void peer_groups_refresh(struct peer_groups *groups);
 /* Takes what a nameserver says; copies. False if the table is full or the name is invalid. */
 bool peer_groups_note(struct peer_groups *groups, const struct broker_data *data,
                       enum peer_sighting sighting);
+/* True if claims ask that group. Otherwise its own probe, if it has failed, is due again. */
+bool peer_groups_probed_by(struct peer_groups *groups, struct slice name);
 /* Starts the probes that are due, and logs what the log lacks. */
 void peer_groups_tick(struct peer_groups *groups);
 

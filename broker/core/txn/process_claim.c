@@ -8,6 +8,7 @@
 #include "broker/core/replication/several.h"
 #include "broker/core/txn/commit_search.h"
 #include "broker/core/txn/processors.h"
+#include "broker/core/txn/twin_holders.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
 
@@ -142,11 +143,15 @@ enum status process_txn_claim(struct broker *broker, struct request *request)
 enum status process_txn_clock(struct broker *broker, struct request *request)
 {
     struct slice target = {0};
+    struct slice sender;
     struct machine_counters counters;
     command_find(request->command, "target", &target);
     if (!slice_equals(target, name_slice(&broker->group->name))) {
         return request_fail(request, STATUS_INVALID_ARGUMENT, "this request is not for %s",
                             broker->group->name.text);
+    }
+    if (command_text(request->command, "sender", NAME_MAX_SIZE, &sender) == STATUS_OK) {
+        twin_holders_probed_by(broker->twin_holders, sender);
     }
     machine_counters(broker->machine, &counters);
     request_add_i64(request, "clock", (int64_t)machine_clock_ms(broker->machine));

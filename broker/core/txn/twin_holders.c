@@ -28,13 +28,13 @@ struct twin_holders {
     struct peer_groups groups;
     bool listing;            /* A request for the cluster's brokers is under way, */
     bool routing;            /* or one of the survey for a route. */
-    bool list_soon;          /* An address may have changed. */
+    bool list_soon;          /* A group may be new, or have moved. */
     uint64_t listed_ms;      /* Monotonic. */
     uint64_t listed_term;    /* Our term at that time, */
     uint64_t listed_version; /* and the version of our topics. */
-    struct map surveyed;     /* Topics whose route was asked for since surveyed_ms. */
-    uint64_t surveyed_ms;
-    uint64_t look_ms; /* When the table is next refreshed and its groups are probed. */
+    struct map surveyed;     /* Topics whose route was asked for in this pass. */
+    uint64_t routes_due_ms;  /* Monotonic; the next pass begins no earlier. */
+    uint64_t look_ms;        /* When the table is next refreshed and its groups are probed. */
 };
 
 struct finding {
@@ -170,8 +170,8 @@ static void survey_route(struct twin_holders *holders, uint64_t now_ms)
             return;
         }
     }
-    if (now_ms - holders->surveyed_ms >= SURVEY_PERIOD_MS) {
-        holders->surveyed_ms = now_ms;
+    if (now_ms >= holders->routes_due_ms) {
+        holders->routes_due_ms = now_ms + SURVEY_PERIOD_MS;
         clear_surveyed(holders);
     }
 }
@@ -196,6 +196,15 @@ void twin_holders_tick(struct twin_holders *holders)
     }
     if (looks) {
         peer_groups_tick(&holders->groups);
+    }
+}
+
+/* A group takes half messages as soon as it is registered, and may be down by the next survey. */
+void twin_holders_probed_by(struct twin_holders *holders, struct slice group)
+{
+    if (!peer_groups_probed_by(&holders->groups, group)) {
+        holders->list_soon = true;
+        holders->routes_due_ms = 0;
     }
 }
 

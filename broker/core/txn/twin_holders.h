@@ -33,6 +33,9 @@ void twin_holders_free(struct twin_holders *holders);
 /* Learns of groups while they are up. Every tick. */
 void twin_holders_tick(struct twin_holders *holders);
 
+/* A group has probed this one. If it is new, the leader looks for it ahead of the next survey. */
+void twin_holders_probed_by(struct twin_holders *holders, struct slice group);
+
 /* Calls done once, maybe before it returns. A failure shows as an incomplete list. Copies topic. */
 void twin_holders_find(struct twin_holders *holders, const struct name *topic,
                        twin_holders_cb *done, void *context);

@@ -1,5 +1,6 @@
 /* Claims between two broker groups: each case ends in one delivery, or waits and says why. */
 #include "broker/machine/claims.h"
+#include "common/remoting/extension.h"
 #include "tests/support/test.h"
 #include "tests/unit/broker/core/txn/twin_fixture.h"
 
@@ -88,6 +89,47 @@ static void a_silent_nameserver_names_no_peers(void **state)
     twins.own.half = make_half(twins.own.pipe, "WITHOUT A TWIN");
     assert_int_equal(commit_by_check(), 0);
     assert_shown("waiting for a nameserver");
+}
+
+#define LATE "{\"cluster\":\"C1\",\"brokerName\":\"late\",\"brokerAddrs\":{\"0\":\"10.0.0.8:1\"}}"
+static const char late_in_cluster[] = "{\"brokerAddrTable\":{\"late\":" LATE "}}";
+static const char late_in_route[] = "{\"queueDatas\":[],\"brokerDatas\":[" LATE "]}";
+
+/* The group "late" probes ours. Well before the next periodic look, our log must name it. */
+static void assert_met_by_its_probe(void)
+{
+    const struct harness_replica *own = twins.own.pipe->replica;
+    struct command response;
+    assert_null(machine_peer_find(own->machine, slice_text("late")));
+    assert_true(name_set(&twins.other.pipe->replica->group.name, slice_text("late")));
+    harness_send(twins.own.pipe, REQUEST_RAFTMQ_TXN_CLOCK, 9, 0, slice_of(NULL, 0), "target",
+                 own->group.name.text, "sender", "late", NULL);
+    assert_true(harness_receive(twins.own.pipe, &response));
+    assert_int_equal(response.code, 0);
+    twins_advance(500);
+    assert_non_null(machine_peer_find(own->machine, slice_text("late")));
+}
+
+static void a_group_that_joins_the_cluster_is_met_at_once(void **state)
+{
+    (void)state;
+    twins.own.pipe->replica->route = late_in_cluster;
+    assert_met_by_its_probe();
+}
+
+static void a_group_that_joins_a_route_is_met_at_once(void **state)
+{
+    (void)state;
+    twins.own.pipe->replica->route = late_in_route;
+    assert_met_by_its_probe();
+}
+
+static void a_group_that_failed_its_first_probe_is_met_at_once(void **state)
+{
+    (void)state;
+    twins.own.pipe->replica->route = late_in_cluster;
+    twins_advance(6000);
+    assert_met_by_its_probe();
 }
 
 static void a_commit_outlives_its_topic(void **state)
@@ -328,6 +370,9 @@ int main(void)
         AT_LEVEL_2(an_operators_commit_claims),
         AT_LEVEL_3(a_silent_nameserver_names_no_peers),
         AT_LEVEL_2(a_silent_nameserver_names_no_peers),
+        AT_LEVEL_3(a_group_that_joins_the_cluster_is_met_at_once),
+        AT_LEVEL_3(a_group_that_joins_a_route_is_met_at_once),
+        AT_LEVEL_3(a_group_that_failed_its_first_probe_is_met_at_once),
         AT_LEVEL_3(a_commit_outlives_its_topic),
         AT_LEVEL_2(a_commit_outlives_its_topic),
         AT_LEVEL_3(the_claimants_clock_hides_no_commit),
