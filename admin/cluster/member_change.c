@@ -1,5 +1,6 @@
 #include "admin/cluster/member_change.h"
 
+#include "admin/cluster/record.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
@@ -14,6 +15,8 @@ enum {
     POLL_MS = 200,
     /* A node that was only just started has not contacted every leader yet. */
     CONTACT_MS = 5000,
+    /* The record ignores a restored leader's lower term until its predecessor is 5 s silent. */
+    ADOPTION_MS = 8000,
 };
 
 static const char *step_name(enum member_step step)
@@ -150,6 +153,62 @@ enum cli_exit member_step(struct cli *cli, const struct broker_data *group, int6
                     "%.*s: to %s node %" PRId64
                     " took too long; it may still happen, look with 'raftmq node list'",
                     SLICE_ARGS(group->name), step_name(step), id);
+}
+
+/* Empty if the group has no leader. */
+static struct node_set present_members(struct cli *cli, const struct broker_data *group)
+{
+    struct node_set members = {0};
+    json_t *status = group_status(cli, group);
+    size_t i;
+    const json_t *member;
+    json_array_foreach(json_object_get(leader_answer(status), "members"), i, member)
+    {
+        json_int_t id = integer(member, "id");
+        if (id >= 1 && id <= NODE_ID_MAX) {
+            node_set_put(&members, (uint64_t)id,
+                         strcmp(json_member_word(member, "membership"), "none") != 0);
+        }
+    }
+    json_decref(status);
+    return members;
+}
+
+static bool is_unrecorded(const struct topology *topology, struct slice name,
+                          const struct node_set *members)
+{
+    const struct topology_group *group = topology_group_named(topology, name);
+    // A group below feature level 3 does not report, and has no replicas in the record.
+    return group != NULL && node_set_count(&group->replicas) > 0 &&
+           !node_set_equals(&group->replicas, members);
+}
+
+bool members_await_record(struct cli *cli, const struct broker_data *group)
+{
+    struct cli quiet = *cli;
+    struct record record = {0};
+    quiet.err = NULL;
+    struct node_set members = present_members(&quiet, group);
+    if (node_set_count(&members) > 0) {
+        record_open_in(&quiet, group, &record);
+    }
+    bool done = record.topology == NULL;
+    uint64_t until_ms = clock_monotonic_ms(clock_system()) + ADOPTION_MS;
+    while (!done && record_read(&quiet, &record, 0) == CLI_OK) {
+        if (!is_unrecorded(record.topology, group->name, &members)) {
+            done = true;
+        } else if (clock_monotonic_ms(clock_system()) < until_ms) {
+            pause_between_tries();
+        } else {
+            cli_fail(cli, CLI_OK,
+                     "%.*s: the cluster record lists other members; see 'raftmq broker-group list' "
+                     "before you move replicas",
+                     SLICE_ARGS(group->name));
+            break;
+        }
+    }
+    record_close(&record);
+    return done;
 }
 
 /* Address of the group's replica on a server, to be freed; NULL if it does not answer. */

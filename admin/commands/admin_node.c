@@ -222,6 +222,13 @@ static enum cli_exit change_group(struct cli *cli, const struct broker_data *gro
     return code;
 }
 
+static enum cli_exit await_record(struct cli *cli, const struct broker_data *group, void *context)
+{
+    bool *responds = context;
+    *responds = *responds && members_await_record(cli, group);
+    return CLI_OK;
+}
+
 /* The last step removes a node. */
 static enum cli_exit preview_group(struct cli *cli, const struct broker_data *group, void *context)
 {
@@ -272,6 +279,10 @@ static enum cli_exit run_change(struct cli *cli, const struct node_options *opti
         return preview_change(cli, options, &change);
     }
     enum cli_exit code = for_groups(cli, options, change_group, &change);
+    if (code == CLI_OK) {
+        bool responds = true;
+        for_groups(cli, options, await_record, &responds);
+    }
     if (code == CLI_OK && steps[count - 1] == STEP_REMOVE) {
         code = metadata_wait_without(cli, ids[count - 1], options->broker, change.deadline_ms);
     }

@@ -1,5 +1,6 @@
 #include "admin/commands/admin_recover.h"
 
+#include "admin/cluster/member_change.h"
 #include "admin/cluster/record.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
@@ -227,6 +228,7 @@ static enum cli_exit recover(struct cli *cli, const struct broker_data *group, c
         if (led) {
             fprintf(cli->err, "raftmq: %.*s: node %lld is its only member and leads it\n",
                     SLICE_ARGS(group->name), (long long)integer(chosen, "memberId"));
+            members_await_record(cli, group);
             return CLI_OK;
         }
         if (clock_monotonic_ms(clock_system()) >= until) {

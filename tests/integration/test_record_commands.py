@@ -123,6 +123,15 @@ class RecordCommands(unittest.TestCase):
             cluster.cli("broker-group", "retire", "broker-d", "--force", "--yes", "--grace", "0")
             self.assertNotIn("broker-d", cluster.cli("topic", "list"))
 
+    def test_the_next_command_plans_with_the_members_that_a_node_command_has_left(self):
+        with SecuredCluster() as cluster:
+            cluster.wait_ready()
+            wait_current(cluster)
+            for group in "broker-a", "broker-b":
+                cluster.cli_when_well("node", "remove", "3", "-b", group)
+                self.assertIn("from 2 replicas to 1", cluster.cli(
+                    "broker-group", "move", group, "--from", "2", "--dry-run"))
+
     def test_no_topic_is_left_only_where_it_is_about_to_go(self):
         with Cluster(nodes=1, groups=3) as cluster:
             def run(command, expect=0):

@@ -66,7 +66,7 @@ class Restore(unittest.TestCase):
                  lambda: RESTORED in cluster.cli("leader", "show", expect=None))
         cluster.cli(*recover.split())
         for node in (2, 3):
-            cluster.cli_when_well(*move.replace("ID", str(node)).split())
+            self.assertIn("is done", cluster.cli_when_well(*move.replace("ID", str(node)).split()))
 
         cluster.kill(1)
         wait_for("the route", lambda: (leader := cluster.leader(RESTORED)) and

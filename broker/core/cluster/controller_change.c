@@ -249,7 +249,8 @@ enum status controller_change(struct controller *controller, struct request *req
     if (!read_change(request, &change)) {
         return STATUS_INVALID_ARGUMENT;
     }
-    if (controller->proposing || !has_heard_enough(controller)) {
+    if (controller->proposing || !has_heard_enough(controller) ||
+        driver_has_members_to_adopt(controller->topology, &controller->sightings)) {
         return request_fail(request, STATUS_BUSY, "the cluster record is being updated; try again");
     }
     change.now_ms = broker_now_ms(controller->broker);

@@ -21,6 +21,11 @@ struct waits {
 bool driver_step(struct topology *topology, struct sightings *sightings, uint64_t clock_ms,
                  struct waits *waits);
 
+/* True if a group has reported a membership that the next step adopts. A plan made before that step
+ * would count replicas that are gone, or miss new ones. */
+bool driver_has_members_to_adopt(const struct topology *topology,
+                                 const struct sightings *sightings);
+
 /* What a group's leader is to do about its membership, given its latest report. */
 enum member_order driver_order(const struct topology *topology, const struct topology_group *group,
                                const struct group_report *report, uint64_t *member);

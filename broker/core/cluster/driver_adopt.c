@@ -72,13 +72,32 @@ static struct topology_group *adopt_group(struct driving *driving,
     return group;
 }
 
+static bool has_other_members(const struct topology *topology, const struct topology_group *group,
+                              const struct group_report *report)
+{
+    struct node_set members = report_members(report);
+    return group->state != GROUP_RETIRED && !report->changing &&
+           !node_set_equals(&members, &group->replicas) &&
+           driver_active_move(topology, group->number) == NULL;
+}
+
+bool driver_has_members_to_adopt(const struct topology *topology, const struct sightings *sightings)
+{
+    for (size_t i = 0; i < topology->group_count; i++) {
+        const struct topology_group *group = &topology->groups[i];
+        const struct group_sighting *sighting = sightings_group_up(sightings, group);
+        if (sighting != NULL && has_other_members(topology, group, &sighting->report)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void adopt_members(struct driving *driving, struct topology_group *group,
                           const struct group_report *report)
 {
     struct node_set members = report_members(report);
-    if (group->state == GROUP_RETIRED || report->changing ||
-        node_set_equals(&members, &group->replicas) ||
-        driver_active_move(driving->topology, group->number) != NULL) {
+    if (!has_other_members(driving->topology, group, report)) {
         return;
     }
     NODE_SET_FOREACH(id, &group->replicas)

@@ -286,6 +286,28 @@ static void a_replica_is_not_removed_on_the_strength_of_one_that_is_yet_to_come(
     assert_int_equal(plan.warnings, 1);
 }
 
+static void plans_wait_one_step_for_the_members_of_a_recovered_group(void **state)
+{
+    (void)state;
+    struct waits *waits = mem_zalloc(sizeof *waits);
+    start_nodes(1, 3, 0);
+    add_groups(1);
+    struct group_report *report = &sightings_group(&sightings, &topology->groups[1])->report;
+    node_set_put(&report->voters, 1, true);
+    assert_true(driver_has_members_to_adopt(topology, &sightings));
+    assert_true(driver_step(topology, &sightings, 1, waits));
+    assert_false(driver_has_members_to_adopt(topology, &sightings));
+    change((struct change){.action = CHANGE_MOVE, .group = slice_text("g1"), .to = 2});
+    assert_true(plan.changed);
+
+    // A move can take hours, and must not hold up other commands.
+    assert_true(driver_step(topology, &sightings, 1, waits));
+    assert_non_null(driver_active_move(topology, topology->groups[1].number));
+    node_set_put(&report->standbys, 3, true);
+    assert_false(driver_has_members_to_adopt(topology, &sightings));
+    free(waits);
+}
+
 #define PLAN_TEST(test) cmocka_unit_test_setup_teardown(test, open_cluster, close_cluster)
 
 int main(void)
@@ -301,6 +323,7 @@ int main(void)
         PLAN_TEST(a_dead_founder_does_not_block_its_decommission),
         PLAN_TEST(a_group_with_the_only_copy_of_a_topic_is_not_retired),
         PLAN_TEST(a_move_from_an_unknown_node_is_not_taken_for_done),
+        PLAN_TEST(plans_wait_one_step_for_the_members_of_a_recovered_group),
         PLAN_TEST(a_topology_with_operations_survives_its_json),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
