@@ -119,15 +119,9 @@ static bool still_fits(const struct moving *moving)
     const struct topology_move *move = moving->move;
     const struct node_set *replicas = &moving->group->replicas;
     bool may_weaken = moving->operation == NULL || moving->operation->force;
-    if (move->from != 0 && !node_set_has(replicas, move->from)) {
-        return false;
-    }
-    if (move->to == 0) {
-        return node_set_count(replicas) > 1;
-    }
-    return topology->nodes[move->to].state == NODE_ACTIVE && !node_set_has(replicas, move->to) &&
-           node_set_count(replicas) < MEMBERS_MAX &&
-           (may_weaken || placement_keeps_racks(topology, replicas, move->from, move->to));
+    return placement_move_fits(topology, replicas, move) &&
+           (move->to == 0 || may_weaken ||
+            placement_keeps_racks(topology, replicas, move->from, move->to));
 }
 
 static enum outcome start(struct moving *moving)

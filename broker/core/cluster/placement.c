@@ -81,16 +81,28 @@ unsigned placement_choose(const struct topology *topology, const struct node_set
     return best;
 }
 
+bool placement_move_fits(const struct topology *topology, const struct node_set *replicas,
+                         const struct topology_move *move)
+{
+    if (move->from != 0 && !node_set_has(replicas, move->from)) {
+        return false;
+    }
+    if (move->to == 0) {
+        return node_set_count(replicas) > 1;
+    }
+    return topology->nodes[move->to].state == NODE_ACTIVE && !node_set_has(replicas, move->to) &&
+           node_set_count(replicas) < MEMBERS_MAX;
+}
+
 struct topology *placement_project(const struct topology *topology)
 {
     struct topology *projected = topology_copy(topology);
     for (size_t i = 0; i < topology->move_count; i++) {
         const struct topology_move *move = &topology->moves[i];
         struct node_set *replicas = &topology_group_numbered(projected, move->group)->replicas;
-        bool doomed = move->to != 0 && topology->nodes[move->to].state != NODE_ACTIVE;
         if (move->phase == MOVE_REVERTING) {
             *replicas = placement_after(*replicas, move->to, 0);
-        } else if (move->phase != MOVE_WAITING || !doomed) {
+        } else if (move->phase != MOVE_WAITING || placement_move_fits(topology, replicas, move)) {
             *replicas = placement_after(*replicas, move->from, move->to);
         }
     }

@@ -19,8 +19,11 @@ bool placement_keeps_racks(const struct topology *topology, const struct node_se
 unsigned placement_choose(const struct topology *topology, const struct node_set *candidates,
                           const struct node_set *replicas);
 
-/* A copy in which every move is done, except waiting ones to a node that is no longer active. The
- * caller frees it. */
+/* Can a waiting move begin when its group has these replicas? If not, the driver drops it. */
+bool placement_move_fits(const struct topology *topology, const struct node_set *replicas,
+                         const struct topology_move *move);
+
+/* A copy in which every move is done, except waiting ones that do not fit. The caller frees it. */
 struct topology *placement_project(const struct topology *topology);
 
 /* Gives each broker group a preferred leader, so that no node can pass a group on, directly or

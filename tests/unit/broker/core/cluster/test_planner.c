@@ -286,6 +286,25 @@ static void a_replica_is_not_removed_on_the_strength_of_one_that_is_yet_to_come(
     assert_int_equal(plan.warnings, 1);
 }
 
+/* The move that was to bring its source, or to free its target, has been dropped. */
+static void a_waiting_move_that_cannot_happen_counts_for_nothing(void **state)
+{
+    (void)state;
+    static const struct topology_move moves[] = {{.from = 4, .to = 5}, {.from = 1, .to = 2}};
+    start_nodes(1, 3, 0);
+    add_groups(1);
+    start_nodes(4, 5, 0);
+    for (size_t i = 0; i < sizeof moves / sizeof moves[0]; i++) {
+        topology->moves[0] = moves[i];
+        topology->moves[0].group = topology->groups[1].number;
+        topology->move_count = 1;
+        change((struct change){.action = CHANGE_REBALANCE, .replicas = 3});
+        assert_false(plan.changed);
+        finish_operations();
+        assert_int_equal(node_set_count(&topology->groups[1].replicas), 3);
+    }
+}
+
 static void plans_wait_one_step_for_the_members_of_a_recovered_group(void **state)
 {
     (void)state;
@@ -323,6 +342,7 @@ int main(void)
         PLAN_TEST(a_dead_founder_does_not_block_its_decommission),
         PLAN_TEST(a_group_with_the_only_copy_of_a_topic_is_not_retired),
         PLAN_TEST(a_move_from_an_unknown_node_is_not_taken_for_done),
+        PLAN_TEST(a_waiting_move_that_cannot_happen_counts_for_nothing),
         PLAN_TEST(plans_wait_one_step_for_the_members_of_a_recovered_group),
         PLAN_TEST(a_topology_with_operations_survives_its_json),
     };
