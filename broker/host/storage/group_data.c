@@ -214,15 +214,38 @@ static size_t list_peers(const struct admission *admission, struct replica_voter
     return admission->peer_count;
 }
 
-/* Store the identity's answer to "was there ever a log?" before there is one. */
-static enum status begin_new_group(struct group_data *data, const struct directory *directory,
-                                   const struct admission *admission)
+static uint64_t group_identity(const struct group_data *data)
 {
-    admission_count(admission, &data->identity);
+    return replica_group_identity(name_slice(&data->settings->cluster),
+                                  name_slice(&data->group->name));
+}
+
+/* Store the identity's answer to "was there ever a log?" before there is one. */
+static enum status mark_begun(struct group_data *data, const struct directory *directory)
+{
     data->identity.begun = true;
     enum status status = replica_identity_store(directory, &data->identity);
     return status == STATUS_OK ? status
                                : group_data_fail_on_disk(data, "cannot begin the log", status);
+}
+
+/* A crash may follow each write. The founders come before the vote, which ends admission. The mark
+ * comes after it, because a marked disk without a vote counts as lost. */
+static enum status begin_new_group(struct group_data *data, const struct directory *directory,
+                                   const struct admission *admission)
+{
+    struct term_vote vote;
+    admission_count(admission, &data->identity);
+    enum status status = replica_identity_store(directory, &data->identity);
+    if (status == STATUS_OK) {
+        status = term_vote_create(&vote, directory, group_identity(data), data->settings->node_id,
+                                  &(struct term_vote_state){.term = 1});
+    }
+    if (status != STATUS_OK) {
+        return group_data_fail_on_disk(data, "cannot begin the log", status);
+    }
+    term_vote_close(&vote);
+    return mark_begun(data, directory);
 }
 
 static enum status admit(struct group_data *data, const struct directory *directory)
@@ -324,8 +347,7 @@ static enum status look(struct group_data *data, const struct directory *directo
 {
     enum replica_contents contents = REPLICA_BLANK;
     struct term_vote_state state;
-    uint64_t group = replica_group_identity(name_slice(&data->settings->cluster),
-                                            name_slice(&data->group->name));
+    uint64_t group = group_identity(data);
     enum status status =
         replica_storage_look(directory, group, data->settings->node_id, &contents, &state);
     if (status != STATUS_OK) {
@@ -343,7 +365,8 @@ static enum status look(struct group_data *data, const struct directory *directo
         log_error(data->log, "the log is gone", "directory=%s; resyncing", data->directory);
         return copy_lost_log(data, directory, group, &state);
     }
-    return STATUS_OK;
+    return contents == REPLICA_VOTE && !data->identity.begun ? mark_begun(data, directory)
+                                                             : STATUS_OK;
 }
 
 enum status group_data_prepare(struct group_data *data)
