@@ -55,6 +55,12 @@ class Fault:
 
         wait_for(f"node {node} to be level after: {self.told}", whole, 90.0)
 
+    def wait_all_whole(self):
+        """Before data is destroyed: with a torn log left from the last fault, that would be a
+        double loss, for which a group waits for an operator."""
+        for node in self.world.nodes:
+            self.catch_up(node)
+
     def run(self):
         raise NotImplementedError
 
@@ -247,6 +253,7 @@ class Flip(Fault):
     help = "a bit flipped in a file of one stopped node: it heals, or refuses with a clear line"
 
     def run(self):
+        self.wait_all_whole()
         node = self.some_node()
         group = self.chance.choice(self.world.group_names)
         folder = os.path.join(self.world.path(node, "root"), group)
@@ -319,6 +326,7 @@ class LiveFlip(Flip):
     help = "a bit flipped in log or store of a running node: it is never served, and healed"
 
     def run(self):
+        self.wait_all_whole()
         node = self.some_node()
         group = self.chance.choice(self.world.group_names)
         folder = os.path.join(self.world.path(node, "root"), group)
@@ -397,8 +405,7 @@ class LostTail(Fault):
 
     def run(self):
         group = self.chance.choice(self.world.group_names)
-        for node in self.world.nodes:
-            self.catch_up(node)
+        self.wait_all_whole()
         absent, victim, holder = self.chance.sample(self.world.nodes, 3)
         self.told = f"end of {victim}/{group} lost, which only {holder} has"
         self.world.kill(absent)
@@ -421,6 +428,7 @@ class LostDisk(Fault):
     help = "the data of one stopped node is deleted, of one group or all: it becomes whole again"
 
     def run(self):
+        self.wait_all_whole()
         node = self.some_node()
         root = self.world.path(node, "root")
         everything = self.chance.random() < 0.3
