@@ -24,6 +24,7 @@ enum status machine_open(struct kv *kv, const struct machine_events *events, str
         machine->events = *events;
     }
     machine->meta.next_id = 1;
+    machine->rule = IDENTITY_RULE_BUILT_IN;
     machine->identities.kind = INDEX_BY_IDENTITY;
     machine->deletes = kv_batch_new();
     machine->paged = paged_open();

@@ -11,6 +11,7 @@
 #include "broker/machine/clock_steps.h"
 #include "broker/machine/delay_table.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/identity.h"
 #include "broker/machine/items/item_table.h"
 #include "broker/machine/machine.h"
 #include "broker/machine/mirror.h"
@@ -135,6 +136,7 @@ struct machine {
     struct machine_events events;
     struct meta_row meta; /* counters.pending and .expired included */
     uint32_t feature_level;
+    struct identity_rule rule;
     struct map users;
     uint64_t users_version;
     struct item_table items;

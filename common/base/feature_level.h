@@ -7,7 +7,8 @@ enum {
     FEATURE_LEVEL_1 = 1, /* The first release, which advertises no level. */
     FEATURE_LEVEL_2 = 2,
     FEATURE_LEVEL_3 = 3,
-    FEATURE_LEVEL_SUPPORTED = FEATURE_LEVEL_3,
+    FEATURE_LEVEL_4 = 4,
+    FEATURE_LEVEL_SUPPORTED = FEATURE_LEVEL_4,
 };
 
 #endif

@@ -84,9 +84,9 @@ LAYERS = [
 # Sub-folders by level, lowest first. A sub-folder may include itself, lower levels and the headers
 # of its parent folder.
 LEVELS = {
-    "broker/machine/": ["items", "operations state", "paged", "packs", "segments", "queues",
-                        "lite", "consumers delays", "transactions", "mirror backup", "history",
-                        "metadata retention"],
+    "broker/machine/": ["items identity", "operations state", "paged", "packs", "segments",
+                        "queues", "lite", "consumers delays", "transactions", "mirror backup",
+                        "history", "metadata retention"],
     "broker/host/": ["rules storage links clients", "health", "members", "recovery backup",
                      "restore monitor"],
     "broker/grpc/": ["format links", "transport deliveries", "sessions", "methods"],

@@ -25,3 +25,8 @@ uint64_t machine_item_hash(enum key_family family, struct slice key, struct slic
     uint64_t hash = XXH3_64bits_withSeed(key.data, key.size, (uint64_t)family);
     return XXH3_64bits_withSeed(value.data, value.size, hash);
 }
+
+const struct identity_rule *machine_identity_rule(const struct machine *machine)
+{
+    return &machine->rule;
+}
