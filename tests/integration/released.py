@@ -5,7 +5,7 @@ import os
 import subprocess
 import unittest
 
-COMMITS = {1: "8336e08", 2: "e31ba23"}  # By the feature level that a release supports.
+COMMITS = {1: "8336e08", 2: "e31ba23", 3: "f6ce636"}  # By the feature level that a release supports.
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 
 
@@ -21,9 +21,11 @@ def program(name, level=1):
             archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True,
                                      check=False)
             if archive.returncode != 0:
-                raise unittest.SkipTest(f"this checkout lacks commit {commit}")
+                lack = AssertionError if os.environ.get("CI") == "true" else unittest.SkipTest
+                raise lack(f"this checkout lacks commit {commit}; fetch its whole history")
             subprocess.run(["tar", "-xC", source], input=archive.stdout, check=True)
-            subprocess.run(["cmake", "-GNinja", "-S", source, "-B", build],
-                           stdout=subprocess.DEVNULL, check=True)
+            # Unoptimized, which compiles several times as fast.
+            subprocess.run(["cmake", "-GNinja", "-DCMAKE_BUILD_TYPE=None", "-S", source, "-B",
+                            build], stdout=subprocess.DEVNULL, check=True)
         subprocess.run(["ninja", "-j1", "-C", build, name], stdout=subprocess.DEVNULL, check=True)
     return os.path.join(build, "bin", name)

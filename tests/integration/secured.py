@@ -56,7 +56,7 @@ class Signed(Connection):
 class SecuredCluster(Cluster):
     """Its connections and CLI calls are those of the super user `admin`."""
 
-    level = 3  # The feature level that wait_ready() waits for.
+    level = 3  # The least feature level that wait_ready() waits for.
 
     def __init__(self, *arguments, **options):
         super().__init__(*arguments, **options)

@@ -6,7 +6,7 @@ import time
 import unittest
 
 import released
-from cluster import Cluster, wait_for
+from cluster import FEATURE_LEVEL, Cluster, wait_for
 from operations import call, end, pop, send_half
 from remoting import RemotingError, message_position, read_queue, send_fields
 from secured import SecuredCluster, Signed
@@ -106,7 +106,7 @@ class Upgrade:
                 restart(node, program)
                 self.assertEqual(levels(cluster), {self.level})
             restart(1, new)
-            wait_for("feature level 3", lambda: levels(cluster) == {3})
+            wait_for("the new feature level", lambda: levels(cluster) == {FEATURE_LEVEL})
             all_groups_take_writes()
             for sender in senders:
                 sender.stopping.set()
@@ -151,7 +151,7 @@ class Upgrade:
             cluster.kill(1)
             del cluster.settings["featureLevelMax"]
             cluster.start(1)
-            wait_for("feature level 3", lambda: levels(cluster) == {3})
+            wait_for("the new feature level", lambda: levels(cluster) == {FEATURE_LEVEL})
 
             self.assertIn("plain", cluster.cli("message", "query", "T", "key", "-o", "json"))
             cluster.cli("message", "ack", "T", "Pop", popped[0]["handle"])
@@ -239,7 +239,7 @@ class FromSecondRelease(Upgrade, unittest.TestCase):
                 self.assertEqual(cluster.stop(node), 0)
                 cluster.start(node)
                 cluster.wait_ready(120)
-            wait_for("feature level 3", lambda: levels(cluster) == {3})
+            wait_for("the new feature level", lambda: levels(cluster) == {FEATURE_LEVEL})
             with cluster.connect("broker-a") as connection:
                 connection.send(send_fields("T", 0, {"TIMER_DELIVER_MS": due_ms}), b"one more")
             cluster.kill(cluster.wait_leader("broker-a"))

@@ -4,7 +4,7 @@ import unittest
 
 import released
 from archives import DirectoryArchive
-from cluster import Cluster, wait_for
+from cluster import FEATURE_LEVEL, Cluster, wait_for
 from secured import SecuredCluster
 from test_history import FAILED, SEGMENT, History
 from test_upgrade import levels
@@ -31,7 +31,7 @@ class Upgraded(History):
         cluster.settings.update(settings)
         self.assertEqual(cluster.stop(1), 0)
         cluster.start(1)
-        wait_for("feature level 3", lambda: levels(cluster) == {3})
+        wait_for("the new feature level", lambda: levels(cluster) == {FEATURE_LEVEL})
         self.assertEqual(self.usage("Ignored")["retention"], self.usage("Bulk")["retention"])
         cluster.cli("topic", "create", "Ignored", "--retention", "1h")
         self.assertEqual(self.usage("Ignored")["retention"], "1h")

@@ -5,7 +5,7 @@ import signal
 import unittest
 
 import released
-from cluster import METADATA_GROUP, wait_for
+from cluster import FEATURE_LEVEL, METADATA_GROUP, wait_for
 from operations import call
 from secured import Signed
 from written_cluster import ROUTE, Load, WrittenCluster
@@ -79,7 +79,7 @@ class Upgrade(unittest.TestCase):
         for node in cluster.founders:
             goes_on(*GROUPS)
             cluster.upgrade(node)
-            cluster.wait_level(3 if node == 3 else level)
+            cluster.wait_level(FEATURE_LEVEL if node == 3 else level)
         cluster.wait_well()
         self.assertEqual({name: row["nodes"] for name, row in cluster.groups().items()},
                          {name: [1, 2, 3] for name in (METADATA_GROUP, *GROUPS)})

@@ -6,7 +6,7 @@ import unittest
 from pathlib import Path
 
 import released
-from cluster import wait_for
+from cluster import FEATURE_LEVEL, wait_for
 from operations import end, send_half
 from remoting import read_queue, send_fields
 from secured import SecuredCluster
@@ -61,7 +61,7 @@ class FromSecondRelease(unittest.TestCase):
                     self.assertEqual(levels(cluster), {2})
                     self.assertEqual(sum(cluster.log(n).count("link up") for n in cluster.nodes),
                                      links)
-            wait_for("feature level 3", lambda: levels(cluster) == {3})
+            wait_for("the new feature level", lambda: levels(cluster) == {FEATURE_LEVEL})
             for node in cluster.nodes:
                 self.assertEqual(bodies(cluster, node), [b"old"])
                 self.assertEqual([text for text in FALSE_ALARMS if text in cluster.log(node)], [])
@@ -76,7 +76,7 @@ class FromSecondRelease(unittest.TestCase):
             fill(cluster, 34)
             cluster.broker_program = new
             cluster.restart()
-            wait_for("feature level 3", lambda: levels(cluster) == {3})
+            wait_for("the new feature level", lambda: levels(cluster) == {FEATURE_LEVEL})
             used = cluster.field(1, "diskUsedBytes")
             cluster.disks[1].foreign = 85 * GIB // 10 - used + 32 * MIB
             cluster.wait_for_status("retention blocked")
