@@ -551,6 +551,11 @@ void entry_put_mode_put(struct buf *entry, const struct operation_mode_put *put)
 /* How many operations are in it (the ordinal of the next). */
 uint32_t entry_count(const struct buf *entry);
 
+/* Of an entry that this process has built: the operation behind the one that ends at `end`, or with
+ * 0 the first. Its type; and its end, after it was appended to `to` unless that is NULL. */
+enum operation_type entry_type_after(const struct buf *entry, size_t end);
+size_t entry_copy_after(const struct buf *entry, size_t end, struct buf *to);
+
 /* Stamp the time when the batch is closed. */
 void entry_finish(struct buf *entry, uint64_t time_ms);
 

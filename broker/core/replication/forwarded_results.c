@@ -1,6 +1,7 @@
 #include "broker/core/replication/forwarded_results.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/replication/operation_authors.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 
@@ -144,11 +145,10 @@ static bool brings_messages(enum operation_type type)
            type == OPERATION_LITE_MESSAGE;
 }
 
-/* What a deposed leader had yet to propose for its mirror or backup may contradict what ours has
- * done since. */
+/* A deposed leader of an earlier release forwards its own decisions, too. */
 static enum status judge_forwarded(enum operation_type type, enum status accepts)
 {
-    if (operation_is_mirror(type) || type == OPERATION_BACKUP || type == OPERATION_REFILL) {
+    if (operation_author(type) == AUTHOR_LEADER) {
         return STATUS_NOT_LEADER;
     }
     return brings_messages(type) ? accepts : STATUS_OK;

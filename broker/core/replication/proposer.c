@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/replication/forwarded_results.h"
+#include "broker/core/replication/operation_authors.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>
@@ -76,6 +77,11 @@ static bool overdraw(struct proposer *proposer, size_t size)
     return true;
 }
 
+static uint64_t term_led(const struct proposer *proposer)
+{
+    return broker_leads(proposer->broker) ? proposer->broker->state.term : 0;
+}
+
 enum status proposer_begin(struct proposer *proposer, size_t size, struct buf **entry)
 {
     if (broker_leads(proposer->broker) && proposer->broker->log_full) {
@@ -91,6 +97,7 @@ enum status proposer_begin(struct proposer *proposer, size_t size, struct buf **
                               : CONTAINER_OF(proposer->ready.prev, struct batch, link);
     // One that was put back is closed: batches that were opened later may be put behind it yet.
     if (batch == NULL || batch->number != proposer->opened || closed_by_age(proposer, batch) ||
+        batch->term != term_led(proposer) ||
         (batch->waiter_count > 0 && batch->entry.size + size > ENTRY_SIZE_TARGET)) {
         batch = batch_open(proposer);
     }
@@ -106,7 +113,14 @@ void proposer_add(struct proposer *proposer, const struct waiter *waiter)
         batch->waiters =
             mem_realloc(batch->waiters, batch->waiter_capacity * sizeof batch->waiters[0]);
     }
-    batch->waiters[batch->waiter_count++] = *waiter;
+    enum operation_author author =
+        operation_author(entry_type_after(&batch->entry, batch->counted));
+    struct waiter *added = &batch->waiters[batch->waiter_count++];
+    *added = *waiter;
+    // The controller decides by itself, also when a report prompts it.
+    bool asked = proposer->requester != NULL && proposer->broker->controller == NULL;
+    added->of_leader = author == AUTHOR_LEADER || (author == AUTHOR_EITHER && !asked);
+    batch->of_leader_count += added->of_leader;
     proposer->ready_size += batch->entry.size - batch->counted;
     batch->counted = batch->entry.size;
     proposer->operation_count++;
@@ -139,10 +153,40 @@ static void forwarded_remove(struct proposer *proposer, struct batch *batch)
     proposer->forwarded_size -= batch->counted;
 }
 
+/* Ends the leader's own operations in a ready batch. The clients' keep their order. */
+static void drop_decisions(struct proposer *proposer, struct batch *batch)
+{
+    struct batch *dropped = mem_zalloc(sizeof *dropped);
+    dropped->waiter_capacity = batch->of_leader_count;
+    dropped->waiters = mem_alloc(dropped->waiter_capacity * sizeof *dropped->waiters);
+    dropped->entry = batch->entry;
+    batch->entry = (struct buf){0};
+    entry_begin(&batch->entry);
+    size_t at = 0;
+    for (uint32_t i = 0; i < batch->waiter_count; i++) {
+        const struct waiter waiter = batch->waiters[i];
+        if (waiter.of_leader) {
+            dropped->waiters[dropped->waiter_count++] = waiter;
+        } else {
+            batch->waiters[entry_count(&batch->entry)] = waiter;
+        }
+        at = entry_copy_after(&dropped->entry, at, waiter.of_leader ? NULL : &batch->entry);
+    }
+    batch->waiter_count = entry_count(&batch->entry);
+    batch->of_leader_count = 0;
+    proposer->ready_size -= batch->counted - batch->entry.size;
+    batch->counted = batch->entry.size;
+    batch_end(proposer, dropped, STATUS_NOT_LEADER);
+}
+
 void proposer_turn(struct proposer *proposer)
 {
     while (!list_empty(&proposer->ready)) {
         struct batch *batch = CONTAINER_OF(proposer->ready.next, struct batch, link);
+        if (batch->of_leader_count > 0 && (batch->term == 0 || batch->term != term_led(proposer))) {
+            drop_decisions(proposer, batch);
+            continue;
+        }
         if (batch->waiter_count == 0) {
             ready_remove(proposer, batch);
             batch_recycle(proposer, batch);
@@ -356,6 +400,8 @@ static struct batch *batch_open(struct proposer *proposer)
         proposer->spare_count--;
     }
     batch->number = ++proposer->opened;
+    batch->term = term_led(proposer);
+    batch->of_leader_count = 0;
     batch->waiter_count = 0;
     batch->counted = 0;
     batch->opened_ms = clock_monotonic_ms(proposer->broker->ports->clock);

@@ -34,11 +34,14 @@ struct waiter {
     struct reply_to to;
     void *context;
     uint64_t number; /* The waiter's own. */
+    bool of_leader;  /* private: the operation ends with its term (operation_authors.h). */
 };
 
 struct batch {
     struct list link;
     uint64_t number; /* They were opened in this order. */
+    uint64_t term;   /* In which this replica led when it was opened; 0: it did not lead. */
+    uint32_t of_leader_count;
     struct buf entry;
     struct waiter *waiters; /* One per operation. */
     uint32_t waiter_count;

@@ -62,6 +62,29 @@ uint32_t entry_count(const struct buf *entry)
     return le32_get(entry->data + ENTRY_AT_COUNT);
 }
 
+static const uint8_t *header_after(const struct buf *entry, size_t end)
+{
+    size_t at = end == 0 ? ENTRY_HEADER_SIZE : end;
+    ASSERT(at + OPERATION_HEADER_SIZE <= entry->size);
+    return entry->data + at;
+}
+
+enum operation_type entry_type_after(const struct buf *entry, size_t end)
+{
+    return (enum operation_type)header_after(entry, end)[OPERATION_AT_TYPE];
+}
+
+size_t entry_copy_after(const struct buf *entry, size_t end, struct buf *to)
+{
+    const uint8_t *header = header_after(entry, end);
+    size_t size = OPERATION_HEADER_SIZE + le32_get(header + OPERATION_AT_SIZE);
+    if (to != NULL) {
+        buf_put(to, header, size);
+        entry_operation_end(to, to->size - size);
+    }
+    return (size_t)(header - entry->data) + size;
+}
+
 void entry_finish(struct buf *entry, uint64_t time_ms)
 {
     ASSERT(entry->size >= ENTRY_HEADER_SIZE);
