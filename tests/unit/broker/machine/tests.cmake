@@ -2,6 +2,8 @@ set(GOLDEN ${CMAKE_SOURCE_DIR}/tests/support/golden.c)
 set(MACHINE_DRIVER ${CMAKE_SOURCE_DIR}/tests/support/machine_driver.c)
 raftmq_unit_test(broker/machine/operation LINK raftmq_machine SOURCES ${GOLDEN})
 raftmq_unit_test(broker/machine/rows LINK raftmq_machine SOURCES ${GOLDEN})
+raftmq_unit_test(broker/machine/released_logs LINK raftmq_machine
+                 SOURCES ${CMAKE_SOURCE_DIR}/tests/formats/transcript.c)
 raftmq_unit_test(broker/machine/replay LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/machine LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/topics LINK raftmq_machine SOURCES ${MACHINE_DRIVER})

@@ -1,0 +1,73 @@
+#!/usr/bin/env python3
+"""Records an archive with every kind of object, as a release writes it.
+
+    RAFTMQ_BIN=RELEASE/bin tests/formats/record_archive.py tests/golden/released/archive-LEVEL.txz
+"""
+
+import json
+import sys
+import tarfile
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
+
+import backups
+from archives import DirectoryArchive
+from cluster import Cluster, wait_for
+from test_upgrade_archive import A, archive_tool, described
+from web import send
+
+SEGMENT = 64 << 20
+
+
+def write_history(cluster: Cluster) -> list[int]:
+    """Leaves messages in a pack and in the log, and returns their positions."""
+    cluster.cli("topic", "create", "Bulk", "--retention", "1s")
+    cluster.cli("topic", "create", "Audit", "--retention", "unlimited")
+    with cluster.connect(A) as connection:
+        def audit(number: int) -> int:
+            return int(send(connection, "Audit", b"body %d" % number, KEYS=f"k{number}", TAGS="t"))
+
+        positions = [audit(number) for number in range(8)]
+        while send(connection, "Bulk", bytes(1 << 20)) < 2 * SEGMENT:
+            pass
+        wait_for("a trim", lambda: cluster.status(1, A)["logFirstPosition"] >= SEGMENT, 120)
+        return [*positions, audit(8)]
+
+
+def decrypt_filler(archive: DirectoryArchive) -> list[str]:
+    """A log keeps a whole segment, whose zeros compress only in plain text. Returns the keys."""
+    keys = [key for key in archive.keys() if (archive.root / key).stat().st_size > 1 << 20]
+    for key in keys:
+        (archive.root / key).write_bytes(archive_tool(archive, "get", key))
+    return keys
+
+
+def main(golden: str) -> None:
+    with DirectoryArchive() as archive, Cluster(nodes=1, groups=1, settings={
+            **archive.settings, **backups.QUICK, "archiveRestoreWindowMs": 1000}) as cluster:
+        def swept() -> bool:
+            backups.send(cluster, "Bulk", b"keeps checkpoints coming")
+            return bool(sum((archive.root / key).stat().st_size for key in archive.keys()) <
+                        1.1 * SEGMENT)
+
+        cluster.wait_ready()
+        backups.wait_archived(cluster)
+        positions = write_history(cluster)
+        wait_for("the first segment to leave the archive", swept, 120)
+        messages = described(backups.read(cluster, "Audit"))
+        backups.wait_archived(cluster)
+        cluster.stop(1)
+        verified = backups.tool_json(cluster, "backup", "verify", "-c", backups.config(cluster))
+        (archive.directory / "expected.json").write_text(json.dumps(
+            {"verified": verified, "positions": positions, "messages": messages,
+             "decrypted": decrypt_filler(archive)}))
+        with tarfile.open(golden, "w:xz") as tar:
+            for name in archive.key_file.name, archive.root.name, "expected.json":
+                tar.add(archive.directory / name, name)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    main(sys.argv[1])
