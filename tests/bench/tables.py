@@ -69,7 +69,8 @@ def cells(run: Run, wanted: Callable[[Workload], object]) -> Iterator[tuple[str,
 def headline(run: Run) -> str:
     rows = [[title, *(median(run.cells.get((name, system))) for system in GUARANTEES)]
             for name, title in HEADLINE.items()]
-    return noted(markdown(["Messages per second", *(SYSTEMS[system] for system in GUARANTEES)],
+    subject = "Messages per second: one open group, pipelining generator"
+    return noted(markdown([subject, *(SYSTEMS[system] for system in GUARANTEES)],
                           [["An acknowledged message is", *GUARANTEES.values()], *rows]))
 
 
