@@ -4,9 +4,18 @@ import fcntl
 import os
 import subprocess
 import unittest
+from pathlib import Path
 
-COMMITS = {1: "8336e08", 2: "e31ba23", 3: "f6ce636"}  # By the feature level that a release supports.
+COMMITS = {1: "8336e08", 2: "e31ba23", 3: "f6ce636"}  # By their highest feature level.
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
+
+
+def adapt_to_rocksdb(source):
+    """Releases 0.2 and 0.3 pass a parameter that RocksDB 9 has dropped."""
+    declared = Path("/usr/include/rocksdb/c.h").read_text().split("enable_file_deletions(")[1]
+    if "force" not in declared.split(")")[0]:
+        path = Path(source, "common/store/kv_rocksdb.c")
+        path.write_text(path.read_text().replace("deletions(rocks->db, 0,", "deletions(rocks->db,"))
 
 
 def program(name, level=1):
@@ -24,8 +33,8 @@ def program(name, level=1):
                 lack = AssertionError if os.environ.get("CI") == "true" else unittest.SkipTest
                 raise lack(f"this checkout lacks commit {commit}; fetch its whole history")
             subprocess.run(["tar", "-xC", source], input=archive.stdout, check=True)
-            # Unoptimized, which compiles several times as fast.
-            subprocess.run(["cmake", "-GNinja", "-DCMAKE_BUILD_TYPE=None", "-S", source, "-B",
-                            build], stdout=subprocess.DEVNULL, check=True)
+            adapt_to_rocksdb(source)
+            subprocess.run(["cmake", "-GNinja", "-S", source, "-B", build],
+                           stdout=subprocess.DEVNULL, check=True)
         subprocess.run(["ninja", "-j1", "-C", build, name], stdout=subprocess.DEVNULL, check=True)
     return os.path.join(build, "bin", name)

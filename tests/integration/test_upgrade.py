@@ -1,4 +1,4 @@
-"""Data and running clusters of both earlier releases move to this build."""
+"""Data and running clusters of all earlier releases move to this build."""
 
 import json
 import threading
@@ -300,3 +300,11 @@ class FromSecondRelease(Upgrade, unittest.TestCase):
                 {group: [(b"first", retries), (b"second", retries)]
                  for group, retries in (("Plain", 0), ("Fifo", 0), ("Mixed", 1))})
             self.assertEqual(len(state_hashes(cluster, "broker-a")), 1)
+
+
+class FromThirdRelease(Upgrade, unittest.TestCase):
+    """Its own features are in test_upgrade_features.py."""
+
+    level = 3
+    cluster_type = SecuredCluster
+    store_more = FromSecondRelease.store_more

@@ -23,8 +23,8 @@ class ReleasedCluster(WrittenCluster):
         self.nameserver_program = released.program("raftmq-nameserver", level)
 
     def write_files(self, cli_program):
-        if self.level == 2:
-            super().write_files(released.program("raftmq", 2))
+        if self.level >= 2:
+            super().write_files(released.program("raftmq", self.level))
             return
         nodes = ";".join(f"{node}@{self.host(node)}:10911:20911" for node in self.founders)
         for node in self.founders:
@@ -61,7 +61,7 @@ class Upgrade(unittest.TestCase):
     def upgrade_and_grow(self, level):
         cluster = self.enterContext(ReleasedCluster(level))
         cluster.wait_level(level)
-        if level == 2:
+        if level >= 2:
             cluster.add_user("app", "Pub,Sub,Get", "Topic:Orders", "Group:Billing")
         cluster.cli("group", "create", "Billing", "--orderly", "-r", 5)
         cluster.cli("topic", "create", "Orders", "-q", 1)
@@ -103,6 +103,9 @@ class Upgrade(unittest.TestCase):
 
     def test_from_the_second_release(self):
         self.upgrade_and_grow(2)
+
+    def test_from_the_third_release(self):
+        self.upgrade_and_grow(3)
 
 
 if __name__ == "__main__":
