@@ -30,6 +30,13 @@ raftmq_library(raftmq_loops SOURCES ${LOOPS_SOURCES} LINK raftmq_base PkgConfig:
 # store: the one place that includes rocksdb/c.h.
 file(GLOB STORE_SOURCES CONFIGURE_DEPENDS store/*.c)
 raftmq_library(raftmq_store SOURCES ${STORE_SOURCES} LINK raftmq_base ${ROCKSDB_LIBRARY})
+# RocksDB 9 dropped a parameter, and its C header has no version number.
+include(CheckCSourceCompiles)
+set(CMAKE_REQUIRED_LIBRARIES ${ROCKSDB_LIBRARY})
+check_c_source_compiles("#include <rocksdb/c.h>
+  int main(void) { rocksdb_enable_file_deletions(0, 0, 0); }" RAFTMQ_ROCKSDB_HAS_FORCE)
+unset(CMAKE_REQUIRED_LIBRARIES)
+target_compile_definitions(raftmq_store PRIVATE ROCKSDB_HAS_FORCE=$<BOOL:${RAFTMQ_ROCKSDB_HAS_FORCE}>)
 
 # http: the monitoring listener, on threads of its own.
 file(GLOB HTTP_SOURCES CONFIGURE_DEPENDS http/*.c)

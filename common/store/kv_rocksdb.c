@@ -492,7 +492,11 @@ static enum status rocks_verify(struct kv *kv, struct kv_cursor *cursor, size_t 
         // be that of a file system without O_DIRECT.
         status = verify_afresh(rocks->path, status == STATUS_CORRUPT, cursor, size);
     }
+#if ROCKSDB_HAS_FORCE
     rocksdb_enable_file_deletions(rocks->db, 0, &failure);
+#else
+    rocksdb_enable_file_deletions(rocks->db, &failure);
+#endif
     enum status enabled = status_of(failure);
     return status == STATUS_OK ? enabled : status;
 }
