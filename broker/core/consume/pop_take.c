@@ -147,7 +147,7 @@ static bool too_late(const struct broker *broker, const struct taking *taking)
 }
 
 /* All parts go into one entry, because a response has one pop time for all its handles. */
-static void propose(struct broker *broker, struct taking *taking)
+static void propose_parts(struct broker *broker, struct taking *taking)
 {
     const struct pop *pop = &taking->pop;
     struct buf *entry;
@@ -186,6 +186,62 @@ static void propose(struct broker *broker, struct taking *taking)
         entry_put_pop(entry, &operation);
         proposer_add(&broker->proposer,
                      &(struct waiter){.done = on_popped, .context = taking, .number = at});
+    }
+}
+
+static bool is_new(const struct pop_choice *choice, uint32_t at)
+{
+    return choice->messages[at].ref.queue_offset >= choice->start;
+}
+
+static void on_tags_read(struct broker *broker, void *context, enum status status, uint8_t *data,
+                         size_t size)
+{
+    struct taking *taking = context;
+    struct slice rest = slice_of(data, size);
+    // A corrupt message is taken all the same, so that it does not block the others.
+    if (status != STATUS_OK && status != STATUS_CORRUPT && status != STATUS_HISTORY_CORRUPT &&
+        status != STATUS_NOT_FOUND) {
+        fail(broker, taking, status);
+        return;
+    }
+    for (uint32_t at = 0; status == STATUS_OK && at < taking->part_count; at++) {
+        struct pop_choice *choice = &taking->parts[at]->choice;
+        uint32_t kept = 0;
+        for (uint32_t i = 0; i < choice->count; i++) {
+            uint32_t read = is_new(choice, i) ? choice->messages[i].ref.entry.size : 0;
+            if (read == 0 || tag_filter_accepts(&taking->pop.filter->tags, rest)) {
+                choice->messages[kept++] = choice->messages[i];
+            } else {
+                taking->messages--;
+                taking->bytes -= read;
+            }
+            rest = slice_from(rest, read);
+        }
+        choice->count = kept;
+    }
+    propose_parts(broker, taking);
+}
+
+/* New messages were chosen by the hash of their tag. A delivery that the client dropped would come
+ * again until it is a dead letter, so the text is compared before they are taken. */
+static void propose(struct broker *broker, struct taking *taking)
+{
+    struct message_ref refs[POP_OFFSETS_MAX];
+    uint32_t count = 0;
+    for (uint32_t at = 0; !taking->pop.filter->tags.all && at < taking->part_count; at++) {
+        const struct pop_choice *choice = &taking->parts[at]->choice;
+        for (uint32_t i = 0; i < choice->count; i++) {
+            if (is_new(choice, i)) {
+                ASSERT(count < POP_OFFSETS_MAX);
+                refs[count++] = choice->messages[i].ref;
+            }
+        }
+    }
+    if (count > 0) {
+        read_messages(broker, refs, count, on_tags_read, taking);
+    } else {
+        propose_parts(broker, taking);
     }
 }
 

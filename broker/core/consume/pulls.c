@@ -285,6 +285,25 @@ static void refuse(struct broker *broker, const struct pull *pull, enum status s
     }
 }
 
+/* Drops the messages whose tag only has the hash of a wanted one; returns the size of the rest. */
+static size_t drop_other_tags(struct reading *reading, uint8_t *data, size_t size)
+{
+    size_t kept = 0;
+    for (size_t at = 0; at < size;) {
+        struct slice message = slice_of(data + at, be32_get(data + at + MESSAGE_AT_SIZE));
+        if (tag_filter_accepts(&reading->pull.filter->tags, message)) {
+            if (kept < at) {
+                memmove(data + kept, message.data, message.size);
+            }
+            kept += message.size;
+        } else if (--reading->found.count == 0) {
+            reading->found.code = PULL_RETRY_IMMEDIATELY;
+        }
+        at += message.size;
+    }
+    return kept;
+}
+
 static void on_messages_read(struct broker *broker, void *context, enum status status,
                              uint8_t *data, size_t size)
 {
@@ -302,10 +321,12 @@ static void on_messages_read(struct broker *broker, void *context, enum status s
         reading->found.position = 0;
         send_answer(broker, &reading->pull, &reading->found, slice_of(NULL, 0));
     } else if (status == STATUS_OK) {
+        size = reading->pull.filter->tags.all ? size : drop_other_tags(reading, data, size);
         send_messages(broker, &reading->pull, &reading->found, slice_of(data, size));
     } else {
         refuse(broker, &reading->pull, status);
     }
+    message_filter_release(reading->pull.filter);
     free(reading);
 }
 
@@ -342,7 +363,7 @@ static void answer(struct broker *broker, const struct pull *pull, const struct 
     }
     struct reading *reading = mem_alloc(sizeof *reading);
     reading->pull = *pull;
-    reading->pull.filter = NULL;
+    message_filter_hold(pull->filter);
     reading->found = final;
     reading->began_ms = clock_monotonic_ms(broker->ports->clock);
     read_messages(broker, refs, reading->found.count, on_messages_read, reading);

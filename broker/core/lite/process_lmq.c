@@ -133,15 +133,20 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     }
     struct buf body = {0};
     struct slice rest = slice_of(data, size);
-    for (uint32_t i = 0; i < pull->count; i++) {
-        put_message(rest, name_slice(&pull->topic), pull->offsets[i], &body);
+    for (uint32_t i = 0, read = pull->count; i < read; i++) {
+        if (pull->filter == NULL || tag_filter_accepts(&pull->filter->tags, rest)) {
+            put_message(rest, name_slice(&pull->topic), pull->offsets[i], &body);
+        } else {
+            pull->count--;
+        }
         rest = slice_from(rest, be32_get(rest.data + MESSAGE_AT_SIZE));
     }
     quota_count_fetched(broker, &pull->wait.to, &pull->group, &pull->guarded, pull->count,
                         body.size);
     broker->counters.messages_out += pull->count;
     broker->counters.bytes_out += body.size;
-    respond(broker, pull, RESPONSE_SUCCESS, buf_slice(&body));
+    respond(broker, pull, pull->count > 0 ? RESPONSE_SUCCESS : RESPONSE_PULL_RETRY_IMMEDIATELY,
+            buf_slice(&body));
     buf_close(&body);
 }
 
