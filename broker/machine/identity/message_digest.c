@@ -42,6 +42,8 @@ static const struct pattern in_transit[] = {
     PATTERN("TIMER_ENQUEUE_MS"),
     PATTERN("TIMER_DEQUEUE_MS"),
     PATTERN("TIMER_ROLL_TIMES"),
+    PATTERN("TIMER_ROLL_LABEL"),
+    PATTERN("E_T"), // Apache's timer engine
     PATTERN("MIN_OFFSET"),
     PATTERN("MAX_OFFSET"),
     PATTERN("CONSUME_START_TIME"),

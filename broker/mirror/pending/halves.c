@@ -11,7 +11,7 @@ enum {
 
 struct transaction {
     struct map_node node;
-    uint8_t identity[IDENTITY_SIZE];
+    struct waiting_id identity;
     enum { TRANSACTION_UNSEEN, TRANSACTION_CARRIED, TRANSACTION_DECIDED } state;
     uint64_t key;
     int64_t newest;
@@ -40,10 +40,8 @@ void halves_close(struct halves *halves)
 static struct transaction *transaction_of(struct halves *halves, struct outlet *outlet,
                                           const struct message *half)
 {
-    uint8_t identity[IDENTITY_SIZE];
-    identity_of(half, property_text(half, PROPERTY_REAL_TOPIC),
-                property_text(half, PROPERTY_UNIQUE_KEY), 0, identity);
-    struct map_node *node = map_find(&halves->open, slice_of(identity, sizeof identity));
+    struct waiting_id identity = waiting_id_of(*half, property_text(half, PROPERTY_REAL_TOPIC), 0);
+    struct map_node *node = map_find(&halves->open, slice_of(&identity, sizeof identity));
     if (node != NULL) {
         return CONTAINER_OF(node, struct transaction, node);
     }
@@ -55,8 +53,8 @@ static struct transaction *transaction_of(struct halves *halves, struct outlet *
         return NULL;
     }
     struct transaction *transaction = mem_zalloc(sizeof *transaction);
-    memcpy(transaction->identity, identity, sizeof identity);
-    map_put(&halves->open, &transaction->node, slice_of(transaction->identity, sizeof identity));
+    transaction->identity = identity;
+    map_put(&halves->open, &transaction->node, slice_of(&transaction->identity, sizeof identity));
     return transaction;
 }
 

@@ -5,7 +5,8 @@
 
 struct timer {
     struct map_node node;
-    uint8_t identity[IDENTITY_SIZE];
+    struct waiting_id identity;
+    struct message_digest name; /* By which a cancellation means it, and any other with its key. */
     uint64_t key;
     int64_t offset; /* Of its newest copy. */
     int64_t out_ms;
@@ -25,10 +26,15 @@ void timers_close(struct timers *timers)
     *timers = (struct timers){0};
 }
 
-static struct timer *find(const struct timers *timers, const uint8_t *identity)
+static struct timer *find(const struct timers *timers, struct waiting_id identity)
 {
-    struct map_node *node = map_find(&timers->waiting, slice_of(identity, IDENTITY_SIZE));
+    struct map_node *node = map_find(&timers->waiting, slice_of(&identity, sizeof identity));
     return node == NULL ? NULL : CONTAINER_OF(node, struct timer, node);
+}
+
+static struct waiting_id cancellation_id(struct message_digest name, int64_t out_ms)
+{
+    return (struct waiting_id){name, out_ms, -1};
 }
 
 static void withdraw(struct timer *timer, struct outlet *outlet)
@@ -41,7 +47,6 @@ static void withdraw(struct timer *timer, struct outlet *outlet)
 
 void timers_visit(struct timers *timers, struct outlet *outlet, const struct message *message)
 {
-    uint8_t identity[IDENTITY_SIZE];
     int64_t out_ms;
     const struct slice topic = property_text(message, PROPERTY_REAL_TOPIC);
     struct slice recalled = property_text(message, "TIMER_DEL_UNIQKEY");
@@ -53,9 +58,10 @@ void timers_visit(struct timers *timers, struct outlet *outlet, const struct mes
     if (slice_equals(text_split(&key, '+'), topic) && key.size > 0) {
         recalled = key;
     }
-    identity_of(message, topic,
-                recalled.size > 0 ? recalled : property_text(message, PROPERTY_UNIQUE_KEY), out_ms,
-                identity);
+    struct message_digest name = name_digest_of(
+        topic, recalled.size > 0 ? recalled : property_text(message, PROPERTY_UNIQUE_KEY));
+    struct waiting_id identity =
+        recalled.size > 0 ? cancellation_id(name, out_ms) : waiting_id_of(*message, topic, out_ms);
     struct timer *timer = find(timers, identity);
     if (timer == NULL && wheel_has_fired(&timers->wheel, message->queue_offset, out_ms)) {
         return;
@@ -66,12 +72,14 @@ void timers_visit(struct timers *timers, struct outlet *outlet, const struct mes
     }
     if (timer == NULL) {
         timer = mem_zalloc(sizeof *timer + topic.size + 1);
-        memcpy(timer->identity, identity, sizeof identity);
+        timer->identity = identity;
+        timer->name = name;
         memcpy(timer->topic, topic.data, topic.size);
         timer->key = (uint64_t)message->physical_offset;
         timer->out_ms = out_ms;
-        timer->carried = recalled.size == 0 && queue != NULL;
-        map_put(&timers->waiting, &timer->node, slice_of(timer->identity, sizeof identity));
+        timer->carried = recalled.size == 0 && queue != NULL &&
+                         find(timers, cancellation_id(name, out_ms)) == NULL;
+        map_put(&timers->waiting, &timer->node, slice_of(&timer->identity, sizeof identity));
         if (queue != NULL && timer->carried) {
             // Apache rounds the time down, and fires when that step has passed.
             const struct mirror_record record = {.kind = MIRROR_DELAY,
@@ -82,9 +90,7 @@ void timers_visit(struct timers *timers, struct outlet *outlet, const struct mes
             outlet_carry(outlet, record, *message, topic, timer->queue_id);
         }
     }
-    if (recalled.size > 0) {
-        withdraw(timer, outlet);
-    }
+    timers->cancelled |= recalled.size > 0;
     timer->offset = message->queue_offset;
 }
 
@@ -93,12 +99,17 @@ void timers_sweep(struct timers *timers, struct outlet *outlet)
     MAP_FOREACH(node, &timers->waiting)
     {
         struct timer *timer = CONTAINER_OF(node, struct timer, node);
+        if (timers->cancelled &&
+            find(timers, cancellation_id(timer->name, timer->out_ms)) != NULL) {
+            withdraw(timer, outlet);
+        }
         if (wheel_has_fired(&timers->wheel, timer->offset, timer->out_ms)) {
             withdraw(timer, outlet);
             map_remove(&timers->waiting, node);
             free(timer);
         }
     }
+    timers->cancelled = false;
 }
 
 void timers_doubt(const struct timers *timers, const struct outlet *outlet, int64_t until_ms)
@@ -118,12 +129,9 @@ void timers_doubt(const struct timers *timers, const struct outlet *outlet, int6
 
 void timers_found(struct timers *timers, struct outlet *outlet, const struct message *message)
 {
-    uint8_t identity[IDENTITY_SIZE];
     int64_t out_ms;
     if (property_number(message, PROPERTY_TIMER_OUT_MS, &out_ms)) {
-        identity_of(message, message->topic, property_text(message, PROPERTY_UNIQUE_KEY), out_ms,
-                    identity);
-        struct timer *timer = find(timers, identity);
+        struct timer *timer = find(timers, waiting_id_of(*message, message->topic, out_ms));
         if (timer != NULL) {
             withdraw(timer, outlet);
         }

@@ -10,6 +10,7 @@ struct timers {
     struct wheel wheel;   /* Set by the owner, before it reads the topic's end. */
     int64_t precision_ms; /* Set by the owner. */
     struct map waiting;
+    bool cancelled; /* A cancellation has come since the last sweep. */
 };
 
 void timers_close(struct timers *timers);

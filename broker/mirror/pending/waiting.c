@@ -12,22 +12,14 @@ bool property_number(const struct message *message, const char *name, int64_t *o
     return decimal_parse(property_text(message, name), out) && *out >= 0 && *out < INT64_MAX / 2;
 }
 
-void identity_of(const struct message *message, struct slice topic, struct slice unique_key,
-                 int64_t salt, uint8_t identity[IDENTITY_SIZE])
+struct waiting_id waiting_id_of(struct message message, struct slice topic, int64_t out_ms)
 {
-    struct buf text = {0};
-    buf_put_le64(&text, (uint64_t)salt);
-    buf_put_le32(&text, (uint32_t)topic.size);
-    buf_put_slice(&text, topic);
-    buf_put_slice(&text, unique_key);
-    if (unique_key.size == 0) {
-        buf_put_le64(&text, (uint64_t)message->born_time_ms);
-        buf_put_le32(&text, message->body_crc);
-    }
-    le64_put(identity, map_hash(buf_slice(&text)));
-    text.data[0] ^= UINT8_MAX;
-    le64_put(identity + sizeof(uint64_t), map_hash(buf_slice(&text)));
-    buf_close(&text);
+    // Apache's copies keep all tracing headers, so an operator's list would change nothing.
+    static const struct identity_rule rule = {.id = RULE_BUILT_IN};
+    bool is_transaction = out_ms == 0 && property_text(&message, PROPERTY_UNIQUE_KEY).size > 0;
+    message.topic = topic;
+    return (struct waiting_id){message_digest_of(&rule, &message), out_ms,
+                               is_transaction ? 0 : message.born_time_ms};
 }
 
 struct copy_queue *destination_of(const struct outlet *outlet, const struct message *message)

@@ -2,10 +2,11 @@
 #ifndef BROKER_MIRROR_PENDING_WAITING_H
 #define BROKER_MIRROR_PENDING_WAITING_H
 
+#include "broker/machine/identity_keys.h"
 #include "broker/mirror/copy/copy.h"
 
-/* Entries of one table, of about 100 bytes each. */
-enum { WAITING_MAX = 4 * 1024 * 1024, IDENTITY_SIZE = 16 };
+/* Entries of one table, of about 130 bytes each. */
+enum { WAITING_MAX = 4 * 1024 * 1024 };
 
 /* Where their records go. */
 struct outlet {
@@ -19,9 +20,16 @@ bool property_number(const struct message *message, const char *name, int64_t *o
 /* Empty if it is absent. */
 struct slice property_text(const struct message *message, const char *name);
 
-/* What all copies of a waiting message have in common. `salt` tells apart those with one key. */
-void identity_of(const struct message *message, struct slice topic, struct slice unique_key,
-                 int64_t salt, uint8_t identity[IDENTITY_SIZE]);
+/* What a waiting message has in common with the copies that Apache makes of it. It has no padding,
+ * so it serves as a map key. */
+struct waiting_id {
+    struct message_digest digest;
+    int64_t out_ms;  /* Of a timer; else 0. */
+    int64_t born_ms; /* 0 for a half message with a key, whose retries are one transaction. */
+};
+
+/* `topic` is where the message is bound. */
+struct waiting_id waiting_id_of(struct message message, struct slice topic, int64_t out_ms);
 
 /* The queue that REAL_TOPIC and REAL_QID name; NULL if the source has deleted it. */
 struct copy_queue *destination_of(const struct outlet *outlet, const struct message *message);

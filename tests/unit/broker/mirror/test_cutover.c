@@ -357,10 +357,32 @@ static void test_a_source_that_returns_after_a_promotion_is_retired(void **state
     world_free(world);
 }
 
+static void test_messages_that_share_a_key_are_all_carried(void **state)
+{
+#define REUSED "REAL_TOPIC=T;REAL_QID=0;UNIQ_KEY="
+#define TIMED ";TIMER_OUT_MS=2000000000"
+    (void)state;
+    struct world *world = world_new();
+    world_add_pending(world);
+    for (const char *body = "ab"; *body != '\0'; body++) {
+        world_store(world, TOPIC_HALF, 0, REUSED "x;PGROUP=P;TRAN_MSG=true", body);
+        world_store(world, TOPIC_TIMER, 0, REUSED "y" TIMED, body);
+        world_store(world, TOPIC_TIMER, 0, REUSED "z" TIMED, body);
+    }
+    world_store(world, TOPIC_HALF, 0, REUSED "x;PGROUP=P;TRAN_MSG=true;recipient=2", "b");
+    world_store(world, TOPIC_TIMER, 0, REUSED "y;TIMER_ROLL_TIMES=1" TIMED, "b");
+    world_store(world, TOPIC_TIMER, 0, REUSED "c;TIMER_DEL_UNIQKEY=z" TIMED, "0");
+    world_run(world, 1000);
+    cut_over(world);
+    assert_string_equal(world_carried(world), WORLD_PENDING " x x x y y");
+    world_free(world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_carries_exactly_what_waits),
+        cmocka_unit_test(test_messages_that_share_a_key_are_all_carried),
         cmocka_unit_test(test_follows_what_happens_just_before_the_fence),
         cmocka_unit_test(test_a_straggler_is_copied_and_a_leak_aborts),
         cmocka_unit_test(test_a_difference_aborts_before_the_fence),
