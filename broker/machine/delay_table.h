@@ -35,7 +35,9 @@ void apply_fire(struct machine *machine, const struct operation *operation,
                 struct operation_result *result);
 void apply_recall(struct machine *machine, const struct operation *operation,
                   struct operation_result *result);
-/* For FIRE, FIRE_DUE, RECALL and RELOCATE. */
+void apply_revoke(struct machine *machine, const struct operation *operation,
+                  struct operation_result *result);
+/* For FIRE, FIRE_DUE, RECALL, REVOKE and RELOCATE. */
 void delayed_foresee(const struct machine *machine, const struct operation *operation);
 /* Removes a message, if it waits, whether it is recallable or not. */
 void delayed_withdraw(struct machine *machine, uint64_t position);

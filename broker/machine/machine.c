@@ -1,10 +1,12 @@
 /* Opening, applying and checkpointing: the frame around what the modules do. */
 #include "broker/machine/backup_life.h"
+#include "broker/machine/delays/timer_index.h"
 #include "broker/machine/history_table.h"
 #include "broker/machine/lite_life.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
 #include "broker/machine/mirror_life.h"
+#include "broker/machine/paged/expiring.h"
 #include "broker/machine/segments/segment_tally.h"
 
 #include <stdio.h>
@@ -73,6 +75,7 @@ void machine_close(struct machine *machine)
     delayed_close(machine);
     delay_topics_close(machine->delay_topics);
     uniques_close(machine);
+    expiring_close(machine);
     popped_close(machine);
     modes_close(machine);
     users_close(machine);
@@ -129,6 +132,11 @@ static enum status tally_load(struct machine *machine, struct slice key, struct 
     return STATUS_CORRUPT;
 }
 
+static enum status head_load(struct machine *machine, struct slice key, struct slice value)
+{
+    return key.size == 1 ? timer_index_load(machine, value) : expiring_load(machine, key, value);
+}
+
 /* The families in the order in which they refer to each other. */
 static const struct {
     enum key_family family;
@@ -156,6 +164,7 @@ static const struct {
     {KEY_DELAYED, "a delayed message", delayed_load},
     {KEY_TALLY, "a count of paged rows", tally_load},
     {KEY_UNIQUES, "a deduplication window", uniques_load},
+    {KEY_EXPIRING_HEAD, "a table of windows or recalls", head_load},
     {KEY_ITEM, "an item", item_load},
     {KEY_LITE_RESIDENT, "a lite subscription or count", lite_load},
     {KEY_MIRROR, "the state of a mirror", mirror_load},
@@ -248,6 +257,7 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
     struct entry_reader reader;
     struct operation operations[2]; // The one that is applied, and the one behind it.
     enum status status = entry_reader_init(&reader, payload);
+    uint64_t before_ms = machine->meta.clock_ms;
     if (status == STATUS_OK && reader.time_ms > machine->meta.clock_ms) {
         machine->meta.clock_ms = reader.time_ms;
     }
@@ -255,6 +265,7 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
     machine->entry_position = position;
     paged_apply_begin(machine->paged);
     segments_enter(machine);
+    timer_index_enter(machine, before_ms);
     status = status == STATUS_OK ? entry_reader_next(&reader, &operations[0]) : status;
     for (uint32_t ordinal = 0; status == STATUS_OK; ordinal++) {
         const struct operation *operation = &operations[ordinal % 2];
@@ -282,6 +293,7 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
     transactions_forget(machine);
     locks_forget(machine);
     uniques_forget(machine);
+    expiring_forget(machine);
     relocations_forget(machine);
     delayed_page_some(machine);
     segments_leave(machine);
@@ -302,6 +314,9 @@ static void delay_operation_apply(struct machine *machine, const struct operatio
         return;
     case OPERATION_RECALL:
         apply_recall(machine, operation, result);
+        return;
+    case OPERATION_REVOKE:
+        apply_revoke(machine, operation, result);
         return;
     default:
         UNREACHABLE();
@@ -426,11 +441,11 @@ static void operation_apply(struct machine *machine, const struct operation *ope
     case OPERATION_RELOCATE_PINNED:
         apply_relocate_or_park(machine, operation, result);
         return;
-
     case OPERATION_DELAYED:
     case OPERATION_FIRE:
     case OPERATION_FIRE_DUE:
     case OPERATION_RECALL:
+    case OPERATION_REVOKE:
         delay_operation_apply(machine, operation, result);
         return;
     case OPERATION_CLAIM:
@@ -489,6 +504,8 @@ struct kv_batch *machine_checkpoint_begin(struct machine *machine)
     delay_topics_checkpoint(machine, batch);
     segment_tallies_checkpoint(machine, batch);
     uniques_checkpoint(machine, batch);
+    expiring_checkpoint(machine, batch);
+    timer_index_checkpoint(machine, batch);
     paged_checkpoint(machine->paged, batch);
     keys_freeze(machine, batch);
     segments_checkpoint(machine, batch);
@@ -542,6 +559,7 @@ uint64_t machine_memory_hash(struct machine *machine)
     hash += users_hash(machine) + items_hash(machine) + lite_hash(machine);
     hash += history_hash(machine) + peers_hash(machine) + history_state_hash(machine);
     hash += delay_topics_hash(machine) + segment_tallies_hash(machine);
+    hash += expiring_hash(machine) + timer_index_hash(machine);
     hash += clock_steps_hash(machine) + mirror_hash(machine) + backup_hash(machine);
     hash += machine->feature_level - FEATURE_LEVEL_1;
     return hash + keys_hash(machine) + relocations_hash(machine) + early_deletion_hash(machine);

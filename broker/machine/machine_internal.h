@@ -53,6 +53,7 @@ enum {
 /* One message of a MESSAGE operation, checked but not yet written. */
 struct checked_message {
     struct queue *queue;
+    const uint8_t *bytes;
     struct slice properties;
     uint32_t size;
     uint32_t crc;
@@ -212,6 +213,11 @@ struct machine {
     struct heap schedule; /* struct delayed.due */
     struct list delayed_dirty;
     struct delay_topics *delay_topics; /* Of the paged ones; the three above have the others. */
+
+    struct key timers_unindexed; /* Where the schedule is yet to be indexed; empty: nowhere. */
+
+    struct map expiring;      /* Tables (paged/expiring.h), */
+    struct heap expiring_due; /* and when their generations change. */
 
     struct map unique_keys; /* By hash. */
     struct unique *unique_ring;

@@ -18,6 +18,7 @@
 #include "broker/machine/operation_history.h"
 #include "broker/machine/operation_lite.h"
 #include "broker/machine/operation_mirror.h"
+#include "broker/machine/operation_revoke.h"
 #include "common/base/buf.h"
 #include "common/base/limits.h"
 #include "common/base/status.h"
@@ -81,7 +82,8 @@ enum operation_type {
     OPERATION_DISCARD = 73,
     OPERATION_RUN_SWEEP = 74,
     OPERATION_PACK_FORGET = 75,
-    OPERATION_LAST = OPERATION_PACK_FORGET,
+    OPERATION_REVOKE = 76, /* Level 4: see operation_revoke.h. */
+    OPERATION_LAST = OPERATION_REVOKE,
 };
 
 static inline bool operation_is_mirror(enum operation_type type)
@@ -460,6 +462,7 @@ struct operation {
         struct operation_fire fire;
         struct operation_fire_due fire_due;
         struct operation_recall recall;
+        struct operation_revoke revoke;
         struct operation_end end;
         struct operation_checked checked;
         struct operation_expire expire;

@@ -73,6 +73,7 @@ enum retry {
     X(FILTER_UNKNOWN, 41, 27, RETRY_LATER, "the subscription here has no filter that compiles")    \
     X(RECALL_REFUSED, 42, 604, RETRY_NEVER,                                                        \
       "no delayed message has that recall handle; it may have been delivered already")             \
+    X(RECALLED, 76, 13, RETRY_NEVER, "this timer message has been recalled")                       \
     X(DELIVERY_OVER, 43, 208, RETRY_NEVER,                                                         \
       "that delivery is over: it was acknowledged, or the message is visible again or gone")       \
     X(TRANSACTION_IN_DOUBT, 44, 1, RETRY_NEVER,                                                    \

@@ -148,6 +148,9 @@ static void encode(const struct operation *operation, struct buf *entry)
     case OPERATION_RECALL:
         entry_put_recall(entry, &operation->recall);
         return;
+    case OPERATION_REVOKE:
+        entry_put_revoke(entry, &operation->revoke);
+        return;
     default:
         encode_for_retention(operation, entry);
     }

@@ -5,6 +5,9 @@
  */
 #include "broker/machine/delays/delay_rows.h"
 
+#include "broker/machine/delays/timer_index.h"
+#include "broker/machine/queues/late_copies.h"
+#include "broker/machine/queues/window.h"
 #include "common/remoting/message.h"
 
 void apply_delayed(struct machine *machine, const struct operation *operation,
@@ -23,15 +26,18 @@ void apply_delayed(struct machine *machine, const struct operation *operation,
     if (result->status == STATUS_OK && !delayed_has_room(machine)) {
         result->status = STATUS_OVERLOADED;
     }
+    if (result->status == STATUS_OK && late_copy_is_recalled(machine, &message)) {
+        result->status = STATUS_RECALLED;
+    }
     if (result->status != STATUS_OK) {
         return;
     }
     struct message_terms terms;
     message_terms_read(message.properties, topic_hash_of(queue->topic), &terms);
-    const struct unique *known = unique_find(machine, queue->topic, terms.unique_key);
+    const struct arrival arrival = window_arrival(machine, queue->topic, bytes, terms.unique_key);
     result->message.count = 1;
-    if (known != NULL) {
-        unique_answer(machine, known, result);
+    if (window_repeats(machine, &arrival, result)) {
+        late_copies_note_retry(machine, &message, result->message.position);
         return;
     }
     const struct hidden_message hidden = {
@@ -47,9 +53,15 @@ void apply_delayed(struct machine *machine, const struct operation *operation,
     result->message.queue_offset = (int64_t)machine->meta.counters.delayed;
     result->message.position = hidden.position;
     result->message.queue_id = queue->id;
-    unique_add(machine, queue->topic, terms.unique_key, result);
-    delayed_add(machine, queue->topic, queue->id, &hidden,
-                delay_end_ms(machine, &operation->delayed.delay));
+    uint64_t due_ms = delay_end_ms(machine, &operation->delayed.delay);
+    if (late_copy_is_cancelled(machine, &message, due_ms)) {
+        machine->meta.counters.delayed++;
+        machine->meta.counters.delayed_dropped++;
+        return;
+    }
+    window_add(machine, &arrival, machine->meta.clock_ms, result);
+    timer_index_add(machine, queue->topic, &message, hidden.position, due_ms);
+    delayed_add(machine, queue->topic, queue->id, &hidden, due_ms);
 }
 
 /* A commit is never refused, so a half with a delay has its place from the beginning. */
@@ -118,6 +130,8 @@ static enum status find_named(const struct machine *machine, const struct operat
         return waiting_find(machine, operation->fire.position, out);
     case OPERATION_RECALL:
         return waiting_find(machine, operation->recall.position, out);
+    case OPERATION_REVOKE:
+        return waiting_find(machine, operation->revoke.position, out);
     case OPERATION_RELOCATE:
     case OPERATION_RELOCATE_PINNED:
         return waiting_find(machine, operation->relocate.position, out);
@@ -244,10 +258,9 @@ static bool has_key(const struct delayed_row *delayed, uint64_t hash)
 }
 
 /* What has fired cannot be recalled; what is recalled does not fire. */
-void apply_recall(struct machine *machine, const struct operation *operation,
-                  struct operation_result *result)
+static void take_back(struct machine *machine, const struct operation *operation,
+                      const struct operation_recall *recall, struct operation_result *result)
 {
-    const struct operation_recall *recall = &operation->recall;
     const struct topic *topic = topic_find(machine, recall->topic);
     struct waiting delayed;
     if (find_named(machine, operation, &delayed) != STATUS_OK || !delayed.row.recallable ||
@@ -258,10 +271,42 @@ void apply_recall(struct machine *machine, const struct operation *operation,
     }
     result->status = STATUS_OK;
     machine->meta.counters.delayed_dropped++;
-    if (operation->version >= VERSION_SECOND) {
+    if (operation->type == OPERATION_REVOKE) {
+        timer_index_note_revoked(machine, operation, delayed.row.due_ms);
+    }
+    if (operation->version >= VERSION_SECOND || operation->type == OPERATION_REVOKE) {
         unique_end(machine, topic, recall->unique_key, delayed.row.position);
+        window_withdraw(machine, topic->id, delayed.row.position);
     }
     delayed_remove(machine, &delayed);
+}
+
+void apply_recall(struct machine *machine, const struct operation *operation,
+                  struct operation_result *result)
+{
+    take_back(machine, operation, &operation->recall, result);
+}
+
+void apply_revoke(struct machine *machine, const struct operation *operation,
+                  struct operation_result *result)
+{
+    const struct operation_revoke *revoke = &operation->revoke;
+    const struct operation_recall recall = {revoke->position, revoke->topic, revoke->key};
+    if (machine->feature_level < FEATURE_LEVEL_4) {
+        result->status = STATUS_NOT_SUPPORTED;
+    } else if (revoke->position == 0) {
+        result->status = STATUS_OK;
+    } else if (mirror_phase_is_passive(machine->mirror.phase)) {
+        result->status = STATUS_MIRRORING; // The source would still fire it.
+    } else if (machine->mirror.fence != FENCE_NONE) {
+        result->status = STATUS_FENCED;
+    } else {
+        take_back(machine, operation, &recall, result);
+    }
+    if (result->status == STATUS_OK) {
+        result->message.position =
+            late_copies_ban(machine, revoke, machine->entry_position + operation->offset);
+    }
 }
 
 void delayed_withdraw(struct machine *machine, uint64_t position)
@@ -271,6 +316,7 @@ void delayed_withdraw(struct machine *machine, uint64_t position)
         // The recallable ones of a deleted topic were counted with it.
         machine->meta.counters.delayed_dropped +=
             !delayed.row.recallable || topic_by_id(machine, delayed.row.topic_id) != NULL;
+        window_withdraw(machine, delayed.row.topic_id, position);
         delayed_remove(machine, &delayed);
     }
 }

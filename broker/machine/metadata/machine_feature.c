@@ -1,6 +1,7 @@
 /* The feature level has a row only above level 1, so a level 1 store is as its release wrote it. */
 #include "broker/machine/feature.h"
 
+#include "broker/machine/delays/timer_index.h"
 #include "broker/machine/history_table.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
@@ -19,6 +20,9 @@ void apply_feature_level(struct machine *machine, uint32_t level)
         history_begin(machine);
         topics_mark_ignored_retention(machine);
         items_begin(machine);
+    }
+    if (level >= FEATURE_LEVEL_4 && machine->feature_level < FEATURE_LEVEL_4) {
+        timer_index_begin(machine);
     }
     if (level > machine->feature_level) {
         machine->feature_level = level;

@@ -1,9 +1,11 @@
 /* CARRY: the state of the source that is not in its queues. Records are independent: one that is
  * rejected changes nothing, and does not harm the others. */
+#include "broker/machine/delays/timer_index.h"
 #include "broker/machine/foreign_halves.h"
 #include "broker/machine/lite_life.h"
 #include "broker/machine/mirror/mirror_internal.h"
 #include "broker/machine/mirror_lite.h"
+#include "broker/machine/queues/window.h"
 
 #include <stdlib.h>
 
@@ -153,6 +155,21 @@ static enum status carry_half(struct machine *machine, const struct operation *c
     return status == STATUS_TRANSACTION_DECIDED ? STATUS_OK : status;
 }
 
+/* Its producer may retry or recall it after the switch. Only the born time tells its age. */
+static void remember_timer(struct machine *machine, const struct mirror_record *record,
+                           const struct cargo *cargo, uint64_t due_ms)
+{
+    const struct topic *topic = cargo->queue->topic;
+    const struct arrival arrival =
+        window_arrival(machine, topic, record->message, cargo->terms.unique_key);
+    const struct operation_result answer = {
+        .message = {.position = cargo->hidden.position, .queue_id = cargo->queue->id}};
+    uint64_t born_ms = (uint64_t)cargo->message.born_time_ms;
+    uint64_t now_ms = machine->meta.clock_ms;
+    window_add(machine, &arrival, born_ms < now_ms ? born_ms : now_ms, &answer);
+    timer_index_add(machine, topic, &cargo->message, cargo->hidden.position, due_ms);
+}
+
 /* `half`: what was carried under its key before its commit; or NULL. */
 static enum status carry_delay(struct machine *machine, const struct mirror_record *record,
                                const struct cargo *cargo, const struct carried *half)
@@ -172,6 +189,9 @@ static enum status carry_delay(struct machine *machine, const struct mirror_reco
                                     .due_ms = record->time_ms > 0 ? record->time_ms : 1};
     delayed_add(machine, cargo->queue->topic, cargo->queue->id, hidden, carried.due_ms);
     carried_write(machine, record->key, &carried);
+    if (hidden->recallable && machine->feature_level >= FEATURE_LEVEL_4) {
+        remember_timer(machine, record, cargo, carried.due_ms);
+    }
     if (!hidden->recallable) {
         const struct index_entry entry = {.position = hidden->position,
                                           .body_position = hidden->position,

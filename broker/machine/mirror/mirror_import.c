@@ -4,6 +4,7 @@
  * search by time finds the first message at or after that time although store times step back. */
 #include "broker/machine/foreign_halves.h"
 #include "broker/machine/mirror/mirror_internal.h"
+#include "broker/machine/queues/window.h"
 
 /* A store time further ahead of the log's would hide all later messages from a search by time. */
 enum { AHEAD_MAX_MS = 60 * 1000, SECOND_MS = 1000 };
@@ -34,7 +35,7 @@ static bool all_fit(const struct operation_mirror *import)
 }
 
 /* A producer that got no response from the source may send the message again after the switch. */
-static void remember_unique(struct machine *machine, const struct queue *queue,
+static void remember_unique(struct machine *machine, const struct queue *queue, struct slice bytes,
                             struct slice unique_key, const struct index_entry *entry)
 {
     uint64_t window_ms = (uint64_t)queue->topic->unique_window_s * SECOND_MS;
@@ -42,7 +43,8 @@ static void remember_unique(struct machine *machine, const struct queue *queue,
         const struct operation_result answer = {.message = {.queue_offset = queue->offset_next - 1,
                                                             .position = entry->position,
                                                             .queue_id = queue->id}};
-        unique_add(machine, queue->topic, unique_key, &answer);
+        const struct arrival arrival = window_arrival(machine, queue->topic, bytes, unique_key);
+        window_add(machine, &arrival, machine->meta.clock_ms, &answer);
     }
 }
 
@@ -78,7 +80,7 @@ static void append(struct machine *machine, const struct operation *operation, s
     for (uint32_t k = 0; k < terms.key_count; k++) {
         key_add(machine, terms.keys[k], &entry);
     }
-    remember_unique(machine, queue, terms.unique_key, &entry);
+    remember_unique(machine, queue, *rest, terms.unique_key, &entry);
     if ((message.sys_flag & SYS_FLAG_TRANSACTION_MASK) == SYS_FLAG_COMMIT &&
         message.reconsume_times == 0) {
         transaction_note_foreign_commit(machine, &message, &terms, queue->topic, &entry);

@@ -46,7 +46,8 @@ static bool passes_gate(enum operation_type type)
     case OPERATION_LITE_SWEEP:
     case OPERATION_PEER:
     case OPERATION_BACKUP:
-    case OPERATION_CLAIM: // The transactions of other groups must not wait for a mirror.
+    case OPERATION_CLAIM:  // The transactions of other groups must not wait for a mirror.
+    case OPERATION_REVOKE: // Nor their recalls. It removes no message here.
         return true;
     default:
         return operation_is_mirror(type) || operation_is_history(type);

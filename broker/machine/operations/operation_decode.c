@@ -570,6 +570,8 @@ static enum status delay_family_decode(struct operation *operation)
         return half_delayed_decode(operation);
     case OPERATION_RECALL:
         return recall_decode(body, &operation->recall);
+    case OPERATION_REVOKE:
+        return operation_revoke_decode(body, &operation->revoke);
     default:
         UNREACHABLE();
     }
@@ -636,6 +638,7 @@ enum status operation_body_decode(struct operation *operation)
     case OPERATION_FIRE:
     case OPERATION_FIRE_DUE:
     case OPERATION_RECALL:
+    case OPERATION_REVOKE:
     case OPERATION_HALF_DELAYED:
         return delay_family_decode(operation);
     case OPERATION_POP:

@@ -1,6 +1,8 @@
 /* MESSAGE: ordinary messages get the next offsets of their queues. */
 #include "broker/machine/machine_internal.h"
 
+#include "broker/machine/queues/late_copies.h"
+#include "broker/machine/queues/window.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
 
@@ -42,7 +44,11 @@ static enum status batch_check(struct machine *machine, struct slice body, uint3
         if (status != STATUS_OK) {
             return status;
         }
+        if (late_copy_is_recalled(machine, &message)) {
+            return STATUS_RECALLED;
+        }
         queue_index_prefetch(checked->queue);
+        checked->bytes = body.data;
         checked->properties = message.properties;
         checked->size = (uint32_t)size;
         checked->crc = stored_message_crc(slice_of(body.data, size));
@@ -73,7 +79,6 @@ static void message_write(struct machine *machine, const struct checked_message 
     }
     machine->meta.counters.messages++;
     machine->meta.counters.message_bytes += message->size;
-    unique_add(machine, message->queue->topic, terms->unique_key, result);
 }
 
 /* The answer is that of the first message. */
@@ -86,11 +91,11 @@ static void batch_write(struct machine *machine, uint32_t count, uint64_t positi
         struct operation_result one = {.status = STATUS_OK};
         struct message_terms terms;
         message_terms_read(message->properties, topic_hash_of(topic), &terms);
-        const struct unique *known = unique_find(machine, topic, terms.unique_key);
-        if (known != NULL) {
-            unique_answer(machine, known, &one);
-        } else {
+        const struct arrival arrival = window_arrival(
+            machine, topic, slice_of(message->bytes, message->size), terms.unique_key);
+        if (!window_repeats(machine, &arrival, &one)) {
             message_write(machine, message, &terms, position, &one);
+            window_add(machine, &arrival, machine->meta.clock_ms, &one);
         }
         if (i == 0) {
             *result = one;

@@ -45,6 +45,10 @@
  *   V                                                   the group's backup, if it has one
  *   W to Z                                              history (packs/pack_rows.c)
  *   L to P                                              lite queues (lite/lite_rows.c)
+ *   b  table, generation, kind (1), name                expiring row (paged/expiring.h)
+ *   h  table                                            its generations
+ *   h                                                   first timer that j lacks, if any
+ *   j  partition, topic id, key hash, due time, position   timer by key (delays/timer_index.c)
  *   0xFE  segment, applied index, number (4)            page of an index (queues/index_page.h)
  *
  * Ids are given in order of creation and never again, so what is left of a deleted topic cannot be
@@ -71,6 +75,9 @@ enum key_family {
     KEY_DELAYED = 'd',
     KEY_OUTCOMES = 'y',
     KEY_UNIQUES = 'w',
+    KEY_EXPIRING = 'b',
+    KEY_EXPIRING_HEAD = 'h',
+    KEY_TIMER_INDEX = 'j',
     KEY_RUN = 'k',
     KEY_FILTER = 'K',
     KEY_RELOCATION = 'r',
@@ -106,7 +113,7 @@ enum key_family {
 enum tally_kind { TALLY_DELAY_TOPIC = 0, TALLY_SEGMENT = 1, TALLY_POPPED = 2 };
 
 /* The families whose rows are paged (paged.h). */
-#define PAGED_FAMILIES "DEGLMNORSTUWXY"
+#define PAGED_FAMILIES "DEGLMNORSTUWXYbj"
 
 enum { KEY_NAMES_MAX = 1 + 255 + 1 + 255, KEY_BYTES_MAX = KEY_NAMES_MAX + 1 + 4 + 8 };
 

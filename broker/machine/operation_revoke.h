@@ -1,0 +1,29 @@
+/* REVOKE, feature level 4: rejects late copies of a recalled timer, and removes one that waits
+ * (decision 0086). Pure; any thread.
+ *
+ * Body: u64 position, u64 due_ms, i64 born_ms, u32 address, u32 port, u8 by_key, the fingerprint,
+ * u8 size of the topic, topic, key.
+ * Result: message.position is where this group first heard of the recall. STATUS_NOT_FOUND: no such
+ * message waits, and nothing has changed. */
+#ifndef BROKER_MACHINE_OPERATION_REVOKE_H
+#define BROKER_MACHINE_OPERATION_REVOKE_H
+
+#include "broker/machine/identity_keys.h"
+
+struct operation_revoke {
+    uint64_t position; /* Of the message to remove; 0: none. */
+    uint64_t due_ms;
+    int64_t born_ms;       /* Of the acknowledged attempt, by the producer's clock, */
+    struct host born_host; /* and its connection. */
+    bool by_key;           /* TIMER_DEL_UNIQKEY: only topic, key and due time are known. */
+    struct fingerprint print;
+    struct slice topic; /* 1 to 255 bytes. */
+    struct slice key;   /* 1 to KEY_SIZE_MAX bytes. */
+};
+
+void operation_revoke_encode(const struct operation_revoke *revoke, struct buf *body);
+/* Borrows from the body. Errors: STATUS_MALFORMED. */
+WARN_UNUSED enum status operation_revoke_decode(struct slice body, struct operation_revoke *revoke);
+void entry_put_revoke(struct buf *entry, const struct operation_revoke *revoke);
+
+#endif

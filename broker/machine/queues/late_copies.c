@@ -1,0 +1,164 @@
+/* An application may send a recalled message again. The born time tells that from a late copy: a
+ * producer made every failed attempt before the one that was acknowledged. */
+#include "broker/machine/queues/late_copies.h"
+
+#include "broker/machine/paged/expiring.h"
+#include "broker/machine/recalls.h"
+#include "common/remoting/properties.h"
+
+enum { ROW_RECALLED = 0, ROW_CANCELLED = 1, ROW_RETRIED = 2 };
+/* Born time, position and born host; the latest due times of a key; a born time. */
+enum { RECALLED_SIZE = 24, CANCELLED_SIZE = 8 * 8, RETRIED_SIZE = 8 };
+
+static struct expiring_key key_of(struct slice topic, uint8_t kind, const void *name)
+{
+    size_t size = kind == ROW_RETRIED ? sizeof(uint64_t) : MESSAGE_DIGEST_SIZE;
+    return (struct expiring_key){TABLE_OF_RECALLS(map_hash(topic)), kind, slice_of(name, size), 0};
+}
+
+/* NULL if there is no such row. */
+static const uint8_t *get(const struct machine *machine, struct expiring_key key, size_t size)
+{
+    struct expiring_row row;
+    return expiring_get(machine, &key, size, &row) ? row.value.data : NULL;
+}
+
+static void put(struct machine *machine, struct expiring_key key, struct slice value)
+{
+    expiring_put(machine, &key,
+                 (struct expiring_row){machine->meta.clock_ms + COPY_LATE_MAX_MS, value});
+}
+
+static uint64_t connection_of(struct host host)
+{
+    return (uint64_t)host.address << 32 | host.port;
+}
+
+static const uint8_t *cancelled_times(const struct machine *machine, struct slice topic,
+                                      struct slice key)
+{
+    struct message_digest name = name_digest_of(topic, key);
+    return get(machine, key_of(topic, ROW_CANCELLED, &name), CANCELLED_SIZE);
+}
+
+static void cancel(struct machine *machine, const struct operation_revoke *revoke)
+{
+    uint8_t value[CANCELLED_SIZE] = {0};
+    struct message_digest name = name_digest_of(revoke->topic, revoke->key);
+    const uint8_t *times = cancelled_times(machine, revoke->topic, revoke->key);
+    if (times != NULL) {
+        size_t shift = le64_get(times) == revoke->due_ms ? 0 : 8;
+        memcpy(value + shift, times, sizeof value - shift);
+    }
+    le64_put(value, revoke->due_ms);
+    put(machine, key_of(revoke->topic, ROW_CANCELLED, &name), slice_of(value, sizeof value));
+}
+
+uint64_t late_copies_ban(struct machine *machine, const struct operation_revoke *revoke,
+                         uint64_t position)
+{
+    if (revoke->by_key) {
+        cancel(machine, revoke);
+        return position;
+    }
+    for (size_t i = 0; i < fingerprint_count(&revoke->print); i++) {
+        struct expiring_key key = key_of(revoke->topic, ROW_RECALLED, &revoke->print.digests[i]);
+        const uint8_t *known = get(machine, key, RECALLED_SIZE);
+        if (known != NULL && (int64_t)le64_get(known) >= revoke->born_ms) {
+            position = le64_get(known + 8);
+            continue;
+        }
+        uint8_t value[RECALLED_SIZE];
+        le64_put(value, (uint64_t)revoke->born_ms);
+        le64_put(value + 8, position);
+        le64_put(value + 16, connection_of(revoke->born_host));
+        put(machine, key, slice_of(value, sizeof value));
+    }
+    return position;
+}
+
+void late_copies_foresee_ban(const struct machine *machine, const struct operation_revoke *revoke)
+{
+    if (revoke->by_key) {
+        (void)cancelled_times(machine, revoke->topic, revoke->key);
+        return;
+    }
+    for (size_t i = 0; i < fingerprint_count(&revoke->print); i++) {
+        (void)get(machine, key_of(revoke->topic, ROW_RECALLED, &revoke->print.digests[i]),
+                  RECALLED_SIZE);
+    }
+}
+
+void late_copies_note_retry(struct machine *machine, const struct message *message,
+                            uint64_t position)
+{
+    uint8_t name[sizeof position];
+    uint8_t value[RETRIED_SIZE];
+    if (machine->feature_level >= FEATURE_LEVEL_4) {
+        be64_put(name, position);
+        le64_put(value, (uint64_t)message->born_time_ms);
+        put(machine, key_of(message->topic, ROW_RETRIED, name), slice_of(value, sizeof value));
+    }
+}
+
+int64_t machine_timer_last_born(const struct machine *machine, struct slice topic,
+                                uint64_t position, int64_t born_ms)
+{
+    uint8_t name[sizeof position];
+    be64_put(name, position);
+    const uint8_t *retry = get(machine, key_of(topic, ROW_RETRIED, name), RETRIED_SIZE);
+    return retry != NULL && (int64_t)le64_get(retry) > born_ms ? (int64_t)le64_get(retry) : born_ms;
+}
+
+static bool has_recalls(const struct machine *machine, struct slice topic)
+{
+    return machine->expiring.count > 0 &&
+           expiring_until_ms(machine, TABLE_OF_RECALLS(map_hash(topic))) > 0;
+}
+
+/* Some producers stamp every message with one old time. Their connection still keeps an order. */
+static bool is_sent_anew(const struct machine *machine, const struct message *message,
+                         const uint8_t *recalled)
+{
+    return message->born_time_ms > (int64_t)le64_get(recalled) ||
+           (connection_of(message->born_host) == le64_get(recalled + 16) &&
+            (uint64_t)message->born_time_ms + COPY_LATE_MAX_MS < machine->meta.clock_ms);
+}
+
+bool late_copy_is_recalled(const struct machine *machine, const struct message *message)
+{
+    struct slice time;
+    // A copy that arrives after its time is no longer delayed.
+    if (!has_recalls(machine, message->topic) ||
+        (message->prepared_offset != DELAYED_PREPARED_OFFSET &&
+         !properties_find(message->properties, PROPERTY_TIMER_DELIVER_MS, &time))) {
+        return false;
+    }
+    struct fingerprint print = message_fingerprint(machine_identity_rule(machine), message);
+    bool late = false;
+    for (size_t i = 0; i < fingerprint_count(&print); i++) {
+        const uint8_t *recalled =
+            get(machine, key_of(message->topic, ROW_RECALLED, &print.digests[i]), RECALLED_SIZE);
+        late |= recalled != NULL && !is_sent_anew(machine, message, recalled);
+    }
+    return late;
+}
+
+bool late_copy_is_cancelled(const struct machine *machine, const struct message *message,
+                            uint64_t due_ms)
+{
+    struct slice key;
+    struct slice time;
+    if (!has_recalls(machine, message->topic) ||
+        !properties_find(message->properties, PROPERTY_TIMER_OUT_MS, &time) ||
+        !properties_find(message->properties, PROPERTY_UNIQUE_KEY, &key)) {
+        return false;
+    }
+    const uint8_t *times = cancelled_times(machine, message->topic, key);
+    for (size_t at = 0; times != NULL && at < CANCELLED_SIZE; at += 8) {
+        if (timers_share_slot(le64_get(times + at), due_ms)) {
+            return true;
+        }
+    }
+    return false;
+}
