@@ -17,6 +17,7 @@
 #include "broker/core/metadata/setting_changes.h"
 #include "broker/core/metadata/system_topics.h"
 #include "broker/core/mirror/mirror_service.h"
+#include "broker/core/produce/recaller.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/block_fetch.h"
 #include "broker/core/read/pack_cache.h"
@@ -91,6 +92,7 @@ void broker_init(struct broker *broker, const struct settings *settings,
     broker->withdrawals = withdrawals_new();
     broker->remains_requests = remains_requests_new();
     scheduler_init(&broker->scheduler, broker);
+    broker->recaller = recaller_new();
     balancer_init(&broker->balancer, broker);
     retention_init(&broker->retention, broker);
     log_clock_init(&broker->log_clock, ports->clock);
@@ -123,6 +125,7 @@ void broker_close(struct broker *broker)
     broker->mirror = NULL;
     settle_waits_close(broker);
     remains_requests_free(broker);
+    recaller_free(broker);
     twin_holders_free(broker->twin_holders);
     broker->twin_holders = NULL;
     publication_free(broker->publication);
@@ -379,6 +382,7 @@ void broker_turn_end(struct broker *broker)
     claimer_turn(broker);
     settle_waits_turn(broker);
     key_searches_turn(&broker->key_searches);
+    recaller_turn(broker);
     pulls_turn(&broker->pulls);
     pops_turn(&broker->pops);
     lite_turn(broker);
@@ -441,6 +445,7 @@ void broker_tick(struct broker *broker)
     controller_tick(broker->controller);
     commit_searches_tick(broker);
     scheduler_tick(&broker->scheduler);
+    recaller_tick(broker);
     pop_sweeper_tick(broker);
     queue_drains_tick(broker);
     withdrawals_tick(broker);

@@ -185,6 +185,7 @@ struct broker {
     struct checker checker;
     struct claimer claimer;
     struct twin_holders *twin_holders;
+    struct recaller *recaller;
     struct publication *publication;
     struct record_sync *record_sync;
     struct controller *controller; /* NULL in a broker group. */

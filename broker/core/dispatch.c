@@ -15,6 +15,7 @@
 #include "broker/core/metadata/remains_requests.h"
 #include "broker/core/mirror/mirror_service.h"
 #include "broker/core/produce/processors.h"
+#include "broker/core/produce/recaller.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/processors.h"
 #include "broker/core/replication/relay.h"
@@ -174,6 +175,7 @@ static const struct processor processors[] = {
     {REQUEST_RAFTMQ_GROUP_DETAIL, PLACE_LEADER, ACL_GET, ON_GROUP, process_group_detail},
     {REQUEST_RAFTMQ_TOPIC_DETAIL, PLACE_LEADER, ACL_GET, ON_TOPIC, process_topic_detail},
     {REQUEST_RAFTMQ_TIMELINE, PLACE_HERE, ACL_GET, ON_CLUSTER, process_timeline},
+    {REQUEST_RAFTMQ_REVOKE, PLACE_LEADER, ACL_ALL, ON_NODE, process_revoke},
     {REQUEST_POP_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_pop},
     {REQUEST_ACK_MESSAGE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_ack},
     {REQUEST_PEEK_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_peek},

@@ -131,6 +131,8 @@ enum {
     REQUEST_RAFTMQ_TOPIC_DETAIL = 7282,
     /* The last hour of this replica's traffic. */
     REQUEST_RAFTMQ_TIMELINE = 7283,
+    /* Node-only; ext target, body as REVOKE's. Another group recalls a timer. */
+    REQUEST_RAFTMQ_REVOKE = 7284,
 };
 
 /* Of a send, pull or pop: a quota may delay it by at most so many milliseconds. */

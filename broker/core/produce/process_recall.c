@@ -1,14 +1,17 @@
 /* RECALL_MESSAGE (370): the sender of a timer message takes it back before it fires.
  *
  * Whether it still can is decided by apply: it is gone, or it fires, never both. A repeated recall
- * succeeds too. The leader serves it, because it has applied the first one.
+ * succeeds too. The leader serves it, because it has applied the first one. From feature level 4
+ * on, recaller.h does the work.
  * Source: RecallMessageProcessor, RecallMessageRequestHeader. */
 #include "broker/core/broker.h"
 #include "broker/core/produce/processors.h"
 #include "broker/core/produce/recall_handle.h"
+#include "broker/core/produce/recaller.h"
 #include "broker/core/read/foreign_positions.h"
 #include "broker/core/read/position_reader.h"
 #include "broker/machine/delays.h"
+#include "broker/machine/feature.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -20,6 +23,7 @@ struct recalling {
     struct buf unique_key;
 };
 
+static recaller_cb on_revoked;
 static void on_recalled(struct broker *broker, const struct waiter *waiter,
                         const struct operation *operation, const struct operation_result *result);
 
@@ -38,9 +42,27 @@ static enum status check(struct broker *broker, struct request *request, struct 
     return STATUS_OK;
 }
 
+static struct recalling *recalling_new(const struct request *request,
+                                       const struct recall_handle *handle)
+{
+    struct recalling *recalling = mem_alloc(sizeof *recalling);
+    *recalling = (struct recalling){
+        .to = request->to, .position = handle->position, .deliver_ms = handle->deliver_ms};
+    buf_put_slice(&recalling->unique_key, handle->unique_key);
+    return recalling;
+}
+
 static enum status propose(struct broker *broker, struct request *request, struct slice topic,
                            const struct recall_handle *handle)
 {
+    if (machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+        const struct operation_revoke timer = {.position = handle->position,
+                                               .due_ms = handle->deliver_ms,
+                                               .topic = topic,
+                                               .key = handle->unique_key};
+        recaller_start(broker, &timer, on_revoked, recalling_new(request, handle));
+        return STATUS_PENDING;
+    }
     struct buf *entry;
     size_t size = 64 + topic.size + handle->unique_key.size;
     enum status status = proposer_begin(&broker->proposer, size, &entry);
@@ -50,10 +72,7 @@ static enum status propose(struct broker *broker, struct request *request, struc
     entry_put_recall(entry, &(struct operation_recall){.position = handle->position,
                                                        .topic = topic,
                                                        .unique_key = handle->unique_key});
-    struct recalling *recalling = mem_alloc(sizeof *recalling);
-    *recalling = (struct recalling){
-        .to = request->to, .position = handle->position, .deliver_ms = handle->deliver_ms};
-    buf_put_slice(&recalling->unique_key, handle->unique_key);
+    struct recalling *recalling = recalling_new(request, handle);
     const struct waiter waiter = {.done = on_recalled, .to = request->to, .context = recalling};
     proposer_add(&broker->proposer, &waiter);
     return STATUS_PENDING;
@@ -93,7 +112,8 @@ enum status process_recall(struct broker *broker, struct request *request)
     return status;
 }
 
-static void respond(struct broker *broker, struct recalling *recalling, enum status status)
+static void respond_with(struct broker *broker, struct recalling *recalling, enum status status,
+                         const char *remark)
 {
     if (status == STATUS_OK) {
         struct command response;
@@ -101,10 +121,15 @@ static void respond(struct broker *broker, struct recalling *recalling, enum sta
         command_add(&response, "msgId", buf_slice(&recalling->unique_key));
         broker_reply(broker, &recalling->to, &response);
     } else {
-        broker_reply_status(broker, &recalling->to, status, NULL);
+        broker_reply_status(broker, &recalling->to, status, remark);
     }
     buf_close(&recalling->unique_key);
     free(recalling);
+}
+
+static void respond(struct broker *broker, struct recalling *recalling, enum status status)
+{
+    respond_with(broker, recalling, status, NULL);
 }
 
 /* A message that has fired or still waits can be read by its position. A recalled one cannot. */
@@ -159,5 +184,29 @@ static void on_recalled(struct broker *broker, const struct waiter *waiter,
         respond(broker, recalling, result->status);
     } else {
         store_attempt(broker, attempt_explain, recalling, 0, sizeof *recalling + KEY_SIZE_MAX);
+    }
+}
+
+static void on_caught_up(struct broker *broker, const struct waiter *waiter,
+                         const struct operation *operation, const struct operation_result *result)
+{
+    (void)result;
+    const struct operation_result nothing = {.status = operation != NULL ? STATUS_NOT_FOUND
+                                                                         : STATUS_NOT_LEADER};
+    on_recalled(broker, waiter, operation, &nothing);
+}
+
+/* A timer without a trace may have been recalled below feature level 4. But a deposed leader knows
+ * nothing of new ones either, so an entry must show first that this replica leads. */
+static void on_revoked(struct broker *broker, void *context, enum status status, const char *remark)
+{
+    struct buf *entry;
+    if (status != STATUS_NOT_FOUND) {
+        respond_with(broker, context, status, remark);
+    } else if (broker->stopping || proposer_begin(&broker->proposer, 64, &entry) != STATUS_OK) {
+        respond(broker, context, STATUS_OVERLOADED);
+    } else {
+        entry_put_tick(entry);
+        proposer_add(&broker->proposer, &(struct waiter){.done = on_caught_up, .context = context});
     }
 }

@@ -11,9 +11,11 @@
 #include "broker/core/produce/recall_handle.h"
 #include "broker/core/produce/retry.h"
 #include "broker/core/produce/send_batch.h"
+#include "broker/core/produce/send_cancel.h"
 #include "broker/core/produce/send_delay.h"
 #include "broker/core/produce/send_lite.h"
 #include "broker/core/produce/send_priority.h"
+#include "broker/core/produce/send_properties.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
@@ -71,6 +73,17 @@ enum status process_send(struct broker *broker, struct request *request)
     }
     if (status != STATUS_OK) {
         return status;
+    }
+    struct send_wishes wishes = send_properties_read(send.header.properties, send.header.batch);
+    if (wishes.error != NULL) {
+        return request_fail(request, STATUS_MESSAGE_ILLEGAL, "%s", wishes.error);
+    }
+    if (wishes.cancels.size > 0) {
+        const struct delay *delay = &send.delay.delay;
+        uint64_t due_ms = delay->absolute ? delay->ms : broker_now_ms(broker) + delay->ms;
+        const struct cancellation cancellation = {send.header.topic, send.queue_id, wishes.cancels,
+                                                  send.half || send.delay.out_ms == 0 ? 0 : due_ms};
+        return send_cancel(broker, request, &cancellation);
     }
     return send.header.batch ? append_batch(broker, request, &send)
                              : append_single(broker, request, &send);
@@ -266,7 +279,7 @@ static struct slice make_unique_key(struct broker *broker, char key[33])
 {
     snprintf(key, 33, "%08X%04X%08X%012" PRIX64, broker->self->client_host.address,
              broker->self->client_host.port & 0xFFFF, (uint32_t)random_next(&broker->random),
-             random_next(&broker->random) & 0xFFFFFFFFFFFF);
+             random_next(&broker->random) & 0x7FFFFFFFFFFF);
     return slice_of(key, 32);
 }
 

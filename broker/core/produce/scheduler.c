@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/recalls.h"
 
 #include <stdlib.h>
 
@@ -55,8 +56,10 @@ static void fire_paged(struct broker *broker, const struct operation_fire_due *f
         entry_put_fire_due(entry, &fires[i]);
         add_to_round(broker);
     }
-    // Every entry pages some of the messages of earlier feature levels.
-    if (count == 0 && machine_delayed_resident(broker->machine) > 0 &&
+    // Every entry pages or indexes some of the messages of earlier feature levels.
+    if (count == 0 &&
+        (machine_delayed_resident(broker->machine) > 0 ||
+         !machine_timers_indexed(broker->machine)) &&
         proposer_begin(&broker->proposer, FIRE_SIZE_ABOUT, &entry) == STATUS_OK) {
         entry_put_tick(entry);
         add_to_round(broker);

@@ -3,6 +3,7 @@
 #include "broker/core/produce/send_delay.h"
 #include "broker/core/produce/send_lite.h"
 #include "broker/core/produce/send_priority.h"
+#include "broker/core/produce/send_properties.h"
 #include "common/base/limits.h"
 #include "common/remoting/properties.h"
 
@@ -62,6 +63,11 @@ enum status send_batch_measure(struct slice body, const struct message *common,
     for (size_t at = 0; at < body.size;) {
         if (!next_item(body, &at, &message)) {
             shape->trouble = "the lengths inside the batch contradict each other";
+            return STATUS_MESSAGE_ILLEGAL;
+        }
+        const char *error = send_properties_read(message.properties, true).error;
+        if (error != NULL) {
+            shape->trouble = error;
             return STATUS_MESSAGE_ILLEGAL;
         }
         if (send_delay_asked(message.properties)) {

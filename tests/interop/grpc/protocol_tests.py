@@ -192,6 +192,28 @@ class Rpcs(unittest.TestCase):
         self.addCleanup(client.channel.close)
         return client
 
+    def receive_through_last(self, **fields):
+        bodies = []
+        while b"last" not in bodies:
+            received = self.two.receive(**fields)
+            self.assertTrue(received)
+            bodies += [message.body for message in received]
+        return bodies + [message.body for message in self.two.receive(1, **fields)]
+
+    def test_tags_with_one_hash_stay_apart(self):
+        for _ in range(6):
+            self.one.send(tag="shop-BB")
+        self.one.send(b"last", tag="shop-Aa")
+        wanted = {"type": pb.TAG, "expression": "shop-Aa"}
+        self.assertEqual(self.receive_through_last(filter_expression=wanted), [b"last"])
+
+    def test_a_timer_is_cancelled_by_key(self):
+        due = {"delivery_timestamp": {"seconds": int(time.time()) + 5}}
+        timer = self.one.send(**due)
+        self.three.send(properties={"TIMER_DEL_UNIQKEY": timer.message_id}, **due)
+        self.one.send(b"last", **due)
+        self.assertEqual(self.receive_through_last(), [b"last"])
+
     @long_only
     def test_ids_and_handles_outlive_their_node(self):
         self.one.send(b"plain")

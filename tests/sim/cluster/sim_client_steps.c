@@ -11,6 +11,7 @@
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_order.h"
 #include "tests/sim/cluster/sim_record.h"
+#include "tests/sim/cluster/sim_reuse.h"
 #include "tests/sim/cluster/sim_twins.h"
 #include "tests/sim/os/sim_thread.h"
 
@@ -275,7 +276,10 @@ void sim_client_send_plain(struct sim_client *client)
     if (client->plan->resizes && sim_one_in(SIM_LOAD, 24)) {
         resize(client);
     }
-    if (sim_one_in(SIM_LOAD, 6)) {
+    if (sim_one_in(SIM_LOAD, 16) && sim_reuse_possible()) {
+        const uint64_t first = next_id(client);
+        sim_reuse_message(client, first, next_id(client));
+    } else if (sim_one_in(SIM_LOAD, 6)) {
         send_later(client);
     } else if (sim_one_in(SIM_LOAD, 8)) {
         send_batch(client);

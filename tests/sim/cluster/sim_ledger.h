@@ -87,6 +87,7 @@ struct ledger_delayed {
     uint64_t due_ms;
     uint64_t fired_at; /* 0: it waits. */
     bool recalled;
+    bool all_recalled; /* A client was told that no copy of it fires. */
     bool recallable;
     bool parked;             /* Its body has left the log. */
     struct slice unique_key; /* In the entry's payload. */
@@ -138,6 +139,7 @@ struct ledger_group {
     struct map recognised; /* Messages of topics with a window, by topic and UNIQ_KEY. */
     struct map delayed;    /* By position, also those that have fired. */
     uint64_t delayed_waiting;
+    struct map banned;        /* Recalled timers, by digest. */
     struct map popped;        /* By consumer groups, and not acknowledged. */
     struct map deliveries;    /* All there were of them. */
     struct ledger_lite *lite; /* NULL before its first operation (sim_lite.h). */
@@ -233,6 +235,10 @@ void ledger_delay_acknowledged(struct ledger_group *group, uint64_t position, ui
                                uint32_t attempts);
 /* A client was told that it took a delayed message back. */
 void ledger_recalled(struct ledger_group *group, uint64_t position);
+/* The same of a timer, when all groups had feature level 4: none of them may fire a copy. */
+void ledger_all_recalled(struct ledger_group *group, uint64_t position);
+/* Nobody has recalled this acknowledged timer. */
+void ledger_spared(struct ledger_group *group, uint64_t position);
 /* A client was told that a decision stands. */
 void ledger_decided(struct ledger_group *group, uint64_t position, enum ledger_state outcome);
 /* A client was given a message. */

@@ -36,6 +36,40 @@ void ledger_delay_begin(struct ledger_group *group, const struct ledger_delayed 
     ledger_counts()->delayed++;
 }
 
+struct ban {
+    struct map_node by_digest;
+    struct message_digest digest;
+};
+
+/* No client of the simulator sends a recalled timer anew, so whatever arrives is a late copy. */
+static bool is_banned(const struct ledger_group *group, struct message_digest digest)
+{
+    return map_find(&group->banned, slice_of(&digest, sizeof digest)) != NULL;
+}
+
+static void check_copies(const struct ledger_delayed *timer)
+{
+    const struct ledger_group *keeper = NULL;
+    bool promised = false;
+    for (size_t i = 0; i < ledger_group_count(); i++) {
+        MAP_FOREACH(node, &ledger_group_at(i)->delayed)
+        {
+            const struct ledger_delayed *copy =
+                CONTAINER_OF(node, struct ledger_delayed, by_position);
+            if (copy->item.id == timer->item.id &&
+                slice_equals(name_slice(&copy->topic), name_slice(&timer->topic))) {
+                promised |= copy->all_recalled;
+                keeper = copy->recalled ? keeper : ledger_group_at(i);
+            }
+        }
+    }
+    if (promised && keeper != NULL) {
+        sim_violation("acknowledged is committed",
+                      "the timer %" PRIx64 " was recalled, but %s keeps a copy", timer->item.id,
+                      keeper->name.text);
+    }
+}
+
 void ledger_apply_delayed(struct ledger_group *group, const struct operation *operation,
                           uint64_t position)
 {
@@ -49,8 +83,8 @@ void ledger_apply_delayed(struct ledger_group *group, const struct operation *op
     if (!ledger_queue_exists(group, message.topic, message.queue_id)) {
         return;
     }
-    if (ledger_recognises(group, message.topic, ledger_window(group, message.topic),
-                          message.properties)) {
+    if (is_banned(group, message_digest_of(&IDENTITY_RULE_BUILT_IN, &message)) ||
+        ledger_recognises(group, &message, position + DELAYED_PREFIX_SIZE)) {
         return;
     }
     struct ledger_delayed delayed = {
@@ -68,6 +102,7 @@ void ledger_apply_delayed(struct ledger_group *group, const struct operation *op
         ledger_counts()->sent_back++;
     } else if (delayed.item.kind == LEDGER_LATER) {
         ledger_count_copy(group, delayed.item.id);
+        check_copies(&delayed);
     }
 }
 
@@ -121,6 +156,38 @@ void ledger_apply_recall(struct ledger_group *group, const struct operation_reca
     ledger_counts()->recalls++;
 }
 
+void ledger_apply_revoke(struct ledger_group *group, const struct operation_revoke *revoke)
+{
+    const struct message_digest digest = revoke->print.digests[FINGERPRINT_DIGESTS - 1];
+    uint64_t waiting = group->delayed_waiting;
+    ledger_apply_recall(group,
+                        &(struct operation_recall){revoke->position, revoke->topic, revoke->key});
+    if ((revoke->position == 0 || group->delayed_waiting < waiting) && !is_banned(group, digest)) {
+        struct ban *ban = mem_zalloc(sizeof *ban);
+        ban->digest = digest;
+        map_put(&group->banned, &ban->by_digest, slice_of(&ban->digest, sizeof ban->digest));
+    }
+}
+
+void ledger_all_recalled(struct ledger_group *group, uint64_t position)
+{
+    ledger_recalled(group, position);
+    struct ledger_delayed *delayed = ledger_delayed_find(group, position);
+    delayed->all_recalled = true;
+    check_copies(delayed);
+}
+
+void ledger_spared(struct ledger_group *group, uint64_t position)
+{
+    const struct ledger_delayed *delayed = ledger_delayed_find(group, position);
+    if (delayed == NULL || delayed->recalled) {
+        sim_violation("acknowledged is committed",
+                      "the timer at %" PRIu64
+                      " of %s is gone, though only another with its key was recalled",
+                      position, group->name.text);
+    }
+}
+
 void ledger_recalled(struct ledger_group *group, uint64_t position)
 {
     const struct ledger_delayed *delayed = ledger_delayed_find(group, position);
@@ -157,4 +224,9 @@ void ledger_delays_close(struct ledger_group *group)
         free(CONTAINER_OF(node, struct ledger_delayed, by_position));
     }
     map_close(&group->delayed);
+    MAP_FOREACH(node, &group->banned)
+    {
+        free(CONTAINER_OF(node, struct ban, by_digest));
+    }
+    map_close(&group->banned);
 }

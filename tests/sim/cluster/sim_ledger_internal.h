@@ -25,6 +25,7 @@ void ledger_apply_fire(struct ledger_group *group, const struct operation_fire *
 void ledger_apply_fire_due(struct ledger_group *group, const struct operation_fire_due *fire,
                            uint64_t position);
 void ledger_apply_recall(struct ledger_group *group, const struct operation_recall *recall);
+void ledger_apply_revoke(struct ledger_group *group, const struct operation_revoke *revoke);
 /* When a delay that begins now ends. */
 uint64_t ledger_delay_end(const struct ledger_group *group, const struct delay *delay);
 /* Copies what. */
@@ -32,10 +33,9 @@ void ledger_delay_begin(struct ledger_group *group, const struct ledger_delayed 
 void ledger_delays_close(struct ledger_group *group);
 
 /* sim_ledger_unique.c */
-/* Was a message of that UNIQ_KEY stored in the topic less than a window ago? If not, this one is.
- */
-bool ledger_recognises(struct ledger_group *group, struct slice topic, uint32_t window_s,
-                       struct slice properties);
+/* Was it stored in its topic less than a window ago? If not, it is now, at this position. */
+bool ledger_recognises(struct ledger_group *group, const struct message *message,
+                       uint64_t position);
 void ledger_recognised_close(struct ledger_group *group);
 /* A topic's window; 0 without. */
 uint32_t ledger_window(const struct ledger_group *group, struct slice topic);

@@ -133,8 +133,7 @@ static void apply_message(struct ledger_group *group, const struct operation *op
         if (!ledger_queue_exists(group, message.topic, message.queue_id)) {
             return; // Refused as a whole: the simulator's batches go to one queue.
         }
-        if (ledger_recognises(group, message.topic, ledger_window(group, message.topic),
-                              message.properties)) {
+        if (ledger_recognises(group, &message, position)) {
             position += size;
             continue;
         }
@@ -475,6 +474,9 @@ static void apply_delay_operation(struct ledger_group *group, const struct opera
     case OPERATION_RECALL:
         ledger_apply_recall(group, &operation->recall);
         return;
+    case OPERATION_REVOKE:
+        ledger_apply_revoke(group, &operation->revoke);
+        return;
     default:
         UNREACHABLE();
     }
@@ -597,6 +599,7 @@ static void apply_operation(struct ledger_group *group, const struct operation *
     case OPERATION_FIRE:
     case OPERATION_FIRE_DUE:
     case OPERATION_RECALL:
+    case OPERATION_REVOKE:
         apply_delay_operation(group, operation, position);
         return;
     default:

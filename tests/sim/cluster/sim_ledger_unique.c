@@ -1,5 +1,6 @@
 /* Messages sent again, as the log alone decides which they are: nothing is ever forgotten here, but
  * what is older than its window does not count. */
+#include "common/base/feature_level.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
@@ -10,23 +11,43 @@ enum { SECOND_MS = 1000 };
 
 struct recognised {
     struct map_node by_key;
-    struct buf key; /* Topic, NUL, UNIQ_KEY. */
+    struct buf key; /* Topic, NUL, UNIQ_KEY; from feature level 4 on, NUL and the body. */
+    uint64_t position;
     uint64_t until_ms;
 };
 
-bool ledger_recognises(struct ledger_group *group, struct slice topic, uint32_t window_s,
-                       struct slice properties)
+static struct recognised *find(const struct ledger_group *group, const struct buf *key)
 {
+    struct map_node *node = map_find(&group->recognised, buf_slice(key));
+    return node == NULL ? NULL : CONTAINER_OF(node, struct recognised, by_key);
+}
+
+static bool stands(const struct ledger_group *group, const struct recognised *known)
+{
+    if (known == NULL || known->until_ms <= group->clock_ms) {
+        return false;
+    }
+    const struct ledger_delayed *delayed = ledger_delayed_find(group, known->position);
+    return delayed == NULL || !delayed->recalled;
+}
+
+/* All keys of the simulator's clients are a library's, and their messages differ in the body. */
+bool ledger_recognises(struct ledger_group *group, const struct message *message, uint64_t position)
+{
+    uint32_t window_s = ledger_window(group, message->topic);
     struct slice unique = {0};
-    if (window_s == 0 || !properties_find(properties, PROPERTY_UNIQUE_KEY, &unique)) {
+    if (window_s == 0 || !properties_find(message->properties, PROPERTY_UNIQUE_KEY, &unique)) {
         return false;
     }
     struct buf key = {0};
-    buf_put_slice(&key, topic);
+    buf_put_slice(&key, message->topic);
     buf_put_u8(&key, 0);
     buf_put_slice(&key, unique);
-    struct map_node *node = map_find(&group->recognised, buf_slice(&key));
-    struct recognised *known = node == NULL ? NULL : CONTAINER_OF(node, struct recognised, by_key);
+    if (group->feature_level >= FEATURE_LEVEL_4 && !stands(group, find(group, &key))) {
+        buf_put_u8(&key, 0);
+        buf_put_slice(&key, message->body);
+    }
+    struct recognised *known = find(group, &key);
     if (known == NULL) {
         known = mem_zalloc(sizeof *known);
         known->key = key;
@@ -34,10 +55,11 @@ bool ledger_recognises(struct ledger_group *group, struct slice topic, uint32_t 
     } else {
         buf_close(&key);
     }
-    if (known->until_ms > group->clock_ms) {
+    if (stands(group, known)) {
         ledger_counts()->recognised++;
         return true;
     }
+    known->position = position;
     known->until_ms = group->clock_ms + (uint64_t)window_s * SECOND_MS;
     return false;
 }

@@ -204,6 +204,7 @@ static void deduplicate(struct world *world)
 {
     struct command response;
     harness_raise_level(world->harness);
+    harness_leader(world->harness)->route = "{\"brokerDatas\":[],\"queueDatas\":[]}";
     harness_send(world->pipe, 17, 3, 0, slice_of(NULL, 0), "topic", "T", "defaultTopic", "TBW102",
                  "readQueueNums", "1", "writeQueueNums", "1", "perm", "6", "topicFilterType",
                  "SINGLE_TAG", "order", "false", "attributes", "+unique.key.window=600", NULL);

@@ -1,0 +1,480 @@
+#include "broker/core/produce/recaller.h"
+
+#include "broker/core/broker.h"
+#include "broker/core/read/position_reader.h"
+#include "broker/core/txn/twin_holders.h"
+#include "broker/machine/delays.h"
+#include "broker/machine/feature.h"
+#include "broker/machine/recalls.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/properties.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    RECALLS_MAX = 32768,
+    ASKING_MAX = 128,    /* Claims share the connections to other groups. */
+    RETRY_FOR_MS = 2000, /* Below a producer's usual timeout. */
+    TRACES_PER_STEP = 256,
+    STEPS_PER_TURN = 256,
+    REVOKE_SIZE_ABOUT = 128,
+};
+
+enum stage { STAGE_IDENTIFY, STAGE_BAN, STAGE_SEARCH, STAGE_ASK };
+
+struct recall {
+    struct list link; /* In no list while it waits for a callback. */
+    struct broker *broker;
+    recaller_cb *done;
+    void *context;
+    enum stage stage;
+    bool for_peer;
+    bool fired;           /* A copy has. */
+    uint64_t deadline_ms; /* Monotonic; from its first failure on. */
+    struct name topic;
+    struct operation_revoke timer;
+    uint64_t banned_at;
+    struct timer_trace passed; /* The search is done up to here, */
+    struct timer_trace trace;  /* and examines this one. */
+    bool trace_waits;
+    size_t unanswered;
+    struct name silent; /* A group that has not confirmed. */
+    uint8_t key[];
+};
+
+struct recaller {
+    struct list ready;
+    struct list resting; /* Until the next tick. */
+    struct list to_ask;
+    size_t count;
+    size_t asking;
+};
+
+struct peer_call {
+    struct recall *recall;
+    struct name group;
+};
+
+static void finish(struct recall *recall, enum status status)
+{
+    char remark[NAME_MAX_SIZE + 96] = "";
+    if (recall->fired) {
+        status = STATUS_RECALL_REFUSED;
+        snprintf(remark, sizeof remark, "a copy of this message has been delivered already");
+    } else if (recall->silent.size > 0) {
+        snprintf(remark, sizeof remark,
+                 "%s has not responded, so a copy may still be delivered; repeat the request",
+                 recall->silent.text);
+    }
+    recall->broker->recaller->count--;
+    recall->done(recall->broker, recall->context, status, remark);
+    free(recall);
+}
+
+/* Callbacks may come within apply, so the next step waits for the end of the turn. */
+static void go_on(struct recall *recall, enum stage stage)
+{
+    struct broker *broker = recall->broker;
+    recall->stage = stage;
+    list_append(stage == STAGE_ASK ? &broker->recaller->to_ask : &broker->recaller->ready,
+                &recall->link);
+    if (!broker->stopping) {
+        broker->ports->turn_again(broker->ports->context);
+    }
+}
+
+/* Repeats its stage, or fails with this status if that has not helped. */
+static void retry(struct recall *recall, enum status status)
+{
+    uint64_t now_ms = clock_monotonic_ms(recall->broker->ports->clock);
+    recall->deadline_ms = recall->deadline_ms == 0 ? now_ms + RETRY_FOR_MS : recall->deadline_ms;
+    if (now_ms >= recall->deadline_ms) {
+        finish(recall, status == STATUS_NOT_FOUND ? STATUS_IO : status);
+    } else {
+        list_append(&recall->broker->recaller->resting, &recall->link);
+    }
+}
+
+/* --- In this group ------------------------------------------------------------------------ */
+
+static void on_revoked(struct broker *broker, const struct waiter *waiter,
+                       const struct operation *operation, const struct operation_result *result)
+{
+    struct recall *recall = waiter->context;
+    (void)broker;
+    if (result->status == STATUS_NOT_FOUND) { // It has just fired, or another recall was faster.
+        recall->stage = recall->stage == STAGE_BAN ? STAGE_IDENTIFY : recall->stage;
+        retry(recall, result->status);
+    } else if (result->status != STATUS_OK) {
+        finish(recall, result->status);
+    } else if (operation == NULL) {
+        finish(recall, STATUS_NOT_LEADER); // This replica may lack copies from before the ban.
+    } else {
+        recall->banned_at = result->message.position;
+        recall->timer.position = 0;
+        recall->passed = recall->trace;
+        go_on(recall, STAGE_SEARCH);
+    }
+}
+
+static void revoke_at(struct recall *recall, uint64_t position)
+{
+    struct proposer *proposer = &recall->broker->proposer;
+    struct operation_revoke revoke = recall->timer;
+    struct buf *entry;
+    size_t size = REVOKE_SIZE_ABOUT + revoke.topic.size + revoke.key.size;
+    enum status status =
+        recall->broker->stopping ? STATUS_SHUTTING_DOWN : proposer_begin(proposer, size, &entry);
+    if (status != STATUS_OK) {
+        finish(recall, status);
+        return;
+    }
+    revoke.position = position;
+    entry_put_revoke(entry, &revoke);
+    proposer_add(proposer, &(struct waiter){.done = on_revoked, .context = recall});
+}
+
+static void ban(struct recall *recall)
+{
+    uint64_t due_ms = recall->timer.due_ms;
+    uint64_t early_ms = recall->timer.by_key ? TIMER_SLOT_MS : COPY_EARLY_MAX_MS;
+    recall->trace = (struct timer_trace){.due_ms = due_ms > early_ms ? due_ms - early_ms : 0};
+    revoke_at(recall, recall->timer.position);
+}
+
+/* False unless it has the recall's topic and key. */
+static bool decode_named(const struct recall *recall, struct slice bytes, struct message *message)
+{
+    struct slice key;
+    size_t size;
+    return message_decode(bytes, message, &size) == STATUS_OK &&
+           slice_equals(message->topic, recall->timer.topic) &&
+           properties_find(message->properties, PROPERTY_UNIQUE_KEY, &key) &&
+           slice_equals(key, recall->timer.key);
+}
+
+static void on_timer_read(struct broker *broker, void *context, enum status status, uint8_t *data,
+                          size_t size)
+{
+    struct recall *recall = context;
+    struct operation_revoke *timer = &recall->timer;
+    struct message message;
+    if (status != STATUS_OK) {
+        retry(recall, status);
+    } else if (!decode_named(recall, slice_of(data, size), &message)) {
+        finish(recall, STATUS_RECALL_REFUSED);
+    } else {
+        timer->print = message_fingerprint(machine_identity_rule(broker->machine), &message);
+        timer->born_ms =
+            message.born_time_ms > timer->born_ms ? message.born_time_ms : timer->born_ms;
+        timer->born_host = message.born_host;
+        go_on(recall, STAGE_BAN);
+    }
+}
+
+/* Learns what the timer is: from its message, or from the REVOKE of an earlier request. */
+static bool attempt_identify(struct broker *broker, void *context)
+{
+    struct recall *recall = context;
+    struct operation_revoke *timer = &recall->timer;
+    struct operation_revoke earlier = {0};
+    struct machine_delayed delayed;
+    bool waits = machine_delayed_find(broker->machine, timer->position, &delayed);
+    bool revoked =
+        !waits && machine_timer_revoked(broker->machine, timer->position, timer->due_ms, &earlier);
+    timer->born_ms =
+        machine_timer_last_born(broker->machine, timer->topic, timer->position, INT64_MIN);
+    enum status status = machine_index_status(broker->machine);
+    if (store_missed(broker)) {
+        return false;
+    }
+    if (status != STATUS_OK) {
+        retry(recall, status);
+    } else if (waits && delayed.recallable) {
+        timer->due_ms = delayed.due_ms;
+        read_position(broker, timer->position, on_timer_read, recall);
+    } else if (revoked && slice_equals(earlier.topic, timer->topic) &&
+               slice_equals(earlier.key, timer->key)) {
+        earlier.position = 0;
+        earlier.topic = timer->topic;
+        earlier.key = timer->key;
+        *timer = earlier;
+        go_on(recall, STAGE_BAN);
+    } else {
+        finish(recall, waits || revoked ? STATUS_RECALL_REFUSED : STATUS_NOT_FOUND);
+    }
+    return true;
+}
+
+/* An equal message that was born later is no failed attempt: the application has sent it again. It
+ * goes only if it was there before the recall, for the same time, as on Apache. */
+static bool is_timed_like_a_copy(const struct recall *recall, int64_t born_ms)
+{
+    const struct timer_trace *trace = &recall->trace;
+    return trace->position < recall->banned_at &&
+           (timers_share_slot(trace->due_ms, recall->timer.due_ms) ||
+            (!recall->timer.by_key && born_ms <= recall->timer.born_ms));
+}
+
+/* Spares the read of a message that its trace shows to be another. */
+static bool may_be_copy(const struct recall *recall)
+{
+    const struct timer_trace *trace = &recall->trace;
+    const struct fingerprint print = {{trace->digest, trace->digest}};
+    return is_timed_like_a_copy(recall, trace->described ? trace->born_ms : INT64_MIN) &&
+           (!trace->described || recall->timer.by_key || trace->rule_id != RULE_BUILT_IN ||
+            machine_identity_rule(recall->broker->machine)->id != RULE_BUILT_IN ||
+            fingerprints_match(&print, &recall->timer.print));
+}
+
+static bool is_copy(const struct recall *recall, struct slice bytes)
+{
+    struct message message;
+    if (!decode_named(recall, bytes, &message) ||
+        !is_timed_like_a_copy(recall, message.born_time_ms)) {
+        return false;
+    }
+    struct fingerprint print =
+        message_fingerprint(machine_identity_rule(recall->broker->machine), &message);
+    return recall->timer.by_key || fingerprints_match(&print, &recall->timer.print);
+}
+
+static void on_trace_read(struct broker *broker, void *context, enum status status, uint8_t *data,
+                          size_t size)
+{
+    struct recall *recall = context;
+    (void)broker;
+    if (status != STATUS_OK && (recall->trace_waits || status != STATUS_NOT_FOUND)) {
+        retry(recall, status);
+        return;
+    }
+    // Once retention has deleted it, nothing shows that it was another message.
+    bool copy = status != STATUS_OK || is_copy(recall, slice_of(data, size));
+    if (copy && recall->trace_waits) {
+        revoke_at(recall, recall->trace.position);
+        return;
+    }
+    recall->fired |= copy;
+    recall->passed = recall->trace;
+    go_on(recall, STAGE_SEARCH);
+}
+
+static bool waits_or_has_fired(struct recall *recall)
+{
+    const struct machine *machine = recall->broker->machine;
+    const struct timer_trace *trace = &recall->trace;
+    struct operation_revoke revoke;
+    recall->trace_waits = machine_delayed_find(machine, trace->position, NULL);
+    return recall->trace_waits ||
+           (trace->due_ms <= machine_clock_ms(machine) &&
+            !machine_timer_revoked(machine, trace->position, trace->due_ms, &revoke));
+}
+
+static bool attempt_search(struct broker *broker, void *context)
+{
+    struct recall *recall = context;
+    const struct operation_revoke *timer = &recall->timer;
+    const struct topic *topic = machine_topic_find(broker->machine, timer->topic);
+    uint64_t until_ms = timer->due_ms + (timer->by_key ? TIMER_SLOT_MS : COPY_LATE_MAX_MS);
+    bool more = topic != NULL;
+    for (unsigned i = 0; more && i < TRACES_PER_STEP; i++) {
+        recall->trace = recall->passed;
+        more = machine_timer_next(broker->machine, topic, timer->key, until_ms, &recall->trace);
+        bool suspect = more && may_be_copy(recall) && waits_or_has_fired(recall);
+        if (store_missed(broker)) {
+            return false;
+        }
+        if (machine_index_status(broker->machine) != STATUS_OK) {
+            retry(recall, machine_index_status(broker->machine));
+            return true;
+        }
+        if (suspect) {
+            read_position(broker, recall->trace.position, on_trace_read, recall);
+            return true;
+        }
+        recall->passed = recall->trace;
+    }
+    if (!more && recall->for_peer) {
+        finish(recall, STATUS_OK);
+    } else {
+        go_on(recall, more ? STAGE_SEARCH : STAGE_ASK);
+    }
+    return true;
+}
+
+/* --- In the other groups ------------------------------------------------------------------ */
+
+static void count_answer(struct recall *recall)
+{
+    if (--recall->unanswered > 0) {
+        return;
+    }
+    recall->broker->recaller->asking--;
+    if (recall->silent.size > 0) {
+        retry(recall, STATUS_UNKNOWN_OUTCOME);
+    } else {
+        finish(recall, STATUS_OK);
+    }
+}
+
+static void on_answer(void *context, const struct command *response)
+{
+    struct peer_call *call = context;
+    struct recall *recall = call->recall;
+    int32_t code = response == NULL ? -1 : response->code;
+    // A group below feature level 4 abstains: recalls must go on working during an upgrade.
+    if (code == status_response_code(STATUS_RECALL_REFUSED)) {
+        recall->fired = true;
+    } else if (code != RESPONSE_SUCCESS && code != status_response_code(STATUS_NOT_SUPPORTED)) {
+        recall->silent = call->group;
+        twin_holders_failed(recall->broker->twin_holders, &call->group);
+    }
+    free(call);
+    count_answer(recall);
+}
+
+static void on_holders(void *context, const struct twin_holder_list *list)
+{
+    struct recall *recall = context;
+    const struct broker_ports *ports = recall->broker->ports;
+    struct buf body = {0};
+    operation_revoke_encode(&recall->timer, &body);
+    recall->silent.size = 0;
+    if (!list->complete) {
+        (void)name_set(&recall->silent, slice_text("a nameserver"));
+    }
+    recall->unanswered = list->count + 1;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct twin_holder *holder = &list->holders[i];
+        struct peer_call *call = mem_alloc(sizeof *call);
+        struct command request;
+        *call = (struct peer_call){recall, holder->name};
+        command_init_request(&request, REQUEST_RAFTMQ_REVOKE, 0);
+        command_add(&request, "target", name_slice(&holder->name));
+        request.body = buf_slice(&body);
+        if (holder->host.port == 0) {
+            on_answer(call, NULL);
+        } else {
+            ports->ask_peer(ports->context, holder->host, &request, on_answer, call);
+        }
+    }
+    buf_close(&body);
+    count_answer(recall);
+}
+
+/* --- The service -------------------------------------------------------------------------- */
+
+static void step(struct broker *broker, struct recall *recall)
+{
+    if (broker->stopping || !broker_leads(broker)) {
+        finish(recall, STATUS_UNKNOWN_OUTCOME);
+    } else if (recall->stage == STAGE_IDENTIFY) {
+        store_attempt(broker, attempt_identify, recall, 0, sizeof *recall);
+    } else if (recall->stage == STAGE_BAN) {
+        ban(recall);
+    } else if (recall->stage == STAGE_ASK) {
+        broker->recaller->asking++;
+        twin_holders_find(broker->twin_holders, &recall->topic, on_holders, recall);
+    } else if (machine_timers_indexed(broker->machine)) {
+        store_attempt(broker, attempt_search, recall, 0, sizeof *recall);
+    } else {
+        retry(recall, STATUS_OVERLOADED);
+    }
+}
+
+void recaller_turn(struct broker *broker)
+{
+    struct recaller *recaller = broker->recaller;
+    for (unsigned i = 0; i < STEPS_PER_TURN || broker->stopping; i++) {
+        bool asks = recaller->asking < ASKING_MAX && !list_empty(&recaller->to_ask);
+        struct list *queue = asks ? &recaller->to_ask : &recaller->ready;
+        struct list *link = list_pop(queue);
+        if (link == NULL) {
+            return;
+        }
+        ASSERT(queue->next != link);
+        step(broker, CONTAINER_OF(link, struct recall, link));
+    }
+    broker->ports->turn_again(broker->ports->context);
+}
+
+void recaller_tick(struct broker *broker)
+{
+    for (struct list *link; (link = list_pop(&broker->recaller->resting)) != NULL;) {
+        struct recall *recall = CONTAINER_OF(link, struct recall, link);
+        go_on(recall, recall->stage);
+        broker->tick_stepped = true;
+    }
+}
+
+struct recaller *recaller_new(void)
+{
+    struct recaller *recaller = mem_zalloc(sizeof *recaller);
+    list_init(&recaller->ready);
+    list_init(&recaller->resting);
+    list_init(&recaller->to_ask);
+    return recaller;
+}
+
+void recaller_free(struct broker *broker)
+{
+    if (broker->recaller != NULL) {
+        recaller_tick(broker);
+        recaller_turn(broker);
+        ASSERT(broker->recaller->count == 0);
+        free(broker->recaller);
+        broker->recaller = NULL;
+    }
+}
+
+static void start(struct broker *broker, const struct recall *wanted)
+{
+    struct slice key = wanted->timer.key;
+    if (broker->recaller->count == RECALLS_MAX) {
+        wanted->done(broker, wanted->context, STATUS_OVERLOADED, "");
+        return;
+    }
+    struct recall *recall = mem_alloc(sizeof *recall + key.size);
+    *recall = *wanted;
+    recall->broker = broker;
+    bool fits = name_set(&recall->topic, wanted->timer.topic);
+    ASSERT(fits);
+    recall->timer.topic = name_slice(&recall->topic);
+    recall->timer.key = slice_of(memcpy(recall->key, key.data, key.size), key.size);
+    broker->recaller->count++;
+    go_on(recall, recall->for_peer || recall->timer.by_key ? STAGE_BAN : STAGE_IDENTIFY);
+}
+
+void recaller_start(struct broker *broker, const struct operation_revoke *timer, recaller_cb *done,
+                    void *context)
+{
+    start(broker, &(struct recall){.timer = *timer, .done = done, .context = context});
+}
+
+static void answer_peer(struct broker *broker, void *context, enum status status,
+                        const char *remark)
+{
+    broker_reply_status(broker, context, status, remark);
+    free(context);
+}
+
+enum status process_revoke(struct broker *broker, struct request *request)
+{
+    struct recall wanted = {.for_peer = true, .done = answer_peer};
+    struct slice target = {0};
+    command_find(request->command, "target", &target);
+    if (!slice_equals(target, name_slice(&broker->group->name)) ||
+        operation_revoke_decode(request->command->body, &wanted.timer) != STATUS_OK ||
+        wanted.timer.position != 0 || !name_set(&wanted.topic, wanted.timer.topic)) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT, "this is no recall for %s",
+                            broker->group->name.text);
+    }
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+        return STATUS_NOT_SUPPORTED;
+    }
+    wanted.context = memcpy(mem_alloc(sizeof request->to), &request->to, sizeof request->to);
+    start(broker, &wanted);
+    return STATUS_PENDING;
+}

@@ -1,0 +1,51 @@
+#include "broker/core/produce/send_properties.h"
+
+#include "broker/core/produce/send_delay.h"
+#include "common/remoting/properties.h"
+
+#include <strings.h>
+
+static bool was_received(struct slice properties)
+{
+    static const char *const signs[] = {PROPERTY_CLUSTER,        PROPERTY_REAL_TOPIC,
+                                        PROPERTY_RETRY_TOPIC,    PROPERTY_TIMER_OUT_MS,
+                                        PROPERTY_FIRST_POP_TIME, "MIN_OFFSET"};
+    struct slice value;
+    for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++) {
+        if (properties_find(properties, signs[i], &value)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct send_wishes send_properties_read(struct slice properties, bool in_batch)
+{
+    struct send_wishes wishes = {0};
+    struct slice name;
+    struct slice value;
+    for (struct slice rest = properties; properties_next(&rest, &name, &value);) {
+        if (name.data[0] != 'T' && name.data[0] != 'I') {
+            continue;
+        }
+        if (slice_equals_text(name, "TIMER_DEL_UNIQKEY")) {
+            wishes.cancels = value;
+        } else if (slice_equals_text(name, "INNER_NUM")) {
+            wishes.error = "INNER_NUM belongs to inner batches, which are not supported";
+        } else if (in_batch && slice_equals_text(name, PROPERTY_TRANSACTION_PREPARED) &&
+                   value.size == 4 && strncasecmp((const char *)value.data, "true", 4) == 0) {
+            wishes.error = "a message within a batch cannot be transactional (TRAN_MSG)";
+        }
+    }
+    if ((wishes.error != NULL || wishes.cancels.size > 0) && was_received(properties)) {
+        wishes.error = NULL;
+        // Earlier releases delivered cancellations. Only a new due time makes it one again.
+        if (!send_delay_asked(properties) || properties_find(properties, PROPERTY_DELAY, &value)) {
+            wishes.cancels.size = 0;
+        }
+    }
+    if (in_batch && wishes.cancels.size > 0) {
+        wishes.error = "a message within a batch cannot cancel a timer (TIMER_DEL_UNIQKEY)";
+    }
+    return wishes;
+}

@@ -1,0 +1,252 @@
+"""Windows, recalls, cancellations and tags on the default cluster: no key or hash decides."""
+
+import hashlib
+import json
+import struct
+import time
+import unittest
+import uuid
+
+import released
+import test_claims
+from cluster import wait_for
+from operations import pop
+from remoting import AGAIN, messages, properties, pull, read_queue, send_fields
+from secured import Signed
+from written_cluster import WrittenCluster
+
+GROUPS = A, B, C = "broker-a", "broker-b", "broker-c"
+SEND, SEND_BATCH, RECALL, LIST_DELAYED = 310, 320, 370, 7185
+ILLEGAL, UNAVAILABLE, REFUSED = 13, 14, 604
+KEY = "AC110002000118B4AAC28B6A0E1F0000"
+HOUR = {"TIMER_DELAY_SEC": "3600"}
+
+
+def now():
+    return int(time.time() * 1000)
+
+
+def batch_item(body, pairs):
+    text = properties(pairs).encode()
+    return (struct.pack(">5i", 22 + len(body) + len(text), 0, 0, 0, len(body)) + body
+            + struct.pack(">H", len(text)) + text)
+
+
+class Recalling(WrittenCluster):
+    def node_arguments(self, node):
+        return [*super().node_arguments(node), "--set", "recallMessageEnable=true"]
+
+
+class Producing(unittest.TestCase):
+    def setUp(self):
+        self.topic = self._testMethodName
+
+    def ask(self, group, code, fields, body=b"", expect=0):
+        def answered():
+            with self.connect(group) as connection:
+                frame = connection.invoke(code, fields, body, expect=None)
+            return (frame.code == expect or frame.code not in AGAIN) and frame
+
+        frame = wait_for("a response", answered)
+        self.assertEqual(frame.code, expect, frame.remark)
+        return frame
+
+    def send(self, group, body, born=None, expect=0, **pairs):
+        fields = {**send_fields(self.topic, 0, {"UNIQ_KEY": KEY, **pairs}), "g": str(born or now())}
+        return self.ask(group, SEND, fields, body, expect).fields
+
+    def send_batch(self, *items, expect=0):
+        self.ask(A, SEND_BATCH, {**send_fields(self.topic, 0, {}), "m": "true"},
+                 b"".join(batch_item(*item) for item in items), expect)
+
+    def recall(self, group, sent, expect=0):
+        return self.ask(group, RECALL, {"topic": self.topic, "recallHandle": sent["recallHandle"]},
+                        expect=expect)
+
+    def read(self, group):
+        with self.connect(group) as connection:
+            return read_queue(connection, self.topic, 0)
+
+    def bodies(self, group):
+        return [message.body for message in self.read(group)]
+
+    def fired(self, **timer):
+        """What all groups deliver before a last timer."""
+        for group in GROUPS:
+            self.send(group, b"last", UNIQ_KEY="last", **timer)
+        wait_for("the last timers", lambda: all(b"last" in self.bodies(group) for group in GROUPS))
+        return sorted(body for group in GROUPS for body in self.bodies(group) if body != b"last")
+
+
+class SameMessage(Producing):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Recalling())
+        cls.cluster.wait_well()
+        cls.cluster.add_user("app", "Pub,Sub", "Topic:*", "Group:*")
+        cls.cluster.wait_well()
+
+    def create(self, window=False):
+        self.cluster.cli("topic", "create", self.topic,
+                         *(["--attributes", "+unique.key.window=600"] if window else []))
+
+    def connect(self, group):
+        """Node 1 leads some groups, and follows in the others."""
+        port = wait_for("a route", lambda: self.cluster.routed(group)).split(":")[1]
+        return Signed(f"{self.cluster.host(1)}:{port}", "app")
+
+    def test_a_reused_object_is_stored_each_time(self):
+        self.create(window=True)
+        for attempt in "12":
+            sent = [self.send(A, b"%d" % n, traceparent=attempt) for n in range(5)]
+            sent.append(self.send(A, b"0", recipient="other"))
+            self.assertEqual([int(fields["queueOffset"]) for fields in sent], list(range(6)))
+        self.send_batch(*((body, {"UNIQ_KEY": KEY}) for body in (b"4", b"5", b"5")))
+        for body in (b"6", b"7", b"6"):
+            self.send(A, body, TIMER_DELAY_MS="100")
+        self.assertEqual(b"".join(self.fired(TIMER_DELAY_MS="100")), b"001234567")
+
+    def test_a_reused_object_reaches_each_lmq(self):
+        self.create(window=True)
+        sent = [self.send(A, b"x", INNER_MULTI_DISPATCH=f"%LMQ%{name}") for name in "aba"]
+        self.assertEqual([fields["queueOffset"] for fields in sent], ["0", "1", "0"])
+
+    def test_an_applications_key_names_the_message(self):
+        self.create(window=True)
+        md5 = hashlib.md5(b"order").hexdigest()
+        for key in ("order-1", md5, md5.upper(), str(uuid.uuid4()), "k" * 500):
+            first, second = (self.send(A, body, UNIQ_KEY=key) for body in (b"1", b"2"))
+            self.assertEqual(first["queueOffset"], second["queueOffset"], key)
+
+    def test_a_recall_takes_all_copies_and_nothing_else(self):
+        self.create()
+        timer = {"TIMER_DELAY_SEC": "5"}
+        for group in (A, B, C, A):
+            sent = self.send(group, b"recalled", traceparent=group, **timer)
+        self.send(A, b"other", born=1, **timer)
+        self.send(B, b"other", born=1, **timer)
+        self.recall(A, sent)
+        self.send(C, b"recalled", **timer)  # On purpose.
+        self.recall(A, sent)
+        self.assertEqual(self.fired(**timer), [b"other", b"other", b"recalled"])
+
+    def test_a_late_copy_is_rejected(self):
+        self.create(window=True)
+        born = now()
+        timer = {"TIMER_DELIVER_MS": str(born + 4000)}
+        self.send(A, b"recalled", born=born - 2, **timer)
+        self.recall(A, self.send(A, b"recalled", born=born, **timer))
+        for group in GROUPS:
+            self.send(group, b"recalled", born=born - 1, expect=ILLEGAL, **timer)
+        self.assertEqual(self.fired(**timer), [])
+        self.send(B, b"recalled", born=born - 1, expect=ILLEGAL, **timer)
+
+    def test_a_recalled_timer_leaves_the_window(self):
+        self.create(window=True)
+        for key in (KEY, "order-1"):
+            first = self.send(A, b"1", UNIQ_KEY=key, **HOUR)
+            self.send(A, b"2", UNIQ_KEY=key, **HOUR)
+            self.recall(A, first)
+            again = self.send(A, b"1", born=now() + 1, UNIQ_KEY=key, **HOUR)
+            self.assertNotEqual(first["msgId"], again["msgId"])
+
+    def test_a_recall_fails_if_a_copy_has_fired(self):
+        self.create()
+        self.send(B, b"copy", TIMER_DELAY_SEC="3")
+        wait_for("the copy", lambda: self.bodies(B))
+        refusal = self.recall(A, self.send(A, b"copy", TIMER_DELAY_SEC="3"), REFUSED)
+        self.assertIn("a copy", refusal.remark)
+
+    def test_timers_are_cancelled_by_key(self):
+        self.create()
+        due = now() + 6000
+        timer, later = ({"TIMER_DELIVER_MS": str(due + more)} for more in (0, 1000))
+        self.send(A, b"later", UNIQ_KEY="0", **later)
+        self.send(A, b"cancel", TIMER_DEL_UNIQKEY="overtaken", **timer)
+        self.send(B, b"timer", UNIQ_KEY="overtaken", **timer)
+        for n in range(10):
+            self.send(GROUPS[n % 3], b"timer", UNIQ_KEY=str(n), **timer)
+            self.send(GROUPS[n // 3 % 3], b"cancel", **timer,
+                      TIMER_DEL_UNIQKEY=f"{self.topic}+{n}" if n % 2 else str(n))
+        self.assertEqual(self.fired(**later), [b"later"])
+
+    def test_properties_that_cannot_take_effect_are_rejected(self):
+        self.create()
+        cancel, half = {"TIMER_DEL_UNIQKEY": "k"}, {"TRAN_MSG": "true", "PGROUP": "P"}
+        for pairs in (cancel, {**cancel, "TIMER_DELIVER_MS": "1"}, {**cancel, "DELAY": "2"},
+                      {**cancel, **half, **HOUR}, {"TIMER_DEL_UNIQKEY": "TBW102+k", **HOUR},
+                      {"INNER_NUM": "2"}):
+            self.send(A, b"x", expect=ILLEGAL, **pairs)
+            self.send_batch((b"x", pairs), expect=ILLEGAL)
+        self.send_batch((b"x", half), expect=ILLEGAL)
+
+    def test_a_received_message_can_be_forwarded(self):
+        self.create()
+        self.send(A, b"x", TIMER_DELAY_MS="1")
+        received = wait_for("the timer", lambda: self.read(A))[0].properties
+        received.update(TIMER_DEL_UNIQKEY="k", INNER_NUM="1", TIMER_ROLL_TIMES="1", MIN_OFFSET="0")
+        self.send(A, b"y", **received)
+        self.send_batch((b"z", {**received, "TRAN_MSG": "true"}))
+        wait_for("all three", lambda: self.bodies(A) == [b"x", b"y", b"z"])
+
+    def test_tags_with_one_hash_stay_apart(self):
+        self.create()
+        self.cluster.cli("group", "create", "G")
+        for tag in ("shop-BB", "shop-BB", "shop-Aa", "shop-BB", "shop-Aa"):
+            self.send(A, tag.encode(), TAGS=tag, INNER_MULTI_DISPATCH="%LMQ%shop")
+        wait_for("all five", lambda: len(self.read(A)) == 5)
+        with self.connect(A) as connection:
+            for topic in (self.topic, "%LMQ%shop"):
+                with self.subTest(topic):
+                    found = messages(pull(connection, topic, 0, 0, tags="x || shop-Aa").body)
+                    self.assertEqual([message.body for message in found], [b"shop-Aa"] * 2)
+                    none = pull(connection, topic, 0, 0, count=2, tags="shop-Aa")
+                    self.assertEqual((none.code, none.fields["nextBeginOffset"]), (20, "2"))
+            found = [message.queue_offset for _ in range(4) for message in
+                     pop(connection, "G", self.topic, maxMsgNums=2, expType="TAG", exp="shop-Aa")]
+            self.assertEqual(found, [2, 4])
+
+
+class TwoGroups(test_claims.SeparateGroups):
+    def node_arguments(self, node):
+        return [*super().node_arguments(node), "--set=recallMessageEnable=true"]
+
+
+class UpgradeAndOutage(Producing):
+    def connect(self, group):
+        return self.cluster.connect(group)
+
+    def waiting(self, group):
+        return json.loads(self.ask(group, LIST_DELAYED, {"topic": self.topic, "maxNum": "9"}).body)[
+            "waiting"]
+
+    def wait_level(self, level):
+        self.cluster.wait_ready()
+        wait_for("the level", lambda: all(
+            self.cluster.status(node, group)["featureLevel"] >= level
+            for node, group in ((1, A), (2, B))))
+
+    def test_timers_of_release_3_are_recalled_once_all_groups_respond(self):
+        cluster = self.cluster = TwoGroups()
+        new, cluster.broker_program = cluster.broker_program, released.program("raftmq-broker", 3)
+        with cluster:
+            self.wait_level(3)
+            cluster.create_topic(self.topic, 1)
+            self.send(B, b"other", **HOUR)
+            sent = {body: [self.send(group, body, **HOUR) for group in (B, A, A)][-1]
+                    for body in (b"first", b"second")}
+            cluster.broker_program = new
+            for node in cluster.nodes:
+                cluster.stop(node)
+                cluster.start(node)
+            self.wait_level(4)
+            self.recall(A, sent[b"first"])
+            self.assertEqual((self.waiting(A), self.waiting(B)), (2, 2))
+            cluster.kill(2)
+            self.assertIn(B, self.recall(A, sent[b"second"], UNAVAILABLE).remark)
+            cluster.kill(1)
+            for node in cluster.nodes:
+                cluster.start(node)
+            cluster.wait_ready()
+            self.recall(A, sent[b"second"])
+            self.assertEqual((self.waiting(A), self.waiting(B)), (0, 1))
