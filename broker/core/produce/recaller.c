@@ -319,6 +319,12 @@ static void count_answer(struct recall *recall)
     }
 }
 
+static void note_silent(struct recall *recall, const struct name *group)
+{
+    recall->silent = *group;
+    twin_holders_failed(recall->broker->twin_holders, group);
+}
+
 static void on_answer(void *context, const struct command *response)
 {
     struct peer_call *call = context;
@@ -328,8 +334,7 @@ static void on_answer(void *context, const struct command *response)
     if (code == status_response_code(STATUS_RECALL_REFUSED)) {
         recall->fired = true;
     } else if (code != RESPONSE_SUCCESS && code != status_response_code(STATUS_NOT_SUPPORTED)) {
-        recall->silent = call->group;
-        twin_holders_failed(recall->broker->twin_holders, &call->group);
+        note_silent(recall, &call->group);
     }
     free(call);
     count_answer(recall);
@@ -345,20 +350,21 @@ static void on_holders(void *context, const struct twin_holder_list *list)
     if (!list->complete) {
         (void)name_set(&recall->silent, slice_text("a nameserver"));
     }
-    recall->unanswered = list->count + 1;
+    recall->unanswered = 1;
     for (size_t i = 0; i < list->count; i++) {
         const struct twin_holder *holder = &list->holders[i];
+        if (holder->host.port == 0) {
+            note_silent(recall, &holder->name);
+            continue;
+        }
         struct peer_call *call = mem_alloc(sizeof *call);
         struct command request;
         *call = (struct peer_call){recall, holder->name};
         command_init_request(&request, REQUEST_RAFTMQ_REVOKE, 0);
         command_add(&request, "target", name_slice(&holder->name));
         request.body = buf_slice(&body);
-        if (holder->host.port == 0) {
-            on_answer(call, NULL);
-        } else {
-            ports->ask_peer(ports->context, holder->host, &request, on_answer, call);
-        }
+        recall->unanswered++;
+        ports->ask_peer(ports->context, holder->host, &request, on_answer, call);
     }
     buf_close(&body);
     count_answer(recall);
