@@ -31,13 +31,26 @@ uint32_t machine_claims(const struct machine *machine, uint64_t after, uint32_t 
                         const struct transaction **out);
 
 /* The same in every broker group. From feature level 2 on, a commit adds it to the key index of its
- * topic, where it outlives the outcome. */
+ * topic, where it outlives the outcome. From level 4 on it adds variant_key() as well. */
 struct slice machine_transaction_identity(const struct transaction *transaction);
+
+/* Is it open, and without a variant under the present rule (feature level 4)? */
+bool machine_variant_is_stale(const struct machine *machine, const struct transaction *transaction);
+/* Is that so of this claim, or of a half message here that may be its twin? */
+bool machine_claim_awaits_variant(const struct machine *machine, const struct transaction *claim);
 
 /* --- Commits ------------------------------------------------------------------------------ */
 
-/* Is a commit with this identity (TRANSACTION_IDENTITY_SIZE bytes) in memory? */
-bool machine_remembers_commit(const struct machine *machine, const uint8_t *identity);
+/* The commits in memory with an identity (TRANSACTION_IDENTITY_SIZE bytes). */
+struct remembered_commits {
+    bool twin;      /* One has this variant. Under RULE_NONE, any counts. */
+    uint32_t stale; /* Otherwise: so many have another rule, and only their messages can tell. */
+};
+struct remembered_commits machine_remembered_commits(const struct machine *machine,
+                                                     const uint8_t *identity,
+                                                     const struct variant *variant);
+/* No commit under another rule than the present one is later; 0: there is none. */
+uint64_t machine_stale_commit_ms(const struct machine *machine);
 
 /* Commits made at these times or earlier may be missing. 0: none is. */
 struct commit_horizon {

@@ -21,6 +21,9 @@ struct foreign_half {
 
 /* --- transaction_carry.c ------------------------------------------------------------------ */
 
+/* False if it has no id or no producer group. */
+bool half_identify(const struct message *message, const struct message_terms *terms,
+                   uint8_t identity[TRANSACTION_IDENTITY_SIZE]);
 /* *position is that of the open transaction, which is another's if the producer sent it twice.
  * Errors: STATUS_TRANSACTION_DECIDED  it is known to be committed; those of HALF. */
 WARN_UNUSED enum status transaction_carry(struct machine *machine, const struct foreign_half *half,

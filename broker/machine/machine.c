@@ -28,6 +28,7 @@ enum status machine_open(struct kv *kv, const struct machine_events *events, str
     machine->meta.next_id = 1;
     machine->rule = IDENTITY_RULE_BUILT_IN;
     machine->identities.kind = INDEX_BY_IDENTITY;
+    machine->variants.kind = INDEX_BY_VARIANT;
     machine->deletes = kv_batch_new();
     machine->paged = paged_open();
     machine->delay_topics = delay_topics_open();
@@ -72,6 +73,7 @@ void machine_close(struct machine *machine)
     transactions_close(machine);
     history_close(machine);
     peers_close(machine);
+    grants_close(machine);
     delayed_close(machine);
     delay_topics_close(machine->delay_topics);
     uniques_close(machine);
@@ -161,6 +163,7 @@ static const struct {
     {KEY_OUTCOMES, "transaction outcomes", outcomes_load},
     {KEY_HISTORY, "the commit history", history_load},
     {KEY_PEER, "another broker group", peer_load},
+    {KEY_REVIEW, "an identity rule or a granted claim", review_load},
     {KEY_DELAYED, "a delayed message", delayed_load},
     {KEY_TALLY, "a count of paged rows", tally_load},
     {KEY_UNIQUES, "a deduplication window", uniques_load},
@@ -263,6 +266,7 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
     }
     machine->entry_index = index;
     machine->entry_position = position;
+    machine->review.entry_outcome = machine->meta.outcome_next;
     paged_apply_begin(machine->paged);
     segments_enter(machine);
     timer_index_enter(machine, before_ms);
@@ -296,6 +300,7 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
     expiring_forget(machine);
     relocations_forget(machine);
     delayed_page_some(machine);
+    review_end_entry(machine);
     segments_leave(machine);
     paged_apply_end(machine->paged);
     machine->meta.applied_index = index;
@@ -334,6 +339,10 @@ static void feature_operation_apply(struct machine *machine, const struct operat
         apply_refill(machine, operation, result);
         return;
     default:
+        if (operation_is_review(operation->type)) {
+            apply_review(machine, operation, result);
+            return;
+        }
         if (operation_is_history(operation->type)) {
             apply_history(machine, operation, result);
             return;
@@ -500,6 +509,7 @@ struct kv_batch *machine_checkpoint_begin(struct machine *machine)
     transactions_checkpoint(machine, batch);
     history_checkpoint(machine, batch);
     peers_checkpoint(machine, batch);
+    review_checkpoint(machine, batch);
     delayed_checkpoint(machine, batch);
     delay_topics_checkpoint(machine, batch);
     segment_tallies_checkpoint(machine, batch);
@@ -558,6 +568,7 @@ uint64_t machine_memory_hash(struct machine *machine)
             uniques_hash(machine) + modes_hash(machine) + popped_hash(machine);
     hash += users_hash(machine) + items_hash(machine) + lite_hash(machine);
     hash += history_hash(machine) + peers_hash(machine) + history_state_hash(machine);
+    hash += review_hash(machine);
     hash += delay_topics_hash(machine) + segment_tallies_hash(machine);
     hash += expiring_hash(machine) + timer_index_hash(machine);
     hash += clock_steps_hash(machine) + mirror_hash(machine) + backup_hash(machine);

@@ -121,6 +121,15 @@ enum transaction_claim {
     CLAIM_LOST = 2, /* ROLLED_BACK as a duplicate: another group delivers it. */
 };
 
+/* What feature level 4 keeps of a transaction; zeroed below it. */
+struct transaction_notes {
+    uint64_t sent_ms;        /* By its producer's clock, but no later than it was stored. */
+    uint64_t provisional_ms; /* A check-back said "rollback", which is not final before; or 0. */
+    bool confirmed;          /* Its sender decided it. */
+    bool contested;          /* Another group claimed it before it was stored here. */
+    bool disputed;           /* It has a contradiction (which may also come later). */
+};
+
 /* A half message whose outcome is open, or is remembered. */
 struct transaction {
     struct heap_node due; /* In its producer group's schedule while PENDING; among all that wait for
@@ -145,6 +154,8 @@ struct transaction {
     bool resent;         /* Since the last question about it. */
     bool dropped_by_cut; /* Rolled back because retention cut its message while EXPIRED. */
     struct delay delay;  /* Begins when it is committed. */
+    struct transaction_notes notes;
+    struct variant variant;
     /* private from here */
     bool has_identity;
     bool stored; /* The store has a row of its own for it. */
@@ -153,7 +164,8 @@ struct transaction {
     uint64_t topic_hash; /* Of its topic's name, also when that is deleted. */
     uint64_t *keys;      /* What a commit adds to the key index; gone once decided. */
     uint64_t keys_inline[2];
-    uint8_t identity[16];    /* transaction_index.h */
+    uint8_t identity[16];    /* identity.h */
+    struct list family;      /* A ring of those with this identity and rule. */
     uint64_t outcome_number; /* Once decided. */
     struct list outcome;     /* Decided ones, oldest first. */
     struct list dirty;
@@ -162,6 +174,12 @@ struct transaction {
     struct transaction_slab *slab;
     struct check_schedule *schedule;
 };
+
+/* Its provisional rollback is yet to be confirmed by a check, which no limit of checks prevents. */
+static inline bool transaction_awaits_confirmation(const struct transaction *transaction)
+{
+    return transaction->last_check_ms < transaction->notes.provisional_ms;
+}
 
 /* A producer group with half messages: what the checker walks. */
 struct producer_group {

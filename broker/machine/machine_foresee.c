@@ -40,6 +40,10 @@ static foresee_cb *const foresees[UINT8_MAX + 1] = {
     [OPERATION_IMPORT] = import_foresee,      [OPERATION_CARRY] = carry_foresee,
     [OPERATION_CUT] = segment_usage_foresee,  [OPERATION_PACK] = history_foresee,
     [OPERATION_RUN_SWEEP] = history_foresee,
+    [OPERATION_END] = contradiction_foresee,
+    [OPERATION_LIST] = contradiction_foresee,
+    [OPERATION_RESEND] = contradiction_foresee,
+    [OPERATION_DISMISS] = contradiction_foresee,
 };
 
 static bool returns_pops(enum operation_type type)

@@ -20,6 +20,7 @@
 #include "broker/machine/pop_table.h"
 #include "broker/machine/queues/index_page.h"
 #include "broker/machine/relocation.h"
+#include "broker/machine/review_table.h"
 #include "broker/machine/segment_table.h"
 #include "broker/machine/state/keys.h"
 #include "broker/machine/state/rows.h"
@@ -196,6 +197,8 @@ struct machine {
     struct list producer_groups_dirty;
     struct transaction_index transactions; /* By position. */
     struct transaction_index identities;
+    struct transaction_index variants;
+    struct review_state review;
     struct list ages[TRANSACTION_EXPIRED + 1];
     struct heap expired; /* struct transaction.due by position */
     struct heap claims;  /* The same, of pending transactions with an open claim. */
@@ -456,6 +459,14 @@ void apply_claim(struct machine *machine, const struct operation_claim *claim,
 void apply_resolve(struct machine *machine, const struct operation *operation,
                    struct operation_result *result);
 
+/* Ends the open twins of a transaction that another group delivers. Results as CLAIM. */
+enum status twins_give_way(struct machine *machine, const struct operation_claim *claim);
+void end_as_duplicate(struct machine *machine, struct transaction *transaction);
+/* Lets claims find a commit, whose message is at `entry`. */
+void commit_remember(struct machine *machine, const uint8_t *identity,
+                     const struct variant *variant, uint64_t topic_hash,
+                     const struct index_entry *entry);
+
 /* Open a claim, or resume it; false, and nothing changes, if the transaction cannot claim. */
 bool claim_open(struct machine *machine, struct transaction *transaction,
                 struct operation_result *result);
@@ -472,7 +483,8 @@ void claim_note_commit(struct machine *machine, struct transaction *transaction,
 /* The feature level is about to reach 3. */
 void history_begin(struct machine *machine);
 /* A commit with this identity, at that time. */
-void history_add(struct machine *machine, const uint8_t *identity, uint64_t time_ms);
+void history_add(struct machine *machine, const uint8_t *identity, const struct variant *variant,
+                 uint64_t time_ms);
 enum status history_load(struct machine *machine, struct slice key, struct slice value);
 void history_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t history_hash(const struct machine *machine);

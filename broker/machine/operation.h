@@ -14,10 +14,12 @@
 #ifndef BROKER_MACHINE_OPERATION_H
 #define BROKER_MACHINE_OPERATION_H
 
+#include "broker/machine/identity.h"
 #include "broker/machine/operation_backup.h"
 #include "broker/machine/operation_history.h"
 #include "broker/machine/operation_lite.h"
 #include "broker/machine/operation_mirror.h"
+#include "broker/machine/operation_review.h"
 #include "broker/machine/operation_revoke.h"
 #include "common/base/buf.h"
 #include "common/base/limits.h"
@@ -83,8 +85,19 @@ enum operation_type {
     OPERATION_RUN_SWEEP = 74,
     OPERATION_PACK_FORGET = 75,
     OPERATION_REVOKE = 76, /* Level 4: see operation_revoke.h. */
-    OPERATION_LAST = OPERATION_REVOKE,
+    OPERATION_RULE = 80,   /* Level 4, as the next five: see operation_review.h. */
+    OPERATION_IDENTIFY = 81,
+    OPERATION_YIELD = 82,
+    OPERATION_LIST = 83,
+    OPERATION_RESEND = 84,
+    OPERATION_DISMISS = 85,
+    OPERATION_LAST = OPERATION_DISMISS,
 };
+
+static inline bool operation_is_review(enum operation_type type)
+{
+    return type >= OPERATION_RULE && type <= OPERATION_DISMISS;
+}
 
 static inline bool operation_is_mirror(enum operation_type type)
 {
@@ -157,6 +170,7 @@ struct operation_end {
     enum decision decision; /* COMMIT or ROLLBACK */
     bool from_check;
     struct slice producer_group;
+    uint64_t grace_ms; /* Feature level 4: a check-back's rollback is provisional for so long. */
 };
 
 enum { CHECKED_MAX = 512 };
@@ -184,12 +198,12 @@ struct operation_settle {
     enum decision decision; /* Any but UNKNOWN. */
 };
 
-enum { TRANSACTION_IDENTITY_SIZE = 16 };
-
-/* Result: STATUS_OK grants the claim; STATUS_EXISTS says that this group delivers the message. */
+/* Result: STATUS_OK grants the claim; STATUS_EXISTS says that this group delivers the message;
+ * STATUS_BUSY that it holds an open half message which cannot be compared yet. */
 struct operation_claim {
     uint8_t identity[TRANSACTION_IDENTITY_SIZE];
-    bool outranks; /* The claimant wins if both groups are claiming. */
+    bool outranks;          /* The claimant wins if both groups are claiming. */
+    struct variant variant; /* Feature level 4 in both groups; else zeroed. */
 };
 
 struct operation_resolve {
@@ -480,6 +494,7 @@ struct operation {
         struct operation_item item;
         struct operation_claim claim;
         struct operation_resolve resolve;
+        struct operation_review review;
         struct operation_peer peer;
         struct operation_offset_set offset_set;
         struct operation_dead_letter dead_letter;
@@ -535,6 +550,8 @@ void entry_put_tick(struct buf *entry);
 void entry_put_feature_level(struct buf *entry, uint32_t level);
 void entry_put_claim(struct buf *entry, const struct operation_claim *claim);
 void entry_put_resolve(struct buf *entry, const struct operation_resolve *resolve);
+void entry_put_review(struct buf *entry, enum operation_type type, uint64_t position,
+                      struct slice data);
 void entry_put_peer(struct buf *entry, const struct operation_peer *peer);
 void entry_put_offset_set(struct buf *entry, const struct operation_offset_set *set);
 void entry_put_dead_letter(struct buf *entry, const struct operation_dead_letter *letter);

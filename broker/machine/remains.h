@@ -22,7 +22,7 @@ struct remains {
     uint64_t delayed;
     uint64_t pending; /* Half messages without a claim, */
     uint64_t expired;
-    uint64_t claims;       /* and those with an open one. */
+    uint64_t claims;       /* and those with an open one; of a group, lost commits too. */
     uint64_t arrived;      /* Became visible during the scan, which may have missed them. */
     uint64_t dead_letters; /* Unresolved. No consumer will come for them. */
     int32_t queue_end;     /* For one topic: no queue from this id on holds any of the above. */

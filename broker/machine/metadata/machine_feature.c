@@ -23,6 +23,7 @@ void apply_feature_level(struct machine *machine, uint32_t level)
     }
     if (level >= FEATURE_LEVEL_4 && machine->feature_level < FEATURE_LEVEL_4) {
         timer_index_begin(machine);
+        note_stale_commit(machine);
     }
     if (level > machine->feature_level) {
         machine->feature_level = level;

@@ -202,7 +202,8 @@ static void count_hidden(const struct step *step, const struct topic *topic)
         found->delayed = counters->delayed_waiting;
         found->pending = counters->pending - claims.pending;
         found->expired = counters->expired - claims.halted;
-        found->claims = claims.pending + claims.halted;
+        found->claims = claims.pending + claims.halted +
+                        machine_contradiction_counts(step->machine).undelivered;
         return;
     }
     for (uint32_t id = (uint32_t)step->scan->first_queue; id < topic->queue_count; id++) {

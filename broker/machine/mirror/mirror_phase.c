@@ -48,6 +48,10 @@ static bool passes_gate(enum operation_type type)
     case OPERATION_BACKUP:
     case OPERATION_CLAIM:  // The transactions of other groups must not wait for a mirror.
     case OPERATION_REVOKE: // Nor their recalls. It removes no message here.
+    case OPERATION_RULE:
+    case OPERATION_IDENTIFY:
+    case OPERATION_LIST:
+    case OPERATION_DISMISS:
         return true;
     default:
         return operation_is_mirror(type) || operation_is_history(type);

@@ -60,6 +60,7 @@ static enum decision decision_read(struct map_reader *reader, bool recheck_allow
 
 static enum status end_decode(struct slice body, struct operation_end *end)
 {
+    *end = (struct operation_end){0};
     struct map_reader reader;
     map_reader_init(&reader, body);
     uint32_t key;
@@ -77,6 +78,9 @@ static enum status end_decode(struct slice body, struct operation_end *end)
         case END_FROM_CHECK:
             end->from_check = map_reader_bool(&reader);
             break;
+        case END_GRACE:
+            end->grace_ms = map_reader_u64(&reader);
+            break;
         case END_GROUP:
             end->producer_group = map_reader_text(&reader, GROUP_NAME_MAX);
             break;
@@ -84,7 +88,8 @@ static enum status end_decode(struct slice body, struct operation_end *end)
             map_reader_fail(&reader);
         }
     }
-    return map_reader_end(&reader, END_FIELDS);
+    bool provisional = end->grace_ms != 0 && end->from_check && end->decision == DECISION_ROLLBACK;
+    return map_reader_end(&reader, provisional ? END_GRACE : END_FIELDS);
 }
 
 static enum status checked_decode(struct slice body, struct operation_checked *checked)
@@ -585,6 +590,9 @@ static enum status feature_decode(struct operation *operation)
     case OPERATION_REFILL:
         return operation_refill_decode(operation->body, &operation->refill);
     default:
+        if (operation_is_review(operation->type)) {
+            return operation_review_decode(operation);
+        }
         if (operation_is_history(operation->type)) {
             return operation_history_decode(operation);
         }

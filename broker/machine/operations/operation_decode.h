@@ -43,6 +43,7 @@ WARN_UNUSED enum status operation_item_decode(struct slice body, struct operatio
 WARN_UNUSED enum status operation_user_put_decode(struct slice body,
                                                   struct operation_user_put *put);
 WARN_UNUSED enum status operation_clock_decode(struct slice body, struct operation_clock *clock);
+WARN_UNUSED enum status operation_review_decode(struct operation *operation);
 WARN_UNUSED enum status operation_lite_decode(struct operation *operation);
 WARN_UNUSED enum status operation_relocate_decode(struct operation *operation);
 /* STATUS_MALFORMED also for any other type. */

@@ -16,6 +16,7 @@ static void identity_read(struct map_reader *reader, uint8_t *identity)
 
 enum status operation_claim_decode(struct slice body, struct operation_claim *claim)
 {
+    claim->variant = (struct variant){0};
     struct map_reader reader;
     map_reader_init(&reader, body);
     uint32_t key;
@@ -24,6 +25,12 @@ enum status operation_claim_decode(struct slice body, struct operation_claim *cl
         case CLAIM_IDENTITY:
             identity_read(&reader, claim->identity);
             break;
+        case CLAIM_VARIANT: {
+            struct slice bytes = map_reader_text(&reader, VARIANT_SIZE);
+            claim->variant =
+                bytes.size == VARIANT_SIZE ? variant_decode(bytes.data) : (struct variant){0};
+            break;
+        }
         case CLAIM_OUTRANKS:
             claim->outranks = map_reader_bool(&reader);
             break;
@@ -31,7 +38,7 @@ enum status operation_claim_decode(struct slice body, struct operation_claim *cl
             map_reader_fail(&reader);
         }
     }
-    return map_reader_end(&reader, CLAIM_FIELDS);
+    return map_reader_end(&reader, claim->variant.rule == RULE_NONE ? CLAIM_FIELDS : CLAIM_VARIANT);
 }
 
 enum status operation_resolve_decode(struct slice body, struct operation_resolve *resolve)

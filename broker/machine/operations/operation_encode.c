@@ -71,12 +71,15 @@ void entry_put_end(struct buf *entry, const struct operation_end *end)
 {
     size_t begin = entry_operation_begin(entry, OPERATION_END);
     struct msgpack_packer packer = packer_of(entry);
-    msgpack_pack_map(&packer, END_FIELDS);
+    msgpack_pack_map(&packer, end->grace_ms == 0 ? END_FIELDS : END_GRACE);
     put_u64(&packer, END_POSITION, end->half_position);
     put_i64(&packer, END_OFFSET, end->half_offset);
     put_u64(&packer, END_DECISION, (uint64_t)end->decision);
     put_bool(&packer, END_FROM_CHECK, end->from_check);
     put_text(&packer, END_GROUP, end->producer_group, GROUP_NAME_MAX);
+    if (end->grace_ms != 0) {
+        put_u64(&packer, END_GRACE, end->grace_ms);
+    }
     entry_operation_end(entry, begin);
 }
 
@@ -378,10 +381,15 @@ void entry_put_claim(struct buf *entry, const struct operation_claim *claim)
 {
     size_t begin = entry_operation_begin(entry, OPERATION_CLAIM);
     struct msgpack_packer packer = packer_of(entry);
-    msgpack_pack_map(&packer, CLAIM_FIELDS);
+    msgpack_pack_map(&packer, claim->variant.rule == RULE_NONE ? CLAIM_FIELDS : CLAIM_VARIANT);
     put_text(&packer, CLAIM_IDENTITY, slice_of(claim->identity, sizeof claim->identity),
              TRANSACTION_IDENTITY_SIZE);
     put_bool(&packer, CLAIM_OUTRANKS, claim->outranks);
+    if (claim->variant.rule != RULE_NONE) {
+        uint8_t variant[VARIANT_SIZE];
+        variant_encode(&claim->variant, variant);
+        put_text(&packer, CLAIM_VARIANT, slice_of(variant, sizeof variant), sizeof variant);
+    }
     entry_operation_end(entry, begin);
 }
 

@@ -15,6 +15,7 @@ enum end_field {
     END_FROM_CHECK,
     END_GROUP,
     END_FIELDS = END_GROUP,
+    END_GRACE, /* Absent if 0. */
 };
 
 enum checked_field {
@@ -134,7 +135,12 @@ enum mode_put_field {
     MODE_PUT_FIELDS = MODE_PUT_SHARE,
 };
 
-enum claim_field { CLAIM_IDENTITY = 1, CLAIM_OUTRANKS, CLAIM_FIELDS = CLAIM_OUTRANKS };
+enum claim_field {
+    CLAIM_IDENTITY = 1,
+    CLAIM_OUTRANKS,
+    CLAIM_FIELDS = CLAIM_OUTRANKS,
+    CLAIM_VARIANT, /* Absent under RULE_NONE. */
+};
 
 enum resolve_field { RESOLVE_POSITION = 1, RESOLVE_GRANTED, RESOLVE_FIELDS = RESOLVE_GRANTED };
 

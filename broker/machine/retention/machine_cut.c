@@ -119,7 +119,9 @@ void apply_cut(struct machine *machine, const struct operation_cut *cut,
         meta->cut_position = plan.position;
         pins_cut(machine);
     }
+    uint64_t log_first = meta->log_first;
     segments_drop(machine, expired_drop(machine, plan.log_first));
+    records_cut(machine, log_first);
     result->status = STATUS_OK;
     result->cut = machine_cut_done(machine);
 }

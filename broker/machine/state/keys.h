@@ -31,6 +31,9 @@
  *   A                                                   where the commit history begins
  *   A  number of the row                                row of the commit history
  *   B  group name                                       another broker group
+ *   C  stage (1), position                              record of an outcome (contradictions.h)
+ *   J                                                   identity rule; counts of those records
+ *   J  number                                           claim that this group has granted
  *   I                                                   last sequence number of items
  *   I  key of the item                                  item
  *   D  topic id, due time, position                     delayed message, from feature level 3 on
@@ -88,6 +91,8 @@ enum key_family {
     KEY_ENDS = 'e',
     KEY_HISTORY = 'A',
     KEY_PEER = 'B',
+    KEY_OUTCOME_RECORD = 'C',
+    KEY_REVIEW = 'J',
     KEY_ITEM = 'I',
     KEY_LITE_QUEUE = 'L',
     KEY_LITE_ENTRY = 'M',
@@ -113,7 +118,7 @@ enum key_family {
 enum tally_kind { TALLY_DELAY_TOPIC = 0, TALLY_SEGMENT = 1, TALLY_POPPED = 2 };
 
 /* The families whose rows are paged (paged.h). */
-#define PAGED_FAMILIES "DEGLMNORSTUWXYbj"
+#define PAGED_FAMILIES "CDEGLMNORSTUWXYbj"
 
 enum { KEY_NAMES_MAX = 1 + 255 + 1 + 255, KEY_BYTES_MAX = KEY_NAMES_MAX + 1 + 4 + 8 };
 

@@ -378,6 +378,54 @@ enum {
     TRANSACTION_CLAIM_SHIFT = 6, /* The two highest bits. */
 };
 
+enum {
+    TRANSACTION_AT_STATE = 52,
+    STATE_EXTENDED = 128, /* The variant and the notes follow the identity. */
+    EXTENSION_SIZE = VARIANT_SIZE + 8 + 8 + 1,
+    NOTE_CONFIRMED = 1,
+    NOTE_CONTESTED = 2,
+    NOTE_DISPUTED = 4,
+};
+
+static void put_extension(const struct transaction_row *row, size_t begin, struct buf *out)
+{
+    const struct transaction_notes *notes = &row->notes;
+    uint8_t flags =
+        (uint8_t)((notes->confirmed ? NOTE_CONFIRMED : 0) |
+                  (notes->contested ? NOTE_CONTESTED : 0) | (notes->disputed ? NOTE_DISPUTED : 0));
+    if ((row->variant.rule | notes->sent_ms | notes->provisional_ms | flags) != 0) {
+        out->data[begin + TRANSACTION_AT_STATE] |= STATE_EXTENDED;
+        variant_encode(&row->variant, buf_extend(out, VARIANT_SIZE));
+        buf_put_le64(out, notes->sent_ms);
+        buf_put_le64(out, notes->provisional_ms);
+        buf_put_u8(out, flags);
+    }
+}
+
+static void take_extension(struct cursor *cursor, struct transaction_row *row)
+{
+    const uint8_t *variant = take(cursor, VARIANT_SIZE);
+    row->notes.sent_ms = take_u64(cursor);
+    row->notes.provisional_ms = take_u64(cursor);
+    uint8_t flags = take_u8(cursor);
+    row->notes.confirmed = (flags & NOTE_CONFIRMED) != 0;
+    row->notes.contested = (flags & NOTE_CONTESTED) != 0;
+    row->notes.disputed = (flags & NOTE_DISPUTED) != 0;
+    if (variant != NULL) {
+        row->variant = variant_decode(variant);
+        cursor->failed |= memcmp(row->variant.digest.bytes, variant + 4, MESSAGE_DIGEST_SIZE) != 0;
+    }
+    cursor->failed |= flags >= 2 * NOTE_DISPUTED || (row->variant.rule | row->notes.sent_ms |
+                                                     row->notes.provisional_ms | flags) == 0;
+}
+
+size_t outcome_row_size(struct slice rows)
+{
+    bool extended =
+        rows.size > TRANSACTION_AT_STATE && (rows.data[TRANSACTION_AT_STATE] & STATE_EXTENDED) != 0;
+    return extended ? TRANSACTION_ROW_SIZE + EXTENSION_SIZE : TRANSACTION_ROW_SIZE;
+}
+
 void transaction_row_encode(const struct transaction_row *row, struct buf *out)
 {
     ASSERT(row->key_count <= TRANSACTION_KEYS_MAX);
@@ -409,6 +457,7 @@ void transaction_row_encode(const struct transaction_row *row, struct buf *out)
     buf_put_le64(out, (uint64_t)row->visible_offset);
     buf_put(out, row->identity, sizeof row->identity);
     ASSERT(out->size - begin == TRANSACTION_ROW_SIZE);
+    put_extension(row, begin, out);
     for (uint32_t i = 0; i < row->key_count; i++) {
         buf_put_le64(out, row->keys[i]);
     }
@@ -445,6 +494,12 @@ enum status transaction_row_decode(struct slice value, struct transaction_row *r
     row->delay.ms = take_u64(&cursor);
     row->visible_offset = (int64_t)take_u64(&cursor);
     const uint8_t *identity = take(&cursor, sizeof row->identity);
+    row->variant = (struct variant){0};
+    row->notes = (struct transaction_notes){0};
+    if (state >= STATE_EXTENDED) {
+        state -= STATE_EXTENDED;
+        take_extension(&cursor, row);
+    }
     if (identity == NULL || state < TRANSACTION_PENDING || state > TRANSACTION_EXPIRED ||
         !claim_fits(flags >> TRANSACTION_CLAIM_SHIFT, state) ||
         row->key_count > TRANSACTION_KEYS_MAX) {

@@ -118,9 +118,13 @@ struct transaction_row {
     struct delay delay; /* Begins at the commit. */
     int64_t visible_offset;
     uint8_t identity[16];
+    struct variant variant; /* These two are stored only if any member is not 0. */
+    struct transaction_notes notes;
     uint32_t key_count;
     uint64_t keys[TRANSACTION_KEYS_MAX];
 };
+/* Of the outcome with which `rows` begins; more than its size if it is cut short. */
+size_t outcome_row_size(struct slice rows);
 void transaction_row_encode(const struct transaction_row *row, struct buf *out);
 WARN_UNUSED enum status transaction_row_decode(struct slice value, struct transaction_row *row);
 

@@ -2,9 +2,6 @@
 
 #include <stdlib.h>
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 enum { BUCKETS_MIN = 256, SHRINK_BELOW = 32 /* Entries for this many buckets: too few. */ };
 
 static void resize(struct transaction_index *index, size_t bucket_count);
@@ -26,9 +23,23 @@ static uint64_t identity_mix(const uint8_t identity[16])
     return le64_get(identity) ^ le64_get(identity + 8);
 }
 
+static uint64_t variant_mix(const uint8_t identity[16], const struct variant *variant)
+{
+    return identity_mix(identity) ^ le64_get(variant->digest.bytes);
+}
+
+/* Which of a transaction's `next` is this index's. */
+static size_t link_of(const struct transaction_index *index)
+{
+    return index->kind == INDEX_BY_POSITION ? INDEX_BY_POSITION : INDEX_BY_IDENTITY;
+}
+
 static uint64_t hash_of(const struct transaction_index *index,
                         const struct transaction *transaction)
 {
+    if (index->kind == INDEX_BY_VARIANT) {
+        return variant_mix(transaction->identity, &transaction->variant);
+    }
     return index->kind == INDEX_BY_POSITION ? position_mix(transaction->position)
                                             : identity_mix(transaction->identity);
 }
@@ -64,15 +75,34 @@ struct transaction *transaction_index_find_position(const struct transaction_ind
     return at;
 }
 
-struct transaction *transaction_index_find_identity(const struct transaction_index *index,
-                                                    const uint8_t identity[16])
+struct transaction *transaction_index_find_variant(const struct transaction_index *index,
+                                                   const uint8_t identity[16],
+                                                   const struct variant *variant)
 {
     struct transaction *at =
-        index->bucket_count == 0 ? NULL : *bucket_of(index, identity_mix(identity));
-    while (at != NULL && memcmp(at->identity, identity, sizeof at->identity) != 0) {
+        index->bucket_count == 0 ? NULL : *bucket_of(index, variant_mix(identity, variant));
+    while (at != NULL && (memcmp(at->identity, identity, sizeof at->identity) != 0 ||
+                          at->variant.rule != variant->rule ||
+                          !message_digest_equals(&at->variant.digest, &variant->digest))) {
         at = at->next[INDEX_BY_IDENTITY];
     }
     return at;
+}
+
+struct transaction *transaction_index_find_family(const struct transaction_index *index,
+                                                  const uint8_t identity[16], uint64_t rule_min)
+{
+    struct transaction *found = NULL;
+    struct transaction *at =
+        index->bucket_count == 0 ? NULL : *bucket_of(index, identity_mix(identity));
+    for (; at != NULL; at = at->next[INDEX_BY_IDENTITY]) {
+        if (memcmp(at->identity, identity, sizeof at->identity) == 0 &&
+            at->variant.rule >= rule_min &&
+            (found == NULL || at->variant.rule < found->variant.rule)) {
+            found = at;
+        }
+    }
+    return found;
 }
 
 /* The first half of an identity is the id's alone. */
@@ -94,16 +124,6 @@ struct transaction *transaction_index_find_id(const struct transaction_index *in
     return newest;
 }
 
-void half_identity(struct slice producer_group, struct slice id, uint64_t content,
-                   uint8_t identity[16])
-{
-    uint64_t seed = XXH3_64bits(producer_group.data, producer_group.size);
-    XXH128_canonical_t canonical;
-    XXH128_canonicalFromHash(&canonical, XXH3_128bits_withSeed(id.data, id.size, seed));
-    memcpy(identity, canonical.digest, sizeof canonical.digest);
-    le64_put(identity + 8, le64_get(identity + 8) ^ content);
-}
-
 void transaction_index_put(struct transaction_index *index, struct transaction *transaction)
 {
     // Each step along a chain, and each entry of a resize, is a cache miss.
@@ -111,7 +131,7 @@ void transaction_index_put(struct transaction_index *index, struct transaction *
         resize(index, index->bucket_count == 0 ? BUCKETS_MIN : index->bucket_count * 4);
     }
     struct transaction **bucket = bucket_of(index, hash_of(index, transaction));
-    transaction->next[index->kind] = *bucket;
+    transaction->next[link_of(index)] = *bucket;
     *bucket = transaction;
     index->count++;
 }
@@ -121,9 +141,9 @@ void transaction_index_remove(struct transaction_index *index, struct transactio
     struct transaction **at = bucket_of(index, hash_of(index, transaction));
     while (*at != transaction) {
         ASSERT(*at != NULL);
-        at = &(*at)->next[index->kind];
+        at = &(*at)->next[link_of(index)];
     }
-    *at = transaction->next[index->kind];
+    *at = transaction->next[link_of(index)];
     index->count--;
     if (index->bucket_count > BUCKETS_MIN && index->count < index->bucket_count / SHRINK_BELOW) {
         resize(index, index->bucket_count / 2);
@@ -147,9 +167,9 @@ static void resize(struct transaction_index *index, size_t bucket_count)
     for (size_t i = 0; i < old_count; i++) {
         __builtin_prefetch(old[(i + 16) & (old_count - 1)]);
         for (struct transaction *at = old[i]; at != NULL;) {
-            struct transaction *next = at->next[index->kind];
+            struct transaction *next = at->next[link_of(index)];
             struct transaction **bucket = bucket_of(index, hash_of(index, at));
-            at->next[index->kind] = *bucket;
+            at->next[link_of(index)] = *bucket;
             *bucket = at;
             at = next;
         }

@@ -8,7 +8,8 @@
 
 #include "broker/machine/machine.h"
 
-enum transaction_index_kind { INDEX_BY_POSITION = 0, INDEX_BY_IDENTITY = 1 };
+/* A transaction is in at most one of the last two. */
+enum transaction_index_kind { INDEX_BY_POSITION = 0, INDEX_BY_IDENTITY = 1, INDEX_BY_VARIANT = 2 };
 
 struct transaction_index {
     struct transaction **buckets;
@@ -20,8 +21,12 @@ struct transaction_index {
 /* NULL if there is none. */
 struct transaction *transaction_index_find_position(const struct transaction_index *index,
                                                     uint64_t position);
-struct transaction *transaction_index_find_identity(const struct transaction_index *index,
-                                                    const uint8_t identity[16]);
+struct transaction *transaction_index_find_variant(const struct transaction_index *index,
+                                                   const uint8_t identity[16],
+                                                   const struct variant *variant);
+/* The one with the lowest rule from rule_min on. */
+struct transaction *transaction_index_find_family(const struct transaction_index *index,
+                                                  const uint8_t identity[16], uint64_t rule_min);
 /* Start to fetch the bucket that a look-up, a put or a removal is about to need. */
 void transaction_index_expect_position(const struct transaction_index *index, uint64_t position);
 void transaction_index_expect_identity(const struct transaction_index *index,
@@ -29,11 +34,6 @@ void transaction_index_expect_identity(const struct transaction_index *index,
 /* The newest with that id. Looks at all there are: for a person who asks. */
 struct transaction *transaction_index_find_id(const struct transaction_index *index,
                                               struct slice producer_group, struct slice id);
-
-/* Hash a half's producer group and transaction id, and with them what the message contains; 0 says
- * nothing of that. */
-void half_identity(struct slice producer_group, struct slice id, uint64_t content,
-                   uint8_t identity[16]);
 
 /* The key must not be present. */
 void transaction_index_put(struct transaction_index *index, struct transaction *transaction);

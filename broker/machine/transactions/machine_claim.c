@@ -7,14 +7,10 @@
 
 #include <stdlib.h>
 
-static bool is_open(const struct transaction *transaction)
+void end_as_duplicate(struct machine *machine, struct transaction *transaction)
 {
-    return transaction->state == TRANSACTION_PENDING || transaction->state == TRANSACTION_EXPIRED;
-}
-
-static void end_as_duplicate(struct machine *machine, struct transaction *transaction)
-{
-    ASSERT(is_open(transaction) && transaction->has_identity && transaction->claim != CLAIM_LOST);
+    ASSERT(transaction_is_open(transaction) && transaction->has_identity &&
+           transaction->claim != CLAIM_LOST);
     transaction_set_state(machine, transaction, TRANSACTION_ROLLED_BACK, 0);
     transaction->claim = CLAIM_LOST;
     machine->meta.counters.rollbacks++;
@@ -24,7 +20,7 @@ static void end_as_duplicate(struct machine *machine, struct transaction *transa
 bool claim_open(struct machine *machine, struct transaction *transaction,
                 struct operation_result *result)
 {
-    if (machine->feature_level < FEATURE_LEVEL_2 || !is_open(transaction) ||
+    if (machine->feature_level < FEATURE_LEVEL_2 || !transaction_is_open(transaction) ||
         !transaction->has_identity || transaction->topic == NULL) {
         return false;
     }
@@ -47,11 +43,21 @@ bool claim_open(struct machine *machine, struct transaction *transaction,
     return true;
 }
 
+/* Was a twin perhaps committed without ending this one? Then its sender's commit claims, too. */
+static bool is_contested(const struct machine *machine, const struct transaction *transaction)
+{
+    if (machine->feature_level < FEATURE_LEVEL_4) {
+        return false;
+    }
+    return transaction->notes.contested || has_stale_rival(machine, transaction, true);
+}
+
 bool claim_take_end(struct machine *machine, struct transaction *transaction,
                     const struct operation_end *end, struct operation_result *result)
 {
     if (end->decision == DECISION_COMMIT) {
-        return end->from_check && claim_open(machine, transaction, result);
+        return (end->from_check || is_contested(machine, transaction)) &&
+               claim_open(machine, transaction, result);
     }
     if (machine->feature_level < FEATURE_LEVEL_3 || transaction->claim != CLAIM_OPEN) {
         return false;
@@ -63,14 +69,29 @@ bool claim_take_end(struct machine *machine, struct transaction *transaction,
     return true;
 }
 
+void commit_remember(struct machine *machine, const uint8_t *identity,
+                     const struct variant *variant, uint64_t topic_hash,
+                     const struct index_entry *entry)
+{
+    uint8_t key[TRANSACTION_IDENTITY_SIZE];
+    if (machine->feature_level >= FEATURE_LEVEL_3) {
+        history_add(machine, identity, variant, machine->meta.clock_ms);
+    }
+    key_add(machine, message_key_hash(topic_hash, slice_of(identity, sizeof key)), entry);
+    if (variant->rule != RULE_NONE) {
+        variant_key(identity, variant, key);
+        key_add(machine, message_key_hash(topic_hash, slice_of(key, sizeof key)), entry);
+    }
+    if (machine->feature_level >= FEATURE_LEVEL_4 && variant->rule != machine->rule.id) {
+        note_stale_commit(machine);
+    }
+}
+
 void claim_note_commit(struct machine *machine, struct transaction *transaction, uint64_t position)
 {
     ASSERT(transaction->state == TRANSACTION_COMMITTED && transaction->claim == CLAIM_NONE);
     if (machine->feature_level < FEATURE_LEVEL_2 || !transaction->has_identity) {
         return;
-    }
-    if (machine->feature_level >= FEATURE_LEVEL_3) {
-        history_add(machine, transaction->identity, transaction->decided_ms);
     }
     const struct index_entry entry = {
         .position = position,
@@ -79,25 +100,59 @@ void claim_note_commit(struct machine *machine, struct transaction *transaction,
         .crc = transaction->crc,
         .store_time_ms = machine->meta.clock_ms,
     };
-    key_add(machine,
-            message_key_hash(transaction->topic_hash, machine_transaction_identity(transaction)),
-            &entry);
+    commit_remember(machine, transaction->identity, &transaction->variant, transaction->topic_hash,
+                    &entry);
+}
+
+/* The claimant's twin in a family. A claimant below feature level 4 has no digest, so its twin is
+ * presumably the family's only open member. */
+static struct transaction *twin_in(const struct machine *machine, struct transaction *head,
+                                   const struct operation_claim *claim)
+{
+    if (claim->variant.rule != RULE_NONE || head->variant.rule == RULE_NONE) {
+        return twin_find(machine, claim->identity,
+                         &(struct variant){head->variant.rule, claim->variant.digest});
+    }
+    struct transaction *open = head;
+    LIST_FOREACH(at, &head->family)
+    {
+        open = transaction_is_open(open) ? open : CONTAINER_OF(at, struct transaction, family);
+    }
+    return transaction_is_open(open) && !family_has_rival(head, open, true) ? open : NULL;
+}
+
+enum status twins_give_way(struct machine *machine, const struct operation_claim *claim)
+{
+    enum status status = STATUS_OK;
+    struct transaction *head = NULL;
+    while ((head = family_next(machine, claim->identity, head)) != NULL) {
+        const struct transaction *twin = twin_in(machine, head, claim);
+        if (twin != NULL && (twin->state == TRANSACTION_COMMITTED ||
+                             (twin->claim == CLAIM_OPEN && !claim->outranks))) {
+            return STATUS_EXISTS;
+        }
+    }
+    while ((head = family_next(machine, claim->identity, head)) != NULL) {
+        struct transaction *twin = twin_in(machine, head, claim);
+        if (twin != NULL && transaction_is_open(twin)) {
+            bool same = message_digest_equals(&twin->variant.digest, &claim->variant.digest);
+            (same ? end_as_duplicate : transaction_yield)(machine, twin);
+        }
+        if (head->variant.rule != claim->variant.rule && family_has_rival(head, NULL, false)) {
+            status = STATUS_BUSY;
+        }
+    }
+    return status;
 }
 
 void apply_claim(struct machine *machine, const struct operation_claim *claim,
                  struct operation_result *result)
 {
-    struct transaction *twin =
-        transaction_index_find_identity(&machine->identities, claim->identity);
-    result->status = STATUS_OK;
-    if (twin == NULL || twin->state == TRANSACTION_ROLLED_BACK) {
-        return;
+    result->status = twins_give_way(machine, claim);
+    if (result->status == STATUS_OK && claim->variant.rule != RULE_NONE &&
+        machine->feature_level >= FEATURE_LEVEL_4) {
+        grant_add(machine, claim->identity, &claim->variant);
     }
-    if (twin->state == TRANSACTION_COMMITTED || (twin->claim == CLAIM_OPEN && !claim->outranks)) {
-        result->status = STATUS_EXISTS;
-        return;
-    }
-    end_as_duplicate(machine, twin);
 }
 
 void apply_resolve(struct machine *machine, const struct operation *operation,
@@ -109,7 +164,7 @@ void apply_resolve(struct machine *machine, const struct operation *operation,
     if (transaction == NULL || transaction->claim != CLAIM_OPEN) {
         return; // A direct END, or the claim of another group, came first.
     }
-    ASSERT(is_open(transaction));
+    ASSERT(transaction_is_open(transaction));
     if (operation->resolve.granted) {
         result->status =
             transaction_commit(machine, transaction, machine->entry_position + operation->offset);

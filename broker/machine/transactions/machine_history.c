@@ -12,6 +12,7 @@ enum {
     HEAD_SIZE = 3 * 8, /* first, floor_ms, unindexed_ms */
     TIME_SIZE = 8,
     FINGERPRINT_SIZE = 8,
+    VARIANT_PRINT_SIZE = 4 + 8, /* Its rule, and the beginning of its digest. */
 };
 
 struct history_row {
@@ -19,7 +20,12 @@ struct history_row {
     uint8_t value[TIME_SIZE + (HISTORY_ROW_COMMITS * FINGERPRINT_SIZE)];
     /* How many commits earlier the previous one of the bucket came; 0: it is gone. */
     uint32_t back[HISTORY_ROW_COMMITS];
+    /* Stored behind the fingerprints, with a last byte that makes the size odd, unless all are 0.
+     */
+    uint8_t variants[HISTORY_ROW_COMMITS][VARIANT_PRINT_SIZE];
 };
+
+static const uint8_t no_variant[VARIANT_PRINT_SIZE];
 
 /* Raises a bound on the time of missing commits. It is never 0, which says that none is missing,
  * even if the log had no time yet. */
@@ -44,7 +50,8 @@ static size_t offset_of(uint64_t number)
     return TIME_SIZE + (number % HISTORY_ROW_COMMITS * FINGERPRINT_SIZE);
 }
 
-static void append(struct commit_history *history, uint64_t fingerprint, uint64_t time_ms)
+static void append(struct commit_history *history, uint64_t fingerprint, const uint8_t *variant,
+                   uint64_t time_ms)
 {
     if (history->rows == NULL) {
         history->rows = (struct history_row **)mem_zalloc(HISTORY_ROWS_MAX * sizeof(void *));
@@ -59,26 +66,33 @@ static void append(struct commit_history *history, uint64_t fingerprint, uint64_
     uint64_t *bucket = &history->buckets[fingerprint % BUCKETS];
     le64_put((*slot)->value, time_ms);
     le64_put((*slot)->value + offset_of(number), fingerprint);
+    memcpy((*slot)->variants[number % HISTORY_ROW_COMMITS], variant, VARIANT_PRINT_SIZE);
     (*slot)->back[number % HISTORY_ROW_COMMITS] =
         *bucket > history->first ? (uint32_t)(history->next - *bucket) : 0;
     *bucket = history->next;
 }
 
-static bool contains(const struct commit_history *history, uint64_t fingerprint)
+static struct remembered_commits look_up(const struct commit_history *history, uint64_t fingerprint,
+                                         const struct variant *variant)
 {
+    struct remembered_commits found = {0};
     uint64_t end = history->rows == NULL ? 0 : history->buckets[fingerprint % BUCKETS];
-    while (end > history->first) {
+    while (end > history->first && !found.twin) {
         const struct history_row *row = *slot_of(history, end - 1);
         if (le64_get(row->value + offset_of(end - 1)) == fingerprint) {
-            return true;
+            const uint8_t *print = row->variants[(end - 1) % HISTORY_ROW_COMMITS];
+            found.twin = variant->rule == RULE_NONE ||
+                         le64_get(print + 4) == le64_get(variant->digest.bytes);
+            found.stale += le32_get(print) != variant->rule;
         }
         uint32_t back = row->back[(end - 1) % HISTORY_ROW_COMMITS];
         end = back == 0 ? 0 : end - back;
     }
-    return false;
+    return found;
 }
 
-void history_add(struct machine *machine, const uint8_t *identity, uint64_t time_ms)
+void history_add(struct machine *machine, const uint8_t *identity, const struct variant *variant,
+                 uint64_t time_ms)
 {
     struct commit_history *history = &machine->history;
     if (history->next - history->first == (uint64_t)HISTORY_ROWS_MAX * HISTORY_ROW_COMMITS) {
@@ -89,8 +103,10 @@ void history_add(struct machine *machine, const uint8_t *identity, uint64_t time
         history->first += HISTORY_ROW_COMMITS;
         history->head_dirty = true;
     }
-    append(history, fingerprint_of(identity), time_ms);
-    machine->dirty_size += FINGERPRINT_SIZE;
+    uint8_t print[VARIANT_SIZE];
+    variant_encode(variant, print);
+    append(history, fingerprint_of(identity), print, time_ms);
+    machine->dirty_size += FINGERPRINT_SIZE + VARIANT_PRINT_SIZE;
 }
 
 /* No commit that is missing from the remembered outcomes is later; 0: none is missing. */
@@ -119,17 +135,19 @@ void history_begin(struct machine *machine)
     {
         const struct transaction *outcome = CONTAINER_OF(at, struct transaction, outcome);
         if (outcome->state == TRANSACTION_COMMITTED && outcome->has_identity) {
-            history_add(machine, outcome->identity, outcome->decided_ms);
+            history_add(machine, outcome->identity, &outcome->variant, outcome->decided_ms);
         }
     }
 }
 
-bool machine_remembers_commit(const struct machine *machine, const uint8_t *identity)
+struct remembered_commits machine_remembered_commits(const struct machine *machine,
+                                                     const uint8_t *identity,
+                                                     const struct variant *variant)
 {
-    const struct transaction *twin =
-        transaction_index_find_identity(&machine->identities, identity);
-    return (twin != NULL && twin->state == TRANSACTION_COMMITTED) ||
-           contains(&machine->history, fingerprint_of(identity));
+    const struct transaction *twin = twin_find(machine, identity, variant);
+    return twin != NULL && twin->state == TRANSACTION_COMMITTED
+               ? (struct remembered_commits){.twin = true}
+               : look_up(&machine->history, fingerprint_of(identity), variant);
 }
 
 struct commit_horizon machine_commit_horizon(const struct machine *machine)
@@ -156,12 +174,23 @@ static struct slice head_encode(const struct commit_history *history, uint8_t he
     return slice_of(head, HEAD_SIZE);
 }
 
-/* Of the row that begins with commit `number`. */
-static struct slice row_value(const struct commit_history *history, uint64_t number)
+/* Of the row that begins with commit `number`. Borrows from `out`. */
+static struct slice row_value(const struct commit_history *history, uint64_t number,
+                              struct buf *out)
 {
     uint64_t left = history->next - number;
     size_t count = left < HISTORY_ROW_COMMITS ? left : HISTORY_ROW_COMMITS;
-    return slice_of((*slot_of(history, number))->value, TIME_SIZE + (count * FINGERPRINT_SIZE));
+    const struct history_row *row = *slot_of(history, number);
+    buf_clear(out);
+    buf_put(out, row->value, TIME_SIZE + (count * FINGERPRINT_SIZE));
+    for (size_t i = 0; i < count; i++) {
+        if (le32_get(row->variants[i]) != RULE_NONE) {
+            buf_put(out, row->variants, count * VARIANT_PRINT_SIZE);
+            buf_put_u8(out, 0);
+            break;
+        }
+    }
+    return buf_slice(out);
 }
 
 /* The head's key sorts first. It is absent while all its members are 0. */
@@ -175,15 +204,19 @@ enum status history_load(struct machine *machine, struct slice key, struct slice
         history->unindexed_ms = le64_get(value.data + 16);
         return history->first % HISTORY_ROW_COMMITS == 0 ? STATUS_OK : STATUS_CORRUPT;
     }
+    size_t wide = value.size % 2;
+    size_t each = FINGERPRINT_SIZE + (wide * VARIANT_PRINT_SIZE);
+    size_t count = value.size < TIME_SIZE ? 0 : (value.size - TIME_SIZE) / each;
     if (!key_id_parse(key, &row) || history->next % HISTORY_ROW_COMMITS != 0 ||
         row != history->next / HISTORY_ROW_COMMITS ||
-        row - (history->first / HISTORY_ROW_COMMITS) >= HISTORY_ROWS_MAX ||
-        value.size <= TIME_SIZE || value.size % FINGERPRINT_SIZE != 0 ||
-        value.size > TIME_SIZE + (HISTORY_ROW_COMMITS * FINGERPRINT_SIZE)) {
+        row - (history->first / HISTORY_ROW_COMMITS) >= HISTORY_ROWS_MAX || count == 0 ||
+        count > HISTORY_ROW_COMMITS || value.size != TIME_SIZE + (count * each) + wide) {
         return STATUS_CORRUPT;
     }
-    for (size_t at = TIME_SIZE; at < value.size; at += FINGERPRINT_SIZE) {
-        append(history, le64_get(value.data + at), le64_get(value.data));
+    const uint8_t *variants = value.data + TIME_SIZE + (count * FINGERPRINT_SIZE);
+    for (size_t i = 0; i < count; i++) {
+        append(history, le64_get(value.data + offset_of(i)),
+               wide == 1 ? variants + (i * VARIANT_PRINT_SIZE) : no_variant, le64_get(value.data));
     }
     history->written = history->next;
     return STATUS_OK;
@@ -201,12 +234,14 @@ void history_checkpoint(struct machine *machine, struct kv_batch *batch)
     if (history->written == history->next) {
         return;
     }
+    struct buf value = {0};
     uint64_t number = history->written / HISTORY_ROW_COMMITS * HISTORY_ROW_COMMITS;
     for (number = number > history->first ? number : history->first; number < history->next;
          number += HISTORY_ROW_COMMITS) {
         struct key key = key_history(number / HISTORY_ROW_COMMITS);
-        kv_batch_put(batch, key_slice(&key), row_value(history, number));
+        kv_batch_put(batch, key_slice(&key), row_value(history, number, &value));
     }
+    buf_close(&value);
     history->written = history->next;
 }
 
@@ -217,10 +252,12 @@ uint64_t history_hash(const struct machine *machine)
     uint64_t hash = history->floor_ms == 0 ? 0
                                            : machine_item_hash(KEY_HISTORY, slice_of(NULL, 0),
                                                                head_encode(history, head));
+    struct buf value = {0};
     for (uint64_t number = history->first; number < history->next; number += HISTORY_ROW_COMMITS) {
         struct key key = key_history(number / HISTORY_ROW_COMMITS);
-        hash += machine_item_hash(KEY_HISTORY, key_slice(&key), row_value(history, number));
+        hash += machine_item_hash(KEY_HISTORY, key_slice(&key), row_value(history, number, &value));
     }
+    buf_close(&value);
     return hash;
 }
 

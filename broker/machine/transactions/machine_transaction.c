@@ -7,7 +7,8 @@
  * itself
  *
  * The first decision in the log stands. Outcomes are remembered for a while, so that the same
- * decision again is answered alike and a contrary one refused. */
+ * decision again is answered alike and a contrary one refused (contradictions.h). From feature
+ * level 4 on, a check-back's rollback decides only when a later check confirms it. */
 #include "broker/machine/foreign_halves.h"
 
 #include "common/remoting/message.h"
@@ -50,6 +51,7 @@ static bool is_open(const struct transaction *transaction)
 static void check_anew(struct machine *machine, struct transaction *transaction, uint64_t due_ms)
 {
     transaction->attempts = 0;
+    transaction->notes.provisional_ms = 0;
     transaction->expired_by_age = false;
     transaction->decided_ms = machine->meta.clock_ms; // Its age begins anew, too.
     transaction_set_state(machine, transaction, TRANSACTION_PENDING, due_ms);
@@ -79,6 +81,24 @@ static bool answers_too_early(const struct transaction *transaction,
 {
     return transaction->resent && transaction->state == TRANSACTION_PENDING && end->from_check &&
            end->decision == DECISION_ROLLBACK;
+}
+
+/* A checker that finds no row cannot tell a failed local transaction from a running one. So its
+ * rollback only puts off the next check. False if this END is to decide. */
+static bool take_provisional(struct machine *machine, struct transaction *transaction,
+                             const struct operation_end *end)
+{
+    if (!end->from_check || end->decision != DECISION_ROLLBACK || !is_open(transaction) ||
+        transaction->claim != CLAIM_NONE) {
+        return false;
+    }
+    if (transaction->notes.provisional_ms == 0 && end->grace_ms > 0) {
+        uint64_t until_ms = check_due_ms(machine, end->grace_ms);
+        (transaction->state == TRANSACTION_EXPIRED ? check_anew : reschedule)(machine, transaction,
+                                                                              until_ms);
+        transaction->notes.provisional_ms = until_ms;
+    }
+    return machine->meta.clock_ms < transaction->notes.provisional_ms;
 }
 
 /* A client that got no answer sends its half again, and is to be told of the one that is there. But
@@ -137,8 +157,8 @@ void apply_half(struct machine *machine, const struct operation *operation,
     message_terms_read(message.properties, topic == NULL ? 0 : topic_hash_of(topic), &terms);
     uint8_t identity[16];
     bool has_identity = identify(operation, &message, &terms, identity);
-    struct transaction *first =
-        has_identity ? transaction_index_find_identity(&machine->identities, identity) : NULL;
+    const struct variant variant = half_variant(machine, &message);
+    struct transaction *first = has_identity ? twin_find(machine, identity, &variant) : NULL;
     if (first != NULL && is_resent(operation, first)) {
         machine->meta.counters.half_duplicates++;
         begin_again(machine, operation, first);
@@ -157,8 +177,7 @@ void apply_half(struct machine *machine, const struct operation *operation,
     struct transaction *transaction =
         half_write(machine, position, bytes, operation->half.delay, &terms, queue);
     if (has_identity) {
-        transaction->has_identity = true;
-        memcpy(transaction->identity, identity, sizeof identity);
+        half_name(machine, transaction, &message, identity, &variant);
     }
     transaction_link(machine, transaction);
     transaction_mark_dirty(machine, transaction);
@@ -222,24 +241,38 @@ static void answer_half(const struct transaction *transaction, bool duplicate,
     result->message.duplicate = duplicate;
 }
 
+static void take_decision(struct machine *machine, struct transaction *transaction,
+                          const struct operation *operation, struct operation_result *result)
+{
+    const struct operation_end *end = &operation->end;
+    if (!claim_take_end(machine, transaction, end, result)) {
+        decide(machine, transaction, end->decision, machine->entry_position + operation->offset,
+               result);
+    }
+    if (result->status == STATUS_TRANSACTION_DECIDED) {
+        contradiction_note(machine, transaction, end);
+    } else if (result->transaction.changed && machine->feature_level >= FEATURE_LEVEL_4) {
+        transaction->notes.confirmed = !end->from_check;
+    }
+}
+
 void apply_end(struct machine *machine, const struct operation *operation,
                struct operation_result *result)
 {
     const struct operation_end *end = &operation->end;
     struct transaction *transaction = find(machine, end->half_position);
     if (transaction == NULL) {
-        result->status = STATUS_TRANSACTION_UNKNOWN;
+        end_forgotten(machine, end, result);
     } else if (!slice_equals(name_slice(&transaction->group->name), end->producer_group)) {
         result->status = STATUS_TRANSACTION_GROUP_WRONG;
     } else if (transaction->half_offset != end->half_offset) {
         result->status = STATUS_TRANSACTION_OFFSET_WRONG;
-    } else if (answers_too_early(transaction, end)) {
+    } else if (answers_too_early(transaction, end) || take_provisional(machine, transaction, end)) {
         result->status = STATUS_OK;
         result->transaction.state = transaction->state;
         result->transaction.queue_offset = transaction->visible_offset;
-    } else if (!claim_take_end(machine, transaction, end, result)) {
-        uint64_t position = machine->entry_position + operation->offset;
-        decide(machine, transaction, end->decision, position, result);
+    } else {
+        take_decision(machine, transaction, operation, result);
     }
     count_end(machine, result);
 }
@@ -330,9 +363,9 @@ void apply_checked(struct machine *machine, const struct operation_checked *chec
         // A question from before it was sent again is logged before the next one is due, which
         // keeps its time.
         transaction->resent = is_begun_again(machine, transaction);
-        reschedule(machine, transaction,
-                   transaction->resent && transaction->due.due > due_ms ? transaction->due.due
-                                                                        : due_ms);
+        bool keeps_time = (transaction->resent && transaction->due.due > due_ms) ||
+                          machine->meta.clock_ms < transaction->notes.provisional_ms;
+        reschedule(machine, transaction, keeps_time ? transaction->due.due : due_ms);
         transaction->attempts++;
         transaction->last_check_ms = machine->meta.clock_ms;
         machine->meta.counters.checks++;
@@ -354,7 +387,8 @@ static bool is_outdated(const struct machine *machine, const struct operation_ex
 {
     if (operation->halt == HALT_NONE) {
         return is_begun_again(machine, transaction) || transaction->claim == CLAIM_OPEN ||
-               (!operation->age && is_checked_anew(machine, transaction));
+               (!operation->age && (is_checked_anew(machine, transaction) ||
+                                    transaction_awaits_confirmation(transaction)));
     }
     return transaction->claim != CLAIM_OPEN ||
            (operation->halt == HALT_TOPIC_DELETED && transaction->topic != NULL);
@@ -471,6 +505,7 @@ void transactions_forget(struct machine *machine)
             expect_outcomes(machine, AHEAD);
         }
         machine->meta.outcome_first = oldest->outcome_number + 1;
+        outcome_leaves(machine, oldest);
         transaction_free(machine, oldest);
     }
 }

@@ -61,14 +61,14 @@ enum status transaction_load(struct machine *machine, struct slice key, struct s
 enum status outcomes_load(struct machine *machine, struct slice key, struct slice value)
 {
     uint64_t row_number;
-    if (!key_id_parse(key, &row_number) || value.size < OUTCOMES_HEADER_SIZE ||
-        (value.size - OUTCOMES_HEADER_SIZE) % TRANSACTION_ROW_SIZE != 0) {
+    if (!key_id_parse(key, &row_number) || value.size < OUTCOMES_HEADER_SIZE) {
         return STATUS_CORRUPT;
     }
     uint64_t number = le64_get(value.data);
     value = slice_from(value, OUTCOMES_HEADER_SIZE);
-    for (; value.size > 0; number++, value = slice_from(value, TRANSACTION_ROW_SIZE)) {
-        if (number / OUTCOMES_PER_ROW != row_number) {
+    for (size_t size = 0; value.size > 0; number++, value = slice_from(value, size)) {
+        size = outcome_row_size(value);
+        if (size > value.size || number / OUTCOMES_PER_ROW != row_number) {
             return STATUS_CORRUPT;
         }
         if (number < machine->meta.outcome_first) {
@@ -77,7 +77,7 @@ enum status outcomes_load(struct machine *machine, struct slice key, struct slic
         struct transaction_row row;
         struct transaction *transaction;
         if (number != machine->outcomes_written ||
-            transaction_row_decode(slice_of(value.data, TRANSACTION_ROW_SIZE), &row) != STATUS_OK ||
+            transaction_row_decode(slice_of(value.data, size), &row) != STATUS_OK ||
             (row.state != TRANSACTION_COMMITTED && row.state != TRANSACTION_ROLLED_BACK) ||
             row_load(machine, &row, &transaction) != STATUS_OK) {
             return STATUS_CORRUPT;
@@ -123,6 +123,8 @@ static enum status row_load(struct machine *machine, const struct transaction_ro
     transaction->decided_ms = row->decided_ms;
     transaction->visible_offset = row->visible_offset;
     memcpy(transaction->identity, row->identity, sizeof transaction->identity);
+    transaction->variant = row->variant;
+    transaction->notes = row->notes;
     transaction->has_identity = row->has_identity;
     transaction->settled_by_hand = row->settled_by_hand;
     transaction->expired_by_age = row->expired_by_age;
@@ -238,6 +240,8 @@ static void row_of(const struct transaction *transaction, struct transaction_row
     row->topic_hash = transaction->topic_hash;
     row->group_id = transaction->group->id;
     row->state = transaction->state;
+    row->variant = transaction->variant;
+    row->notes = transaction->notes;
     row->has_identity = transaction->has_identity;
     row->settled_by_hand = transaction->settled_by_hand;
     row->expired_by_age = transaction->expired_by_age;

@@ -23,28 +23,6 @@ static struct heap *schedule_of(struct machine *machine, const struct transactio
 static void count_add(struct machine *machine, struct transaction *transaction, int64_t step);
 static void producer_group_free(struct machine *machine, struct producer_group *group);
 
-/* Of those with one key the newest is found. */
-static void identity_put(struct machine *machine, struct transaction *transaction)
-{
-    struct transaction *known =
-        transaction_index_find_identity(&machine->identities, transaction->identity);
-    if (known != NULL && known->position > transaction->position) {
-        return;
-    }
-    if (known != NULL) {
-        transaction_index_remove(&machine->identities, known);
-    }
-    transaction_index_put(&machine->identities, transaction);
-}
-
-static void identity_remove(struct machine *machine, struct transaction *transaction)
-{
-    if (transaction_index_find_identity(&machine->identities, transaction->identity) ==
-        transaction) {
-        transaction_index_remove(&machine->identities, transaction);
-    }
-}
-
 static bool is_decided(enum transaction_state state)
 {
     return state == TRANSACTION_COMMITTED || state == TRANSACTION_ROLLED_BACK;
@@ -123,9 +101,7 @@ void transaction_free(struct machine *machine, struct transaction *transaction)
     heap_remove(schedule_of(machine, transaction), &transaction->due);
     count_add(machine, transaction, -1);
     transaction_index_remove(&machine->transactions, transaction);
-    if (transaction->has_identity) {
-        identity_remove(machine, transaction);
-    }
+    twin_remove(machine, transaction);
     list_remove(&transaction->age);
     list_remove(&transaction->outcome);
     list_remove(&transaction->dirty);
@@ -155,7 +131,7 @@ void transaction_link(struct machine *machine, struct transaction *transaction)
 {
     transaction_index_put(&machine->transactions, transaction);
     if (transaction->has_identity) {
-        identity_put(machine, transaction);
+        twin_put(machine, transaction);
     }
     transaction->group->transaction_count++;
     schedule_join(transaction);
@@ -264,6 +240,7 @@ void transactions_close(struct machine *machine)
     }
     transaction_index_close(&machine->transactions);
     transaction_index_close(&machine->identities);
+    transaction_index_close(&machine->variants);
     heap_close(&machine->expired);
     heap_close(&machine->claims);
     map_close(&machine->producer_groups);
@@ -322,7 +299,11 @@ const struct transaction *machine_transaction_find(const struct machine *machine
 const struct transaction *machine_transaction_find_id(const struct machine *machine,
                                                       struct slice producer_group, struct slice id)
 {
-    return transaction_index_find_id(&machine->identities, producer_group, id);
+    const struct transaction *head =
+        transaction_index_find_id(&machine->identities, producer_group, id);
+    const struct transaction *other =
+        transaction_index_find_id(&machine->variants, producer_group, id);
+    return other != NULL && other->position > head->position ? other : head;
 }
 
 const struct map *machine_producer_groups(const struct machine *machine)

@@ -14,8 +14,8 @@ static bool is_open(const struct transaction *transaction)
 }
 
 /* Apache's brokers before 5.0 store no transaction id. It is the unique key then. */
-static bool identify(const struct message *message, const struct message_terms *terms,
-                     uint8_t identity[TRANSACTION_IDENTITY_SIZE])
+bool half_identify(const struct message *message, const struct message_terms *terms,
+                   uint8_t identity[TRANSACTION_IDENTITY_SIZE])
 {
     struct slice id = terms->unique_key;
     (void)properties_find(message->properties, PROPERTY_TRANSACTION_ID, &id);
@@ -43,15 +43,15 @@ enum status transaction_carry(struct machine *machine, const struct foreign_half
                               uint64_t *position)
 {
     uint8_t identity[TRANSACTION_IDENTITY_SIZE];
-    bool has_identity = identify(half->message, half->terms, identity);
-    const struct transaction *twin =
-        has_identity ? transaction_index_find_identity(&machine->identities, identity) : NULL;
+    bool has_identity = half_identify(half->message, half->terms, identity);
+    const struct variant variant = half_variant(machine, half->message);
+    const struct transaction *twin = has_identity ? twin_find(machine, identity, &variant) : NULL;
     if (is_open(twin)) {
         *position = twin->position;
         return STATUS_OK;
     }
     if ((twin != NULL && twin->claim == CLAIM_LOST) ||
-        (has_identity && machine_remembers_commit(machine, identity))) {
+        (has_identity && machine_remembered_commits(machine, identity, &variant).twin)) {
         return STATUS_TRANSACTION_DECIDED;
     }
     struct queue *queue;
@@ -64,9 +64,8 @@ enum status transaction_carry(struct machine *machine, const struct foreign_half
         half_write(machine, half->position, half->bytes, delay, half->terms, queue);
     transaction->stored_ms = half->stored_ms;
     transaction->attempts = half->attempts < INT32_MAX ? half->attempts : INT32_MAX;
-    transaction->has_identity = has_identity;
     if (has_identity) {
-        memcpy(transaction->identity, identity, sizeof identity);
+        half_name(machine, transaction, half->message, identity, &variant);
     }
     transaction_link(machine, transaction);
     transaction_mark_dirty(machine, transaction);
@@ -94,15 +93,13 @@ void transaction_note_foreign_commit(struct machine *machine, const struct messa
                                      const struct index_entry *entry)
 {
     struct operation_claim claim = {.outranks = true};
-    struct operation_result result;
-    if (!identify(message, terms, claim.identity)) {
+    if (!half_identify(message, terms, claim.identity)) {
         return;
     }
-    apply_claim(machine, &claim, &result);
-    history_add(machine, claim.identity, machine->meta.clock_ms);
+    claim.variant = half_variant(machine, message);
+    (void)twins_give_way(
+        machine, &claim); // One that cannot be compared yet finds this commit when it claims.
     struct index_entry noted = *entry;
     noted.store_time_ms = machine->meta.clock_ms;
-    key_add(machine,
-            message_key_hash(topic_hash_of(topic), slice_of(claim.identity, sizeof claim.identity)),
-            &noted);
+    commit_remember(machine, claim.identity, &claim.variant, topic_hash_of(topic), &noted);
 }

@@ -1,0 +1,218 @@
+/* What becomes of a decision that contradicts a final one (contradictions.h). */
+#include "broker/machine/foreign_halves.h"
+
+static bool is_committed(const struct transaction *transaction)
+{
+    return transaction->state == TRANSACTION_COMMITTED || transaction->claim != CLAIM_NONE;
+}
+
+static enum decider decider_of(const struct transaction *transaction)
+{
+    if (transaction->dropped_by_cut) {
+        return BY_RETENTION;
+    }
+    if (transaction->settled_by_hand) {
+        return BY_OPERATOR;
+    }
+    // Earlier feature levels did not note it.
+    bool unasked = transaction->variant.rule == RULE_NONE && transaction->attempts == 0;
+    return transaction->notes.confirmed || unasked ? BY_SENDER : BY_CHECK;
+}
+
+static struct outcome_record record_of(const struct machine *machine,
+                                       const struct transaction *transaction,
+                                       enum record_stage stage)
+{
+    uint64_t now_ms = machine->meta.clock_ms;
+    return (struct outcome_record){
+        .stage = stage,
+        .outcome = is_committed(transaction) ? OUTCOME_COMMITTED : OUTCOME_ROLLED_BACK,
+        .decider = decider_of(transaction),
+        .position = transaction->position,
+        .half_offset = transaction->half_offset,
+        .size = transaction->size,
+        .crc = transaction->crc,
+        .queue_id = transaction->queue_id,
+        .attempts = transaction->attempts,
+        .delay = transaction->delay,
+        .stored_ms = transaction->stored_ms,
+        .last_check_ms = transaction->last_check_ms,
+        .decided_ms = transaction_is_open(transaction) ? now_ms : transaction->decided_ms,
+        .noted_ms = now_ms,
+        .producer_group = transaction->group->name,
+        .topic = transaction->topic == NULL ? (struct name){0} : transaction->topic->name,
+    };
+}
+
+/* False if it has a record. Nobody foresaw a read for one that was open before this entry, and no
+ * checkpoint has its outcome yet, so that one can keep the fact itself. */
+static bool take_first_dispute(struct machine *machine, struct transaction *transaction)
+{
+    struct outcome_record known;
+    if (transaction->notes.disputed) {
+        return false;
+    }
+    if (!transaction_is_open(transaction) &&
+        transaction->outcome_number < machine->review.entry_outcome) {
+        return machine_record_find(machine, transaction->position, &known) == STATUS_NOT_FOUND;
+    }
+    transaction->notes.disputed = true;
+    transaction_mark_dirty(machine, transaction);
+    return true;
+}
+
+/* A checker that found no row yet can be overtaken by the commit. Its rollback was provisional. */
+static bool was_overtaken(const struct machine *machine, const struct outcome_record *record,
+                          const struct operation_end *end)
+{
+    return machine->meta.clock_ms - record->decided_ms < end->grace_ms;
+}
+
+void contradiction_note(struct machine *machine, struct transaction *transaction,
+                        const struct operation_end *end)
+{
+    struct outcome_record record = record_of(machine, transaction, STAGE_NOTED);
+    record.objector = end->from_check ? BY_CHECK : BY_SENDER;
+    ASSERT(is_committed(transaction) == (end->decision == DECISION_ROLLBACK));
+    if (machine->feature_level >= FEATURE_LEVEL_4 && !was_overtaken(machine, &record, end) &&
+        take_first_dispute(machine, transaction)) {
+        record_put(machine, &record);
+    }
+}
+
+void end_forgotten(struct machine *machine, const struct operation_end *end,
+                   struct operation_result *result)
+{
+    struct outcome_record record;
+    if (machine_record_find(machine, end->half_position, &record) != STATUS_OK ||
+        record.half_offset != end->half_offset ||
+        !slice_equals(name_slice(&record.producer_group), end->producer_group)) {
+        result->status = STATUS_TRANSACTION_UNKNOWN;
+        return;
+    }
+    bool committed = record.outcome != OUTCOME_ROLLED_BACK;
+    bool agrees = committed == (end->decision == DECISION_COMMIT);
+    result->status = agrees ? STATUS_OK : STATUS_TRANSACTION_DECIDED;
+    result->transaction.state = committed ? TRANSACTION_COMMITTED : TRANSACTION_ROLLED_BACK;
+    result->transaction.queue_offset = -1;
+    if (!agrees && record.stage == STAGE_UNCONFIRMED && !was_overtaken(machine, &record, end)) {
+        record.objector = end->from_check ? BY_CHECK : BY_SENDER;
+        record.noted_ms = machine->meta.clock_ms;
+        record_advance(machine, &record, STAGE_NOTED, slice_of(NULL, 0));
+    }
+}
+
+/* Under load that takes seconds, and a sender can take much longer. */
+void outcome_leaves(struct machine *machine, const struct transaction *transaction)
+{
+    if (machine->feature_level >= FEATURE_LEVEL_4 && decider_of(transaction) != BY_SENDER) {
+        const struct outcome_record record = record_of(machine, transaction, STAGE_UNCONFIRMED);
+        record_put(machine, &record);
+    }
+}
+
+void transaction_yield(struct machine *machine, struct transaction *transaction)
+{
+    struct outcome_record record = record_of(machine, transaction, STAGE_NOTED);
+    record.outcome = OUTCOME_YIELDED;
+    if (take_first_dispute(machine, transaction)) {
+        record_put(machine, &record);
+    }
+    end_as_duplicate(machine, transaction);
+}
+
+/* --- The leader's and the operator's operations ---------------------------------------------- */
+
+/* The transaction that delivers the message from now on: a new one, unless this group has a twin.
+ */
+static enum status store_anew(struct machine *machine, const struct operation *operation,
+                              const struct outcome_record *record, struct transaction **out)
+{
+    struct slice bytes = operation->review.data;
+    struct message message;
+    struct message_terms terms;
+    struct queue *queue = NULL;
+    uint8_t identity[TRANSACTION_IDENTITY_SIZE];
+    size_t size = 0;
+    if (message_decode(bytes, &message, &size) != STATUS_OK || size != bytes.size) {
+        return STATUS_MESSAGE_ILLEGAL;
+    }
+    message_terms_read(message.properties, map_hash(message.topic), &terms);
+    enum status status = half_check(machine, &message, &terms, &queue);
+    if (status != STATUS_OK || !half_identify(&message, &terms, identity)) {
+        return status != STATUS_OK ? status : STATUS_MESSAGE_ILLEGAL;
+    }
+    const struct variant variant = half_variant(machine, &message);
+    struct transaction *twin = twin_find(machine, identity, &variant);
+    if (twin != NULL && twin->state != TRANSACTION_ROLLED_BACK) {
+        *out = twin;
+        return transaction_is_open(twin) && twin->topic == NULL ? STATUS_QUEUE_INVALID : STATUS_OK;
+    }
+    if (record->delay.ms != 0 && !delayed_has_room(machine)) {
+        return STATUS_OVERLOADED;
+    }
+    if (twin != NULL) {
+        twin_supersede(machine, twin);
+    }
+    uint64_t position =
+        machine->entry_position + operation->offset + OPERATION_HEADER_SIZE + REVIEW_PREFIX_SIZE;
+    *out = half_write(machine, position, bytes, record->delay, &terms, queue);
+    half_name(machine, *out, &message, identity, &variant);
+    if (record->stored_ms < (*out)->notes.sent_ms) {
+        (*out)->notes.sent_ms = record->stored_ms; // Its twins are as old as the first copy.
+    }
+    transaction_link(machine, *out);
+    transaction_schedule(machine, *out, 0);
+    return STATUS_OK;
+}
+
+static enum status resend(struct machine *machine, const struct operation *operation,
+                          struct outcome_record *record, struct operation_result *result)
+{
+    struct transaction *anew = NULL;
+    struct operation_result claimed;
+    enum status status = record->outcome == OUTCOME_COMMITTED
+                             ? STATUS_TRANSACTION_DECIDED
+                             : store_anew(machine, operation, record, &anew);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (claim_open(machine, anew, &claimed)) {
+        anew->settled_by_hand = true;
+    }
+    ASSERT(is_committed(anew));
+    result->message.position = record->resent_as = anew->position;
+    result->message.duplicate = anew->state == TRANSACTION_COMMITTED;
+    return STATUS_OK;
+}
+
+void apply_contradiction(struct machine *machine, const struct operation *operation,
+                         struct operation_result *result)
+{
+    struct outcome_record record;
+    enum record_stage to = operation->type == OPERATION_LIST ? STAGE_LISTED : STAGE_CLOSED;
+    if (machine_record_find(machine, operation->review.position, &record) != STATUS_OK ||
+        record.stage == STAGE_UNCONFIRMED || record.stage >= to) {
+        result->status = STATUS_STALE;
+    } else if (operation->type == OPERATION_RESEND) {
+        result->status = resend(machine, operation, &record, result);
+    }
+    if (result->status == STATUS_OK) {
+        record_advance(machine, &record, to,
+                       to == STAGE_LISTED ? operation->review.data : slice_of(NULL, 0));
+    }
+}
+
+void contradiction_foresee(const struct machine *machine, const struct operation *operation)
+{
+    if (operation->type != OPERATION_END) {
+        record_foresee(machine, operation->review.position);
+        return;
+    }
+    const struct operation_end *end = &operation->end;
+    const struct transaction *known = machine_transaction_find(machine, end->half_position);
+    if (known == NULL || (!transaction_is_open(known) &&
+                          is_committed(known) != (end->decision == DECISION_COMMIT))) {
+        record_foresee(machine, end->half_position);
+    }
+}

@@ -1,0 +1,100 @@
+/* A transaction gets its variant when it is stored. An upgrade or a new rule makes that stale: the
+ * leader then reads the message of each open one, and logs its variant with IDENTIFY. */
+#include "broker/machine/machine_internal.h"
+
+/* 2010. A producer that states an earlier time has no clock. */
+#define BORN_MIN_MS INT64_C(1262304000000)
+
+struct variant half_variant(const struct machine *machine, const struct message *message)
+{
+    return machine->feature_level < FEATURE_LEVEL_4 ? (struct variant){0}
+                                                    : variant_of(&machine->rule, message);
+}
+
+void half_name(struct machine *machine, struct transaction *transaction,
+               const struct message *message, const uint8_t *identity,
+               const struct variant *variant)
+{
+    transaction->has_identity = true;
+    transaction->variant = *variant;
+    memcpy(transaction->identity, identity, sizeof transaction->identity);
+    if (machine->feature_level >= FEATURE_LEVEL_4) {
+        bool late = message->born_time_ms >= BORN_MIN_MS &&
+                    (uint64_t)message->born_time_ms < transaction->stored_ms;
+        transaction->notes.sent_ms =
+            late ? (uint64_t)message->born_time_ms : transaction->stored_ms;
+        transaction->notes.contested = grant_exists(machine, identity, variant);
+    }
+}
+
+/* A start would find it again once the open one has another variant. That matters for a duplicate,
+ * so its stored outcome is rewritten. */
+void twin_supersede(struct machine *machine, struct transaction *transaction)
+{
+    ASSERT(transaction->state == TRANSACTION_ROLLED_BACK);
+    twin_remove(machine, transaction);
+    if (transaction->claim == CLAIM_LOST) {
+        transaction->has_identity = false;
+        if (transaction->outcome_number < machine->outcomes_written) {
+            machine->outcomes_written = transaction->outcome_number;
+        }
+    }
+}
+
+void note_stale_commit(struct machine *machine)
+{
+    if (machine->meta.counters.commits > 0 || machine->history.next > 0) {
+        machine->review.stale_ms = machine->meta.clock_ms + 1;
+    }
+}
+
+uint64_t machine_stale_commit_ms(const struct machine *machine)
+{
+    return machine->review.stale_ms;
+}
+
+bool machine_variant_is_stale(const struct machine *machine, const struct transaction *transaction)
+{
+    return machine->feature_level >= FEATURE_LEVEL_4 && transaction->has_identity &&
+           transaction_is_open(transaction) && transaction->variant.rule != machine->rule.id;
+}
+
+bool machine_claim_awaits_variant(const struct machine *machine, const struct transaction *claim)
+{
+    return machine_variant_is_stale(machine, claim) || has_stale_rival(machine, claim, false);
+}
+
+void apply_identify(struct machine *machine, const struct operation_review *review,
+                    struct operation_result *result)
+{
+    struct transaction *stale =
+        transaction_index_find_position(&machine->transactions, review->position);
+    const struct variant variant = variant_decode(review->data.data);
+    if (stale == NULL || !machine_variant_is_stale(machine, stale) ||
+        variant.rule != machine->rule.id) {
+        result->status = STATUS_STALE;
+        return;
+    }
+    struct transaction *twin = twin_find(machine, stale->identity, &variant);
+    bool claims = stale->claim == CLAIM_OPEN;
+    // A duplicate may have given way to this very claim.
+    if (twin != NULL && (twin->state == TRANSACTION_COMMITTED || twin->claim == CLAIM_OPEN ||
+                         (twin->claim == CLAIM_LOST && !claims))) {
+        end_as_duplicate(machine, stale);
+        return;
+    }
+    if (twin != NULL && transaction_is_open(twin)) {
+        if (!claims) {
+            result->status = STATUS_BUSY; // Either may be the acknowledged one.
+            return;
+        }
+        end_as_duplicate(machine, twin);
+    }
+    if (twin != NULL) {
+        twin_supersede(machine, twin);
+    }
+    twin_remove(machine, stale);
+    stale->variant = variant;
+    twin_put(machine, stale);
+    transaction_mark_dirty(machine, stale);
+}
