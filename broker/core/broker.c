@@ -25,6 +25,7 @@
 #include "broker/core/replication/relay.h"
 #include "broker/core/stats/meters.h"
 #include "broker/core/txn/publication.h"
+#include "broker/core/txn/reviewer.h"
 #include "broker/core/txn/twin_holders.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -78,6 +79,7 @@ void broker_init(struct broker *broker, const struct settings *settings,
     client_calls_init(&broker->client_calls, broker);
     checker_init(&broker->checker, broker);
     claimer_init(&broker->claimer);
+    broker->reviewer = reviewer_new(broker);
     broker->twin_holders = twin_holders_new(broker);
     broker->publication = publication_new(broker);
     broker->record_sync = record_sync_new(broker);
@@ -124,6 +126,8 @@ void broker_close(struct broker *broker)
     mirror_service_free(broker->mirror);
     broker->mirror = NULL;
     settle_waits_close(broker);
+    reviewer_free(broker->reviewer);
+    broker->reviewer = NULL;
     remains_requests_free(broker);
     recaller_free(broker);
     twin_holders_free(broker->twin_holders);
@@ -379,6 +383,7 @@ void broker_turn_end(struct broker *broker)
 {
     quotas_turn(broker);
     cold_reads_turn(&broker->cold_reads);
+    reviewer_turn(broker->reviewer);
     claimer_turn(broker);
     settle_waits_turn(broker);
     key_searches_turn(&broker->key_searches);
@@ -439,6 +444,7 @@ void broker_tick(struct broker *broker)
     client_calls_tick(&broker->client_calls, now);
     rates_tick(&broker->rates, now);
     checker_tick(&broker->checker);
+    reviewer_tick(broker->reviewer);
     twin_holders_tick(broker->twin_holders);
     record_sync_tick(broker->record_sync);
     publication_tick(broker->publication);

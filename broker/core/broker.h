@@ -184,6 +184,7 @@ struct broker {
     struct client_calls client_calls;
     struct checker checker;
     struct claimer claimer;
+    struct reviewer *reviewer;
     struct twin_holders *twin_holders;
     struct recaller *recaller;
     struct publication *publication;

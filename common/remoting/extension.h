@@ -21,7 +21,8 @@ enum {
     REQUEST_RAFTMQ_TXN_LIST = 7110,
     /* ext position, or transactionId with producerGroup. */
     REQUEST_RAFTMQ_TXN_SHOW = 7111,
-    /* ext position, action commit|rollback|recheck, and for a commit force. */
+    /* ext position, action commit|rollback|recheck|resend|dismiss; for a commit or resend, force.
+     */
     REQUEST_RAFTMQ_TXN_SETTLE = 7112,
     /* As TXN_LIST, but what this replica knows, leader or not. */
     REQUEST_RAFTMQ_TXN_LIST_HERE = 7113,

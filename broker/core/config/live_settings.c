@@ -26,6 +26,8 @@ static const char *const names[LIVE_KEYS] = {
     [LIVE_LOG_LEVEL] = "logLevel",
     [LIVE_ROUTE_PERMISSION] = "routePermission",
     [LIVE_LOCAL_RESERVED_MS] = "localReservedTimeMs",
+    [LIVE_ROLLBACK_GRACE] = "transactionRollbackGrace",
+    [LIVE_TRACING_PROPERTIES] = "tracingProperties",
 };
 
 const char *live_key_name(enum live_key key)
@@ -73,6 +75,15 @@ static bool take_number(const struct config_key *declared, struct live_value *va
     return known;
 }
 
+static bool take_rule(struct live_value *value)
+{
+    struct identity_rule rule;
+    bool valid = identity_rule_parse(slice_text(value->text), &rule);
+    memcpy(value->text, rule.names, sizeof rule.names);
+    value->number = rule.id;
+    return valid;
+}
+
 bool live_value_parse(const struct settings *node, enum live_key key, struct slice text,
                       struct live_value *value)
 {
@@ -85,13 +96,16 @@ bool live_value_parse(const struct settings *node, enum live_key key, struct sli
         valid = canonical.data[i] != 0;
     }
     buf_close(&canonical);
-    return valid && take_number(declared, value);
+    return valid &&
+           (key == LIVE_TRACING_PROPERTIES ? take_rule(value) : take_number(declared, value));
 }
 
 void live_value_describe(const struct settings *node, enum live_key key, struct buf *out)
 {
     if (key == LIVE_LOG_LEVEL) {
         buf_put_text(out, "debug, info, warn or error");
+    } else if (key == LIVE_TRACING_PROPERTIES) {
+        buf_put_text(out, IDENTITY_RULE_SYNTAX);
     } else {
         config_value_describe(declaration(node, key), out);
     }
@@ -261,6 +275,19 @@ uint32_t live_transaction_check_max(const struct live_settings *live)
 uint64_t live_transaction_age_max_ms(const struct live_settings *live)
 {
     return number_or(live, LIVE_TRANSACTION_AGE_MAX, live->node->transaction_age_max_ms);
+}
+
+uint64_t live_transaction_rollback_grace_ms(const struct live_settings *live)
+{
+    return number_or(live, LIVE_ROLLBACK_GRACE, live->node->transaction_rollback_grace_ms);
+}
+
+struct slice live_tracing_properties(const struct live_settings *live)
+{
+    const struct identity_rule *of_node = &live->node->tracing_properties;
+    return live_is_set(live, LIVE_TRACING_PROPERTIES)
+               ? slice_text(live->values[LIVE_TRACING_PROPERTIES].text)
+               : slice_of(of_node->names, of_node->size);
 }
 
 bool live_auto_create_topic(const struct live_settings *live)

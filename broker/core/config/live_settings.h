@@ -25,16 +25,18 @@ enum live_key {
     LIVE_LOG_LEVEL,
     LIVE_ROUTE_PERMISSION,
     LIVE_LOCAL_RESERVED_MS,
+    LIVE_ROLLBACK_GRACE, /* From here on feature level 4. */
+    LIVE_TRACING_PROPERTIES,
     LIVE_KEYS,
 };
 
 enum live_source { LIVE_FROM_NODE, LIVE_FROM_CLUSTER, LIVE_FROM_GROUP };
 
-enum { LIVE_TEXT_SIZE = 24 };
+enum { LIVE_TEXT_SIZE = IDENTITY_NAMES_MAX + 1 };
 
 struct live_value {
     enum live_source source; /* LIVE_FROM_NODE: the other fields are empty. */
-    int64_t number;          /* In the key's unit; 0 or 1; or an enum log_level. */
+    int64_t number;          /* In the key's unit; 0 or 1; an enum log_level; or a rule's id. */
     char text[LIVE_TEXT_SIZE];
 };
 
@@ -79,6 +81,9 @@ uint64_t live_transaction_timeout_ms(const struct live_settings *live);
 uint64_t live_transaction_check_interval_ms(const struct live_settings *live);
 uint32_t live_transaction_check_max(const struct live_settings *live);
 uint64_t live_transaction_age_max_ms(const struct live_settings *live);
+uint64_t live_transaction_rollback_grace_ms(const struct live_settings *live);
+/* The names of an identity rule. Borrowed. */
+struct slice live_tracing_properties(const struct live_settings *live);
 bool live_auto_create_topic(const struct live_settings *live);
 bool live_auto_create_group(const struct live_settings *live);
 enum log_level live_log_level(const struct live_settings *live);

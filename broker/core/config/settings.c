@@ -74,6 +74,12 @@ static const struct config_key keys[] = {
      "Checks delivered to a producer before a transaction expires."},
     {"transactionAgeMax", CONFIG_MS, "259200000", 1000, 365LL * 24 * HOUR_MS,
      "Age at which an undecided transaction expires."},
+    {"transactionRollbackGrace", CONFIG_MS, "66000", 0, 24LL * HOUR_MS,
+     "How long a check-back's rollback stays provisional. Set it above the longest local "
+     "transaction."},
+    {"tracingProperties", CONFIG_TEXT, "", 0, 0,
+     "Further message properties that change when a client retries, separated by commas; NAME* is "
+     "a prefix. They do not tell messages apart."},
     {"lockMaxLiveTime", CONFIG_MS, "60000", 1000, HOUR_MS,
      "Queue lock lease for orderly consumers."},
     {"messageDelayLevel", CONFIG_TEXT, DELAY_LEVELS_USUAL, 0, 0,
@@ -292,6 +298,8 @@ static void take_numbers(struct settings *settings, const struct config *config)
     settings->lock_lease_ms = (uint32_t)config_integer(config, "lockMaxLiveTime");
     settings->transaction_check_max = (uint32_t)config_integer(config, "transactionCheckMax");
     settings->transaction_age_max_ms = (uint64_t)config_integer(config, "transactionAgeMax");
+    settings->transaction_rollback_grace_ms =
+        (uint64_t)config_integer(config, "transactionRollbackGrace");
     settings->timers_enabled = config_boolean(config, "timerWheelEnable");
     settings->recall_enabled = config_boolean(config, "recallMessageEnable");
     settings->timer_delay_max_ms = (uint64_t)config_integer(config, "timerMaxDelaySec") * 1000;
@@ -359,6 +367,10 @@ static enum status take_texts(struct settings *settings, const struct config *co
         return config_reject(config, "messageDelayLevel",
                              "use 1 to %d numbers with s, m, h or d, such as %s", DELAY_LEVELS_MAX,
                              DELAY_LEVELS_USUAL);
+    }
+    if (!identity_rule_parse(slice_text(config_text(config, "tracingProperties")),
+                             &settings->tracing_properties)) {
+        return config_reject(config, "tracingProperties", "use " IDENTITY_RULE_SYNTAX);
     }
     return settings_parse_nameservers(settings);
 }

@@ -6,6 +6,7 @@
 #define BROKER_CORE_CONFIG_SETTINGS_H
 
 #include "broker/core/config/delay_levels.h"
+#include "broker/machine/identity.h"
 #include "common/archive/archive.h"
 #include "common/base/buf.h"
 #include "common/base/credentials.h"
@@ -122,7 +123,9 @@ struct settings {
     uint64_t transaction_check_interval_ms;
     uint32_t lock_lease_ms; /* Of orderly consumers' queue locks. */
     uint32_t transaction_check_max;
-    uint64_t transaction_age_max_ms;  /* Then EXPIRED, whether asked about or not. */
+    uint64_t transaction_age_max_ms; /* Then EXPIRED, whether asked about or not. */
+    uint64_t transaction_rollback_grace_ms;
+    struct identity_rule tracing_properties;
     struct delay_levels delay_levels; /* messageDelayLevel */
     bool timers_enabled;              /* timerWheelEnable */
     uint64_t timer_delay_max_ms;      /* timerMaxDelaySec */

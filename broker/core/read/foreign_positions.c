@@ -1,5 +1,6 @@
 #include "broker/core/read/foreign_positions.h"
 
+#include "broker/machine/contradictions.h"
 #include "broker/machine/mirror.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/body_mirror.h"
@@ -19,11 +20,17 @@ enum status end_translate(const struct broker *broker, struct operation_end *end
         return status == STATUS_NOT_FOUND ? STATUS_FOREIGN_POSITION : status;
     }
     const struct transaction *half = machine_transaction_find(broker->machine, carried.position);
-    if (carried.kind != MIRROR_HALF || carried.half_offset != end->half_offset || half == NULL) {
+    if (carried.kind != MIRROR_HALF || carried.half_offset != end->half_offset) {
         return STATUS_FOREIGN_POSITION;
     }
-    end->half_position = half->position;
-    end->half_offset = half->half_offset;
+    struct outcome_record record;
+    status =
+        half != NULL ? STATUS_OK : machine_record_find(broker->machine, carried.position, &record);
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_FOREIGN_POSITION : status;
+    }
+    end->half_position = carried.position;
+    end->half_offset = half != NULL ? half->half_offset : record.half_offset;
     return STATUS_OK;
 }
 

@@ -1,6 +1,7 @@
 #include "broker/core/read/parked_reader.h"
 
 #include "broker/core/broker.h"
+#include "broker/machine/contradictions.h"
 #include "broker/machine/delays.h"
 
 #include <stdlib.h>
@@ -46,15 +47,15 @@ static enum status search_returned(struct broker *broker, struct parked_reader *
                               slice_of(key, sizeof key), &reader->job);
 }
 
-static void finish_waiting(struct broker *broker, struct parked_reader *reader,
-                           const struct machine_delayed *delayed, struct slice message)
+static void finish_stored(struct broker *broker, struct parked_reader *reader, struct slice message,
+                          uint32_t crc, uint64_t stored_ms)
 {
     const struct message_ref ref = {
-        .entry = {.position = delayed->position,
-                  .body_position = delayed->position,
-                  .size = delayed->size,
-                  .crc = delayed->crc,
-                  .store_time_ms = delayed->stored_ms},
+        .entry = {.position = reader->position,
+                  .body_position = reader->position,
+                  .size = (uint32_t)message.size,
+                  .crc = crc,
+                  .store_time_ms = stored_ms},
     };
     if (!message_intact(message.data, message.size, &ref.entry)) {
         finish(broker, reader, STATUS_CORRUPT, NULL, 0);
@@ -73,7 +74,15 @@ static bool attempt_read(struct broker *broker, void *context)
     struct slice message;
     if (machine_delayed_find(broker->machine, reader->position, &delayed) && delayed.parked &&
         machine_parked_message(broker->machine, reader->position, &message) == STATUS_OK) {
-        finish_waiting(broker, reader, &delayed, message);
+        finish_stored(broker, reader, message, delayed.crc, delayed.stored_ms);
+        return true;
+    }
+    struct outcome_record record;
+    if (!store_missed(broker) &&
+        machine_record_find(broker->machine, reader->position, &record) == STATUS_OK &&
+        record.kept_size == record.size &&
+        machine_record_message(broker->machine, &record, &message) == STATUS_OK) {
+        finish_stored(broker, reader, message, record.crc, record.stored_ms);
         return true;
     }
     enum status status = machine_index_status(broker->machine);
@@ -91,7 +100,9 @@ static void on_logged(struct broker *broker, void *context, enum status status, 
                       size_t size)
 {
     struct parked_reader *reader = context;
-    if (status == STATUS_NOT_FOUND && machine_parked_total(broker->machine) > 0) {
+    if (status == STATUS_NOT_FOUND &&
+        (machine_parked_total(broker->machine) > 0 ||
+         machine_contradiction_counts(broker->machine).kept_size > 0)) {
         store_attempt(broker, attempt_read, reader, 0, sizeof *reader + READ_REQUEST_HELD);
     } else {
         finish(broker, reader, status, data, size);

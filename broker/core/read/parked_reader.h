@@ -1,5 +1,6 @@
 /* Reads a delayed message by its first position after its body has left the log: from the store
- * while it waits, and from its new position once it has fired. Loop thread only. */
+ * while it waits, and from its new position once it has fired. The store has the messages of
+ * contradicted transactions, too. Loop thread only. */
 #ifndef BROKER_CORE_READ_PARKED_READER_H
 #define BROKER_CORE_READ_PARKED_READER_H
 

@@ -2,6 +2,7 @@
 
 #include "broker/core/read/history_reader.h"
 #include "broker/core/read/parked_reader.h"
+#include "broker/machine/contradictions.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/message.h"
@@ -310,6 +311,15 @@ static enum status hidden_find(const struct position_reader *reader, struct mess
         ref->entry.size = delayed.size;
         ref->entry.crc = delayed.crc;
         ref->entry.store_time_ms = delayed.stored_ms;
+        return STATUS_OK;
+    }
+    struct outcome_record record;
+    if (machine_record_find(machine, reader->position, &record) == STATUS_OK &&
+        record.stage != STAGE_UNCONFIRMED) {
+        ref->entry.size = record.size;
+        ref->entry.crc = record.crc;
+        ref->entry.store_time_ms = record.stored_ms;
+        ref->queue_offset = record.half_offset;
         return STATUS_OK;
     }
     enum status status = machine_index_status(machine);

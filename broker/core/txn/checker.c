@@ -196,6 +196,12 @@ static uint32_t find_due(const struct broker *broker, const struct producer_grou
     return count;
 }
 
+static bool is_exhausted(const struct broker *broker, const struct transaction *transaction)
+{
+    return transaction->attempts >= live_transaction_check_max(&broker->live) &&
+           !transaction_awaits_confirmation(transaction);
+}
+
 /* Only groups that have somebody who reads: those that do not would take all places. */
 static void gather_group(struct check_round *round, const struct producer_group *group)
 {
@@ -210,8 +216,7 @@ static void gather_group(struct check_round *round, const struct producer_group 
     }
     uint32_t count = find_due(broker, group, TOPICS_PARKED, ROUND_MAX - round->count, due);
     for (uint32_t i = 0; i < count; i++) {
-        if (due[i]->attempts < live_transaction_check_max(&broker->live) &&
-            read_has_room(&round->bytes, due[i]->size)) {
+        if (!is_exhausted(broker, due[i]) && read_has_room(&round->bytes, due[i]->size)) {
             round->checks[round->count++] = (struct check){round, due[i]->position};
             checker->last_group_id = group->id;
         }
@@ -268,7 +273,7 @@ static void give_up_exhausted(struct checker *checker)
         const struct producer_group *group = CONTAINER_OF(node, struct producer_group, node);
         uint32_t count = find_due(broker, group, TOPIC_CLASSES, ROUND_MAX, due);
         for (uint32_t i = 0; i < count && given_up < ROUND_MAX; i++) {
-            if (due[i]->attempts >= live_transaction_check_max(&broker->live)) {
+            if (is_exhausted(broker, due[i])) {
                 given_up += propose_expire(broker, due[i]->position, false);
             }
         }
@@ -463,6 +468,10 @@ const char *checker_reason(const struct checker *checker, const struct transacti
                                              "it with txn commit|rollback";
     case TRANSACTION_PENDING:
         break;
+    }
+    if (broker_now_ms(broker) < transaction->notes.provisional_ms) {
+        return "provisional: a check-back said rollback; its sender may commit until the next "
+               "check";
     }
     if (channels_group(&broker->channels, MEMBER_PRODUCER, name_slice(&transaction->group->name)) ==
         NULL) {

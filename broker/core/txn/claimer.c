@@ -1,9 +1,11 @@
 #include "broker/core/txn/claimer.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/txn/reviewer.h"
 #include "broker/core/txn/twin_holders.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
+#include "common/base/base64url.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/json_text.h"
@@ -18,6 +20,7 @@ enum {
     OWN_SEARCH_WAIT_MS = 1000,
     SLOW_ROUND_MS = 4000, /* A request that fails so late has timed out. */
     VERDICT_SIZE_ABOUT = 24,
+    HELD_UP_MS = 1000, /* A group forgets no commit sooner. */
 };
 
 const struct state_rule claim_phase_rules[CLAIMER_PHASES] = {
@@ -33,7 +36,9 @@ const struct state_rule claim_phase_rules[CLAIMER_PHASES] = {
 enum finding {
     FOUND_NO_TWIN,
     FOUND_DOUBT,     /* A group has lost the commits among which a twin's would be. */
+    FOUND_UNPROVEN,  /* A group delivers a message that may be a twin. */
     FOUND_SEARCHING, /* A group has not finished looking. */
+    FOUND_LATER,     /* A group cannot compare a possible twin yet. */
     FOUND_NO_ANSWER,
     FOUND_NO_TOPIC,
     FOUND_TWIN, /* Another copy is delivered. */
@@ -42,7 +47,9 @@ enum finding {
 struct claim {
     uint64_t position;
     int64_t half_offset;
-    uint64_t stored_ms; /* Going by the clocks, and early rather than late. */
+    uint64_t stored_ms;  /* Going by the clocks, and early rather than late. */
+    uint64_t sent_ms;    /* As in struct transaction_notes, */
+    uint64_t held_up_ms; /* and how much later it was stored. */
     enum finding finding;
 };
 
@@ -52,11 +59,14 @@ struct round {
     struct claim claims[CLAIM_BATCH_MAX];
     size_t waiting; /* For peers, then for the log. */
     uint64_t asked_ms;
-    bool resolved;        /* Some claim has ended. */
-    bool blocked;         /* A server gave no answer, or the log took nothing. */
-    struct name silent;   /* The last group that gave no answer, */
-    struct name searcher; /* that is still searching, */
-    struct name doubter;  /* and that has lost commits. */
+    uint64_t term;
+    uint32_t rule;         /* Of the variants. */
+    bool resolved;         /* Some claim has ended. */
+    bool blocked;          /* A server gave no answer, or the log took nothing. */
+    struct name silent;    /* The last group that gave no answer, */
+    struct name searcher;  /* that is still searching, */
+    struct name doubter;   /* and that has lost commits. */
+    struct name dissenter; /* The last one that has another rule, and waits for that reason. */
 };
 
 struct peer_call {
@@ -93,6 +103,13 @@ static void note_no_answer(struct round *round)
 static uint64_t looking_back(uint64_t time_ms)
 {
     return time_ms > CLAIM_LOOK_BACK_MS ? time_ms - CLAIM_LOOK_BACK_MS : 0;
+}
+
+static uint32_t rule_of(const struct broker *broker)
+{
+    return machine_feature_level(broker->machine) < FEATURE_LEVEL_4
+               ? RULE_NONE
+               : machine_identity_rule(broker->machine)->id;
 }
 
 static void back_off(struct broker *broker)
@@ -147,6 +164,10 @@ static void report(struct round *round)
     } else if (round->blocked) {
         snprintf(claimer->blocked, sizeof claimer->blocked,
                  "committed; waiting for a nameserver to name the broker groups of the topic");
+    } else if (round->dissenter.size > 0) {
+        snprintf(claimer->blocked, sizeof claimer->blocked,
+                 "committed; waiting until broker group %s has the same tracingProperties",
+                 round->dissenter.text);
     } else if (round->searcher.size > 0) {
         snprintf(claimer->blocked, sizeof claimer->blocked,
                  "committed; broker group %s is searching its older commits for a duplicate",
@@ -179,6 +200,10 @@ static bool put_verdict(struct round *round, const struct claim *claim, struct b
             entry, &(struct operation_resolve){claim->position, claim->finding == FOUND_NO_TWIN});
         return true;
     }
+    if (claim->finding == FOUND_UNPROVEN) {
+        entry_put_review(entry, OPERATION_YIELD, claim->position, slice_of(NULL, 0));
+        return true;
+    }
     if (claim->finding == FOUND_SEARCHING) {
         put_back(claimer, claim->position); // A result is kept only while somebody asks for it.
         return false;
@@ -204,7 +229,7 @@ static void resolve(struct round *round)
     struct buf *entry = NULL;
     move(&broker->claimer, CLAIMER_RESOLVING);
     round->waiting = 1;
-    if (broker->stopping ||
+    if (broker->stopping || round->term != broker->state.term || round->rule != rule_of(broker) ||
         proposer_begin(&broker->proposer, (size_t)round->search.count * VERDICT_SIZE_ABOUT,
                        &entry) != STATUS_OK) {
         round->blocked = true;
@@ -229,20 +254,28 @@ static void resolve(struct round *round)
 
 /* --- Step 2: ask the other groups, then this one -------------------------------------------- */
 
-/* False unless it is a verdict for each claim. */
-static bool take_verdicts(struct round *round, const struct name *from, struct slice verdicts)
+/* False unless it is a verdict for each claim. `rule` is that of the group; RULE_NONE if it has
+ * compared only identities. */
+static bool take_verdicts(struct round *round, const struct name *from, int64_t rule,
+                          struct slice verdicts)
 {
     if (verdicts.size != round->search.count) {
         return false;
     }
     for (uint32_t i = 0; i < round->search.count; i++) {
-        if (verdicts.data[i] > VERDICT_SEARCHING) {
+        if (verdicts.data[i] > (round->rule == RULE_NONE ? VERDICT_SEARCHING : VERDICT_UNPROVEN)) {
             return false;
         }
     }
     for (uint32_t i = 0; i < round->search.count; i++) {
         if (verdicts.data[i] == VERDICT_TAKEN) {
-            note(&round->claims[i], FOUND_TWIN);
+            note(&round->claims[i],
+                 rule == RULE_NONE && round->rule != RULE_NONE ? FOUND_UNPROVEN : FOUND_TWIN);
+        } else if (verdicts.data[i] == VERDICT_UNPROVEN) {
+            note(&round->claims[i], FOUND_UNPROVEN);
+        } else if (verdicts.data[i] == VERDICT_LATER) {
+            note(&round->claims[i], FOUND_LATER);
+            round->dissenter = rule == round->rule ? round->dissenter : *from;
         } else if (verdicts.data[i] == VERDICT_SEARCHING) {
             note(&round->claims[i], FOUND_SEARCHING);
             round->searcher = *from;
@@ -254,9 +287,16 @@ static bool take_verdicts(struct round *round, const struct name *from, struct s
 static void on_searched(struct broker *broker, struct commit_search *search)
 {
     struct round *round = CONTAINER_OF(search, struct round, search);
-    bool valid =
-        take_verdicts(round, &broker->group->name, slice_of(search->verdicts, search->count));
+    bool valid = take_verdicts(round, &broker->group->name, round->rule,
+                               slice_of(search->verdicts, search->count));
     ASSERT(valid);
+    uint64_t lost_ms = machine_commit_horizon(broker->machine).lost_ms;
+    for (uint32_t i = 0; i < search->count; i++) {
+        if (round->claims[i].held_up_ms >= HELD_UP_MS && round->claims[i].sent_ms <= lost_ms) {
+            note(&round->claims[i], FOUND_DOUBT);
+            round->doubter = broker->group->name;
+        }
+    }
     report(round);
     resolve(round);
 }
@@ -289,9 +329,11 @@ static void on_verdicts(void *context, const struct command *response)
     struct peer_call *call = context;
     struct round *round = call->round;
     int64_t lost_ms = 0; // Release 0.2 does not tell.
+    int64_t rule = RULE_NONE;
     if (response != NULL && response->code == RESPONSE_SUCCESS &&
         command_i64(response, "lostUntil", false, &lost_ms) == STATUS_OK &&
-        take_verdicts(round, &call->name, response->body)) {
+        command_i64(response, "rule", false, &rule) == STATUS_OK &&
+        take_verdicts(round, &call->name, rule, response->body)) {
         for (uint32_t i = 0; lost_ms > 0 && i < round->search.count; i++) {
             if (call->earliest_ms[i] <= (uint64_t)lost_ms) {
                 note(&round->claims[i], FOUND_DOUBT);
@@ -307,6 +349,33 @@ static void on_verdicts(void *context, const struct command *response)
     asking_done(round);
 }
 
+/* A time that the peer's log had reached before it can have committed a twin. */
+static uint64_t twin_commit_min_ms(const struct broker *broker, const struct stored_peer *peer,
+                                   const struct claim *claim)
+{
+    uint64_t earliest_ms = 0;
+    // Only what is pending during an upgrade goes by the clocks, or all of it would be in doubt.
+    if (!peer_clock_before(peer, claim->half_offset, &earliest_ms) && claim->sent_ms == 0) {
+        earliest_ms = claim->stored_ms;
+    }
+    // A carried one is older than the marks say: its twin's commit may have been imported first.
+    if ((uint64_t)claim->half_offset < machine_mirror(broker->machine)->carried_half_end &&
+        claim->stored_ms < earliest_ms) {
+        earliest_ms = claim->stored_ms;
+    }
+    return earliest_ms > claim->held_up_ms ? earliest_ms - claim->held_up_ms : 0;
+}
+
+/* A field, because earlier releases take the whole body for identities. */
+static void put_variants(const struct commit_search *search, struct buf *text)
+{
+    uint8_t bytes[CLAIM_BATCH_MAX][VARIANT_SIZE];
+    for (uint32_t i = 0; i < search->count; i++) {
+        variant_encode(&search->variants[i], bytes[i]);
+    }
+    base64url_append(text, slice_of(bytes, search->count * sizeof bytes[0]));
+}
+
 static void ask(struct round *round, const struct twin_holder *holder)
 {
     const struct commit_search *search = &round->search;
@@ -318,16 +387,7 @@ static void ask(struct round *round, const struct twin_holder *holder)
     call->name = holder->name;
     for (uint32_t i = 0; i < search->count; i++) {
         uint64_t *earliest_ms = &call->earliest_ms[i];
-        if (!peer_clock_before(peer, round->claims[i].half_offset, earliest_ms)) {
-            *earliest_ms = round->claims[i].stored_ms;
-        }
-        // A carried one is older than the marks say: its twin's commit may have been imported
-        // first.
-        if ((uint64_t)round->claims[i].half_offset <
-                machine_mirror(broker->machine)->carried_half_end &&
-            round->claims[i].stored_ms < *earliest_ms) {
-            *earliest_ms = round->claims[i].stored_ms;
-        }
+        *earliest_ms = twin_commit_min_ms(broker, peer, &round->claims[i]);
         since_ms = looking_back(*earliest_ms) < since_ms ? looking_back(*earliest_ms) : since_ms;
     }
     round->waiting++;
@@ -344,8 +404,14 @@ static void ask(struct round *round, const struct twin_holder *holder)
     command_add(&request, "topic", name_slice(&search->topic));
     command_add(&request, "since", slice_text(since));
     command_add(&request, "partial", slice_text("true"));
+    struct buf variants = {0};
+    if (round->rule != RULE_NONE) {
+        put_variants(search, &variants);
+        command_add(&request, "variants", buf_slice(&variants));
+    }
     request.body = slice_of(search->identities, search->count * sizeof search->identities[0]);
     broker->ports->ask_peer(broker->ports->context, holder->host, &request, on_verdicts, call);
+    buf_close(&variants);
 }
 
 static void on_holders(void *context, const struct twin_holder_list *list)
@@ -386,12 +452,16 @@ static void add_claim(struct round *round, const struct transaction *half)
         .position = half->position,
         .half_offset = half->half_offset,
         .stored_ms = stored_at_the_earliest(round->broker, half),
+        .sent_ms = half->notes.sent_ms,
+        .held_up_ms = half->notes.sent_ms == 0 ? 0 : half->stored_ms - half->notes.sent_ms,
         .finding = half->topic == NULL ? FOUND_NO_TOPIC : FOUND_NO_TWIN,
     };
+    search->variants[search->count] = half->variant;
     memcpy(search->identities[search->count++], identity.data, identity.size);
-    if (looking_back(claim->stored_ms) < search->since_ms) {
-        search->since_ms = looking_back(claim->stored_ms);
-    }
+    uint64_t since_ms =
+        looking_back(claim->sent_ms != 0 && claim->sent_ms < claim->stored_ms ? claim->sent_ms
+                                                                              : claim->stored_ms);
+    search->since_ms = since_ms < search->since_ms ? since_ms : search->since_ms;
 }
 
 /* Moves the claims of the window's first topic into the round. Returns that topic, or NULL if it is
@@ -406,6 +476,11 @@ static const struct topic *gather(struct round *round)
         const struct transaction *half =
             machine_transaction_find(round->broker->machine, claimer->window[i]);
         if (half == NULL || half->claim != CLAIM_OPEN || half->state != TRANSACTION_PENDING) {
+            continue;
+        }
+        if (machine_claim_awaits_variant(round->broker->machine, half)) {
+            reviewer_wake(round->broker->reviewer);
+            claimer->left_open = true;
             continue;
         }
         topic = round->search.count == 0 ? half->topic : topic;
@@ -455,6 +530,8 @@ void claimer_turn(struct broker *broker)
     }
     struct round *round = mem_zalloc(sizeof *round);
     round->broker = broker;
+    round->term = broker->state.term;
+    round->rule = rule_of(broker);
     const struct topic *topic = gather(round);
     if (topic == NULL) {
         resolve(round);

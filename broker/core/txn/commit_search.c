@@ -1,6 +1,7 @@
 #include "broker/core/txn/commit_search.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/txn/commit_probe.h"
 #include "broker/machine/claims.h"
 
 #include <stdlib.h>
@@ -17,9 +18,8 @@ enum {
 struct commit_lookup {
     struct map_node node;
     struct list in_queue;
-    uint8_t identity[TRANSACTION_IDENTITY_SIZE];
-    struct name topic;
-    uint64_t since_ms;
+    uint8_t key[TRANSACTION_IDENTITY_SIZE];
+    struct commit_question question;
     uint64_t wanted_ms; /* Monotonic. */
     enum claim_verdict verdict;
 };
@@ -55,36 +55,52 @@ static void drop_unwanted(struct commit_searches *searches, uint64_t now_ms)
     }
 }
 
+static bool is_outdated(const struct commit_lookup *lookup, const struct commit_question *now)
+{
+    const struct commit_question *then = &lookup->question;
+    return lookup->verdict != VERDICT_SEARCHING && lookup->verdict != VERDICT_TAKEN &&
+           (then->since_ms > now->since_ms + SINCE_SLACK_MS || then->stale != now->stale ||
+            then->own_rule != now->own_rule || then->variant.rule != now->variant.rule);
+}
+
 static enum claim_verdict verdict_of(struct broker *broker, const struct commit_search *search,
-                                     const uint8_t *identity, uint64_t now_ms)
+                                     uint32_t index, uint64_t now_ms)
 {
     struct commit_searches *searches = &broker->commit_searches;
     uint64_t memory_ms = machine_commit_horizon(broker->machine).memory_ms;
-    if (machine_remembers_commit(broker->machine, identity)) {
+    const struct remembered_commits known = machine_remembered_commits(
+        broker->machine, search->identities[index], &search->variants[index]);
+    if (known.twin) {
         return VERDICT_TAKEN;
     }
-    if (memory_ms == 0 || search->since_ms > memory_ms) {
+    if (known.stale == 0 && (memory_ms == 0 || search->since_ms > memory_ms)) {
         return VERDICT_GRANTED;
     }
-    struct map_node *node =
-        map_find(&searches->lookups, slice_of(identity, TRANSACTION_IDENTITY_SIZE));
+    struct commit_question question = {
+        .topic = search->topic,
+        .variant = search->variants[index],
+        .since_ms = search->since_ms,
+        .stale = known.stale,
+        .own_rule = machine_identity_rule(broker->machine)->id,
+    };
+    uint8_t key[TRANSACTION_IDENTITY_SIZE];
+    memcpy(question.identity, search->identities[index], sizeof question.identity);
+    variant_key(question.identity, &question.variant, key);
+    struct map_node *node = map_find(&searches->lookups, slice_of(key, sizeof key));
     struct commit_lookup *lookup = NULL;
     if (node != NULL) {
         lookup = CONTAINER_OF(node, struct commit_lookup, node);
         map_remove(&searches->lookups, node);
     } else if (searches->lookups.count < LOOKUPS_MAX) {
         lookup = mem_zalloc(sizeof *lookup);
-        memcpy(lookup->identity, identity, sizeof lookup->identity);
+        memcpy(lookup->key, key, sizeof key);
     } else {
         return VERDICT_SEARCHING;
     }
-    map_put(&searches->lookups, &lookup->node, slice_of(lookup->identity, sizeof lookup->identity));
+    map_put(&searches->lookups, &lookup->node, slice_of(lookup->key, sizeof key));
     lookup->wanted_ms = now_ms;
-    bool too_shallow =
-        lookup->verdict == VERDICT_GRANTED && lookup->since_ms > search->since_ms + SINCE_SLACK_MS;
-    if (node == NULL || too_shallow) {
-        lookup->topic = search->topic;
-        lookup->since_ms = search->since_ms;
+    if (node == NULL || is_outdated(lookup, &question)) {
+        lookup->question = question;
         lookup->verdict = VERDICT_SEARCHING;
         list_append(&searches->queue, &lookup->in_queue);
     }
@@ -97,8 +113,7 @@ static bool update(struct broker *broker, struct commit_search *search, uint64_t
     bool known = true;
     for (uint32_t i = 0; i < search->count; i++) {
         if (search->verdicts[i] == VERDICT_SEARCHING) {
-            search->verdicts[i] =
-                (uint8_t)verdict_of(broker, search, search->identities[i], now_ms);
+            search->verdicts[i] = (uint8_t)verdict_of(broker, search, i, now_ms);
             known &= search->verdicts[i] != VERDICT_SEARCHING;
         }
     }
@@ -120,7 +135,7 @@ static void end_waiting(struct broker *broker)
     }
 }
 
-static void on_searched(struct broker *broker, struct key_job *job, enum status status);
+static void on_searched(struct broker *broker, enum claim_verdict verdict);
 
 static void start_next(struct broker *broker)
 {
@@ -131,33 +146,26 @@ static void start_next(struct broker *broker)
     struct commit_lookup *lookup =
         CONTAINER_OF(searches->queue.next, struct commit_lookup, in_queue);
     ASSERT(lookup->verdict == VERDICT_SEARCHING);
-    searches->job = (struct key_job){
-        .search = {.begin_ms = lookup->since_ms,
-                   .end_ms = UINT64_MAX,
-                   .max = 1,
-                   .deleted_topic_too = true},
-        .done = on_searched,
-    };
-    if (key_searches_start(&broker->key_searches, name_slice(&lookup->topic),
-                           slice_of(lookup->identity, sizeof lookup->identity),
-                           &searches->job) == STATUS_OK) {
+    lookup->question.own_rule = machine_identity_rule(broker->machine)->id;
+    searches->probe = commit_probe_start(broker, &lookup->question, on_searched);
+    if (searches->probe != NULL) {
         list_remove(&lookup->in_queue);
         searches->running = lookup;
-        broker->ports->turn_again(broker->ports->context);
     }
 }
 
-static void on_searched(struct broker *broker, struct key_job *job, enum status status)
+static void on_searched(struct broker *broker, enum claim_verdict verdict)
 {
     struct commit_searches *searches = &broker->commit_searches;
     struct commit_lookup *lookup = searches->running;
-    ASSERT(lookup != NULL && job == &searches->job);
+    ASSERT(lookup != NULL);
+    searches->probe = NULL;
     searches->running = NULL;
-    if (status != STATUS_OK) {
+    if (verdict == VERDICT_SEARCHING) {
         list_append(&searches->queue, &lookup->in_queue); // The next tick goes on.
         return;
     }
-    lookup->verdict = job->search.count > 0 ? VERDICT_TAKEN : VERDICT_GRANTED;
+    lookup->verdict = verdict;
     if (list_empty(&searches->queue)) {
         end_waiting(broker);
     }
@@ -172,7 +180,7 @@ void commit_search_start(struct broker *broker, struct commit_search *search, ui
     ASSERT(search->count <= CLAIM_BATCH_MAX);
     for (uint32_t i = 0; i < search->count; i++) {
         search->verdicts[i] =
-            search->verdicts[i] == VERDICT_TAKEN ? VERDICT_TAKEN : VERDICT_SEARCHING;
+            search->verdicts[i] == VERDICT_GRANTED ? VERDICT_SEARCHING : search->verdicts[i];
     }
     drop_unwanted(searches, now_ms);
     if (broker->stopping || update(broker, search, now_ms) ||
@@ -199,6 +207,8 @@ void commit_searches_close(struct broker *broker)
     struct commit_searches *searches = &broker->commit_searches;
     ASSERT(broker->stopping);
     end_waiting(broker);
+    commit_probe_abandon(searches->probe);
+    searches->probe = NULL;
     searches->running = NULL;
     MAP_FOREACH(node, &searches->lookups)
     {

@@ -15,6 +15,9 @@ enum claim_verdict {
     VERDICT_GRANTED = 0,
     VERDICT_TAKEN = 1,     /* This group delivers it. */
     VERDICT_SEARCHING = 2, /* Not known yet: ask again. */
+    /* These two only for a claim with variants. */
+    VERDICT_LATER = 3,    /* A possible twin cannot be compared yet. */
+    VERDICT_UNPROVEN = 4, /* A possible twin was delivered, and cannot be compared. */
 };
 
 struct commit_search;
@@ -26,7 +29,8 @@ struct commit_search {
     uint64_t since_ms; /* In this log's time. Much earlier commits need not be found. */
     uint32_t count;
     uint8_t identities[CLAIM_BATCH_MAX][TRANSACTION_IDENTITY_SIZE];
-    uint8_t verdicts[CLAIM_BATCH_MAX]; /* In and out; VERDICT_TAKEN is never cleared. */
+    struct variant variants[CLAIM_BATCH_MAX]; /* Zeroed below feature level 4. */
+    uint8_t verdicts[CLAIM_BATCH_MAX];        /* In and out; only VERDICT_GRANTED is looked into. */
     /* private from here */
     struct list link;
     commit_search_cb *done;
@@ -34,12 +38,12 @@ struct commit_search {
 };
 
 struct commit_searches {
-    struct map lookups;  /* By identity, least recently wanted first. Owned. */
+    struct map lookups;  /* By variant_key(), least recently wanted first. Owned. */
     struct list queue;   /* Those of them that have not begun. */
     struct list waiting; /* struct commit_search.link */
     size_t waiting_count;
     struct commit_lookup *running;
-    struct key_job job;
+    struct commit_probe *probe; /* Of the running one. */
 };
 
 void commit_searches_init(struct commit_searches *searches);

@@ -8,16 +8,18 @@
 #include "broker/core/replication/several.h"
 #include "broker/core/txn/commit_search.h"
 #include "broker/core/txn/processors.h"
+#include "broker/core/txn/reviewer.h"
 #include "broker/core/txn/twin_holders.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
+#include "common/base/base64url.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 enum {
-    CLAIM_SIZE_ABOUT = 32,
+    CLAIM_SIZE_ABOUT = 32 + VARIANT_SIZE,
     PARTIAL_WAIT_MS = 1000,
     WHOLE_WAIT_MS = 4000, /* Release 0.2 waits for 5 s. */
 };
@@ -45,12 +47,20 @@ static void respond(struct broker *broker, struct commit_search *search)
     // Read after the search: retention may have overtaken it.
     uint64_t lost_ms = machine_commit_horizon(broker->machine).lost_ms;
     enum status status = call->partial ? STATUS_OK : check_whole(search, lost_ms);
+    bool compares = search->variants[0].rule != RULE_NONE;
+    if (!compares && memchr(search->verdicts, VERDICT_LATER, search->count) != NULL) {
+        status = STATUS_BUSY;
+    }
     if (status == STATUS_OK) {
         struct command response;
         char lost[24];
         snprintf(lost, sizeof lost, "%" PRIu64, lost_ms);
         reply_init(&response, &call->several.to, 0);
         command_add(&response, "lostUntil", slice_text(lost));
+        char rule[24];
+        snprintf(rule, sizeof rule, "%" PRIu32,
+                 compares ? machine_identity_rule(broker->machine)->id : RULE_NONE);
+        command_add(&response, "rule", slice_text(rule));
         response.body = slice_of(search->verdicts, search->count);
         broker_reply(broker, &call->several.to, &response);
     } else {
@@ -78,6 +88,10 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
     ASSERT(waiter->number < call->search.count);
     call->search.verdicts[waiter->number] =
         result->status == STATUS_EXISTS ? VERDICT_TAKEN : VERDICT_GRANTED;
+    if (result->status == STATUS_BUSY) {
+        call->search.verdicts[waiter->number] = VERDICT_LATER;
+        reviewer_wake(broker->reviewer);
+    }
     // Unless this replica applied it, its key index may lack earlier commits.
     several_result(broker, &call->several, operation != NULL ? STATUS_OK : STATUS_NOT_LEADER);
 }
@@ -88,7 +102,7 @@ static enum status propose(struct broker *broker, struct claim_call *call, bool 
     enum status status =
         proposer_begin(&broker->proposer, (size_t)call->search.count * CLAIM_SIZE_ABOUT, &entry);
     for (uint32_t i = 0; status == STATUS_OK && i < call->search.count; i++) {
-        struct operation_claim claim = {.outranks = outranks};
+        struct operation_claim claim = {.outranks = outranks, .variant = call->search.variants[i]};
         memcpy(claim.identity, call->search.identities[i], sizeof claim.identity);
         entry_put_claim(entry, &claim);
         several_expect(&call->several);
@@ -96,6 +110,26 @@ static enum status propose(struct broker *broker, struct claim_call *call, bool 
                      &(struct waiter){.done = on_applied, .context = call, .number = i});
     }
     return status;
+}
+
+/* False if they are malformed. A group below feature level 4 ignores them, as its release does. */
+static bool take_variants(const struct broker *broker, const struct command *command,
+                          struct commit_search *search)
+{
+    struct slice text;
+    struct buf bytes = {0};
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4 ||
+        !command_find(command, "variants", &text)) {
+        return true;
+    }
+    bool valid =
+        base64url_decode(text, &bytes) && bytes.size == (size_t)search->count * VARIANT_SIZE;
+    for (size_t i = 0; valid && i < search->count; i++) {
+        search->variants[i] = variant_decode(bytes.data + (i * VARIANT_SIZE));
+        valid = search->variants[i].rule != RULE_NONE;
+    }
+    buf_close(&bytes);
+    return valid;
 }
 
 enum status process_txn_claim(struct broker *broker, struct request *request)
@@ -131,6 +165,10 @@ enum status process_txn_claim(struct broker *broker, struct request *request)
     call->search.since_ms = (uint64_t)since_ms;
     call->search.count = (uint32_t)count;
     memcpy(call->search.identities, command->body.data, command->body.size);
+    if (!take_variants(broker, command, &call->search)) {
+        free(call);
+        return request_fail(request, STATUS_INVALID_ARGUMENT, "each identity needs one variant");
+    }
     several_begin(&call->several, &request->to, on_all_applied);
     // During an upgrade the log cannot take claims yet; commits are still reported.
     enum status status = machine_feature_level(broker->machine) >= FEATURE_LEVEL_2

@@ -8,6 +8,8 @@
 #include "broker/core/read/foreign_positions.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/txn/processors.h"
+#include "broker/machine/contradictions.h"
+#include "broker/machine/feature.h"
 
 #include <inttypes.h>
 
@@ -30,6 +32,18 @@ static enum status decode(const struct command *command, struct operation_end *e
     return status;
 }
 
+static enum status authorize_forgotten(struct broker *broker, struct request *request,
+                                       uint64_t position)
+{
+    struct outcome_record record;
+    enum status status = machine_record_find(broker->machine, position, &record);
+    if (status != STATUS_OK || record.topic.size == 0) {
+        return status == STATUS_NOT_FOUND ? STATUS_TRANSACTION_UNKNOWN : status;
+    }
+    return access_check_stored(broker, &request->channel->principal, request->command->code,
+                               ACL_PUB, name_slice(&record.topic));
+}
+
 /* By the half message's topic: the request's own is optional, and only a claim. */
 static enum status authorize(struct broker *broker, struct request *request, uint64_t position)
 {
@@ -38,7 +52,7 @@ static enum status authorize(struct broker *broker, struct request *request, uin
     }
     const struct transaction *half = machine_transaction_find(broker->machine, position);
     if (half == NULL && broker_leads(broker)) {
-        return STATUS_TRANSACTION_UNKNOWN;
+        return authorize_forgotten(broker, request, position);
     }
     if (half == NULL) {
         // A follower acknowledges a forwarded half message before it has applied it.
@@ -97,6 +111,10 @@ enum status process_end_transaction(struct broker *broker, struct request *reque
         dev_fault_drops_commit(&broker->settings->dev_faults, broker->log, end.producer_group,
                                end.half_offset)) {
         return STATUS_OK;
+    }
+    if (end.decision == DECISION_ROLLBACK && end.from_check &&
+        machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+        end.grace_ms = live_transaction_rollback_grace_ms(&broker->live);
     }
 
     // Decisions are taken even when the disk is nearly full: space is kept for them.

@@ -1,5 +1,6 @@
 /* An operator's word on transactions: RAFTMQ_TXN_SETTLE and RAFTMQ_TXN_FORGET (extension.h). */
 #include "broker/core/broker.h"
+#include "broker/core/txn/contradiction_requests.h"
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/twin_holders.h"
 #include "broker/machine/feature.h"
@@ -62,15 +63,22 @@ enum status process_txn_settle(struct broker *broker, struct request *request)
     bool force = false;
     command_find(request->command, "action", &action);
     enum decision decision = decision_of(action);
+    bool resends = slice_equals_text(action, "resend");
+    bool dismisses = slice_equals_text(action, "dismiss");
     if (command_i64(request->command, "position", true, &position) != STATUS_OK || position < 0 ||
-        decision == DECISION_UNKNOWN) {
-        return request_fail(request, STATUS_INVALID_ARGUMENT,
-                            "position and action (commit, rollback, recheck) are required");
+        (decision == DECISION_UNKNOWN && !resends && !dismisses)) {
+        return request_fail(
+            request, STATUS_INVALID_ARGUMENT,
+            "position and action (commit, rollback, recheck, resend, dismiss) are required");
     }
     if (command_bool(request->command, "force", &force) != STATUS_OK ||
-        (force && decision != DECISION_COMMIT)) {
+        (force && decision != DECISION_COMMIT && !resends)) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
-                            "force is true or false, and only a commit takes it");
+                            "force is true or false, and only a commit or a resend takes it");
+    }
+    if (decision == DECISION_UNKNOWN) {
+        return resends ? contradiction_resend(broker, request, (uint64_t)position, force)
+                       : contradiction_dismiss(broker, request, (uint64_t)position);
     }
     const struct transaction *half = machine_transaction_find(broker->machine, (uint64_t)position);
     if (half == NULL) {

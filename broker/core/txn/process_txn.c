@@ -2,6 +2,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/read/reader.h"
+#include "broker/core/txn/contradiction_requests.h"
 #include "broker/core/txn/processors.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/json_text.h"
@@ -29,7 +30,8 @@ struct listing {
     bool more;
     uint32_t count;
     uint64_t positions[READ_MESSAGES_MAX];
-    bool cut[READ_MESSAGES_MAX]; /* Its message is gone, its outcome is remembered. */
+    bool cut[READ_MESSAGES_MAX];  /* Its message is gone, its outcome is remembered. */
+    struct outcome_record record; /* Of the one that is shown; position 0: it has none. */
 };
 
 static const char *state_name(enum transaction_state state)
@@ -84,7 +86,14 @@ static void put_transaction(struct broker *broker, const struct listing *listing
     json_member_bool(json, "duplicate", transaction->claim == CLAIM_LOST);
     json_member_bool(json, "claiming", transaction->claim == CLAIM_OPEN);
     json_member_bool(json, "queueMissing", open && transaction->topic == NULL);
-    json_member_text(json, "why", slice_text(checker_reason(&broker->checker, transaction)));
+    json_member_bool(json, "provisional",
+                     open && transaction->claim == CLAIM_NONE &&
+                         transaction->notes.provisional_ms != 0);
+    if (listing->record.position == transaction->position) {
+        contradiction_describe(&listing->record, json);
+    } else {
+        json_member_text(json, "why", slice_text(checker_reason(&broker->checker, transaction)));
+    }
     json_end(json, '}');
 }
 
@@ -223,13 +232,18 @@ enum status process_txn_list(struct broker *broker, struct request *request)
     if (status == STATUS_OK) {
         status = command_i64(command, "after", false, &after);
     }
+    if (status == STATUS_OK && max >= 1 && slice_equals_text(state_text, "contradicted")) {
+        return contradictions_list(broker, request, producer_group, after,
+                                   max < READ_MESSAGES_MAX ? (uint32_t)max : READ_MESSAGES_MAX);
+    }
     size_t state = 0;
     while (state < STATE_COUNT && !slice_equals_text(state_text, states[state].name)) {
         state++;
     }
     if (status != STATUS_OK || state == STATE_COUNT || max < 1) {
-        return request_fail(request, STATUS_INVALID_ARGUMENT,
-                            "state is pending, expired, committed or rolledback; max at least 1");
+        return request_fail(
+            request, STATUS_INVALID_ARGUMENT,
+            "state is pending, expired, committed, rolledback or contradicted; max at least 1");
     }
     struct listing *listing = mem_zalloc(sizeof *listing);
     listing->to = request->to;
@@ -277,10 +291,25 @@ enum status process_txn_show(struct broker *broker, struct request *request)
 {
     const struct transaction *transaction;
     enum status status = find_named(broker, request, &transaction);
-    if (status != STATUS_OK) {
+    int64_t position = status == STATUS_OK ? (int64_t)transaction->position : -1;
+    if (status != STATUS_OK &&
+        command_i64(request->command, "position", true, &position) != STATUS_OK) {
         return status;
     }
+    struct outcome_record record;
+    enum status found = contradiction_find(broker, (uint64_t)position, &record);
+    if (found == STATUS_OK &&
+        (transaction == NULL || machine_body_position(broker->machine, record.position) <
+                                    machine_cut_done(broker->machine).log_first)) {
+        return contradiction_show(broker, request, &record);
+    }
+    if (status != STATUS_OK || (found != STATUS_OK && found != STATUS_NOT_FOUND)) {
+        return status != STATUS_OK ? status : found;
+    }
     struct listing *listing = mem_zalloc(sizeof *listing);
+    if (found == STATUS_OK) {
+        listing->record = record;
+    }
     listing->to = request->to;
     listing->principal = request->channel->principal;
     listing->count = 1;

@@ -30,12 +30,18 @@ static void respond(struct broker *broker, const struct reply_to *to,
             transaction->topic == NULL ? STATUS_TOPIC_UNKNOWN : STATUS_TRANSACTION_IN_DOUBT, why);
         return;
     }
+    settle_respond(broker, to, transaction == NULL ? CLAIM_NONE : transaction->claim, why);
+}
+
+void settle_respond(struct broker *broker, const struct reply_to *to, enum transaction_claim claim,
+                    const char *why)
+{
     struct command response;
     struct buf body = {0};
     struct json_writer json = {.out = &body};
     json_begin(&json, '{');
-    json_member_bool(&json, "claiming", transaction != NULL && transaction->claim == CLAIM_OPEN);
-    json_member_bool(&json, "duplicate", transaction != NULL && transaction->claim == CLAIM_LOST);
+    json_member_bool(&json, "claiming", claim == CLAIM_OPEN);
+    json_member_bool(&json, "duplicate", claim == CLAIM_LOST);
     json_member_text(&json, "why", slice_text(why));
     json_end(&json, '}');
     reply_init(&response, to, 0);

@@ -4,6 +4,7 @@
 #define BROKER_CORE_TXN_SETTLE_WAITS_H
 
 #include "broker/core/channel/request.h"
+#include "broker/machine/machine.h"
 
 struct settle_waits {
     struct list waits; /* Owned. */
@@ -20,5 +21,9 @@ void settle_waits_add(struct broker *broker, const struct reply_to *to, uint64_t
 
 /* At the end of each loop iteration. */
 void settle_waits_turn(struct broker *broker);
+
+/* The response itself. */
+void settle_respond(struct broker *broker, const struct reply_to *to, enum transaction_claim claim,
+                    const char *why);
 
 #endif

@@ -21,8 +21,10 @@ raftmq_unit_test(broker/core/quota/counts SOURCES ${SECURED} LINK raftmq_core)
 raftmq_unit_test(broker/core/txn/check_back SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/forwarding SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/leader_terms SOURCES ${HALVES} LINK raftmq_core)
-raftmq_unit_test(broker/core/txn/claimer LINK raftmq_core
-                 SOURCES ${HALVES} ${CMAKE_CURRENT_LIST_DIR}/core/txn/twin_fixture.c)
+foreach(module claimer same_message contradictions)
+  raftmq_unit_test(broker/core/txn/${module} LINK raftmq_core
+                   SOURCES ${HALVES} ${CMAKE_CURRENT_LIST_DIR}/core/txn/twin_fixture.c)
+endforeach()
 raftmq_unit_test(broker/core/txn/checker SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/hostile SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/shares SOURCES ${HARNESS} LINK raftmq_core)

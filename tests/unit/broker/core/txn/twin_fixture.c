@@ -1,5 +1,6 @@
 #include "tests/unit/broker/core/txn/twin_fixture.h"
 
+#include "common/base/feature_level.h"
 #include "tests/support/test.h"
 
 #include <stdlib.h>
@@ -85,23 +86,19 @@ static void commit_entry(const struct side *side)
     harness_commit(side->harness);
 }
 
-static void side_open(struct side *side)
+static void side_open(struct side *side, uint32_t level)
 {
     side->harness = harness_new(1);
     side->pipe = harness_connect(harness_leader(side->harness), 5000);
-    entry_put_feature_level(entry_of(side), 2);
+    entry_put_feature_level(entry_of(side), level);
     commit_entry(side);
 }
 
-static int setup(bool highest_level)
+static int setup(uint32_t level)
 {
     twins = (struct twins){0};
-    side_open(&twins.own);
-    side_open(&twins.other);
-    if (highest_level) {
-        harness_raise_level(twins.own.harness);
-        harness_raise_level(twins.other.harness);
-    }
+    side_open(&twins.own, level);
+    side_open(&twins.other, level);
     struct harness_replica *own = twins.own.pipe->replica;
     assert_true(name_set(&twins.other.pipe->replica->group.name, slice_text("other")));
     link_pipe = harness_connect(twins.other.pipe->replica, 5001);
@@ -117,13 +114,19 @@ static int setup(bool highest_level)
 int twins_setup(void **state)
 {
     (void)state;
-    return setup(true);
+    return setup(FEATURE_LEVEL_SUPPORTED);
 }
 
 int twins_setup_level_2(void **state)
 {
     (void)state;
-    return setup(false);
+    return setup(FEATURE_LEVEL_2);
+}
+
+int twins_setup_level_3(void **state)
+{
+    (void)state;
+    return setup(FEATURE_LEVEL_3);
 }
 
 int twins_teardown(void **state)
@@ -211,6 +214,21 @@ void assert_shown(const char *text)
     }
     free(json);
     assert_true(found);
+}
+
+int count_contradicted(void)
+{
+    struct command response;
+    int count = 0;
+    harness_send(twins.own.pipe, 7110, 4, 0, slice_of(NULL, 0), "state", "contradicted", NULL);
+    assert_true(harness_receive(twins.own.pipe, &response));
+    assert_int_equal(response.code, 0);
+    char *json = mem_copy_text(response.body);
+    for (const char *at = json; (at = strstr(at, "\"position\"")) != NULL; at++) {
+        count++;
+    }
+    free(json);
+    return count;
 }
 
 int32_t settle(const char *action, bool force)

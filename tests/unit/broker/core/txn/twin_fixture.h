@@ -20,9 +20,10 @@ struct twins {
 };
 extern struct twins twins;
 
-/* cmocka fixtures: both groups are at the highest feature level, or at level 2. */
+/* cmocka fixtures: both groups are at the highest feature level, or at level 2 or 3. */
 int twins_setup(void **state);
 int twins_setup_level_2(void **state);
+int twins_setup_level_3(void **state);
 int twins_teardown(void **state);
 
 /* Time passes for both. */
@@ -44,6 +45,8 @@ void trim_log(const struct side *side);
 
 /* What TXN_SHOW says of own.half: assert that its JSON contains the text. */
 void assert_shown(const char *text);
+/* How many contradicted transactions TXN_LIST has of `own`. */
+int count_contradicted(void);
 /* TXN_SETTLE of own.half; the response's code. */
 int32_t settle(const char *action, bool force);
 

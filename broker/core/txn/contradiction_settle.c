@@ -1,0 +1,146 @@
+/* An operator sends a lost commit anew, or dismisses a contradiction. Apply takes only the first.
+ */
+#include "broker/core/read/position_reader.h"
+#include "broker/core/txn/contradiction_requests.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define CLOSED "it was already sent anew or dismissed"
+
+enum { OPERATION_SIZE_ABOUT = 64 };
+
+struct resending {
+    struct reply_to to;
+    uint64_t position;
+    bool force;
+};
+
+static enum status find_open(const struct broker *broker, struct request *request,
+                             uint64_t position, struct outcome_record *record)
+{
+    enum status status = contradiction_find(broker, position, record);
+    if (status == STATUS_NOT_FOUND) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "no decision has contradicted that transaction");
+    }
+    return status == STATUS_OK && record->stage == STAGE_CLOSED
+               ? request_fail(request, STATUS_TRANSACTION_DECIDED, CLOSED)
+               : status;
+}
+
+static void respond(struct broker *broker, const struct waiter *waiter,
+                    const struct operation *operation, const struct operation_result *result)
+{
+    if (result->status == STATUS_STALE) {
+        broker_reply_status(broker, &waiter->to, STATUS_TRANSACTION_DECIDED, CLOSED);
+    } else {
+        reply_with_status(broker, waiter, operation, result);
+    }
+}
+
+static void on_resent(struct broker *broker, const struct waiter *waiter,
+                      const struct operation *operation, const struct operation_result *result)
+{
+    struct buf *entry = NULL;
+    if (result->status != STATUS_OK) {
+        respond(broker, waiter, operation, result);
+        return;
+    }
+    if (result->message.duplicate) {
+        settle_respond(broker, &waiter->to, CLAIM_LOST,
+                       "duplicate: its producer sent and committed it again");
+        return;
+    }
+    // If this is lost, the claim goes on, and the response says how it ends.
+    if (waiter->number != 0 &&
+        proposer_begin(&broker->proposer, OPERATION_SIZE_ABOUT, &entry) == STATUS_OK) {
+        entry_put_settle(entry,
+                         &(struct operation_settle){result->message.position, DECISION_COMMIT});
+        proposer_add(&broker->proposer, &(struct waiter){0});
+    }
+    settle_waits_add(broker, &waiter->to, result->message.position);
+}
+
+static enum status propose_resend(struct broker *broker, const struct resending *resending,
+                                  struct message message)
+{
+    const struct topic *topic = machine_topic_find(broker->machine, message.topic);
+    if (topic == NULL || topic->read_queue_count <= 0) {
+        return STATUS_TOPIC_UNKNOWN;
+    }
+    message.queue_id %= topic->read_queue_count; // The topic may have fewer queues by now.
+    message.queue_offset = message.physical_offset = message.prepared_offset = 0;
+    message.store_time_ms = 0;
+    message.store_host = (struct host){0};
+    struct buf *entry = NULL;
+    enum status status =
+        proposer_begin(&broker->proposer, OPERATION_SIZE_ABOUT + message_size(&message), &entry);
+    if (status == STATUS_OK) {
+        struct buf bytes = {0};
+        message_encode(&message, &bytes);
+        entry_put_review(entry, OPERATION_RESEND, resending->position, buf_slice(&bytes));
+        proposer_add(
+            &broker->proposer,
+            &(struct waiter){.done = on_resent, .to = resending->to, .number = resending->force});
+        buf_close(&bytes);
+    }
+    return status;
+}
+
+static void on_read(struct broker *broker, void *context, enum status status, uint8_t *data,
+                    size_t size)
+{
+    struct resending *resending = context;
+    struct message message;
+    status = status == STATUS_OK ? broker_accepts_writes(broker) : status;
+    status = status == STATUS_OK ? message_decode(slice_of(data, size), &message, &size) : status;
+    status = status == STATUS_OK ? propose_resend(broker, resending, message) : status;
+    if (status != STATUS_OK) {
+        broker_reply_status(broker, &resending->to, status,
+                            status == STATUS_NOT_FOUND ? "retention has deleted its message"
+                                                       : NULL);
+    }
+    free(resending);
+}
+
+enum status contradiction_resend(struct broker *broker, struct request *request, uint64_t position,
+                                 bool force)
+{
+    struct outcome_record record;
+    enum status status = find_open(broker, request, position, &record);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (record.outcome == OUTCOME_COMMITTED) {
+        return request_fail(request, STATUS_TRANSACTION_DECIDED,
+                            "it was not lost: consumers get it already");
+    }
+    if (record.outcome == OUTCOME_YIELDED && !force) {
+        return request_fail(request, STATUS_TRANSACTION_IN_DOUBT,
+                            "consumers may have it already; if they do not, use --force");
+    }
+    log_info(broker->log, "operator sends a transaction anew", "position=%" PRIu64 "%s", position,
+             force ? " force=true" : "");
+    struct resending *resending = mem_alloc(sizeof *resending);
+    *resending = (struct resending){request->to, position, force};
+    read_position(broker, position, on_read, resending);
+    return STATUS_PENDING;
+}
+
+enum status contradiction_dismiss(struct broker *broker, struct request *request, uint64_t position)
+{
+    struct outcome_record record;
+    struct buf *entry = NULL;
+    enum status status = find_open(broker, request, position, &record);
+    if (status == STATUS_OK) {
+        status = proposer_begin(&broker->proposer, OPERATION_SIZE_ABOUT, &entry);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    log_info(broker->log, "operator dismisses a contradiction", "position=%" PRIu64, position);
+    entry_put_review(entry, OPERATION_DISMISS, position, slice_of(NULL, 0));
+    proposer_add(&broker->proposer, &(struct waiter){.done = respond, .to = request->to});
+    return STATUS_PENDING;
+}

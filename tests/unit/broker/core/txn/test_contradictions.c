@@ -1,0 +1,150 @@
+/* Provisional rollbacks, and decisions that contradict a final one. */
+#include "common/remoting/codes.h"
+#include "tests/support/test.h"
+#include "tests/unit/broker/core/txn/twin_fixture.h"
+
+#define COMMIT "8"
+#define ROLLBACK "12"
+
+enum { GRACE_MS = 66000 };
+
+static void answer(const char *decision)
+{
+    const struct half *half = &twins.own.half;
+    harness_send(twins.own.pipe, REQUEST_END_TRANSACTION, 2, COMMAND_FLAG_ONEWAY, slice_of(NULL, 0),
+                 "producerGroup", "P", "tranStateTableOffset", half->offset, "commitLogOffset",
+                 half->position, "commitOrRollback", decision, "fromTransactionCheck", "true",
+                 NULL);
+    twins_advance(200);
+}
+
+static int32_t decide(const char *decision)
+{
+    int32_t code = end_half(twins.own.pipe, &twins.own.half, decision, "P");
+    twins_advance(200);
+    return code;
+}
+
+static void roll_back_by_checks(void)
+{
+    answer(ROLLBACK);
+    twins_advance(GRACE_MS);
+    answer(ROLLBACK);
+    assert_shown("\"state\":\"rolledback\"");
+}
+
+static void the_senders_commit_beats_a_provisional_rollback(void **state)
+{
+    (void)state;
+    answer(ROLLBACK);
+    harness_reopen(twins.own.pipe->replica);
+    twins_advance(GRACE_MS - 1000);
+    answer(ROLLBACK);
+    assert_shown("\"state\":\"pending\"");
+    assert_shown("provisional");
+    assert_int_equal(decide(COMMIT), 0);
+    answer(ROLLBACK); // It crossed the commit on the wire.
+    assert_int_equal(visible(&twins.own), 1);
+    assert_int_equal(count_contradicted(), 0);
+}
+
+static void a_lost_commit_is_found_by_the_confirming_check(void **state)
+{
+    (void)state;
+    struct half checked;
+    twins.own.pipe->replica->settings.transaction_check_max = 1;
+    connect_producer(twins.own.pipe);
+    twins_advance(6000);
+    assert_true(receive_check(twins.own.pipe, &checked));
+    answer(ROLLBACK);
+    twins_advance(GRACE_MS - 1000);
+    assert_false(receive_check(twins.own.pipe, &checked));
+    twins_advance(2000);
+    assert_true(receive_check(twins.own.pipe, &checked));
+    assert_int_equal(commit_by_check(), 1);
+}
+
+static void a_late_commit_is_listed_and_sent_anew_once(void **state)
+{
+    (void)state;
+    roll_back_by_checks();
+    assert_int_not_equal(decide(COMMIT), 0);
+    assert_int_not_equal(decide(COMMIT), 0);
+    assert_int_equal(visible(&twins.own), 0);
+    assert_int_equal(count_contradicted(), 1);
+    assert_shown("\"contradiction\":\"lost\"");
+    assert_int_equal(settle("resend", false), 0);
+    assert_int_not_equal(settle("resend", true), 0);
+    assert_int_not_equal(decide(COMMIT), 0);
+    assert_int_equal(visible(&twins.own), 1);
+    assert_int_equal(count_contradicted(), 0);
+    assert_shown("\"state\":\"rolledback\"");
+}
+
+static void the_list_outlasts_the_outcome_the_log_and_the_queue(void **state)
+{
+    (void)state;
+    roll_back_by_checks();
+    decide_and_forget(&twins.own, ROLLBACK);
+    assert_int_not_equal(decide(COMMIT), 0);
+    trim_log(&twins.own);
+    harness_reopen(twins.own.pipe->replica);
+    assert_int_equal(count_contradicted(), 1);
+    assert_shown("\"messageId\":\"KEY\"");
+    delete_topic(&twins.own);
+    assert_int_not_equal(settle("resend", false), 0);
+    put_topic(&twins.own, 1);
+    assert_int_equal(settle("resend", false), 0);
+    assert_int_equal(
+        machine_queue_find(twins.own.pipe->replica->machine, slice_text("T"), 0)->offset_next, 1);
+}
+
+static void a_resend_gives_way_to_a_twin(void **state)
+{
+    (void)state;
+    assert_int_equal(settle("rollback", false), 0);
+    assert_int_equal(end_half(twins.other.pipe, &twins.other.half, COMMIT, "P"), 0);
+    answer(COMMIT);
+    assert_int_equal(settle("resend", false), 0);
+    assert_int_equal(visible(&twins.own), 0);
+    assert_int_equal(count_contradicted(), 0);
+}
+
+static void a_late_rollback_is_listed_until_it_is_dismissed(void **state)
+{
+    (void)state;
+    assert_int_equal(commit_by_check(), 1);
+    assert_int_not_equal(decide(ROLLBACK), 0);
+    assert_int_equal(count_contradicted(), 1);
+    assert_shown("\"contradiction\":\"delivered\"");
+    assert_int_not_equal(settle("resend", true), 0);
+    assert_int_equal(settle("dismiss", false), 0);
+    assert_int_not_equal(decide(ROLLBACK), 0);
+    assert_int_equal(count_contradicted(), 0);
+}
+
+static void a_rollback_during_a_claim_is_listed(void **state)
+{
+    (void)state;
+    twins.muted = true;
+    assert_int_equal(commit_by_check(), 0);
+    assert_int_not_equal(decide(ROLLBACK), 0);
+    assert_int_not_equal(decide(ROLLBACK), 0);
+    assert_int_equal(count_contradicted(), 1);
+}
+
+#define TEST(test) cmocka_unit_test_setup_teardown(test, twins_setup, twins_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_senders_commit_beats_a_provisional_rollback),
+        TEST(a_lost_commit_is_found_by_the_confirming_check),
+        TEST(a_late_commit_is_listed_and_sent_anew_once),
+        TEST(the_list_outlasts_the_outcome_the_log_and_the_queue),
+        TEST(a_resend_gives_way_to_a_twin),
+        TEST(a_late_rollback_is_listed_until_it_is_dismissed),
+        TEST(a_rollback_during_a_claim_is_listed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
