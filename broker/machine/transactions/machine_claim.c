@@ -149,7 +149,7 @@ void apply_claim(struct machine *machine, const struct operation_claim *claim,
                  struct operation_result *result)
 {
     result->status = twins_give_way(machine, claim);
-    if (result->status == STATUS_OK && claim->variant.rule != RULE_NONE &&
+    if (result->status != STATUS_EXISTS && claim->variant.rule != RULE_NONE &&
         machine->feature_level >= FEATURE_LEVEL_4) {
         grant_add(machine, claim->identity, &claim->variant);
     }

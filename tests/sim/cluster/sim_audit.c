@@ -41,6 +41,15 @@ static bool is_deleted(const struct ledger_group *group, const struct ledger_hal
     return !found && half->referred_from < group->cut_position;
 }
 
+/* It is listed for an operator. Or its checker denied it before and after the grace, and its commit
+ * never reached a log. */
+static bool is_beyond_help(const struct ledger_half *half)
+{
+    return !half->sent_anew &&
+           (half->yielded ||
+            (half->denied && (half->unprotected || bank_denials(half->transfer) >= 2)));
+}
+
 /* Debited transfers whose message is given up (and can be settled by a person), or has become too
  * old before anybody read it, need not arrive. */
 static int64_t excused_amount(bool *missing)
@@ -58,8 +67,8 @@ static int64_t excused_amount(bool *missing)
                 const struct ledger_half *half = CONTAINER_OF(at, struct ledger_half, in_order);
                 bool dropped = half->state == LEDGER_ROLLED_BACK && !half->duplicate &&
                                half->referred_from != 0;
-                gone |= half->kind == LEDGER_BANK && half->id == id &&
-                        (dropped || half->state == LEDGER_EXPIRED ||
+                gone |= half->kind == LEDGER_BANK && half->transfer == id &&
+                        (dropped || is_beyond_help(half) || half->state == LEDGER_EXPIRED ||
                          (half->state == LEDGER_COMMITTED && is_deleted(ledger_group_at(i), half)));
             }
         }
@@ -351,6 +360,7 @@ static uint64_t replay(const struct ledger_group *group, bool retired)
         }
     }
     compare(group, "a replay", machine);
+    ledger_check_listed(group, machine);
     ledger_lite_compare(group, "a replay", machine); // The replicas' hashes must equal its.
     uint64_t hash = machine_hash(machine);
     if (!retired) { // Its objects may have been deleted.

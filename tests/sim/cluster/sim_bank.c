@@ -15,6 +15,8 @@ struct transfer {
     uint16_t amount;
     uint8_t state;
     bool arrived;
+    bool slow;
+    uint32_t denials;
 };
 
 static struct {
@@ -82,6 +84,23 @@ enum bank_state bank_abort(uint64_t id)
 enum bank_state bank_state(uint64_t id)
 {
     return (enum bank_state)find(id)->state;
+}
+
+void bank_run_slowly(uint64_t id)
+{
+    find(id)->slow = true;
+}
+
+bool bank_check(uint64_t id)
+{
+    struct transfer *transfer = find(id);
+    transfer->denials += transfer->slow && transfer->state == BANK_NEW;
+    return (transfer->slow ? bank_state(id) : bank_abort(id)) == BANK_DONE;
+}
+
+uint32_t bank_denials(uint64_t id)
+{
+    return find(id)->denials;
 }
 
 void bank_arrived(uint64_t id, const char *who)

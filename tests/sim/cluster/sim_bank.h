@@ -23,6 +23,12 @@ enum bank_state bank_execute(uint64_t id);
 /* Rule it out, unless it is done; what it is now. */
 enum bank_state bank_abort(uint64_t id);
 enum bank_state bank_state(uint64_t id);
+/* From now on a checker that finds no row for it says so, and rules nothing out. */
+void bank_run_slowly(uint64_t id);
+/* A checker's answer: was it debited? */
+bool bank_check(uint64_t id);
+/* How often a checker has denied a transfer that was still running. */
+uint32_t bank_denials(uint64_t id);
 /* Its message arrived, perhaps again. A violation unless it was debited. */
 void bank_arrived(uint64_t id, const char *who);
 

@@ -6,6 +6,7 @@
 #include "common/remoting/message.h"
 #include "tests/sim/cluster/sim_bank.h"
 #include "tests/sim/cluster/sim_client.h"
+#include "tests/sim/cluster/sim_forward.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
@@ -318,16 +319,7 @@ static enum raftmq_transaction execute(void *context, const struct raftmq_send_r
         return RAFTMQ_TRANSACTION_UNKNOWN;
     }
     sim_twins_store(attempt->client, attempt->message, result);
-    if (sim_one_in(SIM_LOAD, 8)) {
-        return RAFTMQ_TRANSACTION_UNKNOWN; // As if it died before it did anything.
-    }
-    sim_sleep(sim_draw(SIM_LOAD, 5 * SIM_MS)); // A database takes its time.
-    enum bank_state state =
-        sim_one_in(SIM_LOAD, 5) ? bank_abort(attempt->id) : bank_execute(attempt->id);
-    if (sim_one_in(SIM_LOAD, 6)) {
-        return RAFTMQ_TRANSACTION_UNKNOWN; // As if it died before it could tell.
-    }
-    return state == BANK_DONE ? RAFTMQ_TRANSACTION_COMMIT : RAFTMQ_TRANSACTION_ROLLBACK;
+    return sim_local_transaction(attempt->client, attempt->id);
 }
 
 static enum raftmq_status send_half(struct attempt *attempt, const char *topic,
@@ -359,6 +351,10 @@ void sim_client_transfer(struct sim_client *client)
     struct attempt attempt = {.client = client, .id = bank_begin()};
     (void)send_half(&attempt, sim_twins_topic(client), LEDGER_BANK);
     sim_twins_operate(client);
+    if (sim_one_in(SIM_LOAD, 10)) {
+        sim_forward_transfers(client);
+        sim_settle_contradictions(client, 4);
+    }
 }
 
 enum raftmq_transaction sim_client_check_bank(void *context, const struct raftmq_received *message)
@@ -373,8 +369,8 @@ enum raftmq_transaction sim_client_check_bank(void *context, const struct raftmq
     if (!sim_hushed() && sim_one_in(SIM_LOAD, 5)) {
         return RAFTMQ_TRANSACTION_UNKNOWN;
     }
-    // Whoever asks about a transfer that was not debited finds it ruled out from now on.
-    return bank_abort(id) == BANK_DONE ? RAFTMQ_TRANSACTION_COMMIT : RAFTMQ_TRANSACTION_ROLLBACK;
+    return bank_check(sim_transfer_of(message, id)) ? RAFTMQ_TRANSACTION_COMMIT
+                                                    : RAFTMQ_TRANSACTION_ROLLBACK;
 }
 
 enum raftmq_transaction sim_client_check_race(void *context, const struct raftmq_received *message)
@@ -476,7 +472,7 @@ static enum raftmq_consumed on_message(void *context, const struct raftmq_receiv
         return RAFTMQ_CONSUME_LATER; // What is sent back and lost never arrives.
     }
     if (ledger_tag_read(body, &id) == LEDGER_BANK) {
-        bank_arrived(id, client->host->name);
+        bank_arrived(sim_transfer_of(message, id), client->host->name);
     }
     return RAFTMQ_CONSUMED;
 }

@@ -35,14 +35,15 @@ enum ledger_kind ledger_tag_read(struct slice body, uint64_t *id);
 
 enum ledger_state { LEDGER_PENDING, LEDGER_COMMITTED, LEDGER_ROLLED_BACK, LEDGER_EXPIRED };
 
+/* The property of a forwarded event. Its number, added to the id in the body, is the transfer. */
+#define LEDGER_RECIPIENT "recipient"
+
 struct ledger_half {
     struct map_node by_position;
-    struct map_node by_unique;
     struct list in_order;
     uint64_t position;
     int64_t half_offset;
     struct name producer_group;
-    struct buf unique; /* Producer group, NUL, transaction id, CRC. */
     struct name topic;
     int32_t queue_id;
     enum ledger_kind kind;
@@ -61,11 +62,22 @@ struct ledger_half {
     bool claiming;    /* A check-back committed it; the other groups have yet to agree. */
     bool duplicate;   /* Rolled back in favour of a twin. */
     bool unprotected; /* Stored while some group was at feature level 1. */
-    unsigned marked;  /* Bit of each group whose log time was known here before it was stored. */
     uint64_t late_ms; /* 1 + how long before it was stored a twin was committed; 0: none was. */
     uint64_t committed_at;  /* The position of its commit, */
     uint64_t committed_ms;  /* the log's time then, */
     uint64_t commit_number; /* and how many the group had made before. */
+    uint64_t transfer;      /* Equal in twins, and only there. */
+    uint64_t born_ms;
+    uint64_t asked_ms; /* When the last check was logged. */
+    uint64_t provisional_ms;
+    struct variant variant;
+    bool superseded; /* A later copy is found instead. */
+    bool contested;
+    bool denied;   /* A check-back's rollback became final. */
+    bool objected; /* Its application's commit came after that. */
+    bool yielded;
+    bool sent_anew;
+    enum { LEDGER_UNLISTED, LEDGER_LISTED, LEDGER_CLOSED } listing;
 };
 
 /* One message that can be seen. */
@@ -132,7 +144,7 @@ struct ledger_group {
     struct map topics;
     struct map queues;
     struct map halves;
-    struct map uniques;
+    struct buf grants;     /* The digests of granted claims. */
     struct map copies;     /* Of plain messages, by id. */
     struct map offsets;    /* Of consumer groups. */
     struct list order;     /* struct ledger_half.in_order */
@@ -152,8 +164,9 @@ struct ledger_group {
     uint64_t log_first;
     uint64_t lite_horizon; /* The position below which the lite topics have lost their messages. */
     uint32_t feature_level;
+    struct identity_rule rule; /* Zeroed: the built-in one. */
+    struct identity_rule next_rule;
     uint64_t commits;
-    unsigned marked;     /* As in struct ledger_half. */
     struct map moved;    /* Original position to that of the copy. */
     struct map referred; /* Segment to the last entry that made a message in it visible. */
     struct map pins; /* Those that can still move: their segment, by where they became visible. */
@@ -168,6 +181,10 @@ struct ledger_counts {
     uint64_t twins; /* Half messages that ended as duplicates of one in another group. */
     uint64_t operator_claims;
     uint64_t claims_in_doubt;
+    uint64_t provisional;
+    uint64_t identified;
+    uint64_t contradictions;
+    uint64_t resent;
     uint64_t claims_orphaned;
     uint64_t excused;        /* Second deliveries of a kind that the guarantees name. */
     uint64_t halves_delayed; /* Those whose commit begins a delay. */
@@ -258,6 +275,8 @@ struct ledger_half *ledger_half_find(const struct ledger_group *group, uint64_t 
 struct ledger_delayed *ledger_delayed_find(const struct ledger_group *group, uint64_t position);
 struct ledger_queue *ledger_queue_find(const struct ledger_group *group, struct slice topic,
                                        int32_t queue_id);
+/* Each commit that the log has rejected must be listed. Reads the store. */
+void ledger_check_listed(const struct ledger_group *group, const struct machine *machine);
 /* Copies of a plain message in the log. */
 uint32_t ledger_copies(const struct ledger_group *group, uint64_t id);
 

@@ -11,9 +11,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* A group's clients never reuse an id, so this part of an identity is enough to read a CLAIM. */
-enum { ID_HASH_SIZE = TRANSACTION_IDENTITY_SIZE / 2 };
-
 static bool is_open(const struct ledger_half *half)
 {
     return half->state == LEDGER_PENDING || half->state == LEDGER_EXPIRED;
@@ -28,7 +25,8 @@ static const struct ledger_half *find_twin(const struct ledger_half *half,
         LIST_FOREACH(at, &ledger_group_at(*place)->order)
         {
             const struct ledger_half *twin = CONTAINER_OF(at, struct ledger_half, in_order);
-            if (twin->id == half->id && twin->kind == half->kind && twin != half && matches(twin)) {
+            if (twin->transfer == half->transfer && twin->kind == half->kind && twin != half &&
+                matches(twin)) {
                 return twin;
             }
         }
@@ -39,7 +37,7 @@ static const struct ledger_half *find_twin(const struct ledger_half *half,
 /* A halted claim counts: it waits for an operator with its body, until retention takes it. */
 static bool delivers(const struct ledger_half *half)
 {
-    return half->state == LEDGER_COMMITTED || half->claiming;
+    return half->state == LEDGER_COMMITTED || half->claiming || half->yielded;
 }
 
 static bool was_delivered(const struct ledger_half *half)
@@ -47,17 +45,15 @@ static bool was_delivered(const struct ledger_half *half)
     return half->state == LEDGER_COMMITTED;
 }
 
-void ledger_half_stored(const struct ledger_group *group, struct ledger_half *half,
-                        const struct message *message)
+void ledger_half_stored(const struct ledger_group *group, struct ledger_half *half)
 {
-    struct slice id = {0};
     size_t place = 0;
-    properties_find(message->properties, PROPERTY_TRANSACTION_ID, &id);
-    half_identity(name_slice(&half->producer_group), id, 0, half->identity);
+    half->contested =
+        group->grants.size > 0 && memmem(group->grants.data, group->grants.size,
+                                         half->variant.digest.bytes, MESSAGE_DIGEST_SIZE) != NULL;
     for (size_t i = 0; i < ledger_group_count(); i++) {
         half->unprotected |= ledger_group_at(i)->feature_level < FEATURE_LEVEL_2;
     }
-    half->marked = group->marked;
     const struct ledger_half *first = find_twin(half, was_delivered, &place);
     if (first != NULL) {
         half->late_ms = 1 + ledger_group_at(place)->clock_ms - first->committed_ms;
@@ -75,13 +71,6 @@ void ledger_apply_peer(struct ledger_group *group, const struct operation_peer *
             sim_violation("exactly once", "%s logs what is not true of %s", group->name.text,
                           other->name.text);
         }
-        if (peer->complete && (group->marked & 1U << i) == 0) {
-            LIST_FOREACH(at, &group->order)
-            {
-                CONTAINER_OF(at, struct ledger_half, in_order)->marked |= 1U << i;
-            }
-        }
-        group->marked |= peer->clock_ms > 0 ? 1U << i : 0;
     }
 }
 
@@ -106,14 +95,13 @@ void ledger_expire(struct ledger_group *group, struct ledger_half *half, uint64_
     ledger_counts()->expirations++;
 }
 
-static bool another_has_lost_commits(const struct ledger_group *group)
+static bool any_has_lost_commits(void)
 {
     bool lost = false;
     for (size_t i = 0; i < ledger_group_count(); i++) {
         const struct ledger_group *other = ledger_group_at(i);
-        lost |=
-            other != group && (other->feature_level < FEATURE_LEVEL_3 ||
-                               (other->commits > HISTORY_COMMITS_MIN && other->cut_position > 0));
+        lost |= (other->feature_level < FEATURE_LEVEL_3 ||
+                 (other->commits > HISTORY_COMMITS_MIN && other->cut_position > 0));
         LIST_FOREACH(at, &other->order)
         {
             lost |= CONTAINER_OF(at, struct ledger_half, in_order)->unprotected;
@@ -131,7 +119,7 @@ void ledger_apply_halt(struct ledger_group *group, const struct operation_expire
         (!in_doubt && ledger_queue_exists(group, name_slice(&half->topic), 0))) {
         return;
     }
-    if (in_doubt && !another_has_lost_commits(group)) {
+    if (in_doubt && !any_has_lost_commits()) {
         sim_violation("exactly once",
                       "%s leaves transaction %" PRIx64
                       " to an operator, though all commits are known",
@@ -186,7 +174,7 @@ void ledger_topic_deleted(struct ledger_group *group, struct slice topic)
 void ledger_drop_twin(struct ledger_group *group, struct ledger_half *half)
 {
     size_t place = 0;
-    if (find_twin(half, delivers, &place) == NULL) {
+    if (!half->yielded && find_twin(half, delivers, &place) == NULL) {
         sim_violation("exactly once",
                       "%s drops transaction %" PRIx64 " as a duplicate, but no group delivers it",
                       group->name.text, half->id);
@@ -206,10 +194,8 @@ static bool is_documented(const struct ledger_half *half, const struct ledger_ha
     bool out_of_memory = other->commits - first->commit_number > HISTORY_COMMITS_MIN;
     bool cut = first->committed_at < other->cut_position;
     bool held_up = half->late_ms > 0 && (cut || half->late_ms > CLAIM_LOOK_BACK_MS);
-    bool by_clocks = (half->marked & 1U << first_place) == 0 && cut;
-    // Racers answer check-backs at random, even before their half message is acknowledged.
-    return half->kind == LEDGER_RACE || half->unprotected || first->unprotected ||
-           (out_of_memory && (held_up || by_clocks));
+    bool clock_ahead = half->born_ms > first->committed_ms;
+    return half->unprotected || first->unprotected || (out_of_memory && held_up && clock_ahead);
 }
 
 void ledger_check_once(struct ledger_group *group, struct ledger_half *half, uint64_t position)
@@ -225,18 +211,35 @@ void ledger_check_once(struct ledger_group *group, struct ledger_half *half, uin
     half->committed_ms = group->clock_ms;
     half->commit_number = group->commits++;
     if (slice_equals_text(name_slice(&half->topic), LEDGER_DOOMED_TOPIC)) {
-        bank_arrived(half->id, group->name.text);
+        bank_arrived(half->transfer, group->name.text);
     }
+}
+
+/* The ledger's identities say nothing of the content, so it reads only the id's part. Groups leave
+ * level 1 for the highest one, so every claim has a variant. */
+static bool is_named(const struct ledger_half *half, const struct operation_claim *claim)
+{
+    return !half->superseded &&
+           memcmp(half->identity, claim->identity, TRANSACTION_IDENTITY_SIZE / 2) == 0 &&
+           message_digest_equals(&half->variant.digest, &claim->variant.digest);
 }
 
 void ledger_apply_claim(struct ledger_group *group, const struct operation_claim *claim)
 {
     LIST_FOREACH(at, &group->order)
     {
+        const struct ledger_half *half = CONTAINER_OF(at, struct ledger_half, in_order);
+        if (is_named(half, claim) && (half->state == LEDGER_COMMITTED ||
+                                      (is_open(half) && half->claiming && !claim->outranks))) {
+            return;
+        }
+    }
+    LIST_FOREACH(at, &group->order)
+    {
         struct ledger_half *half = CONTAINER_OF(at, struct ledger_half, in_order);
-        if (is_open(half) && memcmp(half->identity, claim->identity, ID_HASH_SIZE) == 0 &&
-            (!half->claiming || claim->outranks)) {
+        if (is_named(half, claim) && is_open(half)) {
             ledger_drop_twin(group, half);
         }
     }
+    buf_put(&group->grants, claim->variant.digest.bytes, MESSAGE_DIGEST_SIZE);
 }

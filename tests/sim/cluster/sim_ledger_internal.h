@@ -44,8 +44,7 @@ uint32_t ledger_window(const struct ledger_group *group, struct slice topic);
 
 struct message;
 
-void ledger_half_stored(const struct ledger_group *group, struct ledger_half *half,
-                        const struct message *message);
+void ledger_half_stored(const struct ledger_group *group, struct ledger_half *half);
 /* Opens or resumes a claim; false if the half message cannot claim. */
 bool ledger_open_claim(struct ledger_group *group, struct ledger_half *half);
 /* The operation at `position` expires a pending half message. */
@@ -63,6 +62,26 @@ void ledger_drop_twin(struct ledger_group *group, struct ledger_half *half);
 
 /* The half message is about to be committed at `position`: check that no twin was. */
 void ledger_check_once(struct ledger_group *group, struct ledger_half *half, uint64_t position);
+
+void ledger_check_anew(struct ledger_group *group, struct ledger_half *half, uint64_t checked_ms);
+/* Stores a copy of `named`, which is found instead of `before` (may be NULL) from now on. */
+struct ledger_half *ledger_half_add(struct ledger_group *group, const struct ledger_half *named,
+                                    const struct message *message, struct ledger_half *before);
+
+/* sim_ledger_review.c */
+/* Fills in what tells it from other half messages. */
+void ledger_half_name(const struct ledger_group *group, const struct message *message,
+                      struct ledger_half *half);
+/* Its twin in the group, among those of a rule; NULL. */
+struct ledger_half *ledger_same_half(const struct ledger_group *group,
+                                     const struct ledger_half *half, uint32_t rule);
+/* Does its sender's commit have to claim? */
+bool ledger_is_contested(const struct ledger_group *group, const struct ledger_half *half);
+/* False if the END is to decide. */
+bool ledger_take_provisional(struct ledger_group *group, struct ledger_half *half,
+                             const struct operation_end *end);
+void ledger_apply_review(struct ledger_group *group, const struct operation *operation,
+                         uint64_t position);
 
 /* sim_ledger_pop.c */
 void ledger_apply_pop(struct ledger_group *group, const struct operation_pop *pop);

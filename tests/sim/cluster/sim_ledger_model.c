@@ -151,13 +151,14 @@ static void apply_message(struct ledger_group *group, const struct operation *op
 
 /* ---- Transactions ---- */
 
-static void check_anew(struct ledger_group *group, struct ledger_half *half, uint64_t checked_ms)
+void ledger_check_anew(struct ledger_group *group, struct ledger_half *half, uint64_t checked_ms)
 {
     if (half->state == LEDGER_EXPIRED || half->state == LEDGER_PENDING) {
         group->pending += half->state == LEDGER_EXPIRED;
         half->state = LEDGER_PENDING;
         half->attempts = 0;
         half->anew = true;
+        half->provisional_ms = 0;
         half->checked_ms = checked_ms;
     }
 }
@@ -166,62 +167,52 @@ static void apply_half(struct ledger_group *group, const struct operation *opera
                        uint64_t position)
 {
     struct message message;
-    struct slice producers = {0};
-    struct slice id = {0};
     size_t size;
     if (message_decode(operation->half.message, &message, &size) != STATUS_OK) {
         sim_violation("log", "a half at %" PRIu64 " of %s cannot be decoded", position,
                       group->name.text);
     }
-    properties_find(message.properties, PROPERTY_PRODUCER_GROUP, &producers);
-    properties_find(message.properties, PROPERTY_TRANSACTION_ID, &id);
     if (topic_find(group, message.topic) == NULL) {
         return;
     }
-    struct buf unique = {0};
-    buf_put_slice(&unique, producers);
-    buf_put_u8(&unique, 0);
-    buf_put_slice(&unique, id);
-    buf_put_le32(&unique, message.body_crc); // Another body is another transaction.
-    struct map_node *known = map_find(&group->uniques, buf_slice(&unique));
-    struct ledger_half *first =
-        known == NULL ? NULL : CONTAINER_OF(known, struct ledger_half, by_unique);
     uint64_t checked_ms = group->clock_ms + operation->half.first_check_ms;
+    struct ledger_half named = {
+        .position = position + (operation->type == OPERATION_HALF_DELAYED ? HALF_DELAYED_PREFIX_SIZE
+                                                                          : HALF_PREFIX_SIZE),
+        .delay = operation->half.delay,
+        .checked_ms = checked_ms,
+    };
+    ledger_half_name(group, &message, &named);
+    struct ledger_half *first = ledger_same_half(group, &named, named.variant.rule);
     if (first != NULL && (first->state != LEDGER_ROLLED_BACK || first->duplicate)) {
         ledger_counts()->half_duplicates++; // The first one stands.
         if (!first->claiming) {
             first->resent = true;
-            check_anew(group, first, checked_ms);
+            ledger_check_anew(group, first, checked_ms);
         }
-        buf_close(&unique);
-        return;
+    } else if (ledger_queue_exists(group, message.topic, message.queue_id)) {
+        ledger_half_add(group, &named, &message, first);
     }
-    if (!ledger_queue_exists(group, message.topic, message.queue_id)) {
-        buf_close(&unique);
-        return;
+}
+
+struct ledger_half *ledger_half_add(struct ledger_group *group, const struct ledger_half *named,
+                                    const struct message *message, struct ledger_half *before)
+{
+    if (before != NULL) {
+        before->superseded = true;
     }
-    if (first != NULL) {
-        map_remove(&group->uniques, &first->by_unique);
-    }
-    struct ledger_half *half = mem_zalloc(sizeof *half);
-    half->position =
-        position +
-        (operation->type == OPERATION_HALF_DELAYED ? HALF_DELAYED_PREFIX_SIZE : HALF_PREFIX_SIZE);
-    half->delay = operation->half.delay;
+    struct ledger_half *half = mem_alloc(sizeof *half);
+    *half = *named;
     half->half_offset = group->next_half_offset++;
-    ASSERT(name_set(&half->producer_group, producers) && name_set(&half->topic, message.topic));
-    half->unique = unique;
-    half->checked_ms = checked_ms;
-    half->queue_id = message.queue_id;
-    half->kind = ledger_tag_read(message.body, &half->id);
-    half->body_crc = crc32c(0, message.body.data, message.body.size);
-    ledger_half_stored(group, half, &message);
+    half->queue_id = message->queue_id;
+    half->body_crc = crc32c(0, message->body.data, message->body.size);
+    ledger_half_stored(group, half);
     map_put(&group->halves, &half->by_position, slice_of(&half->position, sizeof half->position));
-    map_put(&group->uniques, &half->by_unique, buf_slice(&half->unique));
     list_append(&group->order, &half->in_order);
     group->pending++;
     ledger_counts()->halves++;
     ledger_counts()->halves_delayed += half->delay.ms != 0;
+    return half;
 }
 
 /* The first decision stands; later ones change nothing. */
@@ -279,9 +270,16 @@ static void apply_end(struct ledger_group *group, const struct operation_end *en
         end->decision == DECISION_ROLLBACK) {
         return; // It was said before the client began.
     }
-    if (end->from_check && end->decision == DECISION_COMMIT && ledger_open_claim(group, half)) {
+    bool commits = end->decision == DECISION_COMMIT;
+    if (ledger_take_provisional(group, half, end) ||
+        (commits && (end->from_check || ledger_is_contested(group, half)) &&
+         ledger_open_claim(group, half))) {
         return;
     }
+    half->objected |= commits && half->denied && half->position >= group->log_first &&
+                      half->variant.rule != RULE_NONE;
+    half->denied |= !commits && end->from_check && !half->claiming &&
+                    (half->state == LEDGER_PENDING || half->state == LEDGER_EXPIRED);
     decide(group, half, end->decision, position);
 }
 
@@ -308,7 +306,11 @@ static void apply_checked(struct ledger_group *group, const struct operation_che
         }
         half->resent = half->resent && group->clock_ms < half->checked_ms;
         uint64_t next_ms = group->clock_ms + checked->next_check_ms;
-        half->checked_ms = half->resent && half->checked_ms > next_ms ? half->checked_ms : next_ms;
+        if (group->clock_ms >= half->provisional_ms &&
+            !(half->resent && half->checked_ms > next_ms)) {
+            half->checked_ms = next_ms;
+        }
+        half->asked_ms = group->clock_ms;
         half->attempts++;
         ledger_counts()->checks++;
         half->logged++;
@@ -331,6 +333,9 @@ static void apply_expire(struct ledger_group *group, const struct operation_expi
     }
     if (!expire->age && half->anew && half->attempts == 0 &&
         group->feature_level >= FEATURE_LEVEL_3) {
+        return;
+    }
+    if (!expire->age && half->asked_ms < half->provisional_ms) {
         return;
     }
     if (!expire->age && half->attempts < ledger_check_max()) {
@@ -357,7 +362,7 @@ static void apply_settle(struct ledger_group *group, const struct operation_sett
     } else if (settle->decision != DECISION_RECHECK) {
         decide(group, half, settle->decision, position);
     } else {
-        check_anew(group, half, group->clock_ms);
+        ledger_check_anew(group, half, group->clock_ms);
     }
 }
 
@@ -518,6 +523,10 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
         ledger_lite_step(group, operation->clock.step_ms);
         return;
     default:
+        if (operation_is_review(operation->type)) {
+            ledger_apply_review(group, operation, position);
+            return;
+        }
         if (operation_is_history(operation->type)) {
             ledger_apply_history(group);
             return;
@@ -616,6 +625,9 @@ void ledger_model_apply(struct ledger_group *group, const struct ledger_entry *e
     while (status == STATUS_OK && (status = entry_reader_next(&reader, &operation)) == STATUS_OK) {
         apply_operation(group, &operation, entry->position);
     }
+    if (group->next_rule.id != group->rule.id) {
+        group->rule = group->next_rule;
+    }
     if (status != STATUS_NOT_FOUND) {
         sim_violation("log", "an entry of %s at %" PRIu64 " cannot be decoded", group->name.text,
                       entry->position);
@@ -638,7 +650,6 @@ void ledger_model_close(struct ledger_group *group)
     MAP_FOREACH(node, &group->halves)
     {
         struct ledger_half *half = CONTAINER_OF(node, struct ledger_half, by_position);
-        buf_close(&half->unique);
         free(half);
     }
     MAP_FOREACH(node, &group->copies)
@@ -659,7 +670,7 @@ void ledger_model_close(struct ledger_group *group)
     map_close(&group->topics);
     map_close(&group->queues);
     map_close(&group->halves);
-    map_close(&group->uniques);
+    buf_close(&group->grants);
     map_close(&group->copies);
     map_close(&group->offsets);
 }

@@ -119,6 +119,10 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("halves sent again", r->ledger.half_duplicates)                                              \
     X("twins in other groups", r->ledger.twins)                                                    \
     X("claims by operators", r->ledger.operator_claims)                                            \
+    X("provisional rollbacks", r->ledger.provisional)                                              \
+    X("variants renewed", r->ledger.identified)                                                    \
+    X("contradictions", r->ledger.contradictions)                                                  \
+    X("lost commits sent anew", r->ledger.resent)                                                  \
     X("claims in doubt", r->ledger.claims_in_doubt)                                                \
     X("claims without a topic", r->ledger.claims_orphaned)                                         \
     X("second deliveries excused", r->ledger.excused)                                              \

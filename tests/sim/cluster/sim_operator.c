@@ -5,6 +5,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "raft-glue/replica_host.h"
+#include "tests/sim/cluster/sim_forward.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_record.h"
@@ -316,6 +317,8 @@ static void take_step(void)
     if (has_lost_node()) {
         remove_lost_node();
     }
+    // A lost commit holds up a retirement.
+    sim_settle_contradictions(&(struct sim_client){.plan = op.plan, .raftmq = op.client}, 16);
     if (ledger_counts()->claims_in_doubt > 0) {
         give_up_retirement();
     }

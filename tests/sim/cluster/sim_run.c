@@ -4,6 +4,7 @@
 #include "tests/sim/cluster/sim_audit.h"
 #include "tests/sim/cluster/sim_bank.h"
 #include "tests/sim/cluster/sim_faults.h"
+#include "tests/sim/cluster/sim_forward.h"
 #include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/sim_order.h"
@@ -236,6 +237,7 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     ledger_open(plan.check_max);
     policy_open();
     bank_open();
+    sim_forward_open();
     sim_twins_open();
     order_open();
     atlas_open();

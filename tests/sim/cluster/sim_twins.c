@@ -108,7 +108,7 @@ static void decide_one(struct sim_client *client)
     const char *action = "recheck";
     snprintf(position, sizeof position, "%" PRIu64, half->position);
     if (!sim_one_in(SIM_LOAD, 5)) {
-        action = bank_abort(half->id) == BANK_DONE ? "commit" : "rollback";
+        action = bank_abort(half->transfer) == BANK_DONE ? "commit" : "rollback";
     }
     const struct raftmq_property fields[] = {{"position", position}, {"action", action}};
     invoke(client, group, REQUEST_RAFTMQ_TXN_SETTLE, fields, 2, slice_of(NULL, 0));
@@ -158,14 +158,16 @@ void sim_twins_store(struct sim_client *client, const struct raftmq_message *mes
     }
     const char *group = any_group();
     char properties[160];
+    char born[NUMBER_SIZE];
+    snprintf(born, sizeof born, "%" PRIu64, sim_host_wall_us(client->host) / SIM_MS);
+    // A precision of 0 prints nothing for 0, and a property without a value does not count.
     snprintf(properties, sizeof properties,
-             "UNIQ_KEY\001%s\002TRAN_MSG\001true\002PGROUP\001BANK\002", acknowledged->message_id);
+             "UNIQ_KEY\001%s\002TRAN_MSG\001true\002PGROUP\001BANK\002TIMER_DELAY_MS\001%.0" PRIu64
+             "\002",
+             acknowledged->message_id, message->delay_ms);
     const struct raftmq_property fields[] = {
-        {"a", "BANK"},     {"b", message->topic},
-        {"c", "TBW102"},   {"d", "4"},
-        {"e", "0"},        {"f", "4"},
-        {"g", "1"},        {"h", "0"},
-        {"i", properties},
+        {"a", "BANK"}, {"b", message->topic}, {"c", "TBW102"}, {"d", "4"},        {"e", "0"},
+        {"f", "4"},    {"g", born},           {"h", "0"},      {"i", properties},
     };
     if (strcmp(group, acknowledged->broker) != 0) {
         invoke(client, group, REQUEST_SEND_MESSAGE_V2, fields, sizeof fields / sizeof fields[0],

@@ -8,6 +8,7 @@
 #include "raft-glue/log/segment_log_internal.h"
 #include "raft-glue/net/fetch.h"
 #include "raft-glue/net/shared_links_internal.h"
+#include "tests/sim/cluster/sim_forward.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_record.h"
@@ -73,6 +74,7 @@ void __wrap_broker_apply(struct broker *broker, const struct replica_entry *entr
     if (!broker->group->metadata) {
         sim_tenants_on_entry(broker, entry);
     }
+    sim_forward_configure(broker);
     __real_broker_apply(broker, entry, proposal);
     if (ledger_follows) {
         ledger_apply(group_of(broker), who(), entry);
