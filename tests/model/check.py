@@ -1,0 +1,38 @@
+#!/usr/bin/env python3
+"""Checks every state of a Promela model with spin, and that it notices each of its planted faults.
+
+    tests/model/check.py MODEL.pml
+"""
+
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+
+def verify(model, fault):
+    """What the verifier prints."""
+    with tempfile.TemporaryDirectory() as folder:
+        for command in (["spin", f"-DFAULT={fault}", "-a", model],
+                        ["cc", "-w", "-DSAFETY", "-DNOREDUCE", "-o", "pan", "pan.c"]):
+            subprocess.run(command, cwd=folder, check=True)
+        return subprocess.run(["./pan", "-m100000", "-w22", "-n"], cwd=folder, check=False,
+                              capture_output=True, text=True).stdout
+
+
+def main():
+    model = Path(sys.argv[1]).resolve()
+    faults = re.findall(r"^#define (\w+) \d+", model.read_text().split("#ifndef FAULT")[0], re.M)
+    report = verify(model, 0)
+    if "errors: 0" not in report or re.search("too small|not completed", report):
+        print(report)
+        return 1
+    print("holds in", re.search(r"(\d+) states, stored", report)[1], "states")
+    missed = [fault for fault in faults if "assertion violated" not in verify(model, fault)]
+    print(f"{len(faults) - len(missed)} of {len(faults)} planted faults found", *missed)
+    return 0 if faults and not missed else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
