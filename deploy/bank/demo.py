@@ -88,6 +88,7 @@ class Demo:
             "storePathRootDir": os.path.join(self.directory, f"node-{node}"),
             # So that check-backs, and what B failed at, come within seconds.
             "transactionTimeOut": 2000, "transactionCheckInterval": 2000,
+            "transactionRollbackGrace": 4000,
             "messageDelayLevel": "1s 1s 1s 2s 3s 5s 10s",
         }
         arguments = [part for key, value in settings.items() for part in ("--set", f"{key}={value}")]
@@ -190,6 +191,8 @@ class Demo:
             self.start_node(node)
         self.wait("three groups led", lambda: self.counters() is not None
                   and len(self.cli("leader", "show")) == len(GROUPS), 30)
+        self.wait("all nodes joined", lambda: len(GROUPS) == sum(
+            group.get("featureLevel", 0) >= 4 for group in self.cli("cluster", "status")), 30)
         subprocess.run([os.path.join(self.options.bin, "raftmq"), "topic", "create", TOPIC, "-q",
                         "4", "-n", self.namesrv], check=True, stdout=subprocess.DEVNULL)
         self.say(f"cluster of {len(NODES)} nodes and {len(GROUPS)} broker groups is up, data in "
@@ -305,6 +308,8 @@ class Demo:
             ("nothing pending at the brokers", counters.get("pending") == 0
              and counters.get("expired") == 0,
              f"{counters.get('pending')} pending, {counters.get('expired')} expired"),
+            ("no outcome contradicted", counters.get("contradicted") == 0,
+             f"{counters.get('contradicted')} listed"),
         ]
         if self.chaos is None:
             checks += [

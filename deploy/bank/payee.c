@@ -5,6 +5,7 @@
  * fails on purpose and is given the message again. */
 #include "client/include/raftmq.h"
 #include "deploy/bank/database.h"
+#include "deploy/bank/forward.h"
 
 #include <getopt.h>
 #include <signal.h>
@@ -38,7 +39,7 @@ static void credit(sqlite3 *database, const struct raftmq_received *message)
 {
     sqlite3_stmt *insert =
         database_prepare(database, "INSERT OR IGNORE INTO credit VALUES (?1, CAST(?2 AS INTEGER))");
-    sqlite3_bind_text(insert, 1, message->keys, -1, SQLITE_STATIC);
+    sqlite3_bind_text(insert, 1, transfer_of(message), -1, SQLITE_STATIC);
     sqlite3_bind_text(insert, 2, message->body, (int)message->body_size, SQLITE_STATIC);
     database_change(database, insert);
     sqlite3_finalize(insert);

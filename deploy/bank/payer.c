@@ -3,12 +3,18 @@
  * The local transaction debits the account and records the transfer in one SQLite transaction.
  * Whoever decides a transfer first, the payment or a check-back, writes its row; the row's key
  * makes that the only decision there can ever be. So a check that comes before, while or after the
- * payment runs, in this process or after a restart, always gives the answer that stands. */
+ * payment runs, in this process or after a restart, always gives the answer that stands.
+ *
+ * Some transfers are as careless as many applications are. A payout forwards one event to several
+ * recipients under one message id. A slow one outlasts its first check, which finds no row and says
+ * "rollback" without writing one. */
 #include "client/include/raftmq.h"
 #include "deploy/bank/database.h"
+#include "deploy/bank/forward.h"
 
 #include <getopt.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +25,11 @@ enum {
     AMOUNT = 100,
     REFUSE_EVERY = 20,  /* Such transfers are more than the account may pay at once. */
     UNKNOWN_EVERY = 15, /* After such ones A does not say what it did: the broker has to ask. */
+    PAYOUT_EVERY = 50,  /* The last PAYOUT_SIZE of so many are one payout. */
+    PAYOUT_SIZE = 8,
+    SLOW_EVERY = 333, /* Beginning with SLOW_FIRST. */
+    SLOW_FIRST = 33,
+    SLOW_MS = 3000,
     RETRY_MS = 50,
     ID_SIZE = 32,
 };
@@ -30,6 +41,8 @@ static const char schema[] =
     " state TEXT NOT NULL CHECK (state IN ('paid', 'refused')));";
 
 struct payer {
+    struct raftmq_client *client;
+    atomic_long running_slowly; /* The number of that transfer; 0: none. */
     sqlite3 *database;
     sqlite3_mutex *mutex; /* Checks run on other threads; one SQLite transaction at a time. */
     const char *topic;
@@ -72,12 +85,23 @@ static enum raftmq_transaction settle(struct payer *payer, const char *id, bool 
     return paid ? RAFTMQ_TRANSACTION_COMMIT : RAFTMQ_TRANSACTION_ROLLBACK;
 }
 
+static void pause_ms(long ms)
+{
+    const struct timespec time = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
+    nanosleep(&time, NULL);
+}
+
 /* The local transaction, while the broker holds the message back. */
 static enum raftmq_transaction execute(void *context, const struct raftmq_send_result *result)
 {
     const struct transfer *transfer = context;
     (void)result;
     bool pay = transfer->number % REFUSE_EVERY != 0;
+    if (transfer->number % SLOW_EVERY == SLOW_FIRST) {
+        transfer->payer->running_slowly = transfer->number;
+        pause_ms(SLOW_MS);
+        transfer->payer->running_slowly = 0;
+    }
     enum raftmq_transaction outcome = settle(transfer->payer, transfer->id, pay);
     if (transfer->number == transfer->payer->die_after) {
         kill(getpid(), SIGKILL); // Between the local commit and telling the broker.
@@ -85,16 +109,19 @@ static enum raftmq_transaction execute(void *context, const struct raftmq_send_r
     return transfer->number % UNKNOWN_EVERY == 0 ? RAFTMQ_TRANSACTION_UNKNOWN : outcome;
 }
 
+static enum raftmq_transaction execute_forwarded(void *context)
+{
+    return execute(context, NULL);
+}
+
 /* The broker asks: the database knows. What was never begun is refused now, for good. */
 static enum raftmq_transaction check(void *context, const struct raftmq_received *message)
 {
-    return settle(context, message->keys, false);
-}
-
-static void pause_ms(long ms)
-{
-    const struct timespec time = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
-    nanosleep(&time, NULL);
+    struct payer *payer = context;
+    char slow[ID_SIZE];
+    snprintf(slow, sizeof slow, "transfer-%05ld", (long)payer->running_slowly);
+    return strcmp(transfer_of(message), slow) == 0 ? RAFTMQ_TRANSACTION_ROLLBACK
+                                                   : settle(payer, transfer_of(message), false);
 }
 
 /* Pay one transfer, however often it takes until the broker has its half message. */
@@ -104,6 +131,17 @@ static void pay(struct payer *payer, struct raftmq_producer *producer, long numb
     char body[64];
     snprintf(transfer.id, sizeof transfer.id, "transfer-%05ld", number);
     int size = snprintf(body, sizeof body, "%d", AMOUNT);
+    if (number % PAYOUT_EVERY >= PAYOUT_EVERY - PAYOUT_SIZE) {
+        char event[ID_SIZE];
+        snprintf(event, sizeof event, "payout-%ld", number / PAYOUT_EVERY);
+        const struct forwarded copy = {payer->topic, event, body, transfer.id};
+        size_t turn = (size_t)number;
+        while (
+            !forward_in_transaction(payer->client, &copy, turn++, execute_forwarded, &transfer)) {
+            pause_ms(RETRY_MS);
+        }
+        return;
+    }
     const struct raftmq_message message = {
         .topic = payer->topic,
         .keys = transfer.id,
@@ -191,10 +229,11 @@ int main(int argc, char **argv)
     payer.database = database_open(path, schema);
     payer.mutex = sqlite3_mutex_alloc(SQLITE_MUTEX_FAST);
     if (raftmq_client_new(&options, &client, &error) != RAFTMQ_OK ||
-        raftmq_producer_new(client, "bank-payer", check, &payer, &producer, &error) != RAFTMQ_OK) {
+        raftmq_producer_new(client, PAYER_GROUP, check, &payer, &producer, &error) != RAFTMQ_OK) {
         fprintf(stderr, "payer: %s\n", error.remark);
         return EXIT_FAILURE;
     }
+    payer.client = client;
     for (long number = first_number(&payer); number <= payer.count; number++) {
         pay(&payer, producer, number);
         pause_ms(wait_ms);
