@@ -96,7 +96,10 @@ enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
                 left--;
             }
         }
-        more = json_is_true(json_object_get(answer, "more")) && json_array_size(page) > 0;
+        json_int_t passed = json_member_number(answer, "after"); // Beyond what the broker left out.
+        more = json_is_true(json_object_get(answer, "more")) &&
+               (json_array_size(page) > 0 || (passed > 0 && passed > after));
+        after = passed > after ? passed : after;
         json_decref(answer);
         buf_close(&scratch);
     }
@@ -132,6 +135,8 @@ static json_t *outcome_of(const struct broker_data *broker, int64_t position, co
                   json_is_true(json_object_get(answer, "duplicate"));
     const char *result = hidden                            ? json_member_word(answer, "why")
                          : strcmp(action, "commit") == 0   ? "committed"
+                         : strcmp(action, "resend") == 0   ? "sent anew"
+                         : strcmp(action, "dismiss") == 0  ? "dismissed"
                          : strcmp(action, "rollback") == 0 ? "rolled back"
                                                            : "its checks begin anew";
     json_t *outcome = json_pack(

@@ -23,8 +23,8 @@ enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
 /* *transaction is new, or NULL after a failure. */
 enum cli_exit txn_read(struct cli *cli, const struct broker_data *broker, int64_t position,
                        json_t **transaction);
-/* `action` is commit, rollback or recheck. *outcome is new, or NULL after a failure; its "result"
- * says what happened. */
+/* `action` is commit, rollback, recheck, resend or dismiss. *outcome is new, or NULL after a
+ * failure; its "result" says what happened. */
 enum cli_exit txn_decide(struct cli *cli, const struct broker_data *broker, int64_t position,
                          const char *action, bool force, json_t **outcome);
 

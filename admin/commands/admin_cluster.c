@@ -49,7 +49,7 @@ static void add_counters(json_t *group)
         if (leader == NULL || counters == NULL || strcmp(leader, address) != 0) {
             continue;
         }
-        static const char *const names[] = {"messages", "pending", "expired"};
+        static const char *const names[] = {"messages", "pending", "expired", "contradicted"};
         for (size_t n = 0; n < OUTPUT_COUNT(names); n++) {
             json_t *value = json_object_get(counters, names[n]);
             if (value != NULL) {
@@ -105,6 +105,14 @@ static void print_claim_warnings(struct cli *cli, const json_t *replica)
         fprintf(cli->out, "warning: %s: %lld transactions are not visible yet: %s\n", group,
                 json_integer_value(json_object_get(status, "claims")), text);
         free(text);
+    }
+    json_int_t contradicted =
+        json_member_number(json_object_get(status, "counters"), "contradicted");
+    if (contradicted > 0 && role != NULL && strcmp(role, "leader") == 0) {
+        fprintf(cli->out,
+                "warning: %s: a later decision contradicts the outcome of %lld transactions; see "
+                "raftmq txn list --state contradicted\n",
+                group, contradicted);
     }
     if (halted > 0 && role != NULL && strcmp(role, "leader") == 0) {
         fprintf(cli->out,

@@ -28,6 +28,7 @@ struct trace {
     const char *topic;
     const char *key;
     json_t *traces;
+    json_t *halves;                     /* As keys: the transactions that have a trace. */
     json_t *gaps;                       /* As keys: what could not be read. */
     const struct broker_data **brokers; /* Those of the topic that respond. */
     size_t broker_count;
@@ -105,8 +106,10 @@ static void find_waiting(struct trace *trace, const struct broker_data *broker, 
 
 /* --- Events ------------------------------------------------------------------------------- */
 
-static void add_transaction(json_t *events, const json_t *transaction)
+static void add_transaction(struct trace *trace, json_t *events, const json_t *transaction)
 {
+    json_object_set_new(trace->halves, json_member_word(transaction, "id"), json_true());
+    json_int_t contradicted_ms = json_member_number(transaction, "contradictedTime");
     const char *state = json_member_word(transaction, "state");
     json_int_t checks = json_member_number(transaction, "attempts");
     add_event(events, json_member_number(transaction, "storedTime"), "half", NULL,
@@ -118,7 +121,11 @@ static void add_transaction(json_t *events, const json_t *transaction)
     }
     add_event(events, json_member_number(transaction, "decidedTime"),
               strcmp(state, "rolledback") == 0 ? "rolled back" : state, NULL, "%s",
-              json_member_word(transaction, "why"));
+              contradicted_ms > 0 ? "final" : json_member_word(transaction, "why"));
+    if (contradicted_ms > 0) {
+        add_event(events, contradicted_ms, "contradicted", NULL, "%s",
+                  json_member_word(transaction, "why"));
+    }
 }
 
 static void add_commit(struct trace *trace, const struct broker_data *broker, const json_t *message,
@@ -129,7 +136,7 @@ static void add_commit(struct trace *trace, const struct broker_data *broker, co
         txn_read(&trace->quiet, broker, json_member_number(message, "halfPosition"), &transaction);
     note_gap(trace, code, "transactions");
     if (transaction != NULL) {
-        add_transaction(events, transaction);
+        add_transaction(trace, events, transaction);
     } else {
         add_event(events, json_member_number(message, "storeTime"), "committed", NULL,
                   "its checks are %s", code == CLI_NOT_FOUND ? "no longer remembered" : "unknown");
@@ -321,15 +328,20 @@ static enum cli_exit trace_halves(struct trace *trace, const struct broker_data 
         .state = state, .topic = trace->topic, .key = trace->key, .max = MESSAGES_MAX};
     json_t *rows = json_array();
     enum cli_exit code = txn_list(&trace->quiet, broker, &selection, rows);
-    note_gap(trace, code, "transactions");
+    // Earlier releases reject that state, and have no such transactions.
+    bool unknown = code == CLI_FAILED && strcmp(state, "contradicted") == 0;
+    note_gap(trace, unknown ? CLI_OK : code, "transactions");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *transaction = json_array_get(rows, i);
+        if (json_object_get(trace->halves, json_member_word(transaction, "id")) != NULL) {
+            continue;
+        }
         char id[OFFSET_MESSAGE_ID_SIZE + 1] = "";
         offset_message_id_format((struct host){0}, json_member_number(transaction, "position"), id);
         json_t *message = lookup_offset_id(trace->cli, broker, trace->topic, id);
         if (message != NULL) {
             json_t *events = begin(message);
-            add_transaction(events, transaction);
+            add_transaction(trace, events, transaction);
             finish(trace, message, events);
         }
         json_decref(message);
@@ -355,7 +367,7 @@ static void trace_waiting(struct trace *trace, const struct broker_data *broker)
 /* Only the leader knows these, and each request to a group without one waits for its timeout. */
 static void trace_invisible(struct trace *trace, const struct broker_data *broker)
 {
-    static const char *const open_states[] = {"pending", "expired", "rolledback"};
+    static const char *const open_states[] = {"contradicted", "pending", "expired", "rolledback"};
     for (size_t s = 0; s < OUTPUT_COUNT(open_states); s++) {
         if (trace_halves(trace, broker, open_states[s]) == CLI_UNREACHABLE) {
             note_gap(trace, CLI_UNREACHABLE, "waiting delays");
@@ -436,6 +448,7 @@ static enum cli_exit run_trace(struct cli *cli, const void *options, char **argu
                           .key = arguments[1],
                           .traces = json_array(),
                           .gaps = json_object(),
+                          .halves = json_object(),
                           .dead_groups = json_object()};
     struct route route = {0};
     json_t *found = json_array();
@@ -474,6 +487,7 @@ static enum cli_exit run_trace(struct cli *cli, const void *options, char **argu
     json_decref(found);
     json_decref(trace.traces);
     json_decref(trace.gaps);
+    json_decref(trace.halves);
     json_decref(trace.dead_groups);
     free((void *)trace.brokers);
     return code;

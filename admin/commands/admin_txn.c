@@ -44,8 +44,8 @@ static const struct list_options resolve_defaults = {
         TEXT_FLAG('b', "broker", "BROKER", "only this broker group", broker)
 
 static const struct cli_flag list_flags[] = {
-    TEXT_FLAG('s', "state", "STATE", "pending (default), expired, committed or rolledback",
-              selection.state),
+    TEXT_FLAG('s', "state", "STATE",
+              "pending (default), expired, contradicted, committed or rolledback", selection.state),
     SELECTION_FLAGS,
     {'m', "max", CLI_NUMBER, "COUNT", "maximum per broker group (default: 100)",
      offsetof(struct list_options, selection.max), 1, LIST_MAX},
@@ -53,7 +53,7 @@ static const struct cli_flag list_flags[] = {
 };
 
 static const struct cli_flag resolve_flags[] = {
-    TEXT_FLAG('s', "state", "STATE", "expired (default) or pending", selection.state),
+    TEXT_FLAG('s', "state", "STATE", "expired (default), pending or contradicted", selection.state),
     SELECTION_FLAGS,
     {'m', "max", CLI_NUMBER, "COUNT", "maximum per broker group (default: 1000)",
      offsetof(struct list_options, selection.max), 1, LIST_MAX},
@@ -107,7 +107,8 @@ static const struct column hidden_member = {"message", "messageError"};
 static struct list_outcome select_all(struct cli *cli, const struct list_options *options,
                                       size_t state_count, struct brokers *brokers, json_t *rows)
 {
-    static const char *const states[] = {"pending", "expired", "committed", "rolledback"};
+    static const char *const states[] = {"pending", "expired", "contradicted", "committed",
+                                         "rolledback"};
     struct txn_selection selection = options->selection;
     size_t s = 0;
     *brokers = (struct brokers){0};
@@ -115,8 +116,8 @@ static struct list_outcome select_all(struct cli *cli, const struct list_options
         s++;
     }
     if (s == state_count) {
-        cli_fail(cli, CLI_USAGE, "--state: %s is not one of pending, expired%s", selection.state,
-                 state_count > 2 ? ", committed, rolledback" : "");
+        cli_fail(cli, CLI_USAGE, "--state: %s is not one of pending, expired, contradicted%s",
+                 selection.state, state_count > 3 ? ", committed, rolledback" : "");
         return (struct list_outcome){.code = CLI_USAGE};
     }
     if (selection.key != NULL && selection.key[0] == '\0') {
@@ -142,7 +143,7 @@ static enum cli_exit run_list(struct cli *cli, const void *options, char **argum
     struct brokers brokers;
     json_t *rows = json_array();
     (void)arguments;
-    const struct list_outcome outcome = select_all(cli, options, 4, &brokers, rows);
+    const struct list_outcome outcome = select_all(cli, options, 5, &brokers, rows);
     enum cli_exit code;
     if (list_end(cli, &outcome, &code)) {
         output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
@@ -183,14 +184,21 @@ static enum cli_exit run_resolve(struct cli *cli, const void *opaque, char **arg
         {"TOPIC", "topic"},    {"KEYS", "keys"}, {"RESULT", "result"}};
     const struct list_options *options = opaque;
     const char *action = arguments[0];
-    if (strcmp(action, "commit") != 0 && strcmp(action, "rollback") != 0 &&
+    bool closes = strcmp(action, "resend") == 0 || strcmp(action, "dismiss") == 0;
+    if (!closes && strcmp(action, "commit") != 0 && strcmp(action, "rollback") != 0 &&
         strcmp(action, "recheck") != 0) {
-        return cli_fail(cli, CLI_USAGE, "expected commit, rollback or recheck, not \"%s\"", action);
+        return cli_fail(cli, CLI_USAGE,
+                        "expected commit, rollback, recheck, resend or dismiss, not \"%s\"",
+                        action);
+    }
+    if (closes != (strcmp(options->selection.state, "contradicted") == 0)) {
+        return cli_fail(cli, CLI_USAGE,
+                        "resend and dismiss need --state contradicted, and only they take it");
     }
     struct brokers brokers;
     json_t *rows = json_array();
     bool decides = options->yes && !cli->dry_run;
-    enum cli_exit code = select_all(cli, options, 2, &brokers, rows).code;
+    enum cli_exit code = select_all(cli, options, 3, &brokers, rows).code;
     if (code == CLI_OK) {
         code = decides ? decide_all(cli, &brokers, action, rows) : code;
         output_rows(cli, json_incref(rows), resolved, OUTPUT_COUNT(resolved) - !decides);
@@ -320,14 +328,31 @@ static enum cli_exit settle(struct cli *cli, const char *id, const char *action,
     return code;
 }
 
-static enum cli_exit run_commit(struct cli *cli, const void *options, char **arguments)
+static enum cli_exit deliver(struct cli *cli, const void *options, const char *id,
+                             const char *action)
 {
     bool force = ((const struct commit_options *)options)->force;
     if (force && cli->err != NULL) {
         fprintf(cli->err, "warning: --force does not ask the other broker groups. If one of them "
                           "delivers a copy of this message, consumers get it twice.\n");
     }
-    return settle(cli, arguments[0], "commit", force);
+    return settle(cli, id, action, force);
+}
+
+static enum cli_exit run_commit(struct cli *cli, const void *options, char **arguments)
+{
+    return deliver(cli, options, arguments[0], "commit");
+}
+
+static enum cli_exit run_resend(struct cli *cli, const void *options, char **arguments)
+{
+    return deliver(cli, options, arguments[0], "resend");
+}
+
+static enum cli_exit run_dismiss(struct cli *cli, const void *options, char **arguments)
+{
+    (void)options;
+    return settle(cli, arguments[0], "dismiss", false);
 }
 
 static enum cli_exit run_rollback(struct cli *cli, const void *options, char **arguments)
@@ -454,12 +479,37 @@ const struct cli_command txn_commands[] = {
     },
     {
         .noun = "txn",
+        .verb = "resend",
+        .arguments = "BROKER:POSITION",
+        .summary = "Deliver a message whose commit came after a final rollback",
+        .notes = "`txn list --state contradicted` shows them. The message becomes a new "
+                 "transaction, which\n"
+                 "commits as with `txn commit`. A second resend is rejected.\n",
+        .flags = commit_flags,
+        .options_size = sizeof(struct commit_options),
+        .arguments_min = 1,
+        .arguments_max = 1,
+        .run = run_resend,
+        .preview = run_show,
+    },
+    {
+        .noun = "txn",
+        .verb = "dismiss",
+        .arguments = "BROKER:POSITION",
+        .summary = "Take a contradicted transaction off the list",
+        .notes = "Its outcome stands, and it can no longer be sent anew.\n",
+        .arguments_min = 1,
+        .arguments_max = 1,
+        .run = run_dismiss,
+        .preview = run_show,
+    },
+    {
+        .noun = "txn",
         .verb = "resolve",
-        .arguments = "commit|rollback|recheck",
+        .arguments = "commit|rollback|recheck|resend|dismiss",
         .summary = "Decide all transactions that match a filter",
-        .notes =
-            "Each is decided as by `txn commit`, `txn rollback` or `txn recheck`. Give --before\n"
-            "an absolute time to leave out those that arrive after your preview.\n",
+        .notes = "Each is decided as by the `txn` command of that name. Give --before\n"
+                 "an absolute time to leave out those that arrive after your preview.\n",
         .flags = resolve_flags,
         .defaults = &resolve_defaults,
         .options_size = sizeof resolve_defaults,

@@ -23,6 +23,7 @@ struct group_sample {
     struct latency commit_latency;
     uint64_t elections;
     uint64_t oldest_pending_ms; /* An age. */
+    uint64_t contradicted;
     uint64_t topics;
     uint64_t consumer_groups;
     uint64_t popped;

@@ -25,6 +25,8 @@ static const struct endpoint endpoints[] = {
     {txn_commands, "commit", ENDPOINT_ACTION, .arguments = {"id"}, .flags = {"force"}},
     {txn_commands, "rollback", ENDPOINT_ACTION, .arguments = {"id"}},
     {txn_commands, "recheck", ENDPOINT_ACTION, .arguments = {"id"}},
+    {txn_commands, "resend", ENDPOINT_ACTION, .arguments = {"id"}, .flags = {"force"}},
+    {txn_commands, "dismiss", ENDPOINT_ACTION, .arguments = {"id"}},
     {txn_commands, "resolve", ENDPOINT_ACTION, .arguments = {"action"},
      .flags = {"state", "producer-group", "topic", "key", "before", "broker", "max", "yes"}},
     {topic_commands, "list", ENDPOINT_METADATA, .flags = {"all"}, .named_by = "topic"},

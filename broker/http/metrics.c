@@ -36,6 +36,8 @@ static const struct family {
     {"raftmq_transactions_pending", LEADER, NUMBER, AT(machine.pending), "Undecided transactions."},
     {"raftmq_transactions_expired", LEADER, NUMBER, AT(machine.expired),
      "Transactions that wait for an operator."},
+    {"raftmq_transactions_contradicted", LEADER, NUMBER, AT(contradicted),
+     "Transactions whose final outcome a later decision contradicts."},
     {"raftmq_transaction_oldest_pending_age_seconds", LEADER, MILLISECONDS, AT(oldest_pending_ms),
      "Age of the transaction that has been pending longest."},
     {"raftmq_transaction_commits_total", OPEN, NUMBER, AT(machine.commits),

@@ -165,6 +165,12 @@ groups:
         annotations:
           summary: "Expired transactions in {{ $labels.node_id }} need a commit or a rollback."
 
+      - alert: RaftmqTransactionsContradicted
+        expr: max by (cluster, node_id) (raftmq_transactions_contradicted) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A producer disagrees with an outcome in {{ $labels.node_id }}. Run raftmq txn list --state contradicted."
+
       - alert: RaftmqConsumerLag
         expr: sum by (cluster, consumer_group) (rocketmq_consumer_lag_messages) > 100000
         for: 10m

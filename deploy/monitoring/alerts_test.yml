@@ -333,6 +333,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'raftmq_transactions_contradicted{cluster="c",node_id="broker-a",member="1"}'
+        values: 0x9 1x30
+    alert_rule_test:
+      - {alertname: RaftmqTransactionsContradicted, eval_time: 9m, exp_alerts: []}
+      - alertname: RaftmqTransactionsContradicted
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
+            exp_annotations:
+              summary: "A producer disagrees with an outcome in broker-a. Run raftmq txn list --state contradicted."
+
+  - interval: 1m
+    input_series:
       - series: 'rocketmq_consumer_lag_messages{cluster="c",consumer_group="G",node_id="broker-a"}'
         values: 0x9 60000x30
       - series: 'rocketmq_consumer_lag_messages{cluster="c",consumer_group="G",node_id="broker-b"}'

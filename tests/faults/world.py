@@ -16,6 +16,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 SETTINGS = {
     # Check-backs within seconds, and no half is ever given up.
     "transactionTimeOut": 1500,
+    "transactionRollbackGrace": 500,
     "transactionCheckInterval": 1000,
     "transactionCheckMax": 100000,
     # Checkpoints often, so that they meet faults.

@@ -40,6 +40,7 @@ class GrpcCluster(Cluster):
     def __init__(self, *arguments, **options):
         super().__init__(*arguments, **options)
         self.settings = {"transactionTimeOut": 1000, "transactionCheckInterval": 2000,
+                         "transactionRollbackGrace": 500,
                          "recallMessageEnable": "true", **self.settings}
         self.node_settings = {node: {"grpcServerPort": port_run(1)} for node in self.nodes}
 

@@ -17,6 +17,7 @@ from remoting import read_queue, send_fields  # noqa: E402
 # Shortened so that check-backs take seconds; the protocol is the same.
 FAST_CHECKS = {
     "transactionTimeOut": 1000,
+    "transactionRollbackGrace": 500,
     "transactionCheckInterval": 1000,
     "transactionCheckMax": 5,
 }

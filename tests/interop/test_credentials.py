@@ -15,6 +15,7 @@ from secured import SecuredCluster, secret_of
 from tier import long_only
 
 SETTINGS = {"transactionTimeOut": 1000, "transactionCheckInterval": 1000,
+            "transactionRollbackGrace": 500,
             "transactionCheckMax": 1000, "messageDelayLevel": "1s 1s 1s 1s"}
 PLAIN_ACL = """accounts:
   - accessKey: payments

@@ -24,6 +24,7 @@ class JavaRestore(unittest.TestCase):
         archive = self.enterContext(DirectoryArchive())
         cluster = self.enterContext(SecuredCluster(settings={
             **QUICK, **archive.settings, "transactionTimeOut": 1000,
+            "transactionRollbackGrace": 500,
             "transactionCheckInterval": 1000, "transactionCheckMax": 1000}))
         cluster.wait_ready()
         cluster.create_topic("Pay")

@@ -4,6 +4,7 @@
 #include "broker/core/read/pack_cache.h"
 #include "broker/host/backup/uploader.h"
 #include "broker/host/group_internal.h"
+#include "broker/machine/contradictions.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/json_text.h"
@@ -169,6 +170,8 @@ static void put_counters(struct json_writer *json, const struct broker *broker)
     json_member_int(json, "delayedWaiting", (int64_t)counters.delayed_waiting);
     json_member_int(json, "pending", (int64_t)counters.pending);
     json_member_int(json, "expired", (int64_t)counters.expired);
+    json_member_int(json, "contradicted",
+                    (int64_t)machine_contradiction_counts(broker->machine).open);
     json_end(json, '}');
 }
 

@@ -2,6 +2,7 @@
 
 #include "broker/host/backup/uploader.h"
 #include "broker/host/group_internal.h"
+#include "broker/machine/contradictions.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/pops.h"
 #include "common/base/config.h"
@@ -100,6 +101,7 @@ static void publish_sample(struct group_host *host, uint64_t now)
         .commit_latency = host->monitor.commit_latency,
         .elections = host->membership.elections.count,
         .oldest_pending_ms = oldest_pending_ms(broker),
+        .contradicted = machine_contradiction_counts(broker->machine).open,
         .topics = machine_topics(broker->machine)->count,
         .consumer_groups = machine_groups(broker->machine)->count,
         .popped = machine_popped_total(broker->machine),

@@ -23,6 +23,13 @@ function ofStatus(groups) {
       target: href("transactions", "", { state: "expired" }), detail: "The broker has stopped checking.",
     });
   }
+  const contradicted = sum(groups.map((group) => group.contradicted ?? 0));
+  if (contradicted > 0) {
+    concerns.push({
+      tone: "bad", kind: "Transactions", text: plural(contradicted, "contradicted transaction"),
+      target: href("transactions", "", { state: "contradicted" }), detail: "A producer disagrees with the final outcome.",
+    });
+  }
   return concerns;
 }
 

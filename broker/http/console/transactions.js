@@ -11,7 +11,7 @@ const PER_BROKER = 500;
 
 /** @type {Record<string, string>} */
 const STATES = {
-  pending: "Pending", expired: "Expired", committed: "Committed", rolledback: "Rolled back",
+  pending: "Pending", expired: "Expired", contradicted: "Contradicted", committed: "Committed", rolledback: "Rolled back",
 };
 
 /** @type {Record<string, Tone>} */
@@ -22,7 +22,7 @@ const isOpen = (state) => state === "pending" || state === "expired";
 
 /** Without the hint at CLI commands that follows a semicolon. @param {Transaction} txn */
 const why = (txn) => capitalize(
-  txn.state === "expired" ? txn.why.replace(/;[^;]*\btxn (commit|rollback).*/, "") : txn.why);
+  txn.state === "expired" || txn.contradiction ? txn.why.replace(/;[^;]*\btxn (commit|rollback|resend|dismiss).*/, "") : txn.why);
 
 /**
  * Decides what its dry run has listed: if the filter matches others by then, nothing is decided.
@@ -80,7 +80,7 @@ export async function transactions(route) {
         ["Age", (txn) => txn.age, "number"],
       ], empty(`No ${STATES[state].toLowerCase()} transactions`,
         producers || topic || key ? "Keys and names must match exactly."
-          : isOpen(state) ? "Nothing here needs your attention."
+          : isOpen(state) || state === "contradicted" ? "Nothing here needs your attention."
             : "Outcomes are remembered for up to 30 minutes.")),
       pager(route, items.length, capped ? `only the oldest ${PER_BROKER} per broker group` : "")),
   ];
@@ -101,7 +101,8 @@ function timeline(txn) {
         : step(STATES[txn.state], time(txn.decidedTime)),
     txn.visibleOffset >= 0 && step("Visible to consumers", h("a", {
       href: href("topics", txn.topic, { queue: `${txn.broker}:${txn.queueId}`, offset: txn.visibleOffset }),
-    }, `Offset ${txn.visibleOffset}`)));
+    }, `Offset ${txn.visibleOffset}`)),
+    txn.contradictedTime !== undefined && step("Contradicted", time(txn.contradictedTime)));
 }
 
 /** @param {Transaction} txn */
@@ -145,12 +146,33 @@ function actions({ id, topic, state, claiming, queueMissing }) {
   ];
 }
 
+/** @param {Transaction} txn */
+function remedies({ id, topic, contradiction }) {
+  const force = contradiction === "unproven";
+  return [
+    actionButton("Dismiss", {
+      title: `Dismiss ${id}`, style: "danger",
+      effect: "The outcome stands, and the transaction leaves the list. It can no longer be sent anew.",
+      run: () => post("txn/dismiss", { id }).then(() => "The contradiction was dismissed."),
+    }),
+    contradiction !== "delivered" && actionButton("Send anew", {
+      title: `Send ${id} anew`, style: force ? "danger" : "primary",
+      effect: `The message is delivered to consumers of ${topic}${force
+        ? ". Confirm first that it was committed and that they never got it"
+        : ", unless another broker group delivers a copy"}. This cannot be undone.`,
+      run: () => post("txn/resend", { id, force: String(force) }).then((outcome) =>
+        outcome.claiming || outcome.duplicate ? `${capitalize(outcome.why ?? "")}.` : "The message was sent anew."),
+    }),
+  ];
+}
+
 /** @type {View} */
 export async function transaction({ name }) {
   const txn = await get("txn/show", { id: name });
   return [
-    heading(txn.id, back("transactions", "Transactions"), isOpen(txn.state) && h("div", "row", ...actions(txn))),
-    banner(why(txn), TONES[txn.state]),
+    heading(txn.id, back("transactions", "Transactions"), h("div", "row",
+      ...isOpen(txn.state) ? actions(txn) : [], ...txn.contradictionOpen ? remedies(txn) : [])),
+    banner(why(txn), txn.contradictionOpen ? "bad" : TONES[txn.state]),
     h("div", "columns", messageCard(txn), h("div", "stack",
       card("Details", h("div", "padded", facts([
         ["State", badge(STATES[txn.state], TONES[txn.state])],

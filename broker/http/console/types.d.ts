@@ -47,7 +47,7 @@ interface Replica {
 
 interface BrokerGroup {
   group: string; health: string; healthy: boolean; replicas: Replica[];
-  leader?: string; term?: number; pending?: number; expired?: number;
+  leader?: string; term?: number; pending?: number; expired?: number; contradicted?: number;
 }
 
 interface Transaction {
@@ -55,6 +55,7 @@ interface Transaction {
   queueId: number; producerGroup: string; transactionId: string; attempts: number; next?: string;
   storedTime: number; lastCheckTime: number; decidedTime: number; visibleOffset: number;
   keys?: string; claiming?: boolean; queueMissing?: boolean; message?: Message; messageError?: string;
+  contradiction?: "lost" | "delivered" | "unproven"; contradictionOpen?: boolean; contradictedTime?: number;
 }
 
 interface Message {
