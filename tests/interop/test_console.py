@@ -108,6 +108,21 @@ class Console(unittest.TestCase):
         self.click("Offset 0", "link")
         self.see("pay", "td")
 
+    def test_a_lost_commit_is_sent_anew(self):
+        self.cluster.create_topic("refunds")
+        half = send_half(self.broker, "refunds", "late", b"refund 17")
+        end(self.broker, half, commit=False)
+        end(self.broker, half, expect=1)
+        (lost,) = wait_for("the list", lambda: self.cluster.get("txn/list", state="contradicted")["items"])
+        self.visit("transactions")
+        self.click("Contradicted", "link")
+        self.click(lost["id"], "link")
+        self.see("refund 17")
+        self.click("Send anew")
+        self.confirm("Send anew")
+        self.see("an operator sent it anew")
+        self.assertEqual(wait_for("the message", lambda: self.bodies("refunds")), [b"refund 17"])
+
     def test_a_commit_that_waits_offers_only_what_can_work(self):
         def offered():
             return self.page.locator("main > header").get_by_role("button").all_inner_texts()

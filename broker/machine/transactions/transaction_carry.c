@@ -97,8 +97,8 @@ void transaction_note_foreign_commit(struct machine *machine, const struct messa
         return;
     }
     claim.variant = half_variant(machine, message);
-    (void)twins_give_way(
-        machine, &claim); // One that cannot be compared yet finds this commit when it claims.
+    // One that cannot be compared yet finds this commit when it claims.
+    (void)twins_give_way(machine, &claim);
     struct index_entry noted = *entry;
     noted.store_time_ms = machine->meta.clock_ms;
     commit_remember(machine, claim.identity, &claim.variant, topic_hash_of(topic), &noted);

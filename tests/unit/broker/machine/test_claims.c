@@ -59,7 +59,7 @@ static void commit_by_check(struct twin *twin)
     entry_put_end(&twin->driver.entry,
                   &(struct operation_end){twin->half.message.position,
                                           twin->half.message.queue_offset, DECISION_COMMIT, true,
-                                          slice_text("P")});
+                                          slice_text("P"), 0});
     assert_int_equal(driver_apply(&twin->driver).status, STATUS_OK);
     twin->claimed |= transaction_of(twin)->claim == CLAIM_OPEN;
 }
@@ -243,10 +243,10 @@ static void test_the_history_takes_over_the_remembered_commits(void **state)
     driver_cut(driver, 1);
     driver_restart_unchanged(driver);
     assert_null(transaction_of(twin));
-    assert_true(machine_remembers_commit(driver->machine, identity));
+    assert_true(machine_remembered_commits(driver->machine, identity, &(struct variant){0}).twin);
     assert_int_equal(machine_commit_horizon(driver->machine).memory_ms, 0);
     identity[0] ^= 1;
-    assert_false(machine_remembers_commit(driver->machine, identity));
+    assert_false(machine_remembered_commits(driver->machine, identity, &(struct variant){0}).twin);
 }
 
 static void test_due_transactions_of_topics_are_merged(void **state)

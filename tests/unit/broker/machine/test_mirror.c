@@ -317,7 +317,7 @@ static void test_an_imported_commit_ends_its_half_message_for_good(void **state)
     driver_restart_unchanged(&driver);
     assert_int_equal(carry((struct mirror_record){.kind = MIRROR_HALF, .key = 3}), STATUS_OK);
     assert_int_equal(counters().pending, 0);
-    assert_true(machine_remembers_commit(driver.machine, identity));
+    assert_true(machine_remembered_commits(driver.machine, identity, &(struct variant){0}).twin);
 }
 
 static void test_withdrawn_messages_can_be_carried_again(void **state)

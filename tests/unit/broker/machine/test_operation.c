@@ -50,7 +50,7 @@ static void end_is_as_the_golden_file(void **state)
     struct buf entry = {0};
     entry_begin(&entry);
     entry_put_end(&entry, &(struct operation_end){position, 41, DECISION_COMMIT, true,
-                                                  slice_text("payments")});
+                                                  slice_text("payments"), 0});
     check(&entry, "machine/entry_end.hex", operations);
     assert_int_equal(operations[0].type, OPERATION_END);
     assert_true(operations[0].end.half_position == position);

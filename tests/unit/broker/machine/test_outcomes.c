@@ -67,8 +67,11 @@ static void many_old_outcomes_are_forgotten_a_part_at_a_time(void **state)
         driver_apply(&driver);
         for (int i = 0; i < COUNT / 2; i++) {
             struct operation_end end = {driver.results[i].message.position,
-                                        driver.results[i].message.queue_offset, DECISION_ROLLBACK,
-                                        false, slice_text("payments")};
+                                        driver.results[i].message.queue_offset,
+                                        DECISION_ROLLBACK,
+                                        false,
+                                        slice_text("payments"),
+                                        0};
             entry_put_end(&driver.entry, &end);
         }
         struct operation_result first = driver.results[0];
@@ -105,7 +108,8 @@ static void outcomes_are_bounded_in_number(void **state)
         memcpy(halves, driver.results, sizeof halves);
         for (int i = 0; i < PER_ENTRY; i++) {
             struct operation_end end = {halves[i].message.position, halves[i].message.queue_offset,
-                                        DECISION_ROLLBACK, false, slice_text("payments")};
+                                        DECISION_ROLLBACK,          false,
+                                        slice_text("payments"),     0};
             entry_put_end(&driver.entry, &end);
         }
         driver_apply(&driver);

@@ -201,6 +201,21 @@ static void what_cannot_be_compared_is_listed(void **state)
     assert_int_equal(visible(&twins.own), 1);
 }
 
+/* The other group has lost its commit before this copy, sent with the first, is even stored. */
+static void a_held_up_retry_waits_for_an_operator(void **state)
+{
+    (void)state;
+    commit(&twins.other);
+    store(&twins.other, ANN);
+    decide_and_forget(&twins.other, "8");
+    trim_log(&twins.other);
+    upgrade();
+    twins_advance(61000);
+    store(&twins.own, ANN);
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown("no longer knows");
+}
+
 #define UPGRADED(test) cmocka_unit_test_setup_teardown(test, twins_setup, twins_teardown)
 #define FROM_LEVEL_3(test)                                                                         \
     cmocka_unit_test_setup_teardown(test, twins_setup_level_3, twins_teardown)
@@ -220,6 +235,8 @@ int main(void)
         FROM_LEVEL_3(a_retry_that_overtakes_the_new_digest_is_one_transaction),
         FROM_LEVEL_3(a_group_of_level_3_finds_a_new_twin),
         FROM_LEVEL_3(what_cannot_be_compared_is_listed),
+        cmocka_unit_test_setup_teardown(a_held_up_retry_waits_for_an_operator, twins_setup_level_2,
+                                        twins_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
