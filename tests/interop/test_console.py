@@ -113,7 +113,8 @@ class Console(unittest.TestCase):
         half = send_half(self.broker, "refunds", "late", b"refund 17")
         end(self.broker, half, commit=False)
         end(self.broker, half, expect=1)
-        (lost,) = wait_for("the list", lambda: self.cluster.get("txn/list", state="contradicted")["items"])
+        (lost,) = wait_for(
+            "the list", lambda: self.cluster.get("txn/list", state="contradicted")["items"])
         self.visit("transactions")
         self.click("Contradicted", "link")
         self.click(lost["id"], "link")

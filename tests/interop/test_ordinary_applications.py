@@ -66,7 +66,8 @@ class OrdinaryApplications(unittest.TestCase):
 
     def test_operators_find_and_settle_contradictions_after_a_failover(self):
         cluster = self.cluster
-        lost, unwanted = self.contradict("refund-1", "rollback"), self.contradict("refund-2", "commit")
+        lost = self.contradict("refund-1", "rollback")
+        unwanted = self.contradict("refund-2", "commit")
         leader = cluster.groups()["broker-a"]["leaderId"]
         cluster.kill(leader)
         cluster.start(leader)
@@ -74,7 +75,8 @@ class OrdinaryApplications(unittest.TestCase):
         wait_for("both in the list", lambda: len(self.listed("contradicted") or []) == 2)
         self.assertEqual({row["id"]: row["contradiction"] for row in self.listed("contradicted")},
                          {lost: "lost", unwanted: "delivered"})
-        wait_for("a warning", lambda: "contradicted" in cluster.cli("cluster", "status", expect=None))
+        wait_for("a warning",
+                 lambda: "contradicted" in cluster.cli("cluster", "status", expect=None))
         self.assertEqual(cluster.json("txn", "show", lost)["message"]["body"], "refund-1")
         for key in ("refund-1", "refund-2"):
             (trace,) = cluster.json("message", "trace", "Refunds", key)

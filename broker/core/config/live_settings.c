@@ -78,7 +78,7 @@ static bool take_number(const struct config_key *declared, struct live_value *va
 static bool take_rule(struct live_value *value)
 {
     struct identity_rule rule;
-    bool valid = identity_rule_parse(slice_text(value->text), &rule);
+    bool valid = identity_rule_parse(slice_of(value->text, strlen(value->text)), &rule);
     memcpy(value->text, rule.names, sizeof rule.names);
     value->number = rule.id;
     return valid;

@@ -14,6 +14,7 @@ static struct transaction *head_of(const struct machine *machine, const uint8_t 
 
 static struct transaction *next_member(const struct transaction *member)
 {
+    ASSERT(member != NULL && member->family.next != NULL);
     return CONTAINER_OF(member->family.next, struct transaction, family);
 }
 
