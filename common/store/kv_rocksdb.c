@@ -5,6 +5,7 @@
  * Write-once rows are a second family, which is never behind: RocksDB's own flushes are atomic over
  * both, and ours take that family first. */
 #include "common/base/descriptors.h"
+#include "common/store/info_log_place.h"
 #include "common/store/kv_internal.h"
 #include "common/store/kv_rocksdb_append.h"
 #include "common/store/kv_rocksdb_once.h"
@@ -29,9 +30,9 @@ enum {
     BLOCK_SIZE = 16 * 1024, /* Values are packed rows of some KiB. */
     BACKGROUND_JOBS = 2,
     SYNC_EVERY = 1024 * 1024,
-    /* RocksDB aborts at the second write to its info log that finds the disk full. At this level,
-     * above all of its own, it writes only a few lines while it opens. */
-    INFO_LOG_LEVEL_NONE = 6,
+    /* RocksDB aborts at the second write to its info log that finds the disk full. At this level
+     * it writes only while it opens a store or a family. RocksDB 9 rejects any higher one. */
+    INFO_LOG_LEVEL_HEADER = 5,
     OPEN_SPACE = 1024 * 1024, /* Must be free for that, a manifest and the options file. */
     INFO_LOG_SIZE = 256 * 1024,
 };
@@ -113,6 +114,13 @@ static void options_set(struct rocks *rocks, size_t cache_size)
     rocksdb_env_set_high_priority_background_threads(rocks->env, 1);
 
     rocksdb_options_t *options = rocks->options = rocksdb_options_create();
+    // Nothing reads that file, and RocksDB 9 would fail without space for it.
+    char *unknown = NULL;
+    rocksdb_options_t *defaults = rocksdb_options_create();
+    rocksdb_get_options_from_string(defaults, "fail_if_options_file_error=false", options,
+                                    &unknown);
+    rocksdb_options_destroy(defaults);
+    free(unknown);
     rocksdb_options_set_env(options, rocks->env);
     rocksdb_options_set_block_based_table_factory(options, rocks->table);
     rocksdb_options_set_merge_operator(options, kv_rocksdb_append_operator());
@@ -131,7 +139,7 @@ static void options_set(struct rocks *rocks, size_t cache_size)
     int compression[] = {rocksdb_no_compression, rocksdb_no_compression, rocksdb_lz4_compression};
     rocksdb_options_set_compression_per_level(options, compression, 3);
     rocksdb_options_set_bytes_per_sync(options, SYNC_EVERY);
-    rocksdb_options_set_info_log_level(options, INFO_LOG_LEVEL_NONE);
+    rocksdb_options_set_info_log_level(options, INFO_LOG_LEVEL_HEADER);
     rocksdb_options_set_max_log_file_size(options, INFO_LOG_SIZE);
     rocksdb_options_set_keep_log_file_num(options, 1);
     rocksdb_options_set_stats_dump_period_sec(options, 0);
@@ -224,7 +232,16 @@ enum status kv_open_rocksdb(const char *path, size_t cache_size, struct kv **out
         return STATUS_DISK_FULL;
     }
     char *failure = NULL;
+    struct info_log_place place;
+    bool placed = info_log_place_open(&place, path);
+    if (placed) {
+        rocksdb_options_set_db_log_dir(rocks->options, place.path);
+        rocksdb_options_set_max_log_file_size(rocks->options, 0); // It cannot make another file.
+    }
     rocks->db = once_open(&rocks->once, rocks->options, path, false, &failure);
+    if (placed) {
+        info_log_place_close(&place);
+    }
     if (failure == NULL) {
         *out = &rocks->kv;
         return STATUS_OK;

@@ -7,6 +7,8 @@
  *     sequence numbers. So level 2 holds the span: a table of two keys that enclose all others. */
 #include "common/store/kv_rocksdb_once.h"
 
+#include "common/store/kv_rocksdb_manifest.h"
+
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -60,6 +62,10 @@ static bool family_exists(const rocksdb_options_t *base, const char *path)
 rocksdb_t *once_open(struct once_family *once, const rocksdb_options_t *base, const char *path,
                      bool read_only, char **failure)
 {
+    if (manifest_has_recycled_record(path)) {
+        *failure = mem_copy_text(slice_text("Corruption: bad record type in the manifest"));
+        return NULL;
+    }
     const char *names[] = {"default", FAMILY_NAME};
     const rocksdb_options_t *options[] = {base, once->options};
     rocksdb_column_family_handle_t *handles[] = {NULL, NULL};
