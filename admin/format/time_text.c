@@ -208,6 +208,8 @@ const char *time_read(const char *text, enum time_side side, int64_t now_ms, int
     const char *error = NULL;
     if (decimal_parse(given, &number)) {
         error = read_number(number, ms);
+        // Scripts write nines or INT64_MAX for "never". No date or finer unit begins with a 9.
+        error = side == TIME_LIMIT && trimmed[0] == '9' && number > now_ms ? NULL : error;
     } else if (!read_day(trimmed, now_ms, ms) && !read_relative(scratch, side, now_ms, ms)) {
         error = read_date(trimmed, ms);
     }

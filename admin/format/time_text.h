@@ -7,7 +7,7 @@
 /* Where a time is expected. It gives a bare duration its direction. */
 enum time_side {
     TIME_PAST,
-    TIME_LIMIT, /* As TIME_PAST, but the end of a range may lie in the future. */
+    TIME_LIMIT, /* As TIME_PAST, but it may lie in the future. */
     TIME_FUTURE,
 };
 

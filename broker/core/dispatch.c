@@ -10,6 +10,7 @@
 #include "broker/core/consume/processors.h"
 #include "broker/core/history/history_service.h"
 #include "broker/core/lite/lite_service.h"
+#include "broker/core/long_lists.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/metadata/processors.h"
 #include "broker/core/metadata/remains_requests.h"
@@ -290,6 +291,9 @@ static enum status admit(struct broker *broker, const struct processor *processo
 {
     struct channel *channel = request->channel;
     enum status status = request_check_bounds(request, processor->resource);
+    if (status != STATUS_OK) {
+        status = long_list_admit(broker, processor, request);
+    }
     if (status == STATUS_OK) {
         status = access_check(broker, request, processor->actions, processor->resource, repeat);
     }

@@ -18,10 +18,34 @@ void body_close(struct body *body)
 
 static _Thread_local struct body_scope *current_scope;
 
+static bool is_scoped(struct slice text)
+{
+    return current_scope != NULL && current_scope->text.data == text.data &&
+           current_scope->text.size == text.size;
+}
+
 void body_scope_begin(struct body_scope *scope, struct slice text)
 {
     *scope = (struct body_scope){.text = text, .outer = current_scope};
+    scope->json = is_scoped(text) ? json_incref(current_scope->json) : NULL;
     current_scope = scope;
+}
+
+enum status body_parse_ahead(struct slice text, struct body *parsed)
+{
+    json_t *root;
+    return body_parse(text, FRAME_SIZE_MAX, parsed, &root);
+}
+
+void body_scope_resume(struct body_scope *scope, struct slice text, const struct body *parsed)
+{
+    *scope = (struct body_scope){text, json_incref(parsed->json), current_scope};
+    current_scope = scope;
+}
+
+bool body_scope_is_parsed(void)
+{
+    return current_scope != NULL && current_scope->json != NULL;
 }
 
 void body_scope_end(struct body_scope *scope)
@@ -66,7 +90,7 @@ enum status body_parse_pruned(struct slice text, size_t size_max, const char *co
         return STATUS_MALFORMED;
     }
     struct body_scope *scope = current_scope;
-    bool scoped = scope != NULL && scope->text.data == text.data && scope->text.size == text.size;
+    bool scoped = is_scoped(text);
     if (scoped && scope->json != NULL) {
         body->json = *root = json_incref(scope->json);
         return STATUS_OK;

@@ -30,6 +30,13 @@ struct body_scope {
 void body_scope_begin(struct body_scope *scope, struct slice text);
 void body_scope_end(struct body_scope *scope);
 
+/* Parse a frame's body in one thread, and begin a scope with it in another. Inner scopes of the
+ * same text share it. The caller closes `parsed`. Errors: STATUS_MALFORMED. */
+WARN_UNUSED enum status body_parse_ahead(struct slice text, struct body *parsed);
+void body_scope_resume(struct body_scope *scope, struct slice text, const struct body *parsed);
+/* Of the innermost scope. */
+bool body_scope_is_parsed(void);
+
 enum {
     /* A heartbeat or any other body of a client; the tables of tools and brokers may fill a frame.
      */

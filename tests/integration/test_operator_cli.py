@@ -108,7 +108,7 @@ class Operator(unittest.TestCase):
         planned = self.json(reset, seconds, "--dry-run")
         self.assertEqual(self.json(reset, seconds), planned)
         self.assertEqual(planned[0]["replayed"], 0)
-        self.assertIn("in the future", self.admin(reset, "tomorrow", expect=USAGE))
+        self.assertIn("in the future", self.admin("topic purge T --before tomorrow", expect=USAGE))
         self.assertEqual(self.admin(f"txn rollback {half}"), f"{half}: rolled back\n")
         self.assertEqual([row["messages"] for row in self.json("topic delete T")], [5, 0, 0])
 

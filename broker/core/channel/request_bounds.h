@@ -10,9 +10,6 @@ enum { REQUEST_VALUES_MAX = 65536, REQUEST_DEPTH_MAX = 32 };
 /* Of one object. In a far larger one, each member takes twice as long to parse. */
 enum { REQUEST_MEMBERS_MAX = 4096 };
 
-/* Topics or consumer groups in one list, and the queues that it may create. */
-enum { REQUEST_ITEMS_MAX = 8192, REQUEST_QUEUES_MAX = 16 * REQUEST_ITEMS_MAX };
-
 /* Errors: STATUS_BODY_TOO_LARGE, with a remark. */
 WARN_UNUSED enum status request_check_bounds(struct request *request, enum resource_rule rule);
 

@@ -2,7 +2,6 @@
  * queue's index (321), settings (25), and housekeeping that happens by itself here (306, 316, 329).
  * Source: AdminBrokerProcessor. */
 #include "broker/core/broker.h"
-#include "broker/core/channel/request_bounds.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/metadata/convert.h"
 #include "broker/core/metadata/processors.h"
@@ -63,10 +62,6 @@ enum status process_put_groups(struct broker *broker, struct request *request)
     enum status status = group_config_list_decode(request->command->body, &body, &table);
     if (status != STATUS_OK) {
         return request_fail(request, status, "the body is no list of SubscriptionGroupConfig");
-    }
-    if (table.count > REQUEST_ITEMS_MAX) {
-        status = request_fail(request, STATUS_BODY_TOO_LARGE, "a list may have %d consumer groups",
-                              REQUEST_ITEMS_MAX);
     }
     for (size_t i = 0; status == STATUS_OK && i < table.count; i++) {
         status = group_config_check(broker, request, &table.groups[i]);

@@ -3,7 +3,6 @@
  * The answer comes once the change is applied and registered. Source: AdminBrokerProcessor,
  * TopicConfigManager. */
 #include "broker/core/broker.h"
-#include "broker/core/channel/request_bounds.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/convert.h"
 #include "broker/core/metadata/processors.h"
@@ -309,21 +308,6 @@ static void propose_all(struct broker *broker, struct request *request,
     several_proposed(broker, several, STATUS_OK);
 }
 
-static enum status check_list_size(struct request *request, const struct topic_table *table)
-{
-    int64_t queues = 0;
-    for (size_t i = 0; i < table->count; i++) {
-        const struct topic_config *topic = &table->topics[i];
-        queues +=
-            topic->read_queues > topic->write_queues ? topic->read_queues : topic->write_queues;
-    }
-    return table->count <= REQUEST_ITEMS_MAX && queues <= REQUEST_QUEUES_MAX
-               ? STATUS_OK
-               : request_fail(request, STATUS_BODY_TOO_LARGE,
-                              "a list may have %d topics with %d queues in all", REQUEST_ITEMS_MAX,
-                              REQUEST_QUEUES_MAX);
-}
-
 static enum status admit_list(struct broker *broker, struct request *request,
                               const struct topic_table *table)
 {
@@ -345,7 +329,6 @@ enum status process_put_topics(struct broker *broker, struct request *request)
     if (status != STATUS_OK) {
         return request_fail(request, status, "the body is no list of topic configurations");
     }
-    status = check_list_size(request, &table);
     for (size_t i = 0; status == STATUS_OK && i < table.count; i++) {
         struct topic_spec spec;
         status = topic_change_under_way(broker, table.topics[i].name)

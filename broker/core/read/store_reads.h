@@ -31,6 +31,7 @@ struct store_reads {
     bool starting;
     size_t held;
     unsigned hashes; /* State hashes under way, each of which occupies a thread for long. */
+    bool parsing;    /* A long list (long_lists.h), whose tree is large. */
 };
 
 void store_reads_init(struct store_reads *reads);

@@ -129,16 +129,20 @@ static void expect_bounded(const struct command *request, size_t allocations_max
 {
     struct world world = world_new();
     struct broker *broker = &harness_leader(world.harness)->broker;
+    bool lists = request->code == REQUEST_UPDATE_AND_CREATE_TOPIC_LIST ||
+                 request->code == REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST;
+    harness_leader(world.harness)->block_store = lists; // That work is another thread's.
     struct work_count before = work_count();
     broker_on_command(broker, world.pipe->channel, request);
     size_t allocations = work_count().allocations - before.allocations;
     size_t bytes = work_count().bytes - before.bytes;
     uint32_t operations = broker->proposer.operation_count;
     if (allocations > allocations_max || bytes > ALLOCATED_BYTES_MAX ||
-        operations > OPERATIONS_MAX) {
+        operations > (lists ? broker->settings->inflight_max : OPERATIONS_MAX)) {
         fail_msg("request %d, input %zu: %zu allocations, %zu bytes, %u operations", request->code,
                  input, allocations, bytes, operations);
     }
+    harness_run_store_jobs(harness_leader(world.harness));
     harness_commit(world.harness);
     harness_disconnect(world.pipe);
     harness_free(world.harness);

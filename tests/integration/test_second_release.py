@@ -1,0 +1,60 @@
+"""Uses that worked in release 0.2, and that release 0.3 rejected."""
+
+import json
+import time
+import unittest
+
+import backups
+from operations import call
+from secured import NO_PERMISSION, SecuredCluster, Signed
+from web import commit_offset
+
+A = "broker-a"
+PUT_TOPICS, PUT_GROUPS, GET_TOPIC, GET_GROUP, QUERY_OFFSET = 18, 225, 351, 352, 14
+COUNT = 9000
+# As mqadmin writes them.
+GROUP = {"attributes": {}, "brokerId": 0, "consumeBroadcastEnable": True, "consumeEnable": True,
+         "consumeFromMinEnable": True, "consumeMessageOrderly": False, "consumeTimeoutMinute": 15,
+         "groupRetryPolicy": {"type": "CUSTOMIZED"}, "groupSysFlag": 0, "retryMaxTimes": 7,
+         "notifyConsumerIdsChangedEnable": True, "retryQueueNums": 1,
+         "whichBrokerWhenConsumeSlowly": 1}
+TOPIC = {"attributes": {}, "order": False, "perm": 6, "readQueueNums": 16, "writeQueueNums": 16,
+         "topicFilterType": "SINGLE_TAG", "topicSysFlag": 0}
+
+
+class Requests(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        # A sanitized build applies a long list too slowly for the default.
+        cls.cluster = cls.enterClassContext(SecuredCluster(settings={"electionTimeoutMs": 2000}))
+        cls.cluster.wait_ready(60)
+
+    def test_a_reset_to_the_future_goes_to_the_end(self):
+        self.cluster.create_topic("T", 1)
+        backups.send(self.cluster, "T", b"1", b"2", b"3")
+        with self.cluster.connect(A) as connection:
+            for number, when in enumerate(("2100-01-01T00:00:00Z", int(time.time() + 3600) * 1000,
+                                           2**63 - 1)):
+                group = f"Reader{number}"
+                self.cluster.cli("group", "create", group)
+                commit_offset(connection, group, "T", 1)
+                self.cluster.cli("offset", "reset", "-g", group, "-T", "T", "--time", str(when))
+                self.assertEqual(call(connection, QUERY_OFFSET, consumerGroup=group, topic="T",
+                                      queueId=0).fields["offset"], "3")
+
+    def test_long_lists_are_taken_with_the_rights_to_each_name(self):
+        cluster = self.cluster
+        cluster.add_user("maker", "Create", "Group:G*", "Topic:T*")
+        groups = [{**GROUP, "groupName": f"G{number}"} for number in range(COUNT)]
+        topics = [{**TOPIC, "topicName": f"T{number}"} for number in range(COUNT)]
+        follower = cluster.address(cluster.wait_leader(A) % 3 + 1, A)
+        with Signed(follower, None) as anonymous, Signed(follower, "maker", timeout=60) as maker:
+            call(anonymous, PUT_GROUPS, {"groupConfigList": groups}, expect=NO_PERMISSION)
+            call(maker, PUT_GROUPS, {"groupConfigList": [*groups, {"groupName": "Foreign"}]},
+                 expect=NO_PERMISSION)
+            call(maker, PUT_GROUPS, {"groupConfigList": groups})
+            call(maker, PUT_TOPICS, {"topicConfigList": topics})
+        with cluster.connect(A) as connection:
+            group = json.loads(call(connection, GET_GROUP, group=f"G{COUNT - 1}").body)
+            topic = json.loads(call(connection, GET_TOPIC, topic=f"T{COUNT - 1}").body)
+        self.assertEqual((group["retryMaxTimes"], topic["writeQueueNums"]), (7, 16))
