@@ -85,6 +85,7 @@ const char *findings_health_remedy(const char *health)
         {"ok", NULL},
         {"clock skew",
          "Run NTP on every node; `raftmq cluster status` names the clock that is off."},
+        {"link down", "Check the Raft addresses in `nodes` and the firewall between the nodes."},
         {"disk slow", "Check the disk of the replica that `raftmq cluster status` names."},
         {"disk full", "Free disk space on the node that `raftmq cluster status` names."},
         {"retention blocked", "Add disk space, or set the fileReservedTimeMs that `raftmq cluster "

@@ -2,11 +2,13 @@
 
 #include "admin/cluster/findings.h"
 #include "admin/cluster/operations.h"
+#include "admin/cluster/tolerance.h"
 #include "admin/format/output.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 
 #include <string.h>
+#include <unistd.h>
 
 /* An election is no problem, so a person's command waits for one. */
 enum { ELECTION_MS = 2000 };
@@ -20,7 +22,7 @@ static bool has_id(const json_t *ids, json_int_t id)
     return found;
 }
 
-/* True if a voter of the metadata group is down. One that merely lags is not. */
+/* True if a voter of the metadata group is down. */
 static bool judge_nodes(const struct record *record, json_t *findings)
 {
     const json_t *metadata = record_group_status(record, METADATA_GROUP);
@@ -57,6 +59,44 @@ static bool judge_nodes(const struct record *record, json_t *findings)
         }
     }
     return voter_down;
+}
+
+/* A voter of the metadata group whose node runs well, and which its leader cannot count on; or 0.
+ */
+static json_int_t find_cut_voter(const struct record *record)
+{
+    const json_t *metadata = record_group_status(record, METADATA_GROUP);
+    size_t i;
+    const json_t *node;
+    json_array_foreach(json_object_get(record->status, "nodes"), i, node)
+    {
+        json_int_t id = json_member_number(node, "id");
+        if (json_is_true(json_object_get(node, "up")) &&
+            json_member_word(node, "problem")[0] == '\0' &&
+            has_id(json_object_get(metadata, "voters"), id) &&
+            !has_id(json_object_get(metadata, "healthy"), id)) {
+            return id;
+        }
+    }
+    return 0;
+}
+
+/* True if a voter stays cut off. */
+static bool judge_links(struct cli *cli, struct record *record, json_t *findings)
+{
+    json_int_t id = find_cut_voter(record);
+    for (int waited_ms = 0; id != 0 && waited_ms < RELINK_MS; waited_ms += RELINK_POLL_MS) {
+        usleep(RELINK_POLL_MS * 1000);
+        if (record_read(cli, record, 0) != CLI_OK) {
+            break;
+        }
+        id = find_cut_voter(record);
+    }
+    if (id != 0) {
+        findings_add(findings, "metadata", METADATA_GROUP, findings_health_remedy(HEALTH_LINK_DOWN),
+                     "its voter on node %lld is cut off from the leader, or far behind", id);
+    }
+    return id != 0;
 }
 
 static void judge_operations(const struct record *record, json_t *findings)
@@ -148,7 +188,8 @@ static const char *judge_record(struct cli *cli, struct record *record, json_t *
         findings_add(findings, "record", METADATA_GROUP, NULL, "revision %llu; node %lld leads",
                      (unsigned long long)record->topology->revision,
                      json_member_number(record->status, "leaderId"));
-        health = judge_nodes(record, findings) ? "replica down" : "ok";
+        bool cut = judge_links(cli, record, findings);
+        health = judge_nodes(record, findings) || cut ? "replica down" : "ok";
         judge_operations(record, findings);
         judge_conflicts(record, findings);
     } else if (reply.response != NULL && response_status(&reply.command) == STATUS_NO_LEADER) {

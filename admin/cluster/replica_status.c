@@ -1,5 +1,6 @@
 #include "admin/cluster/replica_status.h"
 
+#include "admin/cluster/tolerance.h"
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -7,6 +8,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define DENIED "access denied"
 
@@ -24,7 +26,7 @@ static void add_unlisted(struct members *members, const json_t *rows);
 static json_t *replica_status(struct cli *cli, const char *address, const char **health);
 static void rows_compare(json_t *group, json_t *rows);
 
-json_t *group_status(struct cli *cli, const struct broker_data *group)
+static json_t *ask_group(struct cli *cli, const struct broker_data *group)
 {
     struct members members = {0};
     json_t *rows = json_array();
@@ -43,6 +45,25 @@ json_t *group_status(struct cli *cli, const struct broker_data *group)
     rows_compare(result, rows);
     json_object_set_new(result, "replicas", rows);
     return result;
+}
+
+/* Asks again while a link is down, for as long as *patience_ms lasts. */
+static json_t *settled_status(struct cli *cli, const struct broker_data *group, int *patience_ms)
+{
+    json_t *status = ask_group(cli, group);
+    while (*patience_ms > 0 && strcmp(json_member_word(status, "health"), HEALTH_LINK_DOWN) == 0) {
+        usleep(RELINK_POLL_MS * 1000);
+        *patience_ms -= RELINK_POLL_MS;
+        json_decref(status);
+        status = ask_group(cli, group);
+    }
+    return status;
+}
+
+json_t *group_status(struct cli *cli, const struct broker_data *group)
+{
+    int patience_ms = RELINK_MS;
+    return settled_status(cli, group, &patience_ms);
 }
 
 static bool has_text(const json_t *texts, const char *text)
@@ -184,9 +205,10 @@ json_t *groups_status(struct cli *cli, const struct brokers *brokers, const char
     static const struct column by_name[] = {{NULL, "group"}};
     json_t *groups = json_array();
     json_t *missing = json_array();
+    int patience_ms = RELINK_MS;
     for (size_t i = 0; i < brokers->info.broker_count; i++) {
         if (broker_chosen(&brokers->info.brokers[i], broker)) {
-            json_t *group = group_status(cli, &brokers->info.brokers[i]);
+            json_t *group = settled_status(cli, &brokers->info.brokers[i], &patience_ms);
             add_missing(missing, brokers, group);
             json_array_append_new(groups, group);
         }
@@ -199,9 +221,9 @@ json_t *groups_status(struct cli *cli, const struct brokers *brokers, const char
     json_array_foreach(missing, i, name)
     {
         if (broker == NULL && !has_group(groups, name)) {
-            json_array_append_new(groups,
-                                  json_pack("{s:O, s:s, s:b, s:[]}", "group", name, "health",
-                                            "no replica answers", "healthy", false, "replicas"));
+            json_array_append_new(groups, json_pack("{s:O, s:s, s:b, s:i, s:[]}", "group", name,
+                                                    "health", "no replica answers", "healthy",
+                                                    false, "failuresTolerated", 0, "replicas"));
         }
     }
     json_decref(missing);
@@ -504,6 +526,16 @@ static void rows_compare(json_t *group, json_t *rows)
     {
         row_compare(row, leader, &health);
     }
+    json_array_foreach(rows, i, row)
+    {
+        if (strcmp(json_member_word(row, "health"), "ok") == 0 &&
+            replica_is_cut_off(rows, leader, row)) {
+            if (!replica_follows(row, leader)) { // Otherwise it serves its clients.
+                json_object_set_new(row, "health", json_string(HEALTH_LINK_DOWN));
+            }
+            health = strcmp(health, "ok") == 0 ? HEALTH_LINK_DOWN : health;
+        }
+    }
     if (leader != NULL) {
         json_object_set(group, "leader", json_object_get(leader, "address"));
         json_object_set(group, "term", json_object_get(leader, "term"));
@@ -515,6 +547,7 @@ static void rows_compare(json_t *group, json_t *rows)
             health = "no quorum";
         }
     }
+    group_add_tolerance(group, rows, leader);
     json_object_set_new(group, "health", json_string(health));
     json_object_set_new(group, "healthy", json_boolean(strcmp(health, "ok") == 0));
 }

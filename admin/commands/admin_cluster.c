@@ -1,6 +1,8 @@
 /* raftmq cluster: how all groups and replicas are. */
 #include "admin/cluster/record_findings.h"
+#include "admin/cluster/record_obstacles.h"
 #include "admin/cluster/replica_status.h"
+#include "admin/cluster/tolerance.h"
 #include "admin/format/output.h"
 #include "common/base/utf8.h"
 
@@ -33,7 +35,8 @@ static const struct column replica_columns[] = {
 static const struct column group_columns[] = {
     {"GROUP", "group"},     {"CLUSTER", "cluster"},    {"LEADER", "leader"},
     {"TERM", "term"},       {"MESSAGES", "messages"},  {"PENDING", "pending"},
-    {"EXPIRED", "expired"}, {"LEVEL", "featureLevel"}, {"HEALTH", "health"},
+    {"EXPIRED", "expired"}, {"LEVEL", "featureLevel"}, {"CAN-LOSE", "failuresTolerated"},
+    {"HEALTH", "health"},
 };
 
 /* Counters of the leader, for the line of the group. */
@@ -155,6 +158,34 @@ static void print_name_warning(struct cli *cli, const json_t *replica)
     }
 }
 
+static void print_cut_links(struct cli *cli, const json_t *replica)
+{
+    size_t i;
+    const json_t *member;
+    json_array_foreach(json_object_get(json_object_get(replica, "status"), "members"), i, member)
+    {
+        if (json_is_false(json_object_get(member, "connected")) &&
+            strcmp(json_member_word(member, "membership"), "voter") == 0) {
+            output_line(cli->out, "warning: %s, member %lld: no Raft link to %s",
+                        json_member_word(replica, "group"), json_member_number(replica, "memberId"),
+                        json_member_word(member, "raftAddr"));
+        }
+    }
+}
+
+static void print_tolerance_warning(struct cli *cli, const json_t *group)
+{
+    const json_t *replicas = json_object_get(group, "replicas");
+    bool cut = strcmp(json_member_word(group, "health"), HEALTH_LINK_DOWN) == 0;
+    for (size_t i = 0; cut && i < json_array_size(replicas); i++) {
+        print_cut_links(cli, json_array_get(replicas, i));
+    }
+    if (json_member_number(group, "voters") == 2) {
+        output_line(cli->out, "warning: %s: it has two voters, and stops if either fails",
+                    json_member_word(group, "group"));
+    }
+}
+
 static void print(struct cli *cli, json_t *groups)
 {
     if (cli->json) {
@@ -178,6 +209,9 @@ static void print(struct cli *cli, json_t *groups)
         print_claim_warnings(cli, json_array_get(replicas, i));
         print_clock_warnings(cli, json_array_get(replicas, i));
         print_name_warning(cli, json_array_get(replicas, i));
+    }
+    for (i = 0; i < json_array_size(groups); i++) {
+        print_tolerance_warning(cli, json_array_get(groups, i));
     }
     json_decref(replicas);
     json_decref(groups);
@@ -236,9 +270,9 @@ static enum cli_exit show(struct cli *cli, const struct status_options *options,
         code = json_is_true(json_object_get(group, "healthy")) ? code : CLI_DEGRADED;
     }
     json_t *findings = json_array();
-    if (options->broker == NULL && options->node == NULL &&
-        record_findings(cli, groups, findings)) {
-        code = CLI_DEGRADED;
+    if (options->broker == NULL && options->node == NULL) {
+        code = record_findings(cli, groups, findings) ? CLI_DEGRADED : code;
+        code = record_obstacle_findings(groups, findings) ? CLI_DEGRADED : code;
     }
     if (clear && !cli->json) {
         fprintf(cli->out, "\033[H\033[2J");

@@ -1,6 +1,7 @@
 /* raftmq doctor: collects what findings.h judges. */
 #include "admin/cluster/findings.h"
 #include "admin/cluster/record_findings.h"
+#include "admin/cluster/record_obstacles.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
@@ -161,8 +162,9 @@ static void check_group(struct doctor *doctor, const json_t *group)
     const json_t *row;
     const json_t *replicas = json_object_get(group, "replicas");
     findings_add(doctor->findings, "health", text_of(group, "group"),
-                 findings_health_remedy(text_of(group, "health")), "%s; replicas: %zu",
-                 health_text(text_of(group, "health")), json_array_size(replicas));
+                 findings_health_remedy(text_of(group, "health")),
+                 "%s; replicas: %zu; can lose: %lld", health_text(text_of(group, "health")),
+                 json_array_size(replicas), json_member_number(group, "failuresTolerated"));
     check_route(doctor, text_of(group, "group"));
     json_array_foreach(replicas, i, row)
     {
@@ -206,6 +208,7 @@ static bool examine(struct doctor *doctor, json_t *groups)
         check_group(doctor, json_array_get(groups, i));
     }
     record_findings(cli, groups, doctor->findings);
+    record_obstacle_findings(groups, doctor->findings);
     findings_compare(doctor->findings, "version", doctor->versions, "Finish the rolling upgrade.");
     findings_compare(doctor->findings, "settings", doctor->settings,
                      "Use the same value on all nodes, or behavior changes when the leader does.");

@@ -1,0 +1,87 @@
+#include "admin/cluster/record_obstacles.h"
+
+#include "admin/cluster/findings.h"
+#include "admin/cluster/replica_status.h"
+#include "admin/format/output.h"
+#include "common/base/feature_level.h"
+
+#include <string.h>
+
+#define REMEDY                                                                                     \
+    "Correct the cause, or set metadataPortOffset=0 on all nodes to do without a record. Without " \
+    "one, the cluster cannot be scaled, and users miss broker groups that are down or new."
+
+/* Counts the nodes with this kind of obstacle, and reports them unless `findings` is NULL. */
+static size_t find(const json_t *nodes, const char *kind, json_t *findings, const char *remedy)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *status = json_object_get(json_array_get(nodes, i), "status");
+        bool has = strcmp(json_member_word(status, "recordObstacle"), kind) == 0;
+        char name[32];
+        count += has;
+        if (has && findings != NULL) {
+            snprintf(name, sizeof name, "node %lld", json_member_number(status, "memberId"));
+            findings_add(findings, "metadata", name, remedy, "no cluster record: %s",
+                         json_member_word(status, "recordObstacleText"));
+        }
+    }
+    return count;
+}
+
+static bool judge_cluster(const json_t *groups, json_t *findings)
+{
+    json_t *nodes = nodes_of_groups(groups);
+    bool upgraded = true;
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        upgraded &=
+            json_member_number(json_array_get(groups, i), "featureLevel") >= FEATURE_LEVEL_3;
+    }
+    size_t neighbours = find(nodes, "neighbour", findings, REMEDY);
+    size_t faults = find(nodes, "fault", findings, REMEDY);
+    // The others wait for a node that has just started.
+    bool silent =
+        json_array_size(nodes) > 0 && find(nodes, "silence", NULL, NULL) == json_array_size(nodes);
+    if (upgraded && neighbours + faults == 0) {
+        find(nodes, "silence", findings, silent ? REMEDY : NULL);
+    }
+    json_decref(nodes);
+    return upgraded && neighbours == 0 && (faults > 0 || silent);
+}
+
+/* Separately configured clusters share nameservers and node ids. Each is named by its first group.
+ */
+static const char *cluster_of(const json_t *group)
+{
+    const char *name = NULL;
+    const json_t *rows = json_object_get(group, "replicas");
+    for (size_t i = 0; name == NULL && i < json_array_size(rows); i++) {
+        const json_t *status = json_object_get(json_array_get(rows, i), "status");
+        name = json_string_value(json_array_get(json_object_get(status, "groups"), 0));
+    }
+    return name;
+}
+
+bool record_obstacle_findings(const json_t *groups, json_t *findings)
+{
+    json_t *clusters = json_object();
+    bool degraded = false;
+    const char *name;
+    json_t *members;
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        json_t *group = json_array_get(groups, i);
+        if ((name = cluster_of(group)) == NULL) {
+            continue;
+        }
+        if (json_object_get(clusters, name) == NULL) {
+            json_object_set_new(clusters, name, json_array());
+        }
+        json_array_append(json_object_get(clusters, name), group);
+    }
+    json_object_foreach(clusters, name, members)
+    {
+        degraded |= judge_cluster(members, findings);
+    }
+    json_decref(clusters);
+    return degraded;
+}

@@ -1,0 +1,23 @@
+/* What the links between a group's replicas mean for it. `rows` are the replicas of group_status(),
+ * and `leader` is one of them. Pure. */
+#ifndef ADMIN_CLUSTER_TOLERANCE_H
+#define ADMIN_CLUSTER_TOLERANCE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#define HEALTH_LINK_DOWN "link down"
+
+/* Longer than a link needs to come back after a restart, a drain or an election. */
+enum { RELINK_MS = 1200, RELINK_POLL_MS = 100 };
+
+/* Whether it is a voter with links to and from the leader. */
+bool replica_follows(const json_t *row, const json_t *leader);
+/* Whether a voter that responds is cut off from the leader, or from a voter that is not. */
+bool replica_is_cut_off(const json_t *rows, const json_t *leader, const json_t *row);
+
+/* Sets the group's "voters" and "failuresTolerated": how many more voters may fail, whichever they
+ * are, with a majority left that one of them can lead. `leader` may be NULL. */
+void group_add_tolerance(json_t *group, const json_t *rows, const json_t *leader);
+
+#endif
