@@ -1,6 +1,7 @@
 #include "broker/core/txn/publication.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/txn/twin_holders.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
 #include "common/base/config_syntax.h"
@@ -14,6 +15,9 @@ enum {
     WAIT_MAX_MS = 2000,    /* Below a producer's usual timeout. */
     NOTICE_ITEMS_MAX = LIMITS_PICK(256, 32),
 };
+
+/* In a notice: the group may hold any topic, now or later. */
+#define ANY_TOPIC "*"
 
 struct guarded {
     struct list link;
@@ -30,7 +34,10 @@ struct publication {
     uint64_t notice_ms; /* Monotonic: the next round of notices; 0: none is needed. */
     size_t unanswered;  /* Of the round that is under way, */
     uint64_t through;   /* which covers the items up to this sequence number. */
+    struct buf topics;  /* Its body. */
     bool failed;
+    bool retries;  /* The round before it failed, so the next one takes other replicas. */
+    bool ends;     /* Every answer so far says that this group will never be skipped. */
     unsigned turn; /* Selects the replicas to ask. */
 };
 
@@ -84,6 +91,7 @@ void publication_free(struct publication *publication)
         {
             release(publication, CONTAINER_OF(at, struct guarded, link), STATUS_UNKNOWN_OUTCOME);
         }
+        buf_close(&publication->topics);
         free(publication);
     }
 }
@@ -136,6 +144,17 @@ void publication_turn(struct publication *publication)
 
 /* --- Giving notice ------------------------------------------------------------------------ */
 
+static void on_ended(struct broker *broker, const struct waiter *waiter,
+                     const struct operation *operation, const struct operation_result *result)
+{
+    (void)waiter;
+    (void)operation;
+    if (result->status == STATUS_OK) {
+        log_info(broker->log, "topics need no announcement any more",
+                 "the other broker groups know that this one has left the cluster record");
+    }
+}
+
 static void count_answer(struct publication *publication, bool noted)
 {
     struct broker *broker = publication->broker;
@@ -146,20 +165,63 @@ static void count_answer(struct publication *publication, bool noted)
         return;
     }
     publication->turn += publication->failed;
-    if (!publication->failed && !broker->stopping &&
-        proposer_begin(&broker->proposer, 64, &entry) == STATUS_OK) {
-        entry_put_item(entry, &(struct operation_item){ITEM_MERGE, publication->through,
-                                                       item_key_slice(&key), slice_text("1")});
-        proposer_add(&broker->proposer, &(struct waiter){0});
+    const struct item *published = machine_item_find(broker->machine, item_key_slice(&key));
+    if (publication->failed || broker->stopping || published == NULL ||
+        (!publication->ends && publication->through <= published->stamp) ||
+        proposer_begin(&broker->proposer, 64, &entry) != STATUS_OK) {
+        return;
     }
+    const struct operation_item advance = {ITEM_MERGE, publication->through, item_key_slice(&key),
+                                           slice_text("1")};
+    const struct operation_item drop = {ITEM_DROP, published->sequence, item_key_slice(&key), {0}};
+    entry_put_item(entry, publication->ends ? &drop : &advance);
+    proposer_add(&broker->proposer, &(struct waiter){.done = publication->ends ? on_ended : NULL});
 }
 
 /* An earlier release does not know the request, and asks every group anyway. */
 static void on_answer(void *context, const struct command *response)
 {
-    count_answer(context, response != NULL &&
-                              (response->code == 0 ||
-                               response->code == status_response_code(STATUS_NOT_SUPPORTED)));
+    struct publication *publication = context;
+    struct slice value;
+    bool earlier = response != NULL && response->code == status_response_code(STATUS_NOT_SUPPORTED);
+    bool noted = response != NULL && response->code == 0;
+    publication->ends &= earlier || (noted && command_find(response, "anyTopic", &value));
+    count_answer(publication, earlier || noted);
+}
+
+static void notify(struct publication *publication, struct host host)
+{
+    const struct broker *broker = publication->broker;
+    struct command request;
+    command_init_request(&request, REQUEST_RAFTMQ_HOLDER_NOTICE, 0);
+    command_add(&request, "holder", name_slice(&broker->group->name));
+    request.body = buf_slice(&publication->topics);
+    publication->unanswered++;
+    broker->ports->ask_peer(broker->ports->context, host, &request, on_answer, publication);
+}
+
+/* Without a topology, the groups that a claim would ask get the notice. */
+static void notify_holders(void *context, const struct twin_holder_list *list)
+{
+    struct publication *publication = context;
+    struct broker *broker = publication->broker;
+    bool complete = list->complete && !broker->stopping;
+    for (size_t i = 0; complete && i < list->count; i++) {
+        complete = list->holders[i].host.port != 0;
+        if (complete) {
+            notify(publication, list->holders[i].host);
+        }
+        if (publication->retries) {
+            twin_holders_failed(broker->twin_holders, &list->holders[i].name);
+        }
+    }
+    count_answer(publication, complete);
+}
+
+static bool has_left_record(const struct broker *broker)
+{
+    return broker->topology == NULL && broker->settings->metadata_offset == 0 &&
+           machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
 }
 
 static struct host replica_of(const struct topology *topology, const struct topology_group *group,
@@ -178,35 +240,39 @@ static void give_notice(struct publication *publication)
     const struct broker *broker = publication->broker;
     const struct topology *topology = broker->topology;
     const struct item *item;
-    struct buf topics = {0};
-    struct command request;
+    struct buf *topics = &publication->topics;
+    buf_clear(topics);
+    publication->ends = has_left_record(broker);
+    if (publication->ends) {
+        buf_put_text(topics, ANY_TOPIC ";");
+    }
     publication->through = published_through(broker->machine);
-    for (size_t i = 0;
+    for (size_t i = publication->ends;
          i < NOTICE_ITEMS_MAX &&
          (item = machine_item_next(broker->machine, ITEMS_OWN, publication->through)) != NULL;
          i++) {
         publication->through = item->sequence;
         if (item->node.key.data[0] == ITEM_TOPIC) {
-            buf_put_slice(&topics, slice_from(item->node.key, 1));
-            buf_put_u8(&topics, ';');
+            buf_put_slice(topics, slice_from(item->node.key, 1));
+            buf_put_u8(topics, ';');
         }
     }
     publication->unanswered = 1;
+    publication->retries = publication->failed;
     publication->failed = false;
-    for (size_t i = 1; topics.size > 0 && i < topology->group_count; i++) {
+    if (topology == NULL) {
+        twin_holders_find(broker->twin_holders, &broker->group->name, notify_holders, publication);
+        return;
+    }
+    for (size_t i = 1; topics->size > 0 && i < topology->group_count; i++) {
         const struct topology_group *group = &topology->groups[i];
         struct host host = replica_of(topology, group, publication->turn);
         // A group that has never reported does not ask the record, and so asks every group.
         if (host.port != 0 &&
             !slice_equals(name_slice(&group->name), name_slice(&broker->group->name))) {
-            command_init_request(&request, REQUEST_RAFTMQ_HOLDER_NOTICE, 0);
-            command_add(&request, "holder", name_slice(&broker->group->name));
-            request.body = buf_slice(&topics);
-            publication->unanswered++;
-            broker->ports->ask_peer(broker->ports->context, host, &request, on_answer, publication);
+            notify(publication, host);
         }
     }
-    buf_close(&topics);
     count_answer(publication, true);
 }
 
@@ -215,8 +281,9 @@ void publication_tick(struct publication *publication)
     const struct broker *broker = publication->broker;
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
     uint64_t through = published_through(broker->machine);
-    if (!broker_leads(broker) || broker->topology == NULL || through == 0 ||
-        machine_item_next(broker->machine, ITEMS_OWN, through) == NULL) {
+    if (!broker_leads(broker) || through == 0 ||
+        (machine_item_next(broker->machine, ITEMS_OWN, through) == NULL &&
+         !has_left_record(broker))) {
         publication->notice_ms = 0;
     } else if (publication->notice_ms == 0) {
         publication->notice_ms = now + NOTICE_AFTER_MS;
@@ -238,10 +305,15 @@ static struct item_key holder_key(struct slice group, struct slice topic)
     return key;
 }
 
-bool publication_noted(const struct broker *broker, struct slice group, struct slice topic)
+static bool has_notice(const struct broker *broker, struct slice group, struct slice topic)
 {
     struct item_key key = holder_key(group, topic);
     return machine_item_find(broker->machine, item_key_slice(&key)) != NULL;
+}
+
+bool publication_noted(const struct broker *broker, struct slice group, struct slice topic)
+{
+    return has_notice(broker, group, topic) || has_notice(broker, group, slice_text(ANY_TOPIC));
 }
 
 enum status process_holder_notice(struct broker *broker, struct request *request)
@@ -260,7 +332,13 @@ enum status process_holder_notice(struct broker *broker, struct request *request
             return STATUS_MALFORMED;
         }
         unknown[count] = topic;
-        count += !publication_noted(broker, group, topic);
+        count += !has_notice(broker, group, topic);
+    }
+    // Below level 4, a later leader might not know what the notice means.
+    if (has_notice(broker, group, slice_text(ANY_TOPIC)) &&
+        machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+        request_add_text(request, "anyTopic", slice_text("true"));
+        return STATUS_OK;
     }
     if (count == 0 || machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
         return STATUS_OK;
