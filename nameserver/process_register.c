@@ -119,6 +119,9 @@ static enum status read_identity(const struct command *command, struct registrat
     if (status == STATUS_OK) {
         status = command_text(command, "clusterName", NAME_MAX_SIZE, &out->cluster);
     }
+    if (status == STATUS_OK) {
+        status = command_i64(command, FIELD_LINEAGE, false, &out->lineage);
+    }
     return status == STATUS_OK ? command_i64(command, "brokerId", false, &out->id) : status;
 }
 

@@ -3,6 +3,8 @@
 #include "common/remoting/names.h"
 #include "nameserver/route_table_internal.h"
 
+#include "common/base/lineage.h"
+
 #include <stdlib.h>
 
 static bool text_valid(struct slice text);
@@ -100,14 +102,14 @@ enum status route_table_register(struct route_table *table, const struct registr
     set_alias(table, &address->stable, registration->stable_address);
     set_alias(table, &address->external, registration->external_address);
     address->owner = registration->owner;
+    address->lineage = registration->lineage;
     address->version = registration->topics.version;
     if (!name_set(&address->ha_address, registration->ha_address)) {
         (void)name_set(&address->ha_address, (struct slice){0});
     }
     if (registration->id == 0) {
-        if (registration->topics.version.state > broker->term) {
-            broker->term = registration->topics.version.state;
-        }
+        broker->term = registration->topics.version.state;
+        broker->lineage = registration->lineage;
         merge_topics(table, broker, registration, changed);
     }
     return STATUS_OK;
@@ -125,6 +127,35 @@ static bool continues(const struct route_table *table, const struct broker *brok
            !(changes->deleted && changes->drop_absent);
 }
 
+static bool has_master(const struct broker *broker);
+
+/* Terms compare only within a lineage. Of two, the older keeps the route, unless an operator has
+ * recovered the other since. */
+static bool is_outranked(const struct broker *broker, const struct registration *registration)
+{
+    int64_t term = registration->topics.version.state;
+    struct lineage held = {.id = (uint64_t)broker->lineage,
+                           .epoch = epoch_of((uint64_t)broker->term)};
+    struct lineage offered = {.id = (uint64_t)registration->lineage,
+                              .epoch = epoch_of((uint64_t)term)};
+    if (lineage_ids_differ(held.id, offered.id)) {
+        bool wins = offered.id < held.id ? held.epoch <= lineage_since(offered)
+                                         : offered.epoch > lineage_since(held);
+        // Its followers stand for a lineage during an election.
+        LIST_FOREACH(at, &broker->addresses)
+        {
+            if (CONTAINER_OF(at, struct address, in_broker)->lineage == broker->lineage) {
+                return !wins;
+            }
+        }
+        return false;
+    }
+    if (registration->id == 0) {
+        return term < broker->term;
+    }
+    return held.id != 0 && offered.id != 0 && offered.epoch < held.epoch && has_master(broker);
+}
+
 /* Refuse before anything is changed. */
 static enum status check(const struct route_table *table, const struct registration *registration)
 {
@@ -135,8 +166,7 @@ static enum status check(const struct route_table *table, const struct registrat
         return STATUS_INVALID_ARGUMENT;
     }
     const struct broker *broker = route_find_broker(table, registration->broker);
-    if (broker != NULL && registration->id == 0 &&
-        registration->topics.version.state < broker->term) {
+    if (broker != NULL && is_outranked(broker, registration)) {
         return STATUS_STALE;
     }
     if (registration->changes_only && !continues(table, broker, registration)) {

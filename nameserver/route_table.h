@@ -43,6 +43,7 @@ struct registration {
     struct slice broker;
     struct slice address;
     int64_t id;
+    int64_t lineage; /* Its id (common/base/lineage.h); 0: only the term counts. */
     struct slice ha_address;
     struct slice stable_address;   /* Optional. */
     struct slice external_address; /* Optional. */
@@ -63,7 +64,8 @@ struct registration {
  * known; they are merged. A topic without queues and permissions leaves that broker's routes.
  *
  * Errors (the table is unchanged):
- *   STATUS_STALE             id 0 is claimed with a lower stateVersion than was seen before
+ *   STATUS_STALE             id 0 is claimed with a lower stateVersion than was seen before, or
+ *                            any id by a lineage or epoch that the leader's outranks
  *   STATUS_REFUSED           first registration of an id with exactly one topic: the whole table
  *                            must come first
  *   STATUS_NOT_FOUND         changes that cannot be applied: the whole table must come

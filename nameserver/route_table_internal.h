@@ -24,6 +24,7 @@ struct broker {
     size_t address_count;
     struct list entries;  /* Its topics. */
     int64_t term;         /* Highest stateVersion registered with id 0. */
+    int64_t lineage;      /* Of that registration. */
     bool pruned;          /* An operator has deleted an entry since its last whole registration. */
     uint64_t accepted_ms; /* Of the last accepted registration of a master. */
 };
@@ -37,6 +38,7 @@ struct address {
     struct name stable;
     struct name external;
     int64_t id;
+    int64_t lineage;
     struct data_version version;
     uint64_t lease_ms;
     uint64_t expires_ms;

@@ -63,6 +63,8 @@ struct replica_host_options {
     struct host raft_bind;                   /* To listen on; port 0: our advertised address. */
     struct host client_host;                 /* Told to the other members. */
     const struct replica_identity *identity; /* Of our data directory; copied. */
+    uint64_t lineage_id;                     /* 0: not known yet. */
+    uint64_t stored_term;                    /* For a repair before the start; 0: not known. */
     enum replica_origin origin;              /* If there is no log yet: see replica_storage.h. */
     struct term_vote_state origin_state;
     uint32_t election_timeout_ms;  /* E; timers are drawn from [E, 2E]. */
@@ -194,6 +196,9 @@ void replica_host_accept_loss(struct replica_host *host);
 /* Reject links and resyncs of servers that do not support this feature level. */
 void replica_host_require_level(struct replica_host *host, uint32_t level);
 
+/* The id of the group's lineage has become known: reject servers of any other. */
+void replica_host_set_lineage(struct replica_host *host, uint64_t id);
+
 struct replica_member_view {
     uint64_t id;
     struct host raft_host;
@@ -244,6 +249,8 @@ struct replica_view {
     uint64_t behind;        /* See replica_behind(). */
     bool abstaining;        /* See replica_abstaining(). */
     bool removed;           /* Others say that we are no member any more. */
+    bool superseded;        /* A member has shown that the group went on without this data. */
+    bool outdated;          /* A server of a later epoch takes this node for one of its voters. */
     enum replica_room log_room;
     uint64_t scrub_passes; /* Of the log, since start. */
     uint64_t scrub_index;  /* The next entry that it verifies; 0 between passes. */

@@ -33,6 +33,8 @@ struct replica_host {
     bool damage_seen; /* Repair cannot help. */
     bool damage_told;
     bool stuck_told;
+    bool superseded; /* As in the view, */
+    bool outdated;   /* as is this. */
     bool removed;
     uint64_t removed_change; /* The newest membership that it knew when it was told so. */
     bool closing;

@@ -2,6 +2,7 @@
  * told. */
 #include "raft-glue/replica_host_internal.h"
 
+#include "common/base/lineage.h"
 #include "raft-glue/wire/replica_address.h"
 
 #include <inttypes.h>
@@ -109,11 +110,79 @@ static enum hello_answer reject_outdated(struct replica_host *host, const struct
     return HELLO_OTHER_VERSION;
 }
 
+/* The role of a server in the newest membership that this one knows; -1: none. */
+static int role_of(const struct replica_host *host, uint64_t id)
+{
+    struct replica_known known[REPLICA_KNOWN_MAX];
+    uint64_t version = 0;
+    size_t count = replica_known(host->replica, known, &version);
+    for (size_t i = 0; i < count; i++) {
+        if (known[i].server.id == id) {
+            return known[i].role;
+        }
+    }
+    return -1;
+}
+
+void replica_host_set_lineage(struct replica_host *host, uint64_t id)
+{
+    host->options.lineage_id = id;
+}
+
+static struct hello_lineage own_lineage(void *context, uint64_t receiver)
+{
+    const struct replica_host *host = context;
+    return (struct hello_lineage){
+        .id = host->options.lineage_id,
+        .term = replica_vote(host->replica).term,
+        .bound =
+            role_of(host, host->options.id) == RAFT_VOTER && role_of(host, receiver) == RAFT_VOTER,
+    };
+}
+
+/* Only a member counts: a former member's host may run a restored copy of the group. */
+static void on_superseded(void *context, uint64_t by)
+{
+    struct replica_host *host = context;
+    host->superseded |= role_of(host, by) >= 0;
+}
+
+/* A sole member has the whole log, and adds a server durably before it makes it a voter. So if
+ * a voter of a later membership calls, this is a second founding or an old image of the disk. */
+static bool is_outgrown(const struct replica_host *host, const struct hello *hello)
+{
+    struct replica_view view;
+    size_t members = 0;
+    replica_host_view(host, &view);
+    for (size_t i = 0; i < view.member_count; i++) {
+        members += view.members[i].role != REPLICA_MEMBER_STRANGER;
+    }
+    bool later = hello->lineage.id == host->options.lineage_id && hello->lineage.id != 0 &&
+                 epoch_of(hello->lineage.term) >= epoch_of(view.state.term) &&
+                 hello->change > view.change_index;
+    return members == 1 && role_of(host, host->options.id) == RAFT_VOTER && !view.change_pending &&
+           (view.change_index == 1 || later);
+}
+
+static enum hello_answer judge_lineage(struct replica_host *host, const struct hello *hello)
+{
+    struct hello_lineage own = own_lineage(host, hello->sender);
+    if (hello->kind == HELLO_LINK && hello->lineage.bound) {
+        host->superseded |= is_outgrown(host, hello);
+        host->outdated |= epoch_of(hello->lineage.term) > epoch_of(own.term);
+    }
+    return host->superseded ? HELLO_NOT_READY : hello_judge_lineage(hello, own);
+}
+
 static enum hello_answer judge_hello(void *context, const struct hello *hello)
 {
     struct replica_host *host = context;
     if (host->closing) {
         return HELLO_NOT_READY;
+    }
+    enum hello_answer kinship = judge_lineage(host, hello);
+    if (kinship != HELLO_WELCOME) {
+        return kinship;
     }
     if (hello->kind == HELLO_PROBE) {
         // Who has lost its own memory cannot vouch for what was promised.
@@ -140,24 +209,10 @@ static enum hello_answer judge_hello(void *context, const struct hello *hello)
     return replica_knows(host->replica, hello->sender) ? HELLO_WELCOME : HELLO_UNKNOWN_SENDER;
 }
 
-/* The role of this server in the newest membership that it knows itself; -1: none. */
-static int own_role(const struct replica_host *host)
-{
-    struct replica_known known[REPLICA_KNOWN_MAX];
-    uint64_t version = 0;
-    size_t count = replica_known(host->replica, known, &version);
-    for (size_t i = 0; i < count; i++) {
-        if (known[i].server.id == host->options.id) {
-            return known[i].role;
-        }
-    }
-    return -1;
-}
-
 static bool on_removed(void *context, uint64_t by)
 {
     struct replica_host *host = context;
-    if (own_role(host) < 0) {
+    if (role_of(host, host->options.id) < 0) {
         return false; // It waits to be added, and hears of the addition of another.
     }
     if (!host->removed) {
@@ -181,7 +236,7 @@ static void look_whether_added(struct replica_host *host)
 {
     bool pending = false;
     if (host->removed && replica_change_index(host->replica, &pending) > host->removed_change &&
-        own_role(host) >= 0) {
+        role_of(host, host->options.id) >= 0) {
         host->removed = false;
         log_info(host->options.log, "this replica belongs to the group again", "");
     }
@@ -276,6 +331,8 @@ enum status replica_host_start_peers(struct replica_host *host, char **error)
     options.on_damage = replica_host_on_damage;
     options.on_removed = on_removed;
     options.change_index = change_index;
+    options.lineage = own_lineage;
+    options.on_superseded = on_superseded;
     options.describe = describe;
     options.report = report;
     options.report_period_ms = host->options.election_timeout_ms;

@@ -95,6 +95,8 @@ void replica_host_glance(const struct replica_host *host, struct replica_view *v
         .behind = replica_behind(host->replica),
         .abstaining = replica_abstaining(host->replica),
         .removed = host->removed,
+        .superseded = host->superseded,
+        .outdated = host->outdated,
         .log_room = room_of(segments),
         .scrub_passes = host->disk.scrub.passes,
         .scrub_index = host->disk.scrub.next_index,

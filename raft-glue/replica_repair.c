@@ -133,9 +133,17 @@ static void add_members(struct session *session)
     }
 }
 
+static struct hello_lineage own_lineage(void *context, uint64_t receiver)
+{
+    const struct replica_host_options *host = ((struct session *)context)->options->host;
+    (void)receiver;
+    return (struct hello_lineage){.id = host->lineage_id, .term = host->stored_term};
+}
+
 static enum hello_answer judge(void *context, const struct hello *hello)
 {
-    if (hello->kind != HELLO_LINK || hello->raft_host.port == 0) {
+    if (hello->kind != HELLO_LINK || hello->raft_host.port == 0 ||
+        hello_judge_lineage(hello, own_lineage(context, hello->sender)) != HELLO_WELCOME) {
         return HELLO_NOT_READY;
     }
     struct session *session = context;
@@ -239,6 +247,7 @@ static enum status connect_members(struct session *session)
     peers.context = session;
     peers.on_message = on_message;
     peers.judge = judge;
+    peers.lineage = own_lineage;
     peers.on_removed = ignore_removal;
     peers.change_index = no_change_index;
     enum status status = replica_peers_start(&peers, &session->server.peers, &error);

@@ -25,6 +25,7 @@ struct group_host *group_host_start(const struct group_start *start)
     host->own_group = *group;
     host->group = &host->own_group;
     host->board = start->board;
+    host->signals = node_board_signals(start->board);
     host->machinery = start->machinery;
     host->thread.optional = start->optional;
     host->access.files = start->acl_files;
@@ -174,7 +175,8 @@ static void open_and_run(struct group_host *host)
         return;
     }
     stopping_move(&host->stopping, RUNNING);
-    if (host->stop_wanted) {
+    group_lineage_check(host); // A sole voter would serve before the first tick.
+    if (host->stop_wanted || host->recovery == RECOVERY_SUPERSEDED) {
         close_network(host); // Asked for while it waited for others.
     }
     loop_seat_run(host->seat, on_loop_ended, host);
@@ -231,7 +233,7 @@ static void alert_mirror_engine(const struct group_host *host)
     enum mirror_phase phase = machine_mirror(host->broker.machine)->phase;
     if (host->board != NULL && broker_leads(&host->broker) && phase != MIRROR_NONE &&
         phase != MIRROR_FINISHED) {
-        node_board_signals(host->board)->mirror_ticks++;
+        host->signals->mirror_ticks++;
     }
 }
 
@@ -249,6 +251,7 @@ void group_on_tick(uv_timer_t *timer)
     group_look_at_store(host, now);
     if (host->stopping == RUNNING) {
         group_look_at_damage(host, now);
+        group_lineage_tick(host, now);
         recovery_escalate(&host->recovery,
                           group_wants_copy(host, now) ? RECOVERY_CATCH_UP : RECOVERY_NONE);
         if (recovery_closes(host->recovery)) {

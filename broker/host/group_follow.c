@@ -20,6 +20,11 @@ void group_follow_view(struct group_host *host, bool open)
     if (!node_board_follow(host->board, &host->view)) {
         return;
     }
+    const struct topology *topology = host->view->topology;
+    const struct topology_group *recorded =
+        topology == NULL ? NULL : topology_group_named(topology, name_slice(&host->group->name));
+    host->data.recorded = recorded == NULL ? (struct lineage){0} : recorded->lineage;
+    host->data.members_recorded = recorded != NULL && node_set_count(&recorded->replicas) > 0;
     size_t log_cache_size = host->group->log_cache_size;
     // A replica that has left the plan keeps what it had until it has stopped.
     const struct planned_replica *planned =

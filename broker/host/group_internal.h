@@ -22,6 +22,7 @@
 #include "broker/host/recovery/group_copy.h"
 #include "broker/host/recovery/group_damage.h"
 #include "broker/host/recovery/group_fitness.h"
+#include "broker/host/recovery/group_lineage.h"
 #include "broker/host/recovery/group_store.h"
 #include "broker/host/rules/gathering.h"
 #include "broker/host/rules/group_states.h"
@@ -57,6 +58,7 @@ struct group_host {
     const struct group_settings *group; /* Points to the next field. */
     struct group_settings own_group;    /* Its members and sizes follow the view. */
     struct node_board *board;
+    struct node_signals *signals; /* The board's. */
     struct machinery *machinery;
     struct node_view *view; /* Held by the loop's thread. */
     struct log log;
@@ -101,6 +103,7 @@ struct group_host {
     struct fault_watch faults;
     struct group_membership membership;
     struct fitness fitness;
+    struct group_lineage lineage;
     struct resync resync;
     struct store_rebuild rebuild;
     struct offline_wait offline_wait;

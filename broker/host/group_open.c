@@ -97,6 +97,7 @@ static enum status open_replica(struct group_host *host, struct replica_setup *s
         .on_damaged = on_damaged,
         .needs_context = host,
     };
+    group_lineage_open(host, &setup->options);
     enum status status = replica_host_start(&setup->options, &host->replica, &error);
     return status == STATUS_OK
                ? status

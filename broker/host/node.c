@@ -5,6 +5,8 @@
 #include "broker/host/group_internal.h"
 #include "broker/host/steward.h"
 #include "broker/host/storage/archive_lanes.h"
+#include "broker/host/storage/directory_owner.h"
+#include "broker/host/storage/growth_mark.h"
 #include "broker/host/storage/topology_file.h"
 #include "common/base/config.h"
 #include "common/base/file.h"
@@ -162,11 +164,15 @@ enum status node_start(const struct settings *settings, struct node_board *board
     status = check_restore(settings, log);
     status = status == STATUS_OK ? mark_dledger(settings, log) : status;
     status = status == STATUS_OK ? acl_files_open(settings, log, &node->acl_files) : status;
+    bool founds = settings_found_alone(settings) && directory_is_unused(settings);
     const struct steward_options options = {settings, board, node->acl_files, descriptors};
     status = status == STATUS_OK ? steward_start(&options, &node->steward) : status;
     if (status != STATUS_OK) {
         node_stop(node);
         return status;
+    }
+    if (founds) {
+        uv_sleep(FOUNDING_WAIT_MS); // A single node is announced as started when it can serve.
     }
     *out = node;
     return STATUS_OK;

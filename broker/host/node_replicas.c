@@ -3,6 +3,8 @@
 #include "broker/host/group.h"
 #include "broker/host/group_feed.h"
 #include "broker/host/storage/group_removal.h"
+#include "common/base/config_syntax.h"
+#include "common/base/decimal.h"
 #include "common/base/descriptors.h"
 #include "common/base/states.h"
 #include "common/net/listener.h"
@@ -16,6 +18,7 @@ enum {
     BACKOFF_MAX_MS = LIMITS_PICK(16, 2) * 1000,
     /* A replica that has waited this long for other nodes has got past its last failure. */
     PROBATION_MS = 3000,
+    CONFIRMATION_MS = 3000, /* How long one counts. */
 };
 
 enum slot_state { SLOT_IDLE, SLOT_RUNNING, SLOT_STOPPING };
@@ -45,6 +48,11 @@ struct removal {
     enum { REMOVAL_DUE, REMOVAL_WORKING, REMOVAL_DONE } state;
     uv_work_t work;
     struct name group; /* Empty: what a crash has left. */
+    struct topology_group recorded;
+    bool quarantined;
+    bool kept[TOPOLOGY_GROUPS_MAX]; /* By the group's place in the topology. */
+    uint64_t confirmed_until_ms;
+    bool doubts; /* Some data is kept for want of a confirmation. */
     enum status status;
     uint64_t retry_ms;
     char problem[PROBLEM_SIZE];
@@ -159,6 +167,7 @@ void node_replicas_aim(struct node_replicas *replicas, struct topology *topology
     budget_descriptors(replicas, view->plan.hosted);
     node_board_post(replicas->options.board, view);
     node_board_follow(replicas->options.board, &replicas->view);
+    replicas->removal.confirmed_until_ms = 0;
     if (replicas->removal.state == REMOVAL_DONE) {
         replicas->removal.state = REMOVAL_DUE;
     }
@@ -337,8 +346,13 @@ enum status node_replicas_boot(struct node_replicas *replicas, uint64_t now)
 static void remove_directory(uv_work_t *work)
 {
     struct node_replicas *replicas = work->data;
-    replicas->removal.status =
-        group_remove_directory(replicas->options.settings, &replicas->removal.group);
+    const struct settings *settings = replicas->options.settings;
+    struct removal *removal = &replicas->removal;
+    removal->quarantined =
+        removal->group.size > 0 && !group_directory_is_of(settings, &removal->recorded);
+    removal->status = removal->quarantined
+                          ? group_quarantine(settings, &removal->group, replicas->options.log)
+                          : group_remove_directory(settings, &removal->group);
 }
 
 static void after_removal(uv_work_t *work, int canceled)
@@ -354,7 +368,7 @@ static void after_removal(uv_work_t *work, int canceled)
                  removal->group.size > 0 ? removal->group.text : "a former replica",
                  replicas->options.settings->store_path.text);
         log_error(replicas->options.log, "cannot delete a replica's data", "%s", removal->problem);
-    } else if (removal->group.size > 0) {
+    } else if (removal->group.size > 0 && !removal->quarantined) {
         log_info(replicas->options.log, "deleted a replica's data", "group=%s",
                  removal->group.text);
     }
@@ -371,10 +385,44 @@ static void start_removal(struct node_replicas *replicas, const struct name *gro
     ASSERT(failed == 0);
 }
 
-static void remove_next(struct node_replicas *replicas)
+void node_replicas_confirm(struct node_replicas *replicas, struct slice keep, uint64_t now)
+{
+    const struct topology *topology = replicas->view->topology;
+    struct removal *removal = &replicas->removal;
+    struct slice text;
+    memset(removal->kept, 0, sizeof removal->kept);
+    while (config_next_item(&keep, ';', &text)) {
+        int64_t number = 0;
+        const struct topology_group *group =
+            decimal_parse(text, &number) ? topology_group_numbered(topology, (int32_t)number)
+                                         : NULL;
+        if (group != NULL) {
+            removal->kept[group - topology->groups] = true;
+        }
+    }
+    removal->confirmed_until_ms = now + CONFIRMATION_MS;
+    if (removal->doubts && removal->state == REMOVAL_DONE) {
+        removal->state = REMOVAL_DUE;
+    }
+}
+
+/* The move goes on once the node reports the revision, and needs an empty directory. */
+static bool is_cleared_for_move(const struct topology *topology, int32_t group, uint64_t node)
+{
+    bool cleared = false;
+    for (size_t i = 0; i < topology->move_count; i++) {
+        const struct topology_move *move = &topology->moves[i];
+        cleared |= move->group == group && move->to == node && move->phase == MOVE_CLEARING;
+    }
+    return cleared;
+}
+
+static void remove_next(struct node_replicas *replicas, uint64_t now)
 {
     const struct settings *settings = replicas->options.settings;
     const struct topology *topology = replicas->view->topology;
+    struct removal *removal = &replicas->removal;
+    const char *kept = NULL;
     bool waits = false;
     for (size_t i = 0; topology != NULL && i < topology->group_count; i++) {
         const struct topology_group *group = &topology->groups[i];
@@ -383,11 +431,23 @@ static void remove_next(struct node_replicas *replicas)
         }
         if (node_replicas_host(replicas, name_slice(&group->name)) != NULL) {
             waits = true;
-        } else if (group_has_directory(settings, &group->name)) {
+        } else if (!group_has_directory(settings, &group->name)) {
+            continue;
+        } else if (group->state == GROUP_RETIRED ||
+                   (now < removal->confirmed_until_ms && !removal->kept[i])) {
+            removal->recorded = *group;
             start_removal(replicas, &group->name);
             return;
+        } else {
+            kept = group->name.text;
+            waits |= is_cleared_for_move(topology, group->number, settings->node_id);
         }
     }
+    if (kept != NULL && !removal->doubts) {
+        log_info(replicas->options.log, "keeping a former replica",
+                 "group=%s; it is deleted when the record has seen the group's other copies", kept);
+    }
+    removal->doubts = kept != NULL;
     if (group_removal_unfinished(settings)) {
         start_removal(replicas, &(struct name){0});
     } else if (!waits) {
@@ -402,7 +462,7 @@ bool node_replicas_tick(struct node_replicas *replicas, uint64_t now)
     const struct topology *topology = replicas->view->topology;
     bool stopping = tend_all(replicas, now);
     if (removal->state == REMOVAL_DUE && now >= removal->retry_ms) {
-        remove_next(replicas);
+        remove_next(replicas, now);
     }
     if (!stopping && removal->state == REMOVAL_DONE && topology != NULL) {
         replicas->revision = topology->revision;
@@ -425,6 +485,11 @@ const char *node_replicas_problem(struct node_replicas *replicas)
         if (slot->problem[0] != '\0') {
             return slot->problem;
         }
+    }
+    if (replicas->view->plan.overflow == 0 && replicas->removal.problem[0] == '\0' &&
+        group_is_quarantined(replicas->options.settings, NULL)) {
+        return QUARANTINE " in its data directory holds data of another lineage; save what you "
+                          "need, then delete that directory (docs/recovery.md)";
     }
     if (replicas->view->plan.overflow == 0) {
         return replicas->removal.problem;

@@ -37,7 +37,11 @@ WARN_UNUSED enum status node_replicas_boot(struct node_replicas *replicas, uint6
 /* Do what is due, without waiting. True if a stop or a deletion is under way: call again soon. */
 bool node_replicas_tick(struct node_replicas *replicas, uint64_t now);
 
-/* The newest revision whose stops and deletions are complete; 0: none. */
+/* The record has the topology of the last view, and has seen enough other copies of the groups that
+ * this node has left, except those whose numbers `keep` lists. Only then is their data deleted. */
+void node_replicas_confirm(struct node_replicas *replicas, struct slice keep, uint64_t now);
+
+/* The newest revision whose stops and confirmed deletions are complete; 0: none. */
 uint64_t node_replicas_revision(const struct node_replicas *replicas);
 /* Why a replica does not run or is not deleted; empty if all is well. Valid until the next call. */
 const char *node_replicas_problem(struct node_replicas *replicas);

@@ -4,6 +4,8 @@
 #include "broker/host/links/topology_search.h"
 #include "broker/host/machinery.h"
 #include "broker/host/rules/topology_offer.h"
+#include "broker/host/storage/directory_owner.h"
+#include "broker/host/storage/growth_mark.h"
 #include "broker/host/storage/topology_file.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -16,6 +18,11 @@ enum {
     REPORT_PERIOD_MS = 1000,
     BUSY_PERIOD_MS = 20,
     SEARCH_AFTER_MS = 3000, /* Without an accepted report; also the period of the search. */
+    /* The metadata group that accepts the reports may itself be superseded, so the search never
+     * ends. After a start it has to be faster than an election. */
+    SEARCH_PERIOD_MS = 10000,
+    EAGER_PERIOD_MS = 150,
+    EAGER_MS = 1500,
     WARN_AFTER_MS = 15000,
     WARN_PERIOD_MS = 300000,
 };
@@ -30,6 +37,7 @@ struct reports {
     bool unanswered;   /* None was accepted since the last one was sent. */
     bool upload;       /* The next one carries the topology. */
     bool warned;
+    bool carries_former;          /* The last one did. */
     char rejection[PROBLEM_SIZE]; /* The remark of the last error response. */
 };
 
@@ -52,7 +60,10 @@ struct steward {
     struct peer_calls *to_nameservers;
     struct reports reports;
     struct topology_search search;
-    uint64_t search_ms;
+    uint64_t searched_ms;
+    uint64_t eager_until_ms;
+    struct topology *former;    /* Owned: replaced by one of a later epoch, and not uploaded yet. */
+    bool unmarked;              /* It was logged that no growth mark can be written. */
     struct topology *hint;      /* Owned; see OFFER_HINT. */
     uint64_t foreign_id;        /* Of the last topology that was logged as foreign. */
     char problem[PROBLEM_SIZE]; /* With the last topology from the record. */
@@ -71,6 +82,15 @@ static const struct topology *stored(const struct steward *steward)
 }
 
 /* ---- Topologies ---- */
+
+static void mark_growth(struct steward *steward, const struct topology *topology)
+{
+    if (!growth_mark_store(steward->settings, topology) && !steward->unmarked) {
+        steward->unmarked = true;
+        log_warn(&steward->log, "cannot note outside the data directory that the cluster has grown",
+                 "after replacing this node's disk, start it only while the other nodes run");
+    }
+}
 
 /* Takes the topology. */
 static void adopt(struct steward *steward, struct topology *topology)
@@ -92,6 +112,11 @@ static void adopt(struct steward *steward, struct topology *topology)
     steward->problem[0] = '\0';
     free(steward->hint);
     steward->hint = NULL;
+    mark_growth(steward, topology);
+    if (stored(steward) != NULL && steward->former == NULL &&
+        epoch_of(topology->revision) > epoch_of(stored(steward)->revision)) {
+        steward->former = topology_copy(stored(steward));
+    }
     node_replicas_aim(steward->replicas, topology);
     uv_timer_start(&steward->timer, on_timer, 0, 0);
 }
@@ -108,22 +133,26 @@ static void reject_foreign(struct steward *steward, uint64_t id)
     }
 }
 
-static void offer(struct steward *steward, struct slice text, enum offer_source source)
+/* True if the node has that very topology afterwards. */
+static bool offer(struct steward *steward, struct slice text, enum offer_source source)
 {
     struct topology *topology = mem_alloc(sizeof *topology);
     if (topology_decode(text, topology) != STATUS_OK) {
         log_debug(&steward->log, "ignoring a malformed topology", "bytes=%zu", text.size);
         free(topology);
-        return;
+        return false;
     }
+    uint64_t id = topology->id;
+    uint64_t revision = topology->revision;
     switch (topology_offer_judge(steward->settings, stored(steward), topology, source)) {
     case OFFER_TAKE:
         adopt(steward, topology);
-        return;
+        topology = NULL;
+        break;
     case OFFER_HINT:
         free(steward->hint);
         steward->hint = topology;
-        return;
+        return false;
     case OFFER_FOREIGN:
         if (source == OFFER_BY_RECORD) {
             reject_foreign(steward, topology->id);
@@ -133,6 +162,8 @@ static void offer(struct steward *steward, struct slice text, enum offer_source 
         break;
     }
     free(topology);
+    return stored(steward) != NULL && stored(steward)->id == id &&
+           stored(steward)->revision == revision;
 }
 
 static void on_found(void *context, struct slice text)
@@ -158,6 +189,9 @@ static void on_reported(void *context, const struct command *response)
                  SLICE_ARGS(response->remark));
         return;
     }
+    if (command_find(response, "lostEntries", &upload)) {
+        steward->signals->record_lost_entries = false;
+    }
     if (reports->warned) {
         log_info(&steward->log, "the metadata group accepts reports again", "%s", "");
     }
@@ -167,8 +201,18 @@ static void on_reported(void *context, const struct command *response)
     reports->rejection[0] = '\0';
     reports->upload = command_find(response, "upload", &upload) && stored(steward) != NULL;
     steward->signals->record_reachable = true;
-    if (response->body.size > 0) {
-        offer(steward, response->body, OFFER_BY_RECORD);
+    if (reports->carries_former && !reports->upload) {
+        free(steward->former);
+        steward->former = NULL;
+    }
+    reports->carries_former = false;
+    bool current = response->body.size > 0 ? offer(steward, response->body, OFFER_BY_RECORD)
+                                           : !reports->upload && stored(steward) != NULL &&
+                                                 stored(steward)->revision == reports->revision;
+    if (current) {
+        struct slice keep = {0};
+        command_find(response, "keep", &keep);
+        node_replicas_confirm(steward->replicas, keep, now_ms());
     }
 }
 
@@ -197,8 +241,12 @@ static void send_report(struct steward *steward, struct host to)
     command_add(&request, "problem", slice_text(problem_of(steward)));
     command_add_i64(&request, "recordId", topology == NULL ? 0 : (int64_t)topology->id, &numbers);
     command_add_i64(&request, "revision", (int64_t)steward->reports.revision, &numbers);
-    if (steward->reports.upload) {
-        topology_encode(topology, &body);
+    if (steward->signals->record_lost_entries) {
+        command_add(&request, "lostEntries", slice_text("true"));
+    }
+    steward->reports.carries_former = !steward->reports.upload && steward->former != NULL;
+    if (steward->reports.upload || steward->reports.carries_former) {
+        topology_encode(steward->reports.upload ? topology : steward->former, &body);
         request.body = buf_slice(&body);
         steward->reports.upload = false;
     }
@@ -224,6 +272,12 @@ static void warn_of_silence(struct steward *steward, size_t known, uint64_t now)
     }
 }
 
+static void search(struct steward *steward, uint64_t now)
+{
+    steward->searched_ms = now;
+    topology_search_step(&steward->search);
+}
+
 /* A silent replica holds up nothing: the next report goes to another one. */
 static void report(struct steward *steward, uint64_t now)
 {
@@ -242,9 +296,8 @@ static void report(struct steward *steward, uint64_t now)
     if (count > 0) {
         send_report(steward, hosts[reports->turn % count]);
     }
-    if (count == 0 || (silent && now >= steward->search_ms)) {
-        steward->search_ms = now + SEARCH_AFTER_MS;
-        topology_search_step(&steward->search);
+    if (count == 0 || now - steward->searched_ms >= (silent ? SEARCH_AFTER_MS : SEARCH_PERIOD_MS)) {
+        search(steward, now);
     }
     if (now >= reports->warn_ms) {
         warn_of_silence(steward, count, now);
@@ -266,6 +319,10 @@ static void on_timer(uv_timer_t *timer)
                reports->revision != node_replicas_revision(steward->replicas)) {
         report(steward, now);
     }
+    if (now < steward->eager_until_ms && now - steward->searched_ms >= EAGER_PERIOD_MS) {
+        search(steward, now);
+    }
+    busy |= now < steward->eager_until_ms;
     uv_timer_start(timer, on_timer, busy ? BUSY_PERIOD_MS : reports->due_ms - now, 0);
 }
 
@@ -287,7 +344,7 @@ static void thread_main(void *argument)
     uv_run(&steward->loop, UV_RUN_DEFAULT);
 }
 
-static void start_thread(struct steward *steward)
+static void start_thread(struct steward *steward, bool eager)
 {
     uv_loop_t *loop = &steward->loop;
     steward->to_nodes =
@@ -304,6 +361,8 @@ static void start_thread(struct steward *steward)
     };
     steward->reports.accepted_ms = now_ms();
     steward->reports.warn_ms = steward->reports.accepted_ms + WARN_AFTER_MS;
+    steward->eager_until_ms = eager ? now_ms() + EAGER_MS : 0;
+    steward->searched_ms = now_ms() - EAGER_PERIOD_MS;
     steward->mode = STEWARD_THREADED;
     int failed = uv_async_init(loop, &steward->stop, on_stop);
     ASSERT(failed == 0);
@@ -312,6 +371,29 @@ static void start_thread(struct steward *steward)
     uv_timer_start(&steward->timer, on_timer, 0, 0);
     failed = uv_thread_create(&steward->thread, thread_main, steward);
     ASSERT(failed == 0);
+}
+
+/* Errors (logged): as directory_owner_check(). The node has a view in any case. */
+static enum status load_topology(struct steward *steward, bool unused)
+{
+    const struct settings *settings = steward->settings;
+    struct topology *topology = topology_file_load(settings, &steward->log);
+    enum status status = directory_owner_check(settings, topology, &steward->log);
+    bool alone = topology == NULL ? unused : !topology_has_others(topology, settings->node_id);
+    struct topology *marked =
+        status == STATUS_OK && alone ? growth_mark_load(settings, topology, &steward->log) : NULL;
+    if (marked != NULL) {
+        free(topology);
+        topology = marked;
+        if (topology_file_store(settings, topology) != STATUS_OK) {
+            log_error(&steward->log, "cannot store the topology",
+                      "check the disk and its free space");
+        }
+    } else if (status == STATUS_OK && topology != NULL) {
+        mark_growth(steward, topology);
+    }
+    node_replicas_aim(steward->replicas, topology);
+    return status;
 }
 
 enum status steward_start(const struct steward_options *options, struct steward **out)
@@ -334,7 +416,9 @@ enum status steward_start(const struct steward_options *options, struct steward 
         .acl_files = options->acl_files,
         .descriptors = options->descriptors,
     });
-    node_replicas_aim(steward->replicas, topology_file_load(settings, &steward->log));
+    bool unused = directory_is_unused(settings);
+    enum status loaded = load_topology(steward, unused);
+    status = status == STATUS_OK ? loaded : status;
     if (settings->metadata_offset == 0 && stored(steward) != NULL) {
         // Without it, replicas that were moved here would be missing.
         log_warn(&steward->log, "following a stored topology without a cluster record",
@@ -349,7 +433,9 @@ enum status steward_start(const struct steward_options *options, struct steward 
         return status;
     }
     if (settings->metadata_offset != 0 || stored(steward) != NULL) {
-        start_thread(steward);
+        // Data without a topology was restored, and is to begin a record of its own.
+        start_thread(steward,
+                     settings->metadata_offset != 0 && (unused || stored(steward) != NULL));
     }
     *out = steward;
     return STATUS_OK;
@@ -379,6 +465,7 @@ void steward_stop(struct steward *steward)
     group_tls_close(&steward->tls);
     int failed = uv_loop_close(&steward->loop);
     ASSERT(failed == 0);
+    free(steward->former);
     free(steward->hint);
     free(steward);
 }

@@ -26,6 +26,7 @@ enum item_kind {
     ITEM_PUBLISHED = 'p', /* Its stamp: the last of ITEMS_OWN of which other groups can learn. */
     ITEM_HOLDER = 'h',    /* Another broker group has said that it holds a topic. */
     ITEM_TALLY = 'q',     /* What counts against a user's quota (broker/core/quota/tally.h). */
+    ITEM_LINEAGE = 'n',   /* Its stamp: the id of the group's lineage. From feature level 4 on. */
 };
 
 enum item_class {
@@ -79,6 +80,12 @@ bool topic_has_item(struct slice topic);
 
 /* NULL if there is none, not even a tombstone. */
 struct item *machine_item_find(const struct machine *machine, struct slice key);
+/* 0 until the group has one (common/base/lineage.h). */
+static inline uint64_t machine_lineage_id(const struct machine *machine)
+{
+    const struct item *item = machine_item_find(machine, slice_of(&(uint8_t){ITEM_LINEAGE}, 1));
+    return item == NULL ? 0 : item->stamp;
+}
 /* The item of a class with the lowest sequence number above `after`; NULL if there is none. */
 struct item *machine_item_next(const struct machine *machine, enum item_class class,
                                uint64_t after);

@@ -5,12 +5,12 @@
 #include "common/base/clock.h"
 #include "common/base/config_syntax.h"
 #include "common/base/crc32c.h"
+#include "common/base/lineage.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
 /* For elections after the last upload, should the clock be no help. */
-enum { TERM_MARGIN = 1000 };
 
 void restore_plan_close(struct restore_plan *plan)
 {
@@ -201,22 +201,25 @@ static enum cli_exit read_point(struct source *source, struct restore_plan *plan
     return CLI_OK;
 }
 
-/* Nameservers ignore a leader whose term is below one that they remember. The time in
- * milliseconds exceeds the terms of the original, and of every earlier restore of it. */
+/* Nameservers ignore a leader whose term is below one that they remember. A new
+ * epoch exceeds the terms of the original, and of every earlier restore of it. */
 static void choose_time_and_term(struct source *source, struct restore_plan *plan)
 {
     uint64_t newest_ms = 0;
-    plan->term = clock_wall_ms(clock_system());
+    uint64_t known = 0;
     for (size_t i = 0; i < plan->count; i++) {
         const struct planned_group *group = &plan->groups[i];
-        uint64_t term = group->log.objects[group->log.object_count - 1].term + TERM_MARGIN;
+        uint64_t term = group->log.objects[group->log.object_count - 1].term;
         // Of the newest, rather than the point's: a shortfall must be found again.
         uint64_t time_ms = inventory_newest_ms(&group->log.inventory);
         uint64_t began_ms = group->log.signature.began_ms;
-        plan->term = term > plan->term ? term : plan->term;
+        known = term > known ? term : known;
         newest_ms = time_ms > newest_ms ? time_ms : newest_ms;
         newest_ms = began_ms > newest_ms ? began_ms : newest_ms;
     }
+    // Two plans of one second must not write different entries in one term.
+    uint64_t now_ms = clock_wall_ms(clock_system());
+    plan->term = epoch_first_term(epoch_after(epoch_of(known), now_ms)) + now_ms % 1000;
     source->time_ms = source->time_ms == RESTORE_NEWEST ? newest_ms : source->time_ms;
 }
 

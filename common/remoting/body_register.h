@@ -22,4 +22,7 @@ WARN_UNUSED enum status register_body_decode(struct slice bytes, bool compressed
 /* The plain form. */
 void register_body_encode(const struct topic_table *table, struct buf *out);
 
+/* In REGISTER_BROKER: the id of the group's lineage, unless it is meant to displace another. */
+#define FIELD_LINEAGE "raftmqLineage"
+
 #endif

@@ -132,3 +132,13 @@ bool rack_name_valid(struct slice name)
     }
     return name.size < RACK_SIZE;
 }
+
+bool topology_has_others(const struct topology *topology, uint64_t node)
+{
+    bool others = false;
+    for (size_t i = 0; i < topology->group_count; i++) {
+        const struct node_set *replicas = &topology->groups[i].replicas;
+        others |= node_set_count(replicas) > (node_set_has(replicas, node) ? 1 : 0);
+    }
+    return others;
+}

@@ -8,6 +8,7 @@
 
 #include "common/base/host.h"
 #include "common/base/limits.h"
+#include "common/base/lineage.h"
 #include "common/base/name.h"
 #include "common/remoting/json_text.h"
 
@@ -70,8 +71,9 @@ struct topology_group {
     struct node_set replicas; /* Nodes that run it. Empty: its leader has not reported yet. */
     /* Those of them that an operation chose. The others run it because they are configured to. */
     struct node_set placed;
-    struct node_set left; /* Nodes that must stop it and delete its data. */
-    uint8_t leader;       /* The preferred one; 0: none. */
+    struct node_set left;   /* Nodes that must stop it and delete its data. */
+    uint8_t leader;         /* The preferred one; 0: none. */
+    struct lineage lineage; /* As last adopted; zero: none was reported. */
 };
 
 enum operation_kind {
@@ -117,7 +119,7 @@ struct topology_move {
 
 struct topology {
     uint64_t id;       /* Random; tells the records of two clusters apart. */
-    uint64_t revision; /* From 1; rises with every change. */
+    uint64_t revision; /* From 1; rises with every change, and into the epoch of a recovery. */
     int32_t port_step;
     int32_t metadata_offset; /* Of the metadata group's ports from those of group 0. */
     uint32_t last_operation;
@@ -146,6 +148,9 @@ struct topology_group *topology_add_group(struct topology *topology, struct slic
 /* The address of a group's replica, from a node's client_host or raft_host. Its port is 0 if that
  * of the node is, or if it would be out of range. */
 struct host topology_address(const struct topology *topology, int32_t number, struct host node);
+
+/* Does any other node hold a replica? */
+bool topology_has_others(const struct topology *topology, uint64_t node);
 
 /* Whether clients should find the group in routes. */
 bool group_state_is_listed(enum group_state state);

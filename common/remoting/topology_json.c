@@ -86,6 +86,13 @@ static void put_group(struct json_writer *json, const struct topology_group *gro
     put_set(json, "placed", &group->placed);
     put_set(json, "left", &group->left);
     json_member_int(json, "preferredLeader", group->leader);
+    if (group->lineage.change != 0 || group->lineage.epoch != 0) {
+        char id[24];
+        snprintf(id, sizeof id, "%" PRIu64, group->lineage.id);
+        put_word(json, "lineage", id);
+        json_member_int(json, "epoch", (int64_t)group->lineage.epoch);
+        json_member_int(json, "membershipIndex", (int64_t)group->lineage.change);
+    }
     json_end(json, '}');
 }
 
@@ -251,6 +258,12 @@ static void get_group(struct reader *reader, const json_t *object)
     get_set(reader, json_object_get(object, "placed"), &group->placed);
     get_set(reader, json_object_get(object, "left"), &group->left);
     group->leader = known_node(reader, json_get_i64(object, "preferredLeader", -1));
+    if (json_object_get(object, "lineage") != NULL) {
+        group->lineage.id = get_count(reader, object, "lineage");
+        group->lineage.epoch =
+            (uint64_t)get_number(reader, object, "epoch", 0, (int64_t)epoch_of(INT64_MAX / 2));
+        group->lineage.change = get_count(reader, object, "membershipIndex");
+    }
     reader->valid &= node_set_count(&group->replicas) <= MEMBERS_MAX;
 }
 

@@ -73,6 +73,27 @@ static uint64_t read_from(struct twin_file *twin, unsigned which, uint8_t *recor
     return sequence;
 }
 
+bool twin_file_peek(const struct directory *directory, const char *name, uint32_t version,
+                    void *record, uint32_t record_size)
+{
+    struct twin_file twin;
+    init(&twin, directory, name, version, record_size);
+    uint64_t newest = 0;
+    for (unsigned i = 0; i < 2; i++) {
+        char path[DIRECTORY_NAME_MAX];
+        uint8_t found[TWIN_FILE_RECORD_MAX];
+        file_name(&twin, i, path);
+        bool open = directory_open(directory, path, &twin.files[i]) == STATUS_OK;
+        uint64_t sequence = open ? read_from(&twin, i, found) : 0;
+        if (sequence > newest) {
+            newest = sequence;
+            memcpy(record, found, record_size);
+        }
+    }
+    twin_file_close(&twin);
+    return newest != 0;
+}
+
 /* Does a file hold a whole record of another meaning or size: one that another version of raftmq
  * wrote? Then nothing is damaged. */
 static bool is_foreign(struct twin_file *twin, unsigned which)

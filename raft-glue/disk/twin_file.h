@@ -40,6 +40,10 @@ WARN_UNUSED enum status twin_file_open(struct twin_file *twin, const struct dire
                                        const char *name, uint32_t version, void *record,
                                        uint32_t record_size);
 
+/* Read the current record and change nothing. False if there is none that can be read. */
+WARN_UNUSED bool twin_file_peek(const struct directory *directory, const char *name,
+                                uint32_t version, void *record, uint32_t record_size);
+
 /* Make both files anew, both with this record, durable. Errors: STATUS_IO, STATUS_DISK_FULL. */
 WARN_UNUSED enum status twin_file_create(struct twin_file *twin, const struct directory *directory,
                                          const char *name, uint32_t version, const void *record,

@@ -388,6 +388,7 @@ static struct hello our_hello(const struct fetch *fetch, enum hello_kind kind, u
         .sender = options->id,
         .receiver = receiver,
         .identity = options->identity->number,
+        .lineage = kind == HELLO_FETCH ? options->lineage : (struct hello_lineage){0},
         .client_host = options->client_host,
         .cluster = options->cluster,
         .group = options->group,

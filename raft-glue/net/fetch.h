@@ -17,6 +17,7 @@
 #include "raft-glue/replica/replica.h"
 #include "raft-glue/state/replica_identity.h"
 #include "raft-glue/state/replica_storage.h"
+#include "raft-glue/wire/replica_hello.h"
 
 struct fetch_options {
     uv_loop_t *loop;
@@ -29,6 +30,7 @@ struct fetch_options {
     struct slice group;
     uint64_t id;
     const struct replica_identity *identity; /* Stored with the copy. */
+    struct hello_lineage lineage;            /* Only a member of it may be the source. */
     struct host client_host;
     const struct replica_voter *servers; /* Who may have a copy; without ourselves. */
     size_t server_count;

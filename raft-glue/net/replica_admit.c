@@ -85,7 +85,27 @@ static struct exchange *new_exchange(struct admit *admit, uint64_t asked)
     return exchange;
 }
 
+static void decide(struct admit *admit)
+{
+    admission_decide(admit->admission, &admit->decision);
+    if (admit->decision.verdict == ADMISSION_BOOTSTRAP && admit->options->listen_ms > 0 &&
+        admit->rounds <= admit->options->listen_ms / ROUND_MS) {
+        admit->decision.verdict = ADMISSION_WAIT;
+    }
+}
+
 /* ---- Answering ---- */
+
+/* An earlier release does not say whether it takes us for a member. */
+static void note_call(struct admit *admit, const struct hello *hello)
+{
+    char address[REPLICA_ADDRESS_SIZE];
+    bool claims = hello->lineage.term != 0 ? hello->lineage.bound : hello->change > 1;
+    if (hello->kind == HELLO_LINK && claims && hello->sender != 0 && hello->raft_host.port != 0) {
+        replica_address_format(hello->raft_host, address);
+        admission_called(admit->admission, hello->sender, address);
+    }
+}
 
 static enum hello_answer judge(const struct admit *admit, const struct hello *hello)
 {
@@ -140,6 +160,9 @@ static void answer(struct exchange *exchange, const struct hello *hello)
             probe.identity = admit->options->identity->number;
         }
         probe_encode(&probe, &exchange->out);
+    }
+    if (verdict == HELLO_NOT_READY) {
+        note_call(admit, hello);
     }
     if (verdict == HELLO_OTHER_MEMBERS) {
         tell_other_members(admit, hello, uv_now(exchange->stream.tcp.loop));
@@ -206,7 +229,7 @@ static void take(struct exchange *exchange)
         if (status == STATUS_OK) {
             note_rejection(exchange->admit, exchange->asked, probe.answer);
             admission_answer(exchange->admit->admission, exchange->asked, &probe);
-            admission_decide(exchange->admit->admission, &exchange->admit->decision);
+            decide(exchange->admit);
             finish(exchange);
         }
     }
@@ -316,7 +339,7 @@ static void complain(struct admit *admit)
         log_warn(admit->options->log, "waiting for the other members before a resync",
                  "member=%" PRIu64
                  " has not responded; if no member has intact data, keep damaged/ "
-                 "and see docs/recovery.md",
+                 "and raftmq.quarantine/, and see docs/recovery.md",
                  admit->decision.missing);
     } else {
         log_warn(admit->options->log, "waiting for the other members before the first start",
@@ -337,7 +360,7 @@ static void on_round(uv_timer_t *timer)
             finish(exchange);
         }
     }
-    admission_decide(admit->admission, &admit->decision);
+    decide(admit);
     if (admit->decision.verdict != ADMISSION_WAIT) {
         return;
     }
@@ -389,7 +412,7 @@ static void init(struct admit *admit, const struct replica_admit_options *option
     admit->members_hash = hello_members_hash(ids, options->member_count);
     admission_init(admit->admission, options->id, options->set_aside, voters,
                    options->member_count);
-    admission_decide(admit->admission, &admit->decision);
+    decide(admit);
 }
 
 enum status replica_admit(const struct replica_admit_options *options, struct admission *admission,

@@ -26,6 +26,7 @@ struct replica_admit_options {
     struct host client_host;
     const struct replica_identity *identity;
     bool set_aside; /* There was data here: we begin no group, and tell nobody that we are blank. */
+    uint32_t listen_ms;   /* For calls from an earlier life, before a group is founded. */
     const bool *canceled; /* Looked at after each event. */
 };
 

@@ -99,6 +99,9 @@ void link_renew(struct link *link)
 static void on_refusal(struct link *link, enum hello_answer answer)
 {
     const struct replica_peers_options *options = &link->peers->options;
+    if (answer == HELLO_SUPERSEDED && options->on_superseded != NULL) {
+        options->on_superseded(options->context, link->member.id);
+    }
     if (answer == HELLO_REMOVED) {
         if (options->on_removed(options->context, link->member.id)) {
             link->backoff_ms = BACKOFF_REMOVED_MS;
@@ -195,6 +198,9 @@ static void on_connected(uv_connect_t *connect, int status)
         .cluster = name_slice(&peers->cluster),
         .group = name_slice(&peers->group),
     };
+    if (peers->options.lineage != NULL) {
+        hello.lineage = peers->options.lineage(peers->options.context, link->member.id);
+    }
     node_stream_as_client(&connection->stream, peers->options.tls);
     hello_encode(&hello, &connection->hello);
     link->state = LINK_GREETING;

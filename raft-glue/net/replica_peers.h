@@ -43,6 +43,9 @@ struct replica_peers_options {
     bool (*on_removed)(void *context, uint64_t by);
     /* Index of the newest change of membership that we know. */
     uint64_t (*change_index)(void *context);
+    /* For a hello to this server. May be NULL, as may the next. */
+    struct hello_lineage (*lineage)(void *context, uint64_t receiver);
+    void (*on_superseded)(void *context, uint64_t by);
     /* The answer to a PROBE. */
     void (*describe)(void *context, const struct hello *hello, struct probe *probe);
     /* Our report, which goes to each member every report_period_ms; NULL: none is sent. */

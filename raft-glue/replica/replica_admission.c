@@ -1,5 +1,6 @@
 #include "raft-glue/replica/replica_admission.h"
 
+#include "common/base/lineage.h"
 #include "raft-glue/state/replica_configuration.h"
 
 #include <stdio.h>
@@ -32,6 +33,25 @@ void admission_init(struct admission *admission, uint64_t self, bool set_aside,
     for (size_t i = 0; i < count; i++) {
         add(admission, voters[i].id, voters[i].address, true);
     }
+}
+
+void admission_called(struct admission *admission, uint64_t from, const char *address)
+{
+    add(admission, from, address, true);
+}
+
+/* False if the answer is from before a recovery. */
+static bool follow_epoch(struct admission *admission, uint64_t epoch)
+{
+    if (epoch > admission->epoch) {
+        admission->epoch = epoch;
+        admission->membership.change_index = 0;
+        for (size_t i = 0; i < admission->peer_count; i++) {
+            struct admission_peer *peer = &admission->peers[i];
+            *peer = (struct admission_peer){.server = peer->server, .seed = peer->seed};
+        }
+    }
+    return epoch == admission->epoch;
 }
 
 /* Remember the newest membership, and that there are servers in it. */
@@ -67,12 +87,13 @@ static bool lists_standby(const struct probe *probe, uint64_t id)
 void admission_answer(struct admission *admission, uint64_t from, const struct probe *probe)
 {
     struct admission_peer *peer = find(admission, from);
-    if (peer == NULL || probe->answer != HELLO_WELCOME) {
+    if (peer == NULL || probe->answer != HELLO_WELCOME ||
+        (!probe->blank && !follow_epoch(admission, epoch_of(probe->term)))) {
         return;
     }
     peer->knowledge = probe->blank ? ADMISSION_BLANK : ADMISSION_DATA;
     peer->identity = probe->identity;
-    peer->counted = peer->counted || probe->counted;
+    peer->counted = (peer->counted || probe->counted) && admission->epoch == 0;
     peer->leader = probe->leader;
     peer->lists_standby = !probe->blank && lists_standby(probe, admission->self);
     peer->term = probe->term > peer->term ? probe->term : peer->term;
@@ -159,7 +180,7 @@ static void decide_by_membership(const struct admission *admission,
         rejoin(admission, decision);
     } else if (!member && answered > voters / 2) {
         decision->verdict = ADMISSION_JOIN;
-        decision->state = (struct term_vote_state){.term = 1};
+        decision->state = (struct term_vote_state){.term = epoch_first_term(admission->epoch)};
     }
 }
 

@@ -48,6 +48,7 @@ struct admission {
     bool set_aside;                                   /* This server's data was. */
     struct admission_peer peers[ADMISSION_PEERS_MAX]; /* All but ourselves. */
     size_t peer_count;
+    uint64_t epoch; /* The latest that was heard of. Answers from earlier ones do not count. */
     struct replica_base membership; /* The newest one that was heard of; change_index 0: none. */
 };
 
@@ -67,6 +68,9 @@ struct admission_decision {
 /* Copies voters, which contain ourselves. */
 void admission_init(struct admission *admission, uint64_t self, bool set_aside,
                     const struct replica_voter *voters, size_t count);
+
+/* A server has called that takes this one for a member. No group is founded without its answer. */
+void admission_called(struct admission *admission, uint64_t from, const char *address);
 
 /* A peer's answer to our PROBE. */
 void admission_answer(struct admission *admission, uint64_t from, const struct probe *probe);

@@ -65,7 +65,7 @@ enum status replica_recover_alone(const struct replica_recover_options *options,
         return status;
     }
     state = (struct term_vote_state){
-        .term = storage.state.term + 1,
+        .term = storage.state.term < options->term_min ? options->term_min : storage.state.term + 1,
         .voted_for = options->id,
         .empty_origin = storage.state.empty_origin,
     };

@@ -16,6 +16,7 @@ struct replica_recover_options {
     uint64_t id;
     const char *address; /* Ours, as memberships have it. */
     uint32_t segment_size;
+    uint64_t term_min; /* The first of the new epoch. */
 };
 
 /* Durable when it returns OK; a crash before that leaves the replica as it was, but in a later

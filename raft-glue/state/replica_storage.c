@@ -38,6 +38,12 @@ static void on_name(void *argument, const char *name)
     *log = *log || segment_name_parse(name, &number);
 }
 
+bool replica_storage_may_have_log(const struct directory *directory)
+{
+    bool log = false;
+    return directory_list(directory, on_name, &log) != STATUS_OK || log;
+}
+
 enum status replica_storage_look(const struct directory *directory, uint64_t group,
                                  uint64_t replica, enum replica_contents *contents,
                                  struct term_vote_state *state)

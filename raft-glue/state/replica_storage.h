@@ -60,4 +60,7 @@ struct slice replica_storage_change(const struct replica_storage *storage, uint6
 /* Identity of a broker group: what its files and its peers are compared with. */
 uint64_t replica_group_identity(struct slice cluster, struct slice group);
 
+/* False only if the directory can be read and has no segment. Changes nothing. */
+bool replica_storage_may_have_log(const struct directory *directory);
+
 #endif

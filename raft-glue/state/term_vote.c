@@ -42,6 +42,15 @@ enum status term_vote_open(struct term_vote *vote, const struct directory *direc
     return STATUS_OK;
 }
 
+struct vote_owner term_vote_owner(const struct directory *directory)
+{
+    uint8_t record[TERM_VOTE_SIZE];
+    if (!twin_file_peek(directory, file_base, TERM_VOTE_VERSION, record, sizeof record)) {
+        return (struct vote_owner){0};
+    }
+    return (struct vote_owner){le64_get(record), le64_get(record + 8), le64_get(record + 16)};
+}
+
 enum status term_vote_create(struct term_vote *vote, const struct directory *directory,
                              uint64_t group, uint64_t replica, const struct term_vote_state *state)
 {

@@ -40,6 +40,15 @@ WARN_UNUSED enum status term_vote_open(struct term_vote *vote, const struct dire
                                        uint64_t group, uint64_t replica,
                                        struct term_vote_state *state);
 
+struct vote_owner {
+    uint64_t group;
+    uint64_t replica;
+    uint64_t term;
+};
+
+/* Whose files these are; zero if none can be read. Changes nothing. */
+struct vote_owner term_vote_owner(const struct directory *directory);
+
 /* Make the files anew with this state. Errors: STATUS_IO, STATUS_DISK_FULL. */
 WARN_UNUSED enum status term_vote_create(struct term_vote *vote, const struct directory *directory,
                                          uint64_t group, uint64_t replica,

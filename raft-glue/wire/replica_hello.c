@@ -1,10 +1,11 @@
 #include "raft-glue/wire/replica_hello.h"
 
 #include "common/base/crc32c.h"
+#include "common/base/lineage.h"
 
 enum { HELLO_MAGIC = 0x68514D52, ANSWER_MAGIC = 0x61514D52 };              // "RMQh", "RMQa"
 enum { HELLO_SIZE_ANY = 16, FLAG_DRAINING = 1, FLAG_SHORT_OF_SPACE = 16 }; // Of any version.
-enum { FLAG_NAMES = 2 };
+enum { FLAG_NAMES = 2, FLAG_LINEAGE = 32, FLAG_BOUND = 64 };
 
 const char *hello_answer_text(enum hello_answer answer)
 {
@@ -20,8 +21,23 @@ const char *hello_answer_text(enum hello_answer answer)
         [HELLO_NOT_READY] = "it is not ready",
         [HELLO_NOT_LEADER] = "it does not lead",
         [HELLO_BUSY] = "it is serving other resyncs",
+        [HELLO_OTHER_LINEAGE] = "its data is of another lineage; see docs/recovery.md",
+        [HELLO_SUPERSEDED] = "the group was recovered without this replica",
     };
     return (size_t)answer < sizeof texts / sizeof *texts ? texts[answer] : "unknown reason";
+}
+
+enum hello_answer hello_judge_lineage(const struct hello *hello, struct hello_lineage own)
+{
+    uint64_t epoch = epoch_of(hello->lineage.term);
+    if (hello->lineage.term == 0 || own.term == 0) {
+        return HELLO_WELCOME;
+    }
+    if (lineage_ids_differ(hello->lineage.id, own.id) || epoch > epoch_of(own.term)) {
+        return HELLO_OTHER_LINEAGE;
+    }
+    bool has_log = hello->kind != HELLO_FETCH || hello->lineage.bound;
+    return has_log && epoch < epoch_of(own.term) ? HELLO_SUPERSEDED : HELLO_WELCOME;
 }
 
 uint64_t hello_members_hash(const uint64_t *ids, size_t count)
@@ -92,6 +108,12 @@ void hello_encode(const struct hello *hello, struct buf *out)
     le64_put(to + 24, hello->receiver);
     le64_put(to + 32, hello->members);
     le64_put(to + 40, hello->identity);
+    if (hello->lineage.term != 0) {
+        ASSERT(hello->kind == HELLO_LINK || hello->kind == HELLO_FETCH);
+        to[14] |= FLAG_LINEAGE | (hello->lineage.bound ? FLAG_BOUND : 0);
+        le64_put(to + 32, hello->lineage.term);
+        le64_put(to + 40, hello->lineage.id);
+    }
     le64_put(to + 48, hello->change);
     put_host(to + 56, hello->raft_host);
     put_host(to + 62, hello->client_host);
@@ -141,6 +163,11 @@ enum status hello_decode(struct slice bytes, struct hello *hello, size_t *size)
     hello->receiver = le64_get(bytes.data + 24);
     hello->members = le64_get(bytes.data + 32);
     hello->identity = le64_get(bytes.data + 40);
+    if ((bytes.data[14] & FLAG_LINEAGE) != 0 &&
+        (hello->kind == HELLO_LINK || hello->kind == HELLO_FETCH)) {
+        hello->lineage = (struct hello_lineage){hello->identity, hello->members,
+                                                (bytes.data[14] & FLAG_BOUND) != 0};
+    }
     hello->change = le64_get(bytes.data + 48);
     hello->raft_host = get_host(bytes.data + 56);
     hello->client_host = get_host(bytes.data + 62);

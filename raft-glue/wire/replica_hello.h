@@ -28,6 +28,9 @@
  *
  * With flag 2, the names of the raft host and the client host follow, each as one size byte and the
  * text (size 0: IPv4). A sender with two IPv4 addresses omits them, so level 1 can read its hello.
+ *
+ * With flag 32, a LINK or FETCH has the sender's term in place of `members` and the id of its
+ * lineage in place of `identity`. Earlier releases read neither field there.
  */
 #ifndef RAFT_GLUE_WIRE_REPLICA_HELLO_H
 #define RAFT_GLUE_WIRE_REPLICA_HELLO_H
@@ -61,6 +64,17 @@ enum hello_answer {
     HELLO_NOT_READY = 8,     /* We have no data yet, or are about to stop. */
     HELLO_NOT_LEADER = 9,    /* Said by versions in which only a leader gave copies. */
     HELLO_BUSY = 10,         /* It gives as many copies as it may. */
+    HELLO_OTHER_LINEAGE = 11,
+    HELLO_SUPERSEDED = 12, /* The group was recovered without you. */
+};
+
+/* What the sender's data belongs to (common/base/lineage.h). */
+struct hello_lineage {
+    uint64_t id;
+    uint64_t term; /* 0: nothing is stated. */
+    /* Flag 64. LINK: sender and receiver are voters, as the sender knows. FETCH: the sender has a
+     * log, which only data of the same epoch may complete or replace. */
+    bool bound;
 };
 
 struct hello {
@@ -74,6 +88,7 @@ struct hello {
     uint64_t members;
     uint64_t identity;
     uint64_t change;
+    struct hello_lineage lineage;
     struct host raft_host;
     struct host client_host;
     struct slice cluster;
@@ -82,6 +97,9 @@ struct hello {
 
 /* For logs; static text. */
 const char *hello_answer_text(enum hello_answer answer);
+
+/* WELCOME, OTHER_LINEAGE or SUPERSEDED: may the sender exchange data with a replica of `own`? */
+enum hello_answer hello_judge_lineage(const struct hello *hello, struct hello_lineage own);
 
 /* Hash of member ids in their order. */
 uint64_t hello_members_hash(const uint64_t *ids, size_t count);

@@ -276,8 +276,10 @@ class Copies(BackupTest):
             tool(cluster, *words, "--point", tool_json(cluster, *words, *options)["point"])
         for node in cluster.nodes:
             cluster.start(node)
-        wait_for("a node to give up", lambda: not all(map(cluster.running, cluster.nodes)))
-        self.assertIn("contradicts an entry that is committed", cluster.log(1) + cluster.log(2))
+        wait_for("a node to give up", lambda: any(
+            words in cluster.log(1) + cluster.log(2) for words in (
+                "quarantined data of another lineage",
+                "contradicts an entry that is committed")))  # If both plans are of one second.
 
 
 class TrimmedLog(BackupTest):

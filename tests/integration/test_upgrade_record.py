@@ -3,6 +3,7 @@
 import json
 import signal
 import unittest
+from pathlib import Path
 
 import released
 from cluster import FEATURE_LEVEL, METADATA_GROUP, wait_for
@@ -83,6 +84,10 @@ class Upgrade(unittest.TestCase):
         cluster.wait_well()
         self.assertEqual({name: row["nodes"] for name, row in cluster.groups().items()},
                          {name: [1, 2, 3] for name in (METADATA_GROUP, *GROUPS)})
+        topology = Path(cluster.directory, "node-1", "topology.json")
+        wait_for("an id for each group", lambda: len({
+            group.get("lineage", "0") for group in json.loads(topology.read_text())["groups"]
+        } - {"0"}) == 1 + len(GROUPS))
 
         cluster.cli("broker-group", "add", "broker-d")
         with Signed(wait_for("its route", lambda: cluster.routed("broker-d")), "app") as first:

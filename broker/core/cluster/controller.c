@@ -2,6 +2,7 @@
 #include "broker/core/cluster/controller_internal.h"
 #include "broker/core/cluster/planner.h"
 #include "broker/core/cluster/record_sync.h"
+#include "broker/core/cluster/succession.h"
 #include "broker/machine/feature.h"
 
 #include <inttypes.h>
@@ -29,6 +30,7 @@ struct controller *controller_new(struct broker *broker)
 static void forget(struct controller *controller)
 {
     sightings_close(&controller->sightings);
+    buf_close(&controller->kept);
     free(controller->topology);
     free(controller->draft);
     // What is on its way through the log ends in any term.
@@ -126,6 +128,11 @@ enum status controller_refresh(struct controller *controller)
     sightings_advance(&controller->sightings, now);
     load(controller);
     return STATUS_OK;
+}
+
+bool controller_rules(const struct controller *controller)
+{
+    return epoch_of(controller->topology->revision) >= epoch_of(controller->term);
 }
 
 static void on_proposed(struct broker *broker, const struct waiter *waiter,
@@ -245,6 +252,12 @@ static enum status take_upload(struct controller *controller, struct request *re
     const struct topology *own = controller->topology;
     struct topology *upload = topology_copy(NULL);
     enum status status = topology_decode(request->command->body, upload);
+    struct group_report report;
+    report_describe(controller->broker, &report);
+    if (status == STATUS_OK && succession_of(&upload->groups[0], &report) == SUCCESSION_RIVAL) {
+        status = request_fail(request, STATUS_REFUSED,
+                              "this metadata group is of another lineage than the node's topology");
+    }
     if (status == STATUS_OK &&
         (own == NULL || (upload->id == own->id && upload->revision > own->revision))) {
         log_warn(controller->broker->log,
@@ -256,6 +269,64 @@ static enum status take_upload(struct controller *controller, struct request *re
     }
     free(upload);
     return status;
+}
+
+/* The node has replaced this topology by one of a later epoch. It repeats the upload until nothing
+ * of it is news. */
+static enum status take_former(struct controller *controller, struct slice text)
+{
+    struct topology *former = topology_copy(NULL);
+    enum status status = topology_decode(text, former);
+    if (status == STATUS_OK && former->id == controller->topology->id &&
+        succession_merge(controller->draft, former)) {
+        controller->draft->revision++;
+        status = controller_propose(controller, controller->draft, NULL, (struct slice){0});
+        status = status == STATUS_OK ? STATUS_BUSY : status;
+        reset_draft(controller);
+    }
+    free(former);
+    return status;
+}
+
+/* Names the groups whose data the node must keep for now, although it has left them. */
+static void add_kept(struct controller *controller, struct request *request, uint64_t id)
+{
+    struct buf *names = &controller->kept;
+    buf_clear(names);
+    for (size_t i = 0; i < controller->topology->group_count; i++) {
+        const struct topology_group *group = &controller->topology->groups[i];
+        if (node_set_has(&group->left, id) &&
+            !(controller_rules(controller) &&
+              succession_spares(&controller->sightings, group, id))) {
+            buf_printf(names, "%d;", group->number);
+        }
+    }
+    if (names->size > 0) {
+        command_add(&request->response, "keep", buf_slice(names));
+    }
+}
+
+/* accept-loss begins no epoch, so every group has to confirm its items again. The node repeats its
+ * word until the log has forgotten the earlier confirmations. */
+static void take_loss(struct controller *controller, struct request *request)
+{
+    if (controller->loss == LOSS_WRITTEN && controller->writes == 0) {
+        controller->loss = LOSS_NONE;
+        request_add_text(request, "lostEntries", slice_text("true"));
+        return;
+    }
+    controller->loss = LOSS_WRITTEN;
+    for (size_t i = 1; i < controller->topology->group_count; i++) {
+        const struct item *known =
+            record_mirror(controller->broker->machine, controller->topology->groups[i].number,
+                          record_known_key());
+        if (known != NULL && controller_write(controller,
+                                              &(struct operation_item){
+                                                  ITEM_DROP, known->sequence, known->node.key, {0}},
+                                              NULL) != STATUS_OK) {
+            controller->loss = LOSS_REPORTED;
+        }
+    }
 }
 
 enum status controller_node_report(struct controller *controller, struct request *request)
@@ -295,7 +366,15 @@ enum status controller_node_report(struct controller *controller, struct request
         buf_put_slice(&request->body,
                       machine_item_find(controller->broker->machine, item_key_slice(&key))->value);
     }
-    return STATUS_OK;
+    if (topology == NULL) {
+        return STATUS_OK;
+    }
+    if (command_find(request->command, "lostEntries", &(struct slice){0})) {
+        take_loss(controller, request);
+    }
+    add_kept(controller, request, (uint64_t)id);
+    return request->command->body.size > 0 ? take_former(controller, request->command->body)
+                                           : STATUS_OK;
 }
 
 /* --- Time --------------------------------------------------------------------------------- */
@@ -317,13 +396,31 @@ static void found(struct controller *controller, const struct group_report *repo
     settings_seed_topology(broker->settings, topology);
     topology->id = random_next(&broker->random) >> 1 | 1;
     if (driver_step(topology, &controller->sightings, broker_now_ms(broker), &controller->waits)) {
-        topology->revision = 1;
+        topology->revision = epoch_first_term(epoch_of(controller->term));
         if (controller_propose(controller, topology, NULL, (struct slice){0}) == STATUS_OK) {
             log_info(broker->log, "creating the cluster record", "groups=%zu",
                      topology->group_count - 1);
         }
     }
     free(topology);
+}
+
+/* Until the nodes have had the time to report, one of them may have a newer topology. From then on
+ * the revision outranks all that the lost members can ever reach. */
+static void enter_epoch(struct controller *controller)
+{
+    struct topology *draft = controller->draft;
+    if (!sightings_settled(&controller->sightings)) {
+        return;
+    }
+    draft->revision = epoch_first_term(epoch_of(controller->term));
+    driver_step(draft, &controller->sightings, broker_now_ms(controller->broker),
+                &controller->waits);
+    if (controller_propose(controller, draft, NULL, (struct slice){0}) == STATUS_OK) {
+        log_warn(controller->broker->log, "the cluster record begins a new epoch", "epoch=%" PRIu64,
+                 epoch_of(controller->term));
+    }
+    reset_draft(controller);
 }
 
 void controller_tick(struct controller *controller)
@@ -347,6 +444,10 @@ void controller_tick(struct controller *controller)
         return;
     }
     own->report.revision = controller->topology->revision;
+    if (!controller_rules(controller)) {
+        enter_epoch(controller);
+        return;
+    }
     survey_step(controller);
     if (driver_step(controller->draft, &controller->sightings, broker_now_ms(broker),
                     &controller->waits)) {

@@ -249,7 +249,7 @@ enum status controller_change(struct controller *controller, struct request *req
     if (!read_change(request, &change)) {
         return STATUS_INVALID_ARGUMENT;
     }
-    if (controller->proposing || !has_heard_enough(controller) ||
+    if (controller->proposing || !controller_rules(controller) || !has_heard_enough(controller) ||
         driver_has_members_to_adopt(controller->topology, &controller->sightings)) {
         return request_fail(request, STATUS_BUSY, "the cluster record is being updated; try again");
     }

@@ -44,6 +44,8 @@ struct controller {
     struct sightings sightings;
     struct waits waits;
     struct survey survey;
+    enum { LOSS_NONE, LOSS_REPORTED, LOSS_WRITTEN } loss; /* See take_loss(). */
+    struct buf kept;            /* A field of the last response to a node. */
     struct conflicts conflicts; /* As of the last whole pass. */
 };
 
@@ -51,6 +53,9 @@ struct controller {
  * Errors: STATUS_NOT_LEADER  it does not lead, or is not sure that it does;
  *         STATUS_NO_LEADER   the metadata group is below feature level 3. */
 WARN_UNUSED enum status controller_refresh(struct controller *controller);
+
+/* May it act on its topology? Not between a recovery and the first revision of the new epoch. */
+bool controller_rules(const struct controller *controller);
 
 /* Proposes a topology. `to` (may be NULL) gets `body` (copied) once the log has it, or the failure.
  * Errors: STATUS_BUSY  another is on its way; STATUS_LIMIT; those of proposer_begin(). */

@@ -3,6 +3,8 @@
  * A session lasts while both leaders stay. Each begins with everything, in both directions, so
  * neither side has to know whether the other was restored from a backup. */
 #include "broker/core/cluster/controller_internal.h"
+#include "broker/core/cluster/record_sync.h"
+#include "broker/core/cluster/succession.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/names.h"
 
@@ -65,7 +67,10 @@ static void respond(struct controller *controller, struct group_sighting *sighti
         put_items(broker->machine, sighting->number, &words, &items);
         sighting->current = sighting->report.complete && items.size == 0 && !words.more &&
                             record_knows_group(broker->machine, sighting->number);
-        words.order = driver_order(controller->topology, group, &sighting->report, &words.member);
+        if (controller_rules(controller)) {
+            words.order =
+                driver_order(controller->topology, group, &sighting->report, &words.member);
+        }
     }
     sync_put_words(&body, &words, sizeof words);
     buf_put_slice(&body, buf_slice(&items));
@@ -182,7 +187,9 @@ static bool report_valid(const struct group_report *report)
 {
     unsigned members = node_set_count(&report->voters) + node_set_count(&report->standbys);
     return node_set_has(&report->voters, report->leader) && members <= MEMBERS_MAX &&
-           !node_set_has(&report->voters, 0) && !node_set_has(&report->standbys, 0);
+           report->term <= INT64_MAX / 2 && report->lineage_id <= INT64_MAX &&
+           report->change <= INT64_MAX && !node_set_has(&report->voters, 0) &&
+           !node_set_has(&report->standbys, 0);
 }
 
 /* STATUS_OK if the report is the newest word of its group. */
@@ -203,6 +210,12 @@ static enum status admit(struct controller *controller, struct request *request,
         return request_fail(request, STATUS_REFUSED,
                             "the leader's node has another topology than the record");
     }
+    const struct topology_group *group = topology_group_named(controller->topology, text);
+    if (group != NULL && succession_of(group, report) == SUCCESSION_RIVAL) {
+        return request_fail(request, STATUS_REFUSED,
+                            "the record knows another lineage of %s; see docs/recovery.md",
+                            name.text);
+    }
     struct group_sighting *sighting = *out =
         sightings_open_group(&controller->sightings, &name, number);
     if (sighting == NULL || sighting->writing) {
@@ -212,6 +225,8 @@ static enum status admit(struct controller *controller, struct request *request,
     const struct group_report *last = &sighting->report;
     bool overtaken =
         report->term < last->term || (report->term == last->term && report->round <= last->round);
+    overtaken |= group != NULL && succession_of(group, report) == SUCCESSION_REPLACED &&
+                 succession_of(group, last) != SUCCESSION_REPLACED;
     return overtaken && sighting_is_fresh(&controller->sightings, sighting) ? STATUS_STALE
                                                                             : STATUS_OK;
 }
@@ -259,7 +274,7 @@ enum status controller_group_sync(struct controller *controller, struct request 
     // Claims may skip the group from here on, so all its items must be in the log.
     if (report.complete && report.guards && exchange->status == STATUS_OK &&
         exchange->unapplied == 1) {
-        mirror(exchange, &(struct operation_item){.stamp = STAMP_WEAK,
+        mirror(exchange, &(struct operation_item){.stamp = STAMP_WEAK + epoch_of(controller->term),
                                                   .key = record_known_key(),
                                                   .value = slice_text("1")});
     }
@@ -299,6 +314,36 @@ enum status controller_spread(struct controller *controller, struct request *req
     return STATUS_PENDING;
 }
 
+/* A recovered record may have lost that a group took a topic, or even that it began to serve. */
+static bool is_unconfirmed(const struct controller *controller, const struct topology_group *group)
+{
+    const struct topology *topology = controller->topology;
+    uint64_t epoch = epoch_of(controller->term);
+    const struct item *known =
+        record_mirror(controller->broker->machine, group->number, record_known_key());
+    bool confirmed = epoch == 0 || group->state == GROUP_RETIRED ||
+                     (known != NULL && known->stamp == STAMP_WEAK + epoch);
+    for (size_t i = 0; i < topology->operation_count; i++) {
+        const struct topology_operation *added = &topology->operations[i];
+        confirmed |= added->kind == KIND_ADD_GROUP && added->subject == group->number &&
+                     epoch_of(added->revision) >= epoch;
+    }
+    return !confirmed;
+}
+
+/* A voter's node tells in its first report whether the log has lost entries. */
+static bool may_have_lost_entries(const struct controller *controller)
+{
+    struct group_report own;
+    bool unheard = false;
+    report_describe(controller->broker, &own);
+    NODE_SET_FOREACH(id, &own.well)
+    {
+        unheard |= controller->sightings.nodes[id].seen_ms == 0;
+    }
+    return controller->loss != LOSS_NONE || (unheard && !sightings_settled(&controller->sightings));
+}
+
 enum status controller_topic_holders(struct controller *controller, struct request *request)
 {
     const struct machine *machine = controller->broker->machine;
@@ -307,12 +352,16 @@ enum status controller_topic_holders(struct controller *controller, struct reque
         topic.size == 0) {
         return STATUS_FIELD_MISSING;
     }
+    if (may_have_lost_entries(controller)) {
+        return STATUS_BUSY;
+    }
     struct item_key key = item_key(ITEM_TOPIC, topic);
     for (size_t i = 1; i < controller->topology->group_count; i++) {
         const struct topology_group *group = &controller->topology->groups[i];
         bool serves = group->state != GROUP_STARTING && group->state != GROUP_RETIRED;
-        if (serves && (!topic_has_item(topic) || !record_knows_group(machine, group->number) ||
-                       record_mirror(machine, group->number, item_key_slice(&key)) != NULL)) {
+        if (is_unconfirmed(controller, group) ||
+            (serves && (!topic_has_item(topic) || !record_knows_group(machine, group->number) ||
+                        record_mirror(machine, group->number, item_key_slice(&key)) != NULL))) {
             buf_printf(&request->body, "%s;", group->name.text);
         }
     }

@@ -3,6 +3,7 @@
 #include "broker/core/cluster/driver_internal.h"
 #include "broker/core/cluster/placement.h"
 #include "broker/core/cluster/planner.h"
+#include "broker/core/cluster/succession.h"
 
 enum { METADATA_VOTERS_MAX = 5 };
 
@@ -116,6 +117,40 @@ static void adopt_members(struct driving *driving, struct topology_group *group,
     driving->changed = true;
 }
 
+void driver_abandon_move(struct topology *topology, int32_t group)
+{
+    const struct topology_move *move = driver_active_move(topology, group);
+    if (move == NULL) {
+        return;
+    }
+    struct topology_operation *operation = topology_operation(topology, move->operation);
+    size_t at = (size_t)(move - topology->moves);
+    if (operation != NULL && operation->state == OPERATION_RUNNING) {
+        operation->state = OPERATION_CANCELING;
+    }
+    memmove(&topology->moves[at], move + 1, (--topology->move_count - at) * sizeof *move);
+}
+
+/* False for a rival. */
+static bool adopt_lineage(struct driving *driving, struct topology_group *group,
+                          const struct group_report *report)
+{
+    enum succession succession = succession_of(group, report);
+    struct lineage lineage = report_lineage(report);
+    if (succession == SUCCESSION_RIVAL) {
+        return false;
+    }
+    if (succession == SUCCESSION_RECOVERED) {
+        driver_abandon_move(driving->topology, group->number);
+    }
+    if (succession != SUCCESSION_SAME || lineage.id != group->lineage.id ||
+        lineage.change > group->lineage.change) {
+        group->lineage = lineage;
+        driving->changed = true;
+    }
+    return true;
+}
+
 void driver_adopt(struct driving *driving)
 {
     const struct sightings *sightings = driving->sightings;
@@ -129,7 +164,8 @@ void driver_adopt(struct driving *driving)
             sighting_is_fresh(sightings, sighting) && !sighting->report.changing
                 ? adopt_group(driving, sighting)
                 : NULL;
-        if (group != NULL) {
+        if (group != NULL && group->state != GROUP_RETIRED &&
+            adopt_lineage(driving, group, &sighting->report)) {
             adopt_members(driving, group, &sighting->report);
         }
     }

@@ -28,4 +28,7 @@ void driver_advance_moves(struct driving *driving);
 const struct topology_move *driver_active_move(const struct topology *topology, int32_t group);
 struct node_set report_members(const struct group_report *report);
 
+/* Drops the group's active move, whose members are no longer those, and cancels its operation. */
+void driver_abandon_move(struct topology *topology, int32_t group);
+
 #endif

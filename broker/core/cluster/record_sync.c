@@ -119,6 +119,8 @@ void report_describe(const struct broker *broker, struct group_report *report)
         .log_size = storage.log_end - storage.log_first,
         .stored = record_stored_count(broker),
         .clock_ms = broker_now_ms(broker),
+        .lineage_id = machine_lineage_id(broker->machine),
+        .change = membership.change,
     };
 }
 

@@ -43,6 +43,8 @@ struct group_report {
     uint64_t dead_letters;
     uint64_t guards;         /* 1: it acknowledges half messages only for published topics. */
     uint64_t readers_behind; /* 1: a consumer without stored offsets may still be reading. */
+    uint64_t lineage_id;
+    uint64_t change; /* Index of the membership. */
 };
 
 enum member_order { ORDER_NONE, ORDER_ADD, ORDER_PROMOTE, ORDER_HAND_OVER, ORDER_REMOVE };

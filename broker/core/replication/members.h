@@ -27,6 +27,7 @@ struct member_sets {
     struct node_set voters;
     struct node_set standbys;
     struct node_set well; /* Connected and nearly caught up. */
+    uint64_t change;      /* Index of their entry. */
 };
 
 struct member_ports {

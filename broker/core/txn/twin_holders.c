@@ -274,7 +274,12 @@ static void on_found(void *context, const struct command *response)
 static void on_recorded(void *context, const struct command *response)
 {
     struct finding *finding = context;
-    finding->narrowed = response != NULL && response->code == RESPONSE_SUCCESS;
+    const struct topology *topology = finding->holders->broker->topology;
+    int64_t revision = 0;
+    // A record that is behind this node may not know all groups.
+    finding->narrowed = response != NULL && response->code == RESPONSE_SUCCESS &&
+                        command_i64(response, "revision", false, &revision) == STATUS_OK &&
+                        (topology == NULL || (uint64_t)revision >= topology->revision);
     if (finding->narrowed) {
         buf_put_slice(&finding->named, response->body);
     }

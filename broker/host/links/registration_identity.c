@@ -1,5 +1,9 @@
 #include "broker/host/links/registration_identity.h"
 
+#include "broker/machine/items.h"
+#include "broker/machine/mirror.h"
+#include "common/base/config.h"
+#include "common/remoting/body_register.h"
 #include "common/remoting/extension.h"
 
 static void add_address(struct command *command, const char *field, struct host host,
@@ -15,11 +19,17 @@ static void add_address(struct command *command, const char *field, struct host 
 void registration_add_identity(const struct broker *broker, struct command *command,
                                uint64_t broker_id, struct buf *texts)
 {
-    buf_reserve(texts, 3 * HOST_TEXT_SIZE + 160);
+    buf_reserve(texts, 3 * HOST_TEXT_SIZE + 192);
     command_add(command, "brokerName", name_slice(&broker->group->name));
     add_address(command, "brokerAddr", broker->self->client_host, texts);
     command_add(command, "clusterName", name_slice(&broker->settings->cluster));
     command_add_i64(command, "brokerId", (int64_t)broker_id, texts);
     add_address(command, FIELD_STABLE_ADDRESS, broker->group->stable_host, texts);
     add_address(command, FIELD_EXTERNAL_ADDRESS, broker->group->external_host, texts);
+    if (broker->machine != NULL && machine_lineage_id(broker->machine) != 0 &&
+        machine_mirror(broker->machine)->phase == MIRROR_NONE &&
+        config_text(broker->settings->config, "takeOverRouteFrom")[0] == '\0') {
+        command_add_i64(command, FIELD_LINEAGE, (int64_t)machine_lineage_id(broker->machine),
+                        texts);
+    }
 }

@@ -291,6 +291,9 @@ static bool accept_loss(void *context)
     struct replica_view view;
     replica_host_glance(host->replica, &view);
     bool waits = view.cautious && view.state.leader_id == 0;
+    if (waits && host->group->metadata) {
+        host->signals->record_lost_entries = true;
+    }
     if (waits) {
         replica_host_accept_loss(host->replica);
     }
@@ -326,6 +329,7 @@ static void describe(void *context, struct member_sets *out)
     struct replica_view view;
     replica_host_view(host->replica, &view);
     out->changing = view.change_pending;
+    out->change = view.change_index;
     for (size_t i = 0; i < view.member_count; i++) {
         const struct replica_member_view *member = &view.members[i];
         if (member->role != REPLICA_MEMBER_STRANGER && member->id <= NODE_ID_MAX) {

@@ -6,8 +6,11 @@
 #include "broker/host/group_internal.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/items.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/json_text.h"
+
+#include <inttypes.h>
 
 static const char *role_name(enum replica_role role)
 {
@@ -232,6 +235,10 @@ void group_describe(const struct broker *broker, const struct replica_host *repl
     json_member_bool(&json, "changePending", view.change_pending);
     json_member_bool(&json, "abstaining", view.abstaining);
     json_member_bool(&json, "removed", view.removed);
+    char lineage[24]; // Too large for a JavaScript number.
+    snprintf(lineage, sizeof lineage, "%" PRIu64, machine_lineage_id(broker->machine));
+    json_member_text(&json, "lineage", slice_text(lineage));
+    json_member_int(&json, "epoch", (int64_t)epoch_of(view.state.term));
     json_member_int(&json, "logFirstPosition", (int64_t)view.log_first_position);
     put_retention(&json, broker);
     json_member_int(&json, "logEndPosition", (int64_t)view.log_end_position);

@@ -5,6 +5,7 @@
  * try, or removed once it is of no use. */
 #include "broker/host/group_internal.h"
 
+#include "broker/host/storage/group_removal.h"
 #include "broker/host/storage/tree.h"
 #include "common/base/limits.h"
 
@@ -52,6 +53,11 @@ enum status group_get_copy(struct group_host *host)
 {
     if (host->recovery == RECOVERY_ALONE) {
         return group_data_recover_alone(&host->data);
+    }
+    if (host->recovery == RECOVERY_SUPERSEDED) {
+        host->thread.opened = false; // The steward restarts it if it waits for the wrong members.
+        enum status status = group_quarantine(host->settings, &host->group->name, &host->log);
+        return status == STATUS_DISK_FULL ? STATUS_IO : status; // It must not open again.
     }
     if (host->recovery == RECOVERY_REPLACE) {
         return group_data_replace(&host->data);

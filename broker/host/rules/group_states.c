@@ -13,7 +13,8 @@ static const struct state_rule stopping_rules[] = {
 };
 
 /* Every state ends when the replica opens, and can give way to an operator's command. */
-#define ALWAYS (STATE_BIT(RECOVERY_NONE) | STATE_BIT(RECOVERY_ALONE))
+#define ALWAYS                                                                                     \
+    (STATE_BIT(RECOVERY_NONE) | STATE_BIT(RECOVERY_SUPERSEDED) | STATE_BIT(RECOVERY_ALONE))
 
 /* Only the leader's permission leads from a corrupt state to its remedy. */
 static const struct state_rule recovery_rules[] = {
@@ -29,6 +30,7 @@ static const struct state_rule recovery_rules[] = {
     [RECOVERY_CATCH_UP] = {"catch up", ALWAYS},
     [RECOVERY_REBUILD_STORE] = {"rebuild the store", ALWAYS},
     [RECOVERY_REPLACE] = {"replace", ALWAYS},
+    [RECOVERY_SUPERSEDED] = {"superseded", ALWAYS},
     [RECOVERY_ALONE] = {"alone", ALWAYS},
 };
 

@@ -27,8 +27,9 @@ enum recovery {
     RECOVERY_REOPEN,   /* The store takes writes again only after that. */
     RECOVERY_CATCH_UP, /* Full resync, because the leader trimmed entries that it lacks. */
     RECOVERY_REBUILD_STORE,
-    RECOVERY_REPLACE, /* Quarantine, then full resync. */
-    RECOVERY_ALONE,   /* An operator makes it the only member. */
+    RECOVERY_REPLACE,    /* Quarantine, then full resync. */
+    RECOVERY_SUPERSEDED, /* Its data is of another lineage: quarantine, then start empty. */
+    RECOVERY_ALONE,      /* An operator makes it the only member. */
 };
 
 /* Both abort on a transition that their table lacks. */

@@ -157,7 +157,9 @@ static void consider(const struct sources *sources, const struct name *name,
         return;
     }
     bool member = recorded != NULL && node_set_has(&recorded->replicas, self);
-    if (!member && !node_set_has(configured, self)) {
+    bool fenced = recorded != NULL && recorded->lineage.epoch != 0 &&
+                  sources->topology->nodes[self].state == NODE_REMOVED;
+    if (!member && (fenced || !node_set_has(configured, self))) {
         return;
     }
     struct planned_replica *replica = &plan->replicas[plan->count++];
@@ -166,7 +168,13 @@ static void consider(const struct sources *sources, const struct name *name,
         .configured = !metadata && node_set_has(configured, self),
         .transient = is_transient(sources),
     };
-    place(sources, member ? &recorded->replicas : configured, &replica->group);
+    struct node_set members = member ? recorded->replicas : *configured;
+    if (!member && recorded != NULL && node_set_count(configured) == 1 &&
+        node_set_count(&recorded->replicas) < MEMBERS_MAX) {
+        members = recorded->replicas; // Alone, it would found the group again.
+        node_set_put(&members, self, true);
+    }
+    place(sources, &members, &replica->group);
     find_problem(sources, replica);
     plan->hosted += !metadata && replica->problem[0] == '\0';
 }

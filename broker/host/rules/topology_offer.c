@@ -1,9 +1,25 @@
 #include "broker/host/rules/topology_offer.h"
 
+/* The node has lost its disk and founded a record alone, while its cluster still counts on it. */
+static bool is_second_founding(const struct settings *settings, const struct topology *stored,
+                               const struct topology *offered)
+{
+    const struct topology_node *self = &offered->nodes[settings->node_id];
+    return stored->groups[0].lineage.change == 1 &&
+           !topology_has_others(stored, settings->node_id) &&
+           topology_has_others(offered, settings->node_id) &&
+           (self->state == NODE_ACTIVE || self->state == NODE_LEAVING) &&
+           host_equals(self->raft_host, settings->base.members[0].raft_host);
+}
+
 enum offer_verdict topology_offer_judge(const struct settings *settings,
                                         const struct topology *stored,
                                         const struct topology *offered, enum offer_source source)
 {
+    if (stored != NULL && offered->id != stored->id &&
+        is_second_founding(settings, stored, offered)) {
+        return OFFER_TAKE;
+    }
     if (stored != NULL) {
         return offered->id != stored->id              ? OFFER_FOREIGN
                : offered->revision > stored->revision ? OFFER_TAKE

@@ -1,6 +1,8 @@
 #include "broker/host/storage/group_data.h"
 
+#include "broker/host/storage/directory_owner.h"
 #include "broker/host/storage/group_data_internal.h"
+#include "broker/host/storage/group_removal.h"
 #include "broker/host/storage/store_image.h"
 #include "broker/host/storage/tree.h"
 #include "common/base/config.h"
@@ -138,7 +140,10 @@ enum status group_data_run_copy(struct group_data *data, struct fetch_options *o
 
 struct fetch_options group_data_copy_options(struct group_data *data, const struct group_copy *copy)
 {
+    struct directory_owner owner = directory_owner_read(data->settings, &data->group->name);
     return (struct fetch_options){
+        .lineage = {owner.lineage_id, owner.term > copy->state.term ? owner.term : copy->state.term,
+                    copy->reach != 0},
         .loop = data->loop,
         .tls = data->tls,
         .log = data->log,
@@ -271,7 +276,10 @@ static enum status admit(struct group_data *data, const struct directory *direct
         .raft_bind = data->group->raft_bind,
         .client_host = own_client_host(data),
         .identity = &data->identity,
-        .set_aside = tree_exists(damaged),
+        .set_aside =
+            tree_exists(damaged) || group_is_quarantined(data->settings, &data->group->name),
+        .listen_ms =
+            data->group->member_count == 1 && !data->members_recorded ? FOUNDING_WAIT_MS : 0,
         .canceled = data->canceled,
     };
     group_data_tell_wait(data);
@@ -337,6 +345,10 @@ static enum status identify(struct group_data *data, const struct directory *dir
         data->identity = (struct replica_identity){.number = fresh};
         status = replica_identity_store(directory, &data->identity);
     }
+    if (status == STATUS_OK && blank &&
+        directory_owner_read(data->settings, &data->group->name).lineage_id != 0) {
+        status = directory_owner_store_lineage(data->directory, 0);
+    }
     return status == STATUS_OK
                ? status
                : group_data_fail_on_disk(data, "cannot use the log's directory", status);
@@ -392,5 +404,6 @@ enum status group_data_prepare(struct group_data *data)
     }
     status = look(data, &directory);
     directory_posix_close(&directory);
-    return status;
+    group_data_path(data, "recovering", path);
+    return status == STATUS_OK && tree_exists(path) ? group_data_recover_alone(data) : status;
 }

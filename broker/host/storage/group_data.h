@@ -4,6 +4,7 @@
  *   <group>/store   the state machine's store
  *   <group>/copy    a copy of another member's data, as long as it is not whole; with the directory
  *                   "complete" in it, it takes the place of the two above
+ *   <group>/recovering  there until group_data_recover_alone() is complete
  *   <group>/damaged what was set aside because it was damaged: for a person to look at, or delete
  *
  * Each step may be interrupted by a crash at any moment and is finished by the next start. Blocks,
@@ -16,6 +17,8 @@
 #include "raft-glue/replica_host.h"
 
 enum { GROUP_PATH_SIZE = 1024 };
+/* A lone founder first waits this long for its former members and its nameservers. */
+enum { FOUNDING_WAIT_MS = 800 };
 
 struct group_data {
     uv_loop_t *loop;
@@ -32,7 +35,9 @@ struct group_data {
     bool prepared; /* group_data_prepare() has succeeded, and nothing has been moved since. */
     uint64_t
         store_log_first; /* The lowest log position that the store, when last opened, needed. */
-    struct replica_identity identity;      /* Of the log's directory, after prepare. */
+    struct replica_identity identity; /* Of the log's directory, after prepare. */
+    struct lineage recorded;          /* As in the node's topology. */
+    bool members_recorded;            /* The members are the topology's, not merely configured. */
     struct replica_repair_counts repaired; /* Before the running replica was opened. */
 };
 

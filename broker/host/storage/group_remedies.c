@@ -1,4 +1,5 @@
 /* Remedies for a data directory that a replica cannot start from, the mildest first. */
+#include "broker/host/storage/directory_owner.h"
 #include "broker/host/storage/group_data_internal.h"
 #include "broker/host/storage/tree.h"
 #include "raft-glue/replica_repair.h"
@@ -171,6 +172,14 @@ enum status group_data_replace(struct group_data *data)
 
 /* ---- The last resort ---- */
 
+/* Above the recorded one too, because the directory may be an old backup. */
+static uint64_t next_epoch(const struct group_data *data)
+{
+    uint64_t own = epoch_of(directory_owner_read(data->settings, &data->group->name).term);
+    uint64_t recorded = lineage_since(data->recorded);
+    return epoch_after(own > recorded ? own : recorded, clock_wall_ms(clock_system()));
+}
+
 enum status group_data_recover_alone(struct group_data *data)
 {
     char path[GROUP_PATH_SIZE];
@@ -186,11 +195,14 @@ enum status group_data_recover_alone(struct group_data *data)
         .id = data->settings->node_id,
         .address = address,
         .segment_size = SEGMENT_SIZE,
+        .term_min = epoch_first_term(next_epoch(data)),
     };
     // What was copied for the group as it was is no beginning of a copy of what it becomes.
     char copy[GROUP_PATH_SIZE];
     group_data_path(data, "copy", copy);
     enum status status = tree_remove(copy);
+    // The new epoch with the old members would fence those, and leave no majority.
+    status = status == STATUS_OK ? group_data_make_tree(data, "recovering") : status;
     if (status == STATUS_OK) {
         status = directory_posix_open(path, &options.directory);
     }
@@ -203,5 +215,10 @@ enum status group_data_recover_alone(struct group_data *data)
                   error != NULL ? error : status_text(status));
     }
     free(error);
-    return status;
+    if (status == STATUS_IO || status == STATUS_DISK_FULL) {
+        return status;
+    }
+    group_data_path(data, "recovering", path);
+    enum status removed = tree_remove(path);
+    return status == STATUS_OK ? removed : status;
 }

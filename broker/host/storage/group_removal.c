@@ -1,5 +1,6 @@
 #include "broker/host/storage/group_removal.h"
 
+#include "broker/host/storage/directory_owner.h"
 #include "broker/host/storage/group_data.h"
 #include "broker/host/storage/tree.h"
 
@@ -37,4 +38,45 @@ enum status group_remove_directory(const struct settings *settings, const struct
     }
     status = tree_rename(path_of(settings, group->text, path), trash);
     return status == STATUS_OK ? tree_remove(trash) : status;
+}
+
+static const char *quarantine_path(const struct settings *settings, const struct name *group,
+                                   unsigned number, char path[GROUP_PATH_SIZE])
+{
+    snprintf(path, GROUP_PATH_SIZE, "%s/" QUARANTINE "/%s.%u", settings->store_path.text,
+             group->text, number);
+    return path;
+}
+
+enum status group_quarantine(const struct settings *settings, const struct name *group,
+                             const struct log *log)
+{
+    char from[GROUP_PATH_SIZE];
+    char to[GROUP_PATH_SIZE];
+    unsigned number = 1;
+    enum status status = tree_make(path_of(settings, QUARANTINE, to));
+    while (tree_exists(quarantine_path(settings, group, number, to))) {
+        number++;
+    }
+    status = status == STATUS_OK ? tree_rename(path_of(settings, group->text, from), to) : status;
+    log_error(log,
+              status == STATUS_OK ? "quarantined data of another lineage"
+                                  : "cannot quarantine data of another lineage",
+              "directory=%s; it may hold messages that the group lacks; see docs/recovery.md", to);
+    return status;
+}
+
+bool group_is_quarantined(const struct settings *settings, const struct name *group)
+{
+    char path[GROUP_PATH_SIZE];
+    return tree_exists(group == NULL ? path_of(settings, QUARANTINE, path)
+                                     : quarantine_path(settings, group, 1, path));
+}
+
+bool group_directory_is_of(const struct settings *settings, const struct topology_group *group)
+{
+    struct directory_owner owner = directory_owner_read(settings, &group->name);
+    return !owner.has_log || (owner.node == settings->node_id && !owner.other_name &&
+                              epoch_of(owner.term) == group->lineage.epoch &&
+                              (group->lineage.id == 0 || owner.lineage_id == group->lineage.id));
 }

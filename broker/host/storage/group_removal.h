@@ -1,4 +1,4 @@
-/* Deletes the data of a replica that a node no longer has. Blocking; any thread. */
+/* Deletes or quarantines the data of a replica that a node no longer has. Blocking; any thread. */
 #ifndef BROKER_HOST_STORAGE_GROUP_REMOVAL_H
 #define BROKER_HOST_STORAGE_GROUP_REMOVAL_H
 
@@ -14,5 +14,17 @@ bool group_removal_unfinished(const struct settings *settings);
  * Errors: STATUS_IO. */
 WARN_UNUSED enum status group_remove_directory(const struct settings *settings,
                                                const struct name *group);
+
+#define QUARANTINE "raftmq.quarantine"
+
+/* Move the group's directory to QUARANTINE/<group>.<number>, which only an operator deletes.
+ * Errors: STATUS_IO, STATUS_DISK_FULL. */
+WARN_UNUSED enum status group_quarantine(const struct settings *settings, const struct name *group,
+                                         const struct log *log);
+/* Whether data of this group is there; of any group, if it is NULL. */
+bool group_is_quarantined(const struct settings *settings, const struct name *group);
+
+/* Is the directory empty, or this node's replica of the recorded lineage and epoch? */
+bool group_directory_is_of(const struct settings *settings, const struct topology_group *group);
 
 #endif

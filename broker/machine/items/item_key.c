@@ -30,6 +30,7 @@ enum item_class item_class_of(struct slice key)
     case ITEM_PUBLISHED:
     case ITEM_HOLDER:
     case ITEM_TALLY:
+    case ITEM_LINEAGE:
         return ITEMS_PRIVATE;
     default:
         return ITEM_CLASSES;

@@ -114,7 +114,7 @@ static bool plan_topics(struct metadata *metadata, struct context *context,
         }
     }
     if (table.version.state > json_get_i64(context->notes, "stateVersion", 0) &&
-        table.version.state < INT32_MAX) {
+        table.version.state < INT64_MAX / 8) {
         json_object_set_new(context->notes, "stateVersion", json_integer(table.version.state));
         notes_changed(context);
     }

@@ -94,6 +94,7 @@ if(TARGET raftmq_host)
   raftmq_unit_test(broker/host/backup_rules LINK raftmq_host)
   raftmq_unit_test(broker/host/slow_disk LINK raftmq_host)
   raftmq_unit_test(broker/host/replica_plan LINK raftmq_host)
+  raftmq_unit_test(broker/host/lineage_rules LINK raftmq_host)
   raftmq_unit_test(broker/host/turns LINK raftmq_host)
   raftmq_unit_test(broker/host/ticks SOURCES ${HARNESS} LINK raftmq_host)
   target_link_options(test_broker_host_ticks PRIVATE

@@ -1,6 +1,7 @@
 /* route_table: registrations, leases, terms and what is answered. Time is a number here. */
 #include "tests/support/test.h"
 
+#include "common/base/lineage.h"
 #include "nameserver/route_table.h"
 
 #include <stdio.h>
@@ -542,6 +543,34 @@ static void the_largest_cluster_fits(void **state)
     route_table_free(table);
 }
 
+static enum status register_lineage(struct route_table *table, const char *address, int64_t id,
+                                    uint64_t born_ms, uint64_t term)
+{
+    struct registration registration = of("a", address, id, (int64_t)term);
+    registration.lineage = (int64_t)lineage_new_id(born_ms, 0);
+    return route_table_register(table, &registration, 0);
+}
+
+static void terms_compare_only_within_a_lineage(void **state)
+{
+    (void)state;
+    const uint64_t older = 1700000000000;
+    const uint64_t younger = older + 60000;
+    struct route_table *table = route_table_new();
+    assert_int_equal(register_lineage(table, "h:1", 0, younger, 9), STATUS_OK);
+    assert_int_equal(register_lineage(table, "h:2", 0, older, 3), STATUS_OK);
+    assert_int_equal(register_lineage(table, "h:1", 0, younger, 10), STATUS_STALE);
+    assert_int_equal(register_lineage(table, "h:1", 1, younger, 10), STATUS_STALE);
+    assert_master(table, "a", "h:2");
+
+    uint64_t recovered = epoch_first_term(epoch_after(0, younger + 60000));
+    assert_int_equal(register_lineage(table, "h:1", 0, younger, recovered), STATUS_OK);
+    assert_int_equal(register_lineage(table, "h:2", 0, older, 4), STATUS_STALE);
+    assert_int_equal(register_lineage(table, "h:3", 3, younger, 11), STATUS_STALE);
+    assert_master(table, "a", "h:1");
+    route_table_free(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -563,6 +592,7 @@ int main(void)
         cmocka_unit_test(a_topic_without_queues_and_permissions_leaves_the_route),
         cmocka_unit_test(a_wiped_permission_holds_until_a_changed_registration),
         cmocka_unit_test(topics_are_deleted_by_cluster_or_everywhere),
+        cmocka_unit_test(terms_compare_only_within_a_lineage),
         cmocka_unit_test(lists_tell_units_and_system_names),
         cmocka_unit_test(what_is_too_much_or_malformed_is_refused_whole),
         cmocka_unit_test(queues_entered_by_hand_need_a_known_broker),

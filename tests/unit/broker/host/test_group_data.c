@@ -33,6 +33,7 @@ static uint64_t start(void)
     data = (struct group_data){.log = &logger,
                                .settings = &settings,
                                .group = &settings.groups[0],
+                               .members_recorded = true,
                                .directory = root.path};
     assert_int_equal(group_data_prepare(&data), STATUS_OK);
     return data.identity.number;

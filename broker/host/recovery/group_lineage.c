@@ -1,0 +1,123 @@
+#include "broker/core/replication/record_link.h"
+#include "broker/host/group_internal.h"
+#include "broker/host/rules/supersession.h"
+#include "broker/host/storage/directory_owner.h"
+#include "broker/machine/feature.h"
+#include "broker/machine/items.h"
+
+enum { RETRY_MS = 1000, OPERATION_SIZE = 64 };
+
+static void store(uv_work_t *work)
+{
+    struct group_host *host = CONTAINER_OF(work, struct group_host, lineage.work);
+    if (directory_owner_store_lineage(host->directory, host->lineage.id) == STATUS_OK) {
+        host->lineage.stored = host->lineage.id;
+    }
+}
+
+static void after_store(uv_work_t *work, int canceled)
+{
+    (void)canceled; // Work is never canceled.
+    CONTAINER_OF(work, struct group_lineage, work)->storing = false;
+}
+
+void group_lineage_open(struct group_host *host, struct replica_host_options *options)
+{
+    struct directory_owner owner = directory_owner_read(host->settings, &host->group->name);
+    uint64_t id = machine_lineage_id(host->machine);
+    host->lineage = (struct group_lineage){.id = id != 0 ? id : owner.lineage_id,
+                                           .stored = owner.lineage_id,
+                                           .obeyed = host->lineage.obeyed};
+    options->lineage_id = host->lineage.id;
+    options->stored_term = owner.term;
+}
+
+static void on_born(struct broker *broker, const struct waiter *waiter,
+                    const struct operation *operation, const struct operation_result *result)
+{
+    struct group_lineage *lineage = waiter->context;
+    (void)broker;
+    (void)operation;
+    lineage->proposing = false;
+    lineage->retry_ms = result->status == STATUS_OK ? 0 : lineage->retry_ms;
+}
+
+/* A leader has applied all earlier terms' entries, so no other id can be on its way. */
+static void propose_id(struct group_host *host, uint64_t now)
+{
+    struct broker *broker = &host->broker;
+    struct item_key key = item_key(ITEM_LINEAGE, (struct slice){0});
+    struct buf *entry = NULL;
+    if (!broker_leads(broker) || machine_feature_level(host->machine) < FEATURE_LEVEL_4 ||
+        proposer_begin(&broker->proposer, OPERATION_SIZE, &entry) != STATUS_OK) {
+        return;
+    }
+    // An accepted loss may have taken the entry of an id that the directory still has.
+    uint64_t id = host->lineage.id != 0
+                      ? host->lineage.id
+                      : lineage_new_id(broker_now_ms(broker), random_next(&broker->random));
+    host->lineage.proposing = true;
+    host->lineage.retry_ms = now + RETRY_MS;
+    entry_put_item(entry,
+                   &(struct operation_item){ITEM_SET, id, item_key_slice(&key), slice_text("1")});
+    proposer_add(&broker->proposer, &(struct waiter){.done = on_born, .context = &host->lineage});
+}
+
+static void follow_id(struct group_host *host, uint64_t now)
+{
+    struct group_lineage *lineage = &host->lineage;
+    if (lineage->proposing || lineage->storing || now < lineage->retry_ms) {
+        return;
+    }
+    uint64_t id = machine_lineage_id(host->machine);
+    if (id == 0) {
+        propose_id(host, now);
+    } else if (id != lineage->stored) {
+        lineage->id = id;
+        lineage->storing = true;
+        lineage->retry_ms = now + RETRY_MS;
+        replica_host_set_lineage(host->replica, id);
+        registrar_soon(host->registrar);
+        loop_work(&host->loop, host->seat, WORK_ORDINARY, &lineage->work, store, after_store);
+    }
+}
+
+static bool is_superseded(const struct group_host *host)
+{
+    const struct lineage *recorded = &host->data.recorded;
+    struct replica_view view;
+    replica_host_glance(host->replica, &view);
+    struct replica_standing standing = {
+        .node = host->settings->node_id,
+        .lineage = {host->lineage.id, epoch_of(view.state.term), view.change_index},
+        .sole = view.change_index != 0,
+        .outdated = view.outdated,
+    };
+    if (view.superseded || !host->data.members_recorded ||
+        memcmp(recorded, &host->lineage.obeyed, sizeof *recorded) == 0 ||
+        memcmp(recorded, &standing.lineage, sizeof *recorded) == 0) {
+        return view.superseded;
+    }
+    replica_host_view(host->replica, &view);
+    for (size_t i = 0; i < view.member_count; i++) {
+        standing.voter |=
+            view.members[i].id == standing.node && view.members[i].role == REPLICA_MEMBER_VOTER;
+        standing.sole &=
+            view.members[i].id == standing.node || view.members[i].role == REPLICA_MEMBER_STRANGER;
+    }
+    return replica_is_superseded(&standing, record_own_group(&host->broker));
+}
+
+void group_lineage_check(struct group_host *host)
+{
+    if (is_superseded(host)) {
+        host->lineage.obeyed = host->data.recorded;
+        recovery_escalate(&host->recovery, RECOVERY_SUPERSEDED);
+    }
+}
+
+void group_lineage_tick(struct group_host *host, uint64_t now)
+{
+    group_lineage_check(host);
+    follow_id(host, now);
+}

@@ -1,0 +1,25 @@
+#include "broker/host/rules/supersession.h"
+
+bool replica_is_superseded(const struct replica_standing *replica,
+                           const struct topology_group *recorded)
+{
+    struct lineage own = replica->lineage;
+    struct lineage known = recorded->lineage;
+    bool listed = node_set_has(&recorded->replicas, replica->node);
+    bool related = !lineage_ids_differ(own.id, known.id);
+    if (node_set_count(&recorded->replicas) == (listed ? 1 : 0) ||
+        own.epoch > (related ? known.epoch : lineage_since(known))) {
+        return false;
+    }
+    if (!related) {
+        // A younger lineage with its own changes may have replaced the recorded one.
+        return (replica->sole || !listed) && (own.change == 1 || own.id < known.id);
+    }
+    if (own.epoch < known.epoch) {
+        // Otherwise it may be a backup from which an operator is about to recover.
+        return !listed || replica->outdated || replica->sole;
+    }
+    // Release 0.3 recovered without an epoch. The hosts that it left behind never got the id.
+    bool left_behind = replica->voter && !listed && own.id == 0 && known.id != 0;
+    return (replica->sole || left_behind) && own.change < known.change;
+}

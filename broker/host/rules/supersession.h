@@ -1,0 +1,19 @@
+/* Whether a node's topology shows that a replica's data is not the group's. The topology may be
+ * behind, so a mere difference proves nothing. Pure. */
+#ifndef BROKER_HOST_RULES_SUPERSESSION_H
+#define BROKER_HOST_RULES_SUPERSESSION_H
+
+#include "common/remoting/topology.h"
+
+struct replica_standing {
+    uint64_t node;
+    struct lineage lineage;
+    bool voter;    /* By its own log. */
+    bool sole;     /* It is the only member that its log knows. */
+    bool outdated; /* As in struct replica_view. */
+};
+
+bool replica_is_superseded(const struct replica_standing *replica,
+                           const struct topology_group *recorded);
+
+#endif
