@@ -8,6 +8,7 @@
     seeds.py operations BINARY [--count N] [--first N]
                                                     clusters that grow and shrink, one of 32 nodes
     seeds.py mirror BINARY [--count N] [--first N]  a group that mirrors a source
+    seeds.py lineages BINARY [--count N] [--first N]  disks and hosts that come and go
     seeds.py history BINARY [--count N] [--first N]  retention by topic, purges and tiering
     seeds.py archive BINARY [--count N] [--first N]  clusters with an archive
     seeds.py long BINARY [--years Y] [--transactions N] [--faults N]
@@ -73,6 +74,8 @@ LEAST_OF_OPERATIONS = ["nodes decommissioned", "lost nodes decommissioned", "gro
                        "moves reverted", "metadata replicas moved", "memberships checked",
                        "users changed", "nodes killed", "nodes cut from power",
                        "fault: cluster partitioned", "commits"]
+LEAST_OF_LINEAGES = ["lone founders", "disks replaced", "disks swapped", "unsafe recoveries",
+                     "returns of removed hosts", "messages found again"]
 LEAST_OF_MIRRORS = ["messages imported", "imports rejected", "gaps stepped over",
                     "imported messages read", "sends to a mirror", "cut-overs aborted", "cut-overs",
                     "promotions", "carried messages delivered", "carried halves overtaken",
@@ -205,6 +208,10 @@ def mirror(options):
     return run_kind(options, ["--mirror"], 60, LEAST_OF_MIRRORS)
 
 
+def lineages(options):
+    return run_kind(options, ["--lineages"], 20, LEAST_OF_LINEAGES)
+
+
 def history(options):
     return (run_kind(options, ["--history"], 12, LEAST_OF_HISTORY) or
             run_kind(options, ["--history", "--archive"], 8, LEAST_OF_HISTORY))
@@ -268,7 +275,7 @@ def long_run(options):
 
 def main():
     modes = {"fresh": fresh, "corpus": corpus, "repeat": repeat, "operations": operations,
-             "mirror": mirror, "archive": archive, "history": history,
+             "mirror": mirror, "archive": archive, "history": history, "lineages": lineages,
              "long": long_run}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)

@@ -6,6 +6,7 @@
  *               [--operations]         an operator grows and shrinks the cluster meanwhile
  *               [--nodes N]            with so many nodes, instead of what the seed draws
  *               [--mirror]             a group mirrors a source, and takes its place
+ *               [--lineages]           disks are replaced, majorities lost, and old hosts return
  *               [--history]            topics have their own retention, and are purged
  *               [--archive]            the nodes have an archive, in a store with faults
  *               [--trace]              print all that happens
@@ -96,6 +97,12 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("promotions", r->mirror.promotions)                                                          \
     X("carried messages delivered", r->mirror.delivered)                                           \
     X("carried halves overtaken", r->mirror.overtaken)                                             \
+    X("lone founders", r->lineages.lone_founders)                                                  \
+    X("disks replaced", r->lineages.disks_replaced)                                                \
+    X("disks swapped", r->lineages.disks_swapped)                                                  \
+    X("unsafe recoveries", r->lineages.recoveries)                                                 \
+    X("returns of removed hosts", r->lineages.returns)                                             \
+    X("messages found again", r->lineages.found)                                                   \
     X("copies", r->copies)                                                                         \
     X("frames repaired", r->frames_repaired)                                                       \
     X("stores fetched", r->stores_fetched)                                                         \
@@ -189,8 +196,8 @@ static bool number(int argc, char **argv, int *at, uint64_t *out)
 
 static bool options_fit(const struct sim_run_options *run)
 {
-    if (run->operations + run->glacial + run->mirror > 1) {
-        fprintf(stderr, "--operations, --glacial and --mirror exclude each other\n");
+    if (run->operations + run->glacial + run->mirror + run->lineages > 1) {
+        fprintf(stderr, "--operations, --glacial, --mirror and --lineages exclude each other\n");
         return false;
     }
     if (run->nodes != 0 &&
@@ -219,6 +226,8 @@ static bool read_options(int argc, char **argv, struct program *program)
             program->run.operations = true;
         } else if (slice_equals_text(option, "--mirror")) {
             program->run.mirror = true;
+        } else if (slice_equals_text(option, "--lineages")) {
+            program->run.lineages = true;
         } else if (slice_equals_text(option, "--history")) {
             program->run.history = true;
         } else if (slice_equals_text(option, "--archive")) {

@@ -175,7 +175,8 @@ void sim_nodes_close(void)
 /* Such a node knows only itself, has no group, and finds the cluster through the nameservers. */
 static bool joins(const struct node *node)
 {
-    return cluster.plan->operations && node->number >= cluster.plan->nodes;
+    return (cluster.plan->operations || cluster.plan->lineages) &&
+           node->number >= cluster.plan->nodes;
 }
 
 /* As `nodes` is for a process that has only this group. */
@@ -289,6 +290,10 @@ static void node_main(void *argument)
         enum status status = steward_start(&options, &node->stewards[i]);
         if (status != STATUS_OK && node->host->disk_faults.failed) {
             sim_process_die(SIM_FATAL);
+        }
+        if (status == STATUS_REFUSED && cluster.plan->lineages) {
+            node->wanted = false; // Until the operator has mounted its own disk.
+            sim_process_die(SIM_KILL);
         }
         if (status != STATUS_OK) {
             sim_violation("recovery", "%s cannot start again: %s", node->host->name,

@@ -252,6 +252,22 @@ void sim_plan_draw_mirror(struct sim_plan *plan)
     }
 }
 
+void sim_plan_draw_lineages(struct sim_plan *plan)
+{
+    sim_plan_draw_mirror(plan); // For its lack of clients.
+    plan->mirror = plan->by_route = plan->crowded = false;
+    plan->lineages = true;
+    plan->nodes = likely(60) ? 1 : 3;
+    plan->spares = 7 - plan->nodes;
+    plan->groups = between(1, 2);
+    plan->body_max = BODY_USUAL;
+    plan->retention_ms = plan->log_size_max = plan->relapse_of = 0;
+    // A node that hears of nobody in time cannot know that it is superseded.
+    plan->network.spike_of = 0;
+    plan->election_ms = between(500, 1000);
+    memset(plan->weights, 0, sizeof plan->weights);
+}
+
 void sim_plan_draw_history(struct sim_plan *plan)
 {
     plan->history = true;

@@ -141,10 +141,11 @@ static void describe_replay(const struct sim_run_options *options, char *text, s
     if (options->nodes > 0) {
         snprintf(nodes, sizeof nodes, " --nodes %" PRIu64, options->nodes);
     }
-    snprintf(text, size, "sim_cluster --seed %" PRIu64 "%s%s%s%s%s%s%s --trace", options->seed,
+    snprintf(text, size, "sim_cluster --seed %" PRIu64 "%s%s%s%s%s%s%s%s --trace", options->seed,
              options->glacial ? " --glacial" : "", options->operations ? " --operations" : "",
              options->mirror ? " --mirror" : "", options->archive ? " --archive" : "",
-             options->history ? " --history" : "", nodes, chaos_ms);
+             options->history ? " --history" : "", options->lineages ? " --lineages" : "", nodes,
+             chaos_ms);
 }
 
 static bool converged(const char **why)
@@ -224,6 +225,9 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     if (options->mirror) {
         sim_plan_draw_mirror(&plan);
     }
+    if (options->lineages) {
+        sim_plan_draw_lineages(&plan);
+    }
     plan.archive = options->archive;
     if (options->history) {
         sim_plan_draw_history(&plan);
@@ -233,7 +237,7 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     }
     sim_plan_print(&plan);
     sim_network_open(&plan.network);
-    sim_watch_open(plan.cache_size);
+    sim_watch_open(plan.cache_size, plan.lineages);
     ledger_open(plan.check_max);
     policy_open();
     bank_open();
@@ -250,7 +254,11 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     sim_clients_open(&plan);
     sim_faults_open(&plan);
 
-    (plan.mirror ? run_mirror : run_clients)(&plan);
+    if (plan.lineages) {
+        result->lineages = sim_lineages_run(&plan);
+    } else {
+        (plan.mirror ? run_mirror : run_clients)(&plan);
+    }
     wait_for(sim_backup_at_rest, plan.scale, REST_MAX_US, "backup");
     sim_backup_audit();
     stop_all(plan.scale);

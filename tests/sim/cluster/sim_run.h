@@ -5,6 +5,7 @@
 #include "tests/sim/cluster/sim_backup.h"
 #include "tests/sim/cluster/sim_clients.h"
 #include "tests/sim/cluster/sim_ledger.h"
+#include "tests/sim/cluster/sim_lineages.h"
 #include "tests/sim/cluster/sim_mirror.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_record.h"
@@ -18,6 +19,7 @@ struct sim_run_options {
     bool operations;   /* An operator grows and shrinks the cluster. */
     uint64_t nodes;    /* Of such a cluster; 0: as the seed has it. */
     bool mirror;       /* A group mirrors a source. */
+    bool lineages;     /* Disks are replaced, majorities lost, and old hosts return. */
     bool history;      /* Retention by topic and purges; with an archive, tiering too. */
     bool archive;      /* The nodes have an archive. */
     bool trace;
@@ -47,6 +49,7 @@ struct sim_result {
     struct sim_record_counts record;
     struct sim_tenant_counts tenants;
     struct sim_mirror_counts mirror;
+    struct sim_lineage_counts lineages;
     struct sim_object_counts objects;
     struct sim_backup_counts backups;
     uint64_t users_changed;

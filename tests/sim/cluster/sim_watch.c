@@ -16,6 +16,7 @@
 #include "tests/sim/os/sim_process.h"
 
 static size_t cache_size;
+static bool logs_fork;
 static uint64_t copies;
 static uint64_t frames_repaired;
 static uint64_t stores_fetched;
@@ -48,8 +49,9 @@ enum status __wrap_fetch_run(const struct fetch_options *options);
 void __real_shared_links_receive(struct shared_links *shared, const struct wire_note *note);
 void __wrap_shared_links_receive(struct shared_links *shared, const struct wire_note *note);
 
-void sim_watch_open(size_t cache)
+void sim_watch_open(size_t cache, bool forks)
 {
+    logs_fork = forks;
     copies = stores_set_aside = laggards = readers_sent = readers_kept = 0;
     frames_repaired = stores_fetched = heartbeat_notes = 0;
     cache_size = cache;
@@ -67,6 +69,10 @@ static const char *who(void)
 
 void __wrap_broker_apply(struct broker *broker, const struct replica_entry *entry, void *proposal)
 {
+    if (logs_fork) {
+        __real_broker_apply(broker, entry, proposal);
+        return;
+    }
     bool ledger_follows = !broker->group->metadata && ledger_history_begin(entry->payload);
     if (!broker->group->metadata && !ledger_follows) {
         ledger_apply(group_of(broker), who(), entry);
@@ -87,7 +93,7 @@ void __wrap_broker_apply(struct broker *broker, const struct replica_entry *entr
 
 void __wrap_broker_on_state(struct broker *broker, const struct replica_state *state)
 {
-    if (!broker->group->metadata) {
+    if (!broker->group->metadata && !logs_fork) {
         ledger_role(group_of(broker), who(), broker->self->id, state,
                     machine_applied_index(broker->machine));
     }

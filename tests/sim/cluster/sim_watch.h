@@ -3,11 +3,12 @@
 #ifndef TESTS_SIM_CLUSTER_SIM_WATCH_H
 #define TESTS_SIM_CLUSTER_SIM_WATCH_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-/* Size of the cached tails of the logs to come. */
-void sim_watch_open(size_t cache_size);
+/* Size of the cached tails of the logs to come. If logs may fork, the ledger sees none. */
+void sim_watch_open(size_t cache_size, bool forks);
 /* Since then: copies of a group that were finished, stores that were set aside, replicas that
  * declined leadership because of what they had to apply, answers of leaders that sent a consumer to
  * a follower, and answers of followers that kept it. */

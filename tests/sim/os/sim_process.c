@@ -82,6 +82,23 @@ void sim_host_wipe(struct sim_host *host)
     host->file = (struct buf){0};
 }
 
+static void mount(struct sim_host *host, const struct sim_host *from)
+{
+    ASSERT(host->process == NULL);
+    memcpy(host->stores, from->stores, sizeof host->stores);
+    memcpy(host->file_path, from->file_path, sizeof host->file_path);
+    host->store_count = from->store_count;
+    host->store_number = from->store_number;
+    host->file = from->file;
+}
+
+void sim_hosts_swap_disks(struct sim_host *a, struct sim_host *b)
+{
+    const struct sim_host first = *a;
+    mount(a, b);
+    mount(b, &first);
+}
+
 bool sim_path_within(const char *name, const char *path)
 {
     size_t size = strlen(path);
@@ -104,6 +121,7 @@ void sim_hosts_free(void)
     while (host_count > 0) {
         struct sim_host *host = hosts[--host_count];
         sim_host_wipe(host);
+        buf_close(&host->growth_mark);
         free(host);
     }
 }

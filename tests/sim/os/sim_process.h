@@ -64,6 +64,7 @@ struct sim_host {
     size_t store_count;
     char file_path[SIM_PATH_MAX]; /* A host has one plain file; empty: none yet. */
     struct buf file;
+    struct buf growth_mark;      /* Not on the data disk. */
     uint64_t store_number;       /* Of the newest. */
     struct sim_process *process; /* NULL: none runs. */
     uint32_t next_port;
@@ -144,5 +145,7 @@ void sim_host_remove(struct sim_host *host, const char *path);
 uint64_t sim_host_used(const struct sim_host *host);
 /* Forget all that is on its disks. No process may run. */
 void sim_host_wipe(struct sim_host *host);
+/* No process may run on either. */
+void sim_hosts_swap_disks(struct sim_host *a, struct sim_host *b);
 
 #endif

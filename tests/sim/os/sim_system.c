@@ -118,6 +118,10 @@ enum status file_read(const char *path, size_t size_max, struct buf *out)
         buf_put_text(out, SIM_ARCHIVE_KEY);
         return STATUS_OK;
     }
+    if (strstr(path, ".grown") != NULL && process != NULL) {
+        buf_put_slice(out, buf_slice(&process->host->growth_mark));
+        return STATUS_OK;
+    }
     if (process == NULL || strcmp(process->host->file_path, path) != 0) {
         return STATUS_NOT_FOUND;
     }
@@ -128,6 +132,12 @@ enum status file_read(const char *path, size_t size_max, struct buf *out)
 
 enum status file_replace(const char *path, struct slice content)
 {
+    if (strstr(path, ".grown") != NULL) {
+        struct sim_owner *owner = sim_memory_use(NULL);
+        buf_clear(&sim_process_current()->host->growth_mark);
+        buf_put_slice(&sim_process_current()->host->growth_mark, content);
+        sim_memory_use(owner);
+    }
     if (strstr(path, "/" TOPOLOGY_FILE) == NULL) {
         return STATUS_OK;
     }

@@ -1,0 +1,389 @@
+#include "tests/sim/cluster/sim_lineages.h"
+
+#include "broker/host/storage/group_removal.h"
+#include "client/include/raftmq.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+#include "raft-glue/replica_host.h"
+#include "tests/sim/cluster/sim_nodes.h"
+#include "tests/sim/os/sim_thread.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum {
+    CLIENT_ADDRESS = 0x0A000501,
+    PORT_STEP = 10,
+    REPLICAS = 3,
+    EPISODES = 4,
+    SENDS_MAX = 65536,
+    TIMEOUT_MS = 500,
+    LOOK_US = 100 * SIM_MS,
+    PATIENCE_US = 120 * SIM_SECOND,
+};
+
+#define COUNT(array) (sizeof(array) / sizeof(array)[0])
+
+static struct {
+    struct sim_lineage_counts counts;
+    struct raftmq_client *client;
+    struct node_set members; /* Ids of the nodes that are to hold every group. */
+    struct node_set removed;
+    unsigned last_id;
+    bool operates; /* The client asks for what makes `members` true. */
+    bool reads;
+    size_t sent;
+    bool owed[SENDS_MAX];
+} story;
+
+/* The metadata group follows the broker groups. */
+static size_t group_at(size_t place)
+{
+    return place == sim_group_count() ? SIM_METADATA : place;
+}
+
+static unsigned any_of(const struct node_set *nodes)
+{
+    unsigned id = node_set_next(nodes, 0);
+    for (uint64_t skip = sim_draw(SIM_FAULT, node_set_count(nodes)); skip > 0; skip--) {
+        id = node_set_next(nodes, id);
+    }
+    return id;
+}
+
+/* ---- The client ---- */
+
+/* NULL without a response. */
+static struct raftmq_response *invoke(unsigned id, size_t group, int32_t code,
+                                      const struct raftmq_property *fields, size_t count)
+{
+    char address[32];
+    struct raftmq_response *response = NULL;
+    struct raftmq_error error;
+    snprintf(address, sizeof address, "10.0.1.%u:%zu", id, SIM_CLIENT_PORT + (PORT_STEP * group));
+    uint8_t body[8];
+    le64_put(body, story.sent);
+    return raftmq_invoke(story.client, address, code, fields, count, body,
+                         code == REQUEST_SEND_MESSAGE_V2 ? sizeof body : 0, TIMEOUT_MS, &response,
+                         &error) == RAFTMQ_OK
+               ? response
+               : NULL;
+}
+
+static void send_one(unsigned id)
+{
+    static const struct raftmq_property fields[] = {{"a", "shop"}, {"b", "orders"}, {"c", "TBW102"},
+                                                    {"d", "1"},    {"e", "0"},      {"f", "0"},
+                                                    {"g", "1"},    {"h", "0"}};
+    ASSERT(story.sent < SENDS_MAX);
+    struct raftmq_response *response =
+        invoke(id, story.sent % sim_group_count(), REQUEST_SEND_MESSAGE_V2, fields, COUNT(fields));
+    if (response != NULL && response->code == RESPONSE_SUCCESS) {
+        story.owed[story.sent] = true;
+        sim_trace("client", "has an acknowledgement", story.sent, id);
+    }
+    story.sent++;
+    raftmq_response_free(response);
+}
+
+static void operate(void)
+{
+    char number[8];
+    bool removes = node_set_count(&story.removed) > 0 && sim_one_in(SIM_LOAD, 2);
+    snprintf(number, sizeof number, "%u", removes ? any_of(&story.removed) : REPLICAS);
+    const struct raftmq_property fields[] = {{"action", removes ? "decommission" : "rebalance"},
+                                             {removes ? "node" : "replicas", number},
+                                             {"graceMs", "0"},
+                                             {"confirm", "true"}};
+    raftmq_response_free(
+        invoke(any_of(&story.members), 0, REQUEST_RAFTMQ_CLUSTER_CHANGE, fields, COUNT(fields)));
+}
+
+static void read_group(size_t group)
+{
+    int64_t offset = 0;
+    for (bool more = true; more; sim_sleep(10 * SIM_MS)) {
+        char text[24];
+        snprintf(text, sizeof text, "%" PRId64, offset);
+        const struct raftmq_property fields[] = {
+            {"topic", "orders"},   {"consumerGroup", "AUDIT"},
+            {"queueId", "0"},      {"queueOffset", text},
+            {"subscription", "*"}, {"maxMsgNums", "32"},
+            {"sysFlag", "4"},      {"subVersion", "0"},
+            {"commitOffset", "0"}, {"suspendTimeoutMillis", "0"}};
+        struct raftmq_response *response =
+            invoke(any_of(&story.members), group, REQUEST_PULL_MESSAGE, fields, COUNT(fields));
+        struct slice rest =
+            response == NULL ? (struct slice){0} : slice_of(response->body, response->body_size);
+        struct message message;
+        for (size_t size; rest.size > 0 && message_decode(rest, &message, &size) == STATUS_OK;
+             rest = slice_from(rest, size)) {
+            uint64_t number = le64_get(message.body.data);
+            story.counts.found += story.owed[number];
+            story.owed[number] = false;
+            offset++;
+        }
+        more = response == NULL || response->code != RESPONSE_PULL_NOT_FOUND;
+        raftmq_response_free(response);
+    }
+}
+
+static void client_main(void *argument)
+{
+    struct raftmq_error error;
+    const struct raftmq_client_options options = {
+        .nameservers = sim_nameserver_addresses(), .instance_name = "shop", .worker_threads = 1};
+    (void)argument;
+    if (raftmq_client_new(&options, &story.client, &error) != RAFTMQ_OK) {
+        sim_violation("client", "no client: %s", error.remark);
+    }
+    for (; !story.reads; sim_sleep(20 * SIM_MS)) {
+        unsigned id = (unsigned)sim_between(SIM_LOAD, 1, story.last_id);
+        if (story.operates && sim_one_in(SIM_LOAD, 8)) {
+            operate();
+        } else if (sim_node_up(id - 1)) {
+            send_one(id);
+        }
+    }
+    sim_sleep(2 * SIM_SECOND); // Followers serve pulls too.
+    for (size_t group = 0; group < sim_group_count(); group++) {
+        read_group(group);
+    }
+    raftmq_client_close(story.client);
+    sim_process_die(SIM_EXIT);
+}
+
+static void on_client_death(void *context, enum sim_death death)
+{
+    (void)context;
+    story.reads = death != SIM_EXIT;
+}
+
+/* ---- Waiting ---- */
+
+static void pass(uint64_t us)
+{
+    sim_run_until(sim_now_us() + us);
+}
+
+static void await(bool (*holds)(void), const char *what)
+{
+    for (uint64_t end = sim_now_us() + PATIENCE_US; !holds(); pass(LOOK_US)) {
+        if (sim_now_us() > end) {
+            sim_violation("lineage", "still waiting for %s", what);
+        }
+    }
+}
+
+static bool is_sound(unsigned id, size_t group)
+{
+    struct replica_view view;
+    struct node_set voters = {0};
+    if (!sim_node_view(id - 1, group, &view) || sim_node_broker(id - 1, group)->topology == NULL) {
+        return false;
+    }
+    const struct topology *topology = sim_node_broker(id - 1, group)->topology;
+    const struct topology_group *recorded =
+        topology_group_named(topology, slice_text(sim_group_name(group)));
+    bool sound = view.state.leader_id != 0 && !view.abstaining && !view.cautious &&
+                 !view.change_pending && topology->move_count == 0;
+    for (size_t i = 0; i < view.member_count; i++) {
+        node_set_put(&voters, view.members[i].id, view.members[i].role == REPLICA_MEMBER_VOTER);
+    }
+    NODE_SET_FOREACH(gone, &story.removed)
+    {
+        sound &= topology->nodes[gone].state == NODE_REMOVED;
+    }
+    return sound && recorded->lineage.id != 0 && node_set_equals(&voters, &story.members) &&
+           node_set_equals(&recorded->replicas, &story.members);
+}
+
+static bool all_sound(void)
+{
+    bool sound = true;
+    NODE_SET_FOREACH(id, &story.members)
+    {
+        for (size_t i = 0; i <= sim_group_count(); i++) {
+            sound = sound && is_sound(id, group_at(i));
+        }
+    }
+    return sound;
+}
+
+static void settle(void)
+{
+    await(all_sound, "every group on all its nodes");
+    story.operates = false;
+    pass(SIM_SECOND + sim_draw(SIM_FAULT, SIM_SECOND));
+}
+
+/* ---- Episodes ---- */
+
+static void power(unsigned id, bool on)
+{
+    sim_node_want(id - 1, on);
+    if (!on && sim_node_up(id - 1)) {
+        sim_process_kill(sim_node_host(id - 1)->process, SIM_KILL);
+        pass(SIM_MS);
+    }
+}
+
+static void power_all(const struct node_set *nodes, bool on)
+{
+    NODE_SET_FOREACH(id, nodes)
+    {
+        power(id, on);
+    }
+}
+
+static void grow(void)
+{
+    while (node_set_count(&story.members) < REPLICAS) {
+        node_set_put(&story.members, ++story.last_id, true);
+        power(story.last_id, true);
+    }
+    story.operates = true;
+}
+
+/* Either the host is new too, or it starts while all others are down. */
+static void replace_disk(void)
+{
+    unsigned id =
+        sim_one_in(SIM_FAULT, 2) ? node_set_next(&story.members, 0) : any_of(&story.members);
+    struct sim_host *host = sim_node_host(id - 1);
+    sim_trace(host->name, "gets an empty disk", 0, 0);
+    power(id, false);
+    sim_host_wipe(host);
+    if (sim_one_in(SIM_FAULT, 2)) {
+        buf_clear(&host->growth_mark);
+    } else {
+        power_all(&story.members, false);
+    }
+    power(id, true);
+    pass(sim_draw(SIM_FAULT, 4 * SIM_SECOND));
+    power_all(&story.members, true);
+    settle();
+    if (sim_host_store_find(host, "/data/" QUARANTINE) != NULL) {
+        sim_violation("lineage", "%s has founded a group again", host->name);
+    }
+    story.counts.disks_replaced++;
+}
+
+static void swap_disks(void)
+{
+    unsigned a = any_of(&story.members);
+    unsigned b = (unsigned)sim_between(SIM_FAULT, 1, story.last_id);
+    if (a == b) {
+        return;
+    }
+    power(a, false);
+    power(b, false);
+    sim_hosts_swap_disks(sim_node_host(a - 1), sim_node_host(b - 1));
+    power(b, true);
+    pass(2 * SIM_SECOND);
+    if (sim_node_wanted(b - 1)) {
+        sim_violation("lineage", "node %u runs on the disk of node %u", b, a);
+    }
+    sim_hosts_swap_disks(sim_node_host(a - 1), sim_node_host(b - 1));
+    power_all(&story.members, true);
+    story.counts.disks_swapped++;
+}
+
+static void return_hosts(void)
+{
+    for (uint64_t boots = sim_between(SIM_FAULT, 1, 3);
+         boots > 0 && node_set_count(&story.removed) > 0; boots--) {
+        power_all(&story.removed, true);
+        pass(sim_draw(SIM_FAULT, 4 * SIM_SECOND));
+        power_all(&story.removed, false);
+        story.counts.returns++;
+    }
+}
+
+/* Gives the command for each group that the survivor does not lead yet. */
+static bool survivor_leads(void)
+{
+    size_t node = node_set_next(&story.members, 0) - 1;
+    bool leads = true;
+    for (size_t i = 0; i <= sim_group_count(); i++) {
+        struct replica_view view;
+        leads &= sim_group_leader(group_at(i)) == (int)node;
+        if (sim_node_view(node, group_at(i), &view) && view.state.leader_id == 0) {
+            const struct member_ports *members =
+                &sim_node_broker(node, group_at(i))->ports->members;
+            sim_process_switch(sim_node_host(node)->process);
+            (void)members->recover(members->context, view.last_index);
+            sim_process_switch(NULL);
+        }
+    }
+    return leads;
+}
+
+static void lose_majority(void)
+{
+    if (story.last_id + REPLICAS - 1 > sim_node_count()) {
+        return;
+    }
+    unsigned survivor = any_of(&story.members);
+    size_t safe = story.sent;
+    pass(2 * SIM_SECOND);
+    power(survivor, false);
+    pass(sim_draw(SIM_FAULT, 2 * SIM_SECOND));
+    power_all(&story.members, false);
+    pass(SIM_SECOND);
+    memset(story.owed + safe, 0, story.sent - safe);
+    NODE_SET_FOREACH(id, &story.members)
+    {
+        node_set_put(&story.removed, id, id != survivor);
+        node_set_put(&story.members, id, id == survivor);
+    }
+    sim_trace(sim_node_host(survivor - 1)->name, "is the survivor", 0, 0);
+    power(survivor, true);
+    pass(SIM_SECOND);
+    // A power cut may interrupt the recovery.
+    struct sim_disk_faults *disk = &sim_node_host(survivor - 1)->disk_faults;
+    disk->deadly_sync = (uint32_t)sim_draw(SIM_FAULT, 60);
+    disk->deadly_power = true;
+    await(survivor_leads, "the recovery");
+    disk->deadly_sync = 0;
+    story.counts.recoveries++;
+    if (sim_one_in(SIM_FAULT, 3)) {
+        return_hosts();
+    }
+    grow();
+    settle();
+    return_hosts();
+}
+
+static bool has_read(void)
+{
+    return !story.reads;
+}
+
+struct sim_lineage_counts sim_lineages_run(const struct sim_plan *plan)
+{
+    static void (*const episodes[])(void) = {replace_disk, replace_disk, swap_disks, lose_majority,
+                                             return_hosts};
+    memset(&story, 0, sizeof story);
+    story.counts.lone_founders = plan->nodes == 1;
+    while (story.last_id < plan->nodes) {
+        node_set_put(&story.members, ++story.last_id, true);
+    }
+    sim_process_start(sim_host_new("shop", CLIENT_ADDRESS), client_main, NULL, on_client_death,
+                      NULL);
+    settle();
+    grow();
+    for (size_t i = 0; i < EPISODES; i++) {
+        settle();
+        episodes[sim_draw(SIM_FAULT, COUNT(episodes))]();
+    }
+    settle();
+    story.reads = true;
+    await(has_read, "the end of each queue");
+    for (size_t i = 0; i < story.sent; i++) {
+        if (story.owed[i]) {
+            sim_violation("lineage", "message %zu was acknowledged, and is gone", i);
+        }
+    }
+    return story.counts;
+}
