@@ -182,6 +182,9 @@ void replica_host_report_space(struct replica_host *host, bool short_of_space);
  * election timeout. */
 void replica_host_send_reports(struct replica_host *host);
 
+/* Another address to try while a member is not reached at its known one. */
+void replica_host_suggest(struct replica_host *host, uint64_t id, struct host raft_host);
+
 /* Change the options heartbeat_timeout_ms and heartbeat_mode. Does nothing once it is closing.
  */
 void replica_host_set_heartbeats(struct replica_host *host, uint32_t timeout_ms,

@@ -285,6 +285,13 @@ static struct member_report report(void *context)
                                   sync_ms < UINT32_MAX ? sync_ms : UINT32_MAX};
 }
 
+void replica_host_suggest(struct replica_host *host, uint64_t id, struct host raft_host)
+{
+    if (host->peers != NULL) {
+        replica_peers_suggest(host->peers, id, raft_host);
+    }
+}
+
 void replica_host_send_reports(struct replica_host *host)
 {
     if (host->peers != NULL) {

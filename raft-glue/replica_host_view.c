@@ -49,6 +49,9 @@ static void view_member(const struct replica_host *host, const struct replica_kn
     if (replica_address_parse(known->server.address, &member->raft_host) != STATUS_OK) {
         member->raft_host = (struct host){0};
     }
+    if (host->peers != NULL) {
+        replica_peers_address(host->peers, id, &member->raft_host);
+    }
 }
 
 static int compare_members(const void *a, const void *b)

@@ -15,8 +15,25 @@ static void adopt(struct group_settings *own, const struct group_settings *plann
     own->checkpoint_size = planned->checkpoint_size;
 }
 
+/* Two members that have both moved find each other only through the record. */
+static void suggest_addresses(const struct group_host *host)
+{
+    const struct topology *topology = host->view->topology;
+    for (size_t i = 0; topology != NULL && i < host->group->member_count; i++) {
+        uint64_t id = host->group->members[i].id;
+        if (id <= NODE_ID_MAX) {
+            replica_host_suggest(
+                host->replica, id,
+                topology_address(topology, host->group->number, topology->nodes[id].raft_host));
+        }
+    }
+}
+
 void group_follow_view(struct group_host *host, bool open)
 {
+    if (open) {
+        suggest_addresses(host);
+    }
     if (!node_board_follow(host->board, &host->view)) {
         return;
     }

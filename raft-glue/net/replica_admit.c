@@ -28,6 +28,7 @@ struct admit {
     uv_timer_t timer;
     struct list exchanges;
     size_t exchange_count;
+    struct host advertised[ADMISSION_PEERS_MAX]; /* In the peers' own hellos; port 0: none. */
     unsigned rounds;
     unsigned complained;
     uint64_t rejecter; /* A member whose last response showed that our configurations differ. */
@@ -44,7 +45,8 @@ struct exchange {
     struct dial *dial;
     uv_write_t write;
     uint64_t asked; /* Whom we ask; 0: we are asked. */
-    unsigned born;  /* Round. */
+    struct host at;
+    unsigned born; /* Round. */
     bool closing;
     struct buf out;
     uint8_t in[EXCHANGE_BUFFER];
@@ -104,6 +106,11 @@ static void note_call(struct admit *admit, const struct hello *hello)
     if (hello->kind == HELLO_LINK && claims && hello->sender != 0 && hello->raft_host.port != 0) {
         replica_address_format(hello->raft_host, address);
         admission_called(admit->admission, hello->sender, address);
+    }
+    for (size_t i = 0; hello->kind == HELLO_LINK && i < admit->admission->peer_count; i++) {
+        if (admit->admission->peers[i].server.id == hello->sender) {
+            admit->advertised[i] = hello->raft_host;
+        }
     }
 }
 
@@ -211,6 +218,17 @@ static void note_rejection(struct admit *admit, uint64_t member, enum hello_answ
     }
 }
 
+/* The resync goes to the address that has responded. */
+static void note_address(const struct exchange *exchange, enum hello_answer answer)
+{
+    struct admission *admission = exchange->admit->admission;
+    for (size_t i = 0; answer == HELLO_WELCOME && i < admission->peer_count; i++) {
+        if (admission->peers[i].server.id == exchange->asked) {
+            replica_address_format(exchange->at, admission->peers[i].server.address);
+        }
+    }
+}
+
 static void take(struct exchange *exchange)
 {
     struct slice bytes = slice_of(exchange->in, exchange->in_size);
@@ -227,6 +245,7 @@ static void take(struct exchange *exchange)
         struct probe probe;
         status = probe_decode(bytes, &probe);
         if (status == STATUS_OK) {
+            note_address(exchange, probe.answer);
             note_rejection(exchange->admit, exchange->asked, probe.answer);
             admission_answer(exchange->admit->admission, exchange->asked, &probe);
             decide(exchange->admit);
@@ -314,7 +333,7 @@ static void on_connected(uv_connect_t *connect, int status)
     }
 }
 
-static void ask(struct admit *admit, const struct admission_peer *peer)
+static void ask(struct admit *admit, const struct admission_peer *peer, struct host advertised)
 {
     struct host host;
     if (admit->exchange_count >= EXCHANGE_MAX ||
@@ -322,6 +341,8 @@ static void ask(struct admit *admit, const struct admission_peer *peer)
         return;
     }
     struct exchange *exchange = new_exchange(admit, peer->server.id);
+    host = advertised.port != 0 && admit->rounds % 2 == 0 ? advertised : host;
+    exchange->at = host;
     if (dial_start(&exchange->dial, &exchange->connect, &exchange->stream.tcp, host,
                    admit->options->log, on_connected) != 0) {
         finish(exchange);
@@ -366,7 +387,7 @@ static void on_round(uv_timer_t *timer)
     }
     complain(admit);
     for (size_t i = 0; i < admit->admission->peer_count; i++) {
-        ask(admit, &admit->admission->peers[i]);
+        ask(admit, &admit->admission->peers[i], admit->advertised[i]);
     }
 }
 

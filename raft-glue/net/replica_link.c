@@ -18,6 +18,7 @@ struct link *link_start(struct replica_peers *peers, const struct replica_member
     *link = (struct link){
         .peers = peers,
         .member = *member,
+        .addresses = {[ADDRESS_GIVEN] = member->raft_host},
         .backoff_ms = BACKOFF_MIN_MS,
         .refusal = HELLO_WELCOME,
     };
@@ -73,6 +74,19 @@ void link_close(struct link *link)
     uv_close((uv_handle_t *)&link->timer, on_link_closed);
 }
 
+/* Any of them may be the outdated one, or unreachable from here, so all are tried in turn. */
+static void choose_next_address(struct link *link)
+{
+    for (unsigned step = 1; step < ADDRESS_SOURCES; step++) {
+        unsigned source = (link->source + step) % ADDRESS_SOURCES;
+        if (link->addresses[source].port != 0 &&
+            !host_equals(link->addresses[source], link->dialed)) {
+            link->source = source;
+            return;
+        }
+    }
+}
+
 void link_lost(struct link *link)
 {
     if (link->closing) {
@@ -80,6 +94,8 @@ void link_lost(struct link *link)
     }
     if (link->state == LINK_OPEN) {
         log_info(link->peers->options.log, "link lost", "member=%" PRIu64, link->member.id);
+    } else {
+        choose_next_address(link);
     }
     disconnect(link);
     uv_timer_start(&link->timer, on_timer, link->backoff_ms, 0);
@@ -130,6 +146,13 @@ static void on_answer(struct link *link, const struct link_connection *connectio
     link->refusal = HELLO_WELCOME;
     link->backoff_ms = BACKOFF_MIN_MS;
     link->state = LINK_OPEN;
+    if (!host_equals(link->member.raft_host, link->dialed)) {
+        char text[HOST_TEXT_SIZE];
+        link->member.raft_host = link->dialed;
+        log_warn(link->peers->options.log, "a member has another address",
+                 "member=%" PRIu64 " address=%s; update `nodes` if it lists the former one",
+                 link->member.id, host_text(link->dialed, text));
+    }
     uv_timer_stop(&link->timer);
     log_info(link->peers->options.log, "link up", "member=%" PRIu64, link->member.id);
 }
@@ -230,9 +253,10 @@ static void on_timer(uv_timer_t *timer)
     peers->handles++;
     link->connection = connection;
     link->state = LINK_CONNECTING;
+    link->dialed = link->addresses[link->source];
     uv_timer_start(&link->timer, on_timer, CONNECT_TIMEOUT_MS, 0);
-    if (dial_start(&connection->dial, &connection->connect, &connection->stream.tcp,
-                   link->member.raft_host, peers->options.log, on_connected) != 0) {
+    if (dial_start(&connection->dial, &connection->connect, &connection->stream.tcp, link->dialed,
+                   peers->options.log, on_connected) != 0) {
         link_lost(link);
     }
 }

@@ -129,7 +129,7 @@ void replica_peers_set(struct replica_peers *peers, uint64_t id, struct host raf
 {
     struct replica_member member = {.id = id, .raft_host = raft_host};
     for (size_t i = 0; i < peers->link_count; i++) {
-        struct host known = peers->links[i]->member.raft_host;
+        struct host known = peers->links[i]->addresses[ADDRESS_GIVEN];
         if (peers->links[i]->member.id != id) {
             continue;
         }
@@ -157,8 +157,29 @@ void replica_peers_keep(struct replica_peers *peers, const uint64_t *ids, size_t
     }
 }
 
+static void add_address(struct link *link, enum address_source source, struct host raft_host)
+{
+    if (link != NULL && raft_host.port != 0) {
+        link->addresses[source] = raft_host;
+    }
+}
+
+void replica_peers_suggest(struct replica_peers *peers, uint64_t id, struct host raft_host)
+{
+    add_address(peers_link_to(peers, id), ADDRESS_SUGGESTED, raft_host);
+}
+
+void replica_peers_address(const struct replica_peers *peers, uint64_t id, struct host *raft_host)
+{
+    const struct link *link = peers_link_to(peers, id);
+    if (link != NULL) {
+        *raft_host = link->member.raft_host;
+    }
+}
+
 void peers_note(struct replica_peers *peers, const struct hello *hello)
 {
+    add_address(peers_link_to(peers, hello->sender), ADDRESS_OF_HELLO, hello->raft_host);
     struct peer_word *at = NULL;
     for (size_t i = 0; i < LINKS_MAX && at == NULL; i++) {
         uint64_t id = peers->words[i].id;

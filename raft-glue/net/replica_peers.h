@@ -73,6 +73,10 @@ void replica_peers_pause(struct replica_peers *peers, bool pause);
 
 /* Have a link to this server, at this address; a link to another address of it ends. */
 void replica_peers_set(struct replica_peers *peers, uint64_t id, struct host raft_host);
+/* While that address fails, the link also tries this one, and the one in the server's hello. */
+void replica_peers_suggest(struct replica_peers *peers, uint64_t id, struct host raft_host);
+/* Where the server was last reached. Without a link to it, *raft_host stays as it is. */
+void replica_peers_address(const struct replica_peers *peers, uint64_t id, struct host *raft_host);
 /* End the links to all servers but these. */
 void replica_peers_keep(struct replica_peers *peers, const uint64_t *ids, size_t count);
 

@@ -26,6 +26,9 @@ enum {
 
 enum link_state { LINK_DOWN, LINK_CONNECTING, LINK_GREETING, LINK_OPEN };
 
+/* Who says where a member is. */
+enum address_source { ADDRESS_GIVEN, ADDRESS_OF_HELLO, ADDRESS_SUGGESTED, ADDRESS_SOURCES };
+
 /* One attempt to reach a member; lives until libuv has closed it. */
 struct link_connection {
     struct node_stream stream;
@@ -62,7 +65,10 @@ struct link_notes {
 /* Our direction to one member; lives until libuv has closed its timer. */
 struct link {
     struct replica_peers *peers;
-    struct replica_member member;
+    struct replica_member member; /* With the address that last worked, or else the given one. */
+    struct host addresses[ADDRESS_SOURCES]; /* Port 0: none. */
+    unsigned source;                        /* Of the address to dial. */
+    struct host dialed;                     /* By the current connection. */
     bool closing;
     enum link_state state;
     struct link_connection *connection;
