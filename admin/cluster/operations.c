@@ -31,6 +31,18 @@ static FILE *progress_file(const struct cli *cli)
     return cli->json ? cli->err : cli->out;
 }
 
+static void put_outcome(json_t *row, const struct topology_operation *operation)
+{
+    bool failed = operation->failure[0] != '\0';
+    json_object_set_new(row, "state",
+                        json_string(failed && operation->state == OPERATION_CANCELED
+                                        ? "failed"
+                                        : operation_state_name(operation->state)));
+    if (failed) {
+        json_object_set_new(row, "failure", json_string(operation->failure));
+    }
+}
+
 /* --- Plans -------------------------------------------------------------------------------- */
 
 void change_request_init(struct change_request *request, const char *action,
@@ -137,7 +149,7 @@ enum cli_exit change_run(struct cli *cli, struct change_request *request)
         code = operation_follow(cli, &record, id, wanted, options->within_s);
         const struct topology_operation *operation = topology_operation(record.topology, id);
         if (operation != NULL) {
-            json_object_set_new(plan, "state", json_string(operation_state_name(operation->state)));
+            put_outcome(plan, operation);
         }
     }
     if (cli->json && plan != NULL) {
@@ -172,13 +184,14 @@ static json_t *subject_of(const struct topology *topology,
 
 json_t *operation_row(const struct record *record, const struct topology_operation *operation)
 {
-    return json_pack(
-        "{s:I, s:s, s:o, s:s, s:I, s:I, s:s, s:I, s:I}", "id", (json_int_t)operation->id, "kind",
+    json_t *row = json_pack(
+        "{s:I, s:s, s:o, s:I, s:I, s:s, s:I, s:I}", "id", (json_int_t)operation->id, "kind",
         operation_kind_name(operation->kind), "subject", subject_of(record->topology, operation),
-        "state", operation_state_name(operation->state), "movesLeft",
-        (json_int_t)moves_left(record->topology, operation->id), "movesTotal",
+        "movesLeft", (json_int_t)moves_left(record->topology, operation->id), "movesTotal",
         (json_int_t)operation->moves_total, "waitsFor", record_wait_text(record, operation->id),
         "beganTime", (json_int_t)operation->began_ms, "endedTime", (json_int_t)operation->ended_ms);
+    put_outcome(row, operation);
+    return row;
 }
 
 struct progress {
@@ -253,6 +266,10 @@ static enum cli_exit report_end(struct cli *cli, const struct topology_operation
                                 enum operation_state wanted)
 {
     const char *state = operation_state_name(operation->state);
+    if (operation->state != wanted && operation->failure[0] != '\0') {
+        return cli_fail(cli, CLI_FAILED, "operation %u failed: %s", operation->id,
+                        operation->failure);
+    }
     if (operation->state != wanted) {
         return cli_fail(cli, CLI_FAILED, "operation %u is %s", operation->id, state);
     }

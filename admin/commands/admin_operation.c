@@ -11,6 +11,7 @@ static const struct column columns[] = {
     {"MOVES LEFT", "movesLeft"},
     {"BEGAN", "beganTime"},
     {"WAITS FOR", "waitsFor"},
+    {"FAILURE", "failure"},
 };
 
 static enum cli_exit parse_id(struct cli *cli, const char *text, int64_t max, int64_t *id)

@@ -22,6 +22,7 @@ enum {
     TOPOLOGY_MOVES_MAX = 1024,
     TOPOLOGY_TEXT_MAX = 1024 * 1024, /* Bytes of JSON. */
     RACK_SIZE = 64,
+    FAILURE_SIZE = 256,
     METADATA_NUMBER = -1,
 };
 
@@ -97,6 +98,9 @@ struct topology_operation {
     uint64_t step_ms;     /* When a retiring group entered its state. */
     uint64_t ended_ms;
     uint64_t revision; /* Of the topology in which its present step began. */
+    /* Why it cannot do all that was planned; else empty. It then ends as canceled, which is what
+     * release 0.3 can read. */
+    char failure[FAILURE_SIZE];
 };
 
 enum move_phase {

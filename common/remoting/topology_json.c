@@ -110,6 +110,9 @@ static void put_operation(struct json_writer *json, const struct topology_operat
     json_member_int(json, "stepTime", (int64_t)operation->step_ms);
     json_member_int(json, "endedTime", (int64_t)operation->ended_ms);
     json_member_int(json, "revision", (int64_t)operation->revision);
+    if (operation->failure[0] != '\0') {
+        put_word(json, "failure", operation->failure);
+    }
     json_end(json, '}');
 }
 
@@ -283,6 +286,9 @@ static void get_operation(struct reader *reader, const json_t *object)
     operation->step_ms = get_count(reader, object, "stepTime");
     operation->ended_ms = get_count(reader, object, "endedTime");
     operation->revision = get_count(reader, object, "revision");
+    struct slice failure = json_get_text(object, "failure");
+    reader->valid &= failure.size < FAILURE_SIZE;
+    snprintf(operation->failure, FAILURE_SIZE, "%.*s", SLICE_ARGS(failure));
     if (operation->kind == KIND_DECOMMISSION) {
         reader->valid &= known_node(reader, operation->subject) != 0;
     } else if (operation->kind != KIND_REBALANCE) {

@@ -3,6 +3,7 @@
 #include "broker/core/cluster/planner.h"
 #include "broker/core/cluster/record_sync.h"
 #include "broker/core/cluster/succession.h"
+#include "broker/core/config/settings_record.h"
 #include "broker/machine/feature.h"
 
 #include <inttypes.h>
@@ -423,6 +424,17 @@ static void enter_epoch(struct controller *controller)
     reset_draft(controller);
 }
 
+/* A leader was elected on its own ports, so those are the metadata group's. */
+static bool adopt_offset(struct controller *controller)
+{
+    struct topology *draft = controller->draft;
+    int32_t offset = settings_metadata_offset(controller->broker->settings, draft);
+    bool changed = offset != draft->metadata_offset;
+    draft->metadata_offset = offset;
+    draft->revision += changed;
+    return changed;
+}
+
 void controller_tick(struct controller *controller)
 {
     struct broker *broker = controller == NULL ? NULL : controller->broker;
@@ -449,8 +461,8 @@ void controller_tick(struct controller *controller)
         return;
     }
     survey_step(controller);
-    if (driver_step(controller->draft, &controller->sightings, broker_now_ms(broker),
-                    &controller->waits)) {
+    if (adopt_offset(controller) || driver_step(controller->draft, &controller->sightings,
+                                                broker_now_ms(broker), &controller->waits)) {
         enum status status =
             controller_propose(controller, controller->draft, NULL, (struct slice){0});
         if (status != STATUS_OK) {

@@ -45,8 +45,8 @@ void driver_wait(struct driving *driving, uint32_t operation, const char *format
 
 static void end(struct driving *driving, struct topology_operation *operation)
 {
-    operation->state =
-        operation->state == OPERATION_CANCELING ? OPERATION_CANCELED : OPERATION_DONE;
+    bool done = operation->state != OPERATION_CANCELING && operation->failure[0] == '\0';
+    operation->state = done ? OPERATION_DONE : OPERATION_CANCELED;
     operation->ended_ms = driving->clock_ms;
     driving->changed = true;
 }

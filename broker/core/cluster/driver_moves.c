@@ -5,6 +5,7 @@
 #include "common/base/states.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 /* The metadata group gives up a target that stays silent for so long. */
 enum { TARGET_PATIENCE_MS = 30000 };
@@ -27,8 +28,8 @@ struct moving {
     struct driving *driving;
     struct topology_move *move;
     struct topology_group *group;
-    const struct topology_operation *operation; /* NULL for the metadata group. */
-    struct group_sighting *sighting;            /* NULL: the group is silent. */
+    struct topology_operation *operation; /* NULL for the metadata group. */
+    struct group_sighting *sighting;      /* NULL: the group is silent. */
     bool unwanted;
 };
 
@@ -262,6 +263,30 @@ static enum outcome advance(struct moving *moving)
     UNREACHABLE();
 }
 
+/* Of a move that has ended. A decommission plans anew instead, and a rebalance does not miss a
+ * group that is gone. */
+static void note_if_failed(const struct moving *moving)
+{
+    struct topology_operation *operation = moving->operation;
+    const struct topology_move *move = moving->move;
+    const struct topology_group *group = moving->group;
+    bool retired = group->state == GROUP_RETIRED;
+    bool moved = (move->to == 0 || node_set_has(&group->replicas, move->to)) &&
+                 !node_set_has(&group->replicas, move->from);
+    if (moved || operation == NULL || operation->state != OPERATION_RUNNING ||
+        operation->failure[0] != '\0' || operation->kind == KIND_DECOMMISSION ||
+        (retired && operation->kind == KIND_REBALANCE)) {
+        return;
+    }
+    if (moving->unwanted || move->phase == MOVE_REVERTING) {
+        snprintf(operation->failure, FAILURE_SIZE, "%s did not move: node %u was decommissioned",
+                 group->name.text, move->to);
+    } else {
+        snprintf(operation->failure, FAILURE_SIZE, "%s did not move: %s", group->name.text,
+                 retired ? "it was retired" : "its replicas or their racks changed after the plan");
+    }
+}
+
 void driver_advance_moves(struct driving *driving)
 {
     struct topology *topology = driving->topology;
@@ -279,6 +304,7 @@ void driver_advance_moves(struct driving *driving)
             i++;
             continue;
         }
+        note_if_failed(&moving);
         memmove(move, move + 1, (--topology->move_count - i) * sizeof *move);
         driving->changed = true;
     }

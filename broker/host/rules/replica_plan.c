@@ -55,6 +55,10 @@ static struct member_settings member_of(const struct sources *sources, uint64_t 
         int32_t number = sources->recorded->number;
         member.client_host = topology_address(sources->topology, number, node->client_host);
         member.raft_host = topology_address(sources->topology, number, node->raft_host);
+        if (number == METADATA_NUMBER) { // The topology may not know a new offset yet.
+            member.client_host = shifted(node->client_host, sources->offset);
+            member.raft_host = shifted(node->raft_host, sources->offset);
+        }
     }
     const struct member_settings *configured = settings_node(sources->settings, id);
     if (configured != NULL) {
@@ -262,6 +266,16 @@ size_t replica_plan_metadata_hosts(const struct settings *settings, const struct
     {
         struct host host = member_of(&sources, id).client_host;
         if (id != settings->node_id && host.port != 0) {
+            hosts[count++] = host;
+        }
+    }
+    NODE_SET_FOREACH(id, &members) // One may have moved since the configuration was written.
+    {
+        struct host host = topology == NULL
+                               ? (struct host){0}
+                               : shifted(topology->nodes[id].client_host, sources.offset);
+        if (id != settings->node_id && host.port != 0 && count < MEMBERS_MAX &&
+            !host_equals(host, member_of(&sources, id).client_host)) {
             hosts[count++] = host;
         }
     }
