@@ -19,7 +19,7 @@ static void adopt(struct group_settings *own, const struct group_settings *plann
 static void suggest_addresses(const struct group_host *host)
 {
     const struct topology *topology = host->view->topology;
-    for (size_t i = 0; topology != NULL && i < host->group->member_count; i++) {
+    for (size_t i = 0; i < host->group->member_count; i++) {
         uint64_t id = host->group->members[i].id;
         if (id <= NODE_ID_MAX) {
             replica_host_suggest(
@@ -31,7 +31,9 @@ static void suggest_addresses(const struct group_host *host)
 
 void group_follow_view(struct group_host *host, bool open)
 {
-    if (open) {
+    if (open && host->view->topology == NULL) {
+        host->obstacle = node_board_obstacle(host->board);
+    } else if (open) {
         suggest_addresses(host);
     }
     if (!node_board_follow(host->board, &host->view)) {

@@ -2,6 +2,7 @@
 
 #include "broker/host/group.h"
 #include "broker/host/group_feed.h"
+#include "broker/host/metadata_ports.h"
 #include "broker/host/storage/group_removal.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
@@ -221,6 +222,10 @@ static void start(struct node_replicas *replicas, struct slot *slot,
                   const struct planned_replica *planned, uint64_t now)
 {
     char problem[PROBLEM_SIZE];
+    if (planned->group.metadata &&
+        !metadata_ports_usable(replicas->options.metadata_ports, &planned->group, now)) {
+        return;
+    }
     slot->required = planned->configured && !replicas->booted;
     if (!slot->required && find_obstacle(replicas, &planned->group, problem)) {
         set_problem(replicas, slot, problem);

@@ -19,6 +19,7 @@ struct node_replicas_options {
     uv_loop_t *loop;
     struct node_board *board;
     struct machinery *machinery;
+    struct metadata_ports *metadata_ports;
     struct acl_files *acl_files; /* May be NULL. */
     uint64_t descriptors;        /* To divide among the groups; 0: leave the budget as it is. */
 };

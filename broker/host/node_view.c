@@ -9,6 +9,7 @@ struct node_board {
     uv_mutex_t lock; /* So that the newest view lives until a reader has counted itself. */
     struct node_view *_Atomic newest;
     bool monitored;
+    struct record_obstacle obstacle; /* Under the lock. */
     struct node_signals signals;
 };
 
@@ -59,6 +60,21 @@ bool node_board_monitored(const struct node_board *board)
 struct node_signals *node_board_signals(struct node_board *board)
 {
     return &board->signals;
+}
+
+void node_board_set_obstacle(struct node_board *board, const struct record_obstacle *obstacle)
+{
+    uv_mutex_lock(&board->lock);
+    board->obstacle = *obstacle;
+    uv_mutex_unlock(&board->lock);
+}
+
+struct record_obstacle node_board_obstacle(struct node_board *board)
+{
+    uv_mutex_lock(&board->lock);
+    struct record_obstacle obstacle = board->obstacle;
+    uv_mutex_unlock(&board->lock);
+    return obstacle;
 }
 
 void node_board_post(struct node_board *board, struct node_view *view)

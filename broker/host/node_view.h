@@ -35,6 +35,14 @@ void node_board_free(struct node_board *board);
 bool node_board_monitored(const struct node_board *board);
 struct node_signals *node_board_signals(struct node_board *board);
 
+/* Why a node that should have a cluster record has none. */
+struct record_obstacle {
+    const char *kind; /* Static: "neighbour", "fault" or "silence"; NULL: there is none. */
+    char text[PROBLEM_SIZE];
+};
+void node_board_set_obstacle(struct node_board *board, const struct record_obstacle *obstacle);
+struct record_obstacle node_board_obstacle(struct node_board *board);
+
 /* Takes one reference. The view must not change afterwards. */
 void node_board_post(struct node_board *board, struct node_view *view);
 

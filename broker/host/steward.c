@@ -3,6 +3,7 @@
 #include "broker/host/links/group_tls.h"
 #include "broker/host/links/topology_search.h"
 #include "broker/host/machinery.h"
+#include "broker/host/metadata_ports.h"
 #include "broker/host/rules/topology_offer.h"
 #include "broker/host/storage/directory_owner.h"
 #include "broker/host/storage/growth_mark.h"
@@ -23,6 +24,7 @@ enum {
     SEARCH_PERIOD_MS = 10000,
     EAGER_PERIOD_MS = 150,
     EAGER_MS = 1500,
+    FORMING_MS = 10000, /* From the start of the last node to the first topology. */
     WARN_AFTER_MS = 15000,
     WARN_PERIOD_MS = 300000,
 };
@@ -43,6 +45,7 @@ struct reports {
 
 struct steward {
     const struct settings *settings;
+    struct node_board *board;
     struct node_signals *signals;
     struct log log;
     struct machinery *machinery;
@@ -59,6 +62,8 @@ struct steward {
     struct peer_calls *to_nodes;
     struct peer_calls *to_nameservers;
     struct reports reports;
+    struct metadata_ports ports;
+    uint64_t formed_by_ms;
     struct topology_search search;
     uint64_t searched_ms;
     uint64_t eager_until_ms;
@@ -216,8 +221,21 @@ static void on_reported(void *context, const struct command *response)
     }
 }
 
+/* Only a broker group rejects a report in this way. */
+static void on_reported_here(void *context, const struct command *response)
+{
+    struct steward *steward = context;
+    if (response != NULL && response->code == status_response_code(STATUS_NOT_SUPPORTED)) {
+        metadata_ports_cede(&steward->ports);
+    }
+    on_reported(context, response);
+}
+
 static const char *problem_of(struct steward *steward)
 {
+    if (steward->ports.state == PORTS_CEDED) {
+        return PORTS_CEDED_TEXT;
+    }
     return steward->problem[0] != '\0' ? steward->problem
                                        : node_replicas_problem(steward->replicas);
 }
@@ -250,7 +268,10 @@ static void send_report(struct steward *steward, struct host to)
         request.body = buf_slice(&body);
         steward->reports.upload = false;
     }
-    peer_calls_ask(steward->to_nodes, to, &request, on_reported, steward);
+    struct host here = replica_local_host(settings->base.client_bind);
+    here.port += (uint32_t)settings->metadata_offset;
+    peer_calls_ask(steward->to_nodes, to, &request,
+                   host_equals(to, here) ? on_reported_here : on_reported, steward);
     buf_close(&numbers);
     buf_close(&body);
 }
@@ -304,6 +325,27 @@ static void report(struct steward *steward, uint64_t now)
     }
 }
 
+/* Without a record, only the status of the node's broker groups can carry this. */
+static void post_obstacle(struct steward *steward, uint64_t now)
+{
+    const struct settings *settings = steward->settings;
+    const struct member_settings *self = &settings->base.members[0];
+    const char *problem = problem_of(steward);
+    struct record_obstacle obstacle = {0};
+    if (stored(steward) == NULL && problem[0] != '\0') {
+        obstacle.kind = steward->ports.state == PORTS_CEDED ? "neighbour" : "fault";
+        snprintf(obstacle.text, sizeof obstacle.text, "%s", problem);
+    } else if (stored(steward) == NULL && now >= steward->formed_by_ms) {
+        obstacle.kind = "silence";
+        snprintf(obstacle.text, sizeof obstacle.text,
+                 "the metadata group does not form; open ports %d and %d in the firewall between "
+                 "the nodes, and give all the same metadataPortOffset",
+                 (int)self->client_host.port + settings->metadata_offset,
+                 (int)self->raft_host.port + settings->metadata_offset);
+    }
+    node_board_set_obstacle(steward->board, &obstacle);
+}
+
 /* ---- The thread ---- */
 
 static void on_timer(uv_timer_t *timer)
@@ -312,6 +354,7 @@ static void on_timer(uv_timer_t *timer)
     struct reports *reports = &steward->reports;
     uint64_t now = now_ms();
     bool busy = node_replicas_tick(steward->replicas, now);
+    post_obstacle(steward, now);
     steward->signals->has_problem = problem_of(steward)[0] != '\0';
     if (steward->settings->metadata_offset == 0) {
         reports->due_ms = now + REPORT_PERIOD_MS;
@@ -363,6 +406,7 @@ static void start_thread(struct steward *steward, bool eager)
     steward->reports.warn_ms = steward->reports.accepted_ms + WARN_AFTER_MS;
     steward->eager_until_ms = eager ? now_ms() + EAGER_MS : 0;
     steward->searched_ms = now_ms() - EAGER_PERIOD_MS;
+    steward->formed_by_ms = now_ms() + FORMING_MS;
     steward->mode = STEWARD_THREADED;
     int failed = uv_async_init(loop, &steward->stop, on_stop);
     ASSERT(failed == 0);
@@ -401,6 +445,7 @@ enum status steward_start(const struct steward_options *options, struct steward 
     const struct settings *settings = options->settings;
     struct steward *steward = mem_zalloc(sizeof *steward);
     steward->settings = settings;
+    steward->board = options->board;
     steward->signals = node_board_signals(options->board);
     steward->random = random_system();
     log_init(&steward->log, stderr, settings->log_level, "node");
@@ -413,10 +458,12 @@ enum status steward_start(const struct steward_options *options, struct steward 
         .loop = &steward->loop,
         .board = options->board,
         .machinery = steward->machinery,
+        .metadata_ports = &steward->ports,
         .acl_files = options->acl_files,
         .descriptors = options->descriptors,
     });
     bool unused = directory_is_unused(settings);
+    steward->ports = metadata_ports_load(settings, &steward->log, !unused, now_ms());
     enum status loaded = load_topology(steward, unused);
     status = status == STATUS_OK ? loaded : status;
     if (settings->metadata_offset == 0 && stored(steward) != NULL) {
