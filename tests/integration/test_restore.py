@@ -62,8 +62,8 @@ class Restore(unittest.TestCase):
             cluster.start(node)
         cluster.wait_leader(HEALTHY)
         recover, move = page_commands()
-        wait_for("the restored replica",
-                 lambda: RESTORED in cluster.cli("leader", "show", expect=None))
+        wait_for("the restored replica to register", lambda: cluster.address(1, RESTORED) in
+                 cluster.cli("cluster", "status", "-b", RESTORED, expect=None))
         cluster.cli(*recover.split())
         for node in (2, 3):
             self.assertIn("is done", cluster.cli_when_well(*move.replace("ID", str(node)).split()))
