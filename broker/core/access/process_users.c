@@ -6,14 +6,21 @@
 #include "broker/core/access/policy.h"
 #include "broker/core/access/processors.h"
 #include "broker/core/access/user_record.h"
+#include "broker/core/access/user_stamps.h"
 #include "broker/core/broker.h"
+#include "broker/core/channel/command_copy.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/items.h"
 #include "broker/machine/users.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
+#include <stdlib.h>
+
 #define SUBJECT_PREFIX "User:"
+
+enum { ATTEMPTS_MAX = 8 };
 
 static struct slice field(const struct command *command, const char *name)
 {
@@ -42,14 +49,20 @@ static enum status check_available(const struct broker *broker, struct request *
     return STATUS_OK;
 }
 
+static struct slice name_in(const struct command *command)
+{
+    if (!is_about_policies(command->code)) {
+        return field(command, "username");
+    }
+    struct slice subject = field(command, "subject");
+    return slice_from(subject, slice_starts_with(subject, SUBJECT_PREFIX) ? strlen(SUBJECT_PREFIX)
+                                                                          : subject.size);
+}
+
 static enum status read_name(struct request *request, struct slice *name)
 {
     bool subject = is_about_policies(request->command->code);
-    *name = field(request->command, subject ? "subject" : "username");
-    if (subject) {
-        *name = slice_from(*name, slice_starts_with(*name, SUBJECT_PREFIX) ? strlen(SUBJECT_PREFIX)
-                                                                           : name->size);
-    }
+    *name = name_in(request->command);
     return name->size > 0 && name->size <= NAME_MAX_SIZE
                ? STATUS_OK
                : request_fail(request, STATUS_INVALID_ARGUMENT, "%s of 1 to 255 bytes is required",
@@ -88,6 +101,8 @@ struct edit {
     json_t *given;  /* The request's body. */
     json_t *record; /* NULL: no such user. */
     bool by_super;
+    struct command *command; /* A copy, from which `name` borrows. */
+    unsigned attempts;
 };
 
 static const char *create(struct edit *edit)
@@ -163,60 +178,140 @@ static enum status check_target(struct broker *broker, struct request *request,
     return STATUS_OK;
 }
 
-static const char *encode_record(const json_t *record, struct buf *out)
+/* What the request names counts as changed even if it was so already: this group may have missed a
+ * contrary change. */
+static void stamp_named(const struct edit *edit, json_t *stamps, uint64_t stamp)
 {
+    int32_t code = edit->command->code;
+    json_t *named = code == REQUEST_AUTH_CREATE_USER ? user_record_new(edit->name)
+                                                     : json_pack("{s:[]}", "policies");
+    if (code == REQUEST_RAFTMQ_PUT_USER) {
+        user_stamp_raise(stamps, PART_ALL, NULL, stamp);
+    } else if (code == REQUEST_AUTH_DELETE_ACL) {
+        struct slice type = field(edit->command, "policyType");
+        json_t *resource = user_resource_spell(field(edit->command, "resource"));
+        user_stamp_raise(stamps, acl_word_equals(type, "Default") ? "Default" : "Custom", resource,
+                         stamp);
+        if (type.size == 0 && resource == NULL) {
+            user_stamp_raise(stamps, "Default", NULL, stamp);
+        }
+        json_decref(resource);
+    } else if (is_about_policies(code)) {
+        user_record_grant(named, json_object_get(edit->given, "policies"));
+    } else {
+        user_record_update(named, edit->given);
+    }
+    user_stamps_raise_present(stamps, named, stamp);
+    json_decref(named);
+}
+
+/* Appends the user as the edit leaves it. */
+static const char *encode_edited(const struct broker *broker, struct edit *edit, struct buf *out)
+{
+    const struct item_key key = item_key(ITEM_USER, edit->name);
+    const struct item *item = machine_item_find(broker->machine, item_key_slice(&key));
     struct arena arena = {0};
-    struct acl_user user = {0};
-    const char *error = acl_user_decode(record, &arena, &user);
+    edit->record = load_record(broker, edit->name);
+    json_t *stamps = user_stamps_take(edit->record, item == NULL ? 0 : item->stamp);
+    const char *error = apply_edit(edit->command, edit);
+    if (error == NULL && edit->record != NULL) {
+        uint64_t stamp = user_stamps_latest(stamps) + 1;
+        stamp = stamp > broker_now_ms(broker) ? stamp : broker_now_ms(broker);
+        if (item == NULL || !item->present || edit->command->code == REQUEST_AUTH_CREATE_USER) {
+            user_stamp_raise(stamps, PART_BIRTH, NULL, stamp);
+        }
+        stamp_named(edit, stamps, stamp);
+        error = acl_user_decode(edit->record, &arena, &(struct acl_user){0});
+        if (machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+            user_stamps_dump(edit->record, stamps, out);
+        } else {
+            user_record_dump(edit->record, out);
+        }
+    }
     arena_close(&arena);
-    user_record_dump(record, out);
+    json_decref(stamps);
+    json_decref(edit->record);
     return error == NULL && out->size > USER_RECORD_MAX ? "the user's policies exceed 256 KiB"
                                                         : error;
 }
 
-static enum status propose(struct broker *broker, struct request *request, struct slice name,
-                           struct slice record)
+static void edit_free(struct edit *edit)
 {
-    const struct stored_user *stored = machine_user_find(broker->machine, name);
-    const struct operation_user_put put = {
-        .name = name, .revision = stored == NULL ? 0 : stored->revision, .record = record};
-    struct buf *entry;
-    enum status status = proposer_begin(&broker->proposer, 64 + name.size + record.size, &entry);
-    if (status != STATUS_OK) {
-        return status;
+    json_decref(edit->given);
+    free(edit->command);
+    free(edit);
+}
+
+/* The waiter's context is the edit. STATUS_INVALID_ARGUMENT comes with *error. */
+static enum status propose(struct broker *broker, const struct waiter *waiter, const char **error)
+{
+    struct edit *edit = waiter->context;
+    const struct stored_user *stored = machine_user_find(broker->machine, edit->name);
+    struct buf record = {0};
+    struct buf *entry = NULL;
+    *error = encode_edited(broker, edit, &record);
+    enum status status =
+        *error != NULL
+            ? STATUS_INVALID_ARGUMENT
+            : proposer_begin(&broker->proposer, 64 + edit->name.size + record.size, &entry);
+    if (status == STATUS_OK) {
+        entry_put_user(entry, &(struct operation_user_put){edit->name,
+                                                           stored == NULL ? 0 : stored->revision,
+                                                           buf_slice(&record)});
+        proposer_add(&broker->proposer, waiter);
     }
-    entry_put_user(entry, &put);
-    proposer_add(&broker->proposer, &(struct waiter){.done = reply_with_status, .to = request->to});
-    return STATUS_PENDING;
+    buf_close(&record);
+    return status == STATUS_OK ? STATUS_PENDING : status;
+}
+
+/* Tools send a change to every group, so the record may bring it meanwhile, with other stamps. */
+static void on_put(struct broker *broker, const struct waiter *waiter,
+                   const struct operation *operation, const struct operation_result *result)
+{
+    struct edit *edit = waiter->context;
+    enum status status = result->status;
+    const char *error = NULL;
+    if (operation != NULL && status == STATUS_BUSY && ++edit->attempts < ATTEMPTS_MAX &&
+        broker_leads(broker) && machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+        const struct acl_user *user = access_find_user(broker, edit->name);
+        if (edit->by_super || user == NULL || !user->super) {
+            status =
+                propose(broker, &(struct waiter){.done = on_put, .to = waiter->to, .context = edit},
+                        &error);
+        }
+    }
+    if (status != STATUS_PENDING) {
+        broker_reply_status(broker, &waiter->to, status, error);
+        edit_free(edit);
+    }
 }
 
 enum status process_change_user(struct broker *broker, struct request *request)
 {
     const struct principal *principal = &request->channel->principal;
-    struct edit edit = {.by_super = !broker->settings->security.authentication ||
-                                    principal->kind == PRINCIPAL_EXEMPT ||
-                                    access_is_super(broker, principal)};
+    struct slice name = {0};
+    const char *error = NULL;
     enum status status = check_available(broker, request);
-    status = status == STATUS_OK ? read_name(request, &edit.name) : status;
+    status = status == STATUS_OK ? read_name(request, &name) : status;
     if (status != STATUS_OK) {
         return status;
     }
-    struct buf record = {0};
-    edit.given = user_record_parse(request->command->body);
-    edit.record = load_record(broker, edit.name);
-    status = check_target(broker, request, &edit);
+    struct edit *edit = mem_alloc(sizeof *edit);
+    *edit = (struct edit){.given = user_record_parse(request->command->body),
+                          .by_super = !broker->settings->security.authentication ||
+                                      principal->kind == PRINCIPAL_EXEMPT ||
+                                      access_is_super(broker, principal),
+                          .command = command_copy(request->command)};
+    edit->name = name_in(edit->command);
+    status = check_target(broker, request, edit);
     if (status == STATUS_OK) {
-        const char *error = apply_edit(request->command, &edit);
-        if (error == NULL && edit.record != NULL) {
-            error = encode_record(edit.record, &record);
-        }
-        status = error == NULL ? propose(broker, request, edit.name, buf_slice(&record))
-                               : request_fail(request, STATUS_INVALID_ARGUMENT, "%s", error);
+        status = propose(
+            broker, &(struct waiter){.done = on_put, .to = request->to, .context = edit}, &error);
     }
-    buf_close(&record);
-    json_decref(edit.given);
-    json_decref(edit.record);
-    return status;
+    if (status != STATUS_PENDING) {
+        edit_free(edit);
+    }
+    return error == NULL ? status : request_fail(request, status, "%s", error);
 }
 
 /* --- Reading ------------------------------------------------------------------------------ */
@@ -257,6 +352,7 @@ static void add_user(struct broker *broker, const struct request *request, struc
 {
     json_t *record =
         contains(name, field(request->command, "filter")) ? load_record(broker, name) : NULL;
+    json_object_del(record, USER_STAMPS);
     if (record != NULL && is_about_policies(request->command->code)) {
         add_acl(request->command, record, found);
     } else if (record != NULL) {

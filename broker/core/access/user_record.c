@@ -80,6 +80,33 @@ static json_t *resource_of(const struct acl_pattern *pattern)
                               SLICE_ARGS(pattern->name), pattern->prefix ? "*" : "");
 }
 
+json_t *user_resource_spell(struct slice text)
+{
+    struct acl_pattern pattern;
+    return text.size > 0 && acl_pattern_parse(text, &pattern) ? resource_of(&pattern) : NULL;
+}
+
+bool user_record_next(const json_t *record, struct user_entry *at)
+{
+    const json_t *policies = json_object_get(record, "policies");
+    for (; at->policy < json_array_size(policies); at->policy++, at->next = 0) {
+        const json_t *policy = json_array_get(policies, at->policy);
+        at->entry = json_array_get(json_object_get(policy, "entries"), at->next++);
+        if (at->entry != NULL) {
+            bool fallback = acl_word_equals(json_get_text(policy, "policyType"), "Default");
+            at->type = fallback ? "Default" : "Custom";
+            at->resource = json_object_get(at->entry, "resource");
+            return true;
+        }
+    }
+    return false;
+}
+
+void user_record_add(json_t *record, const struct user_entry *at)
+{
+    json_array_append(entries_of(record, strcmp(at->type, "Default") == 0), at->entry);
+}
+
 static void remove_entry(json_t *entries, const json_t *resource)
 {
     for (size_t i = json_array_size(entries); i-- > 0;) {

@@ -24,6 +24,23 @@ const char *user_record_grant(json_t *record, const json_t *policies);
  * Custom with a resource, and both policies without. */
 const char *user_record_revoke(json_t *record, struct slice type, struct slice resource);
 
+/* One spelling for each resource, as a new string; NULL if the text is no resource. */
+json_t *user_resource_spell(struct slice text);
+
+/* A walk over the entries of all policies, which begins zeroed. It borrows from the record. */
+struct user_entry {
+    const char *type;
+    const json_t *resource;
+    json_t *entry;
+    size_t policy;
+    size_t next;
+};
+
+/* False at the end, or if the record is NULL. */
+bool user_record_next(const json_t *record, struct user_entry *at);
+/* Append another record's entry, for a resource that this one lacks. */
+void user_record_add(json_t *record, const struct user_entry *at);
+
 /* Append what the body of a management request changes, without its password. */
 void user_record_summarize(struct slice body, struct buf *out);
 

@@ -16,6 +16,7 @@ raftmq_unit_test(broker/core/txn/transactions SOURCES ${HALVES} LINK raftmq_core
 raftmq_unit_test(broker/core/config/live_settings SOURCES ${HALVES} LINK raftmq_core)
 set(SECURED ${HALVES} ${CMAKE_CURRENT_LIST_DIR}/core/access/secured_fixture.c)
 raftmq_unit_test(broker/core/access/access SOURCES ${SECURED} LINK raftmq_core)
+raftmq_unit_test(broker/core/access/user_merge LINK raftmq_core)
 raftmq_unit_test(broker/core/quota/rates SOURCES ${SECURED} LINK raftmq_core)
 raftmq_unit_test(broker/core/quota/counts SOURCES ${SECURED} LINK raftmq_core)
 raftmq_unit_test(broker/core/txn/check_back SOURCES ${HALVES} LINK raftmq_core)
