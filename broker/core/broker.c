@@ -83,6 +83,7 @@ void broker_init(struct broker *broker, const struct settings *settings,
     broker->twin_holders = twin_holders_new(broker);
     broker->publication = publication_new(broker);
     broker->record_sync = record_sync_new(broker);
+    catch_up_init(&broker->catch_up);
     broker->controller = controller_new(broker);
     broker->group_state = GROUP_ACTIVE;
     commit_searches_init(&broker->commit_searches);
@@ -106,6 +107,7 @@ void broker_init(struct broker *broker, const struct settings *settings,
 void broker_close(struct broker *broker)
 {
     broker->stopping = true;
+    catch_up_turn(broker);
     quotas_stop(broker);
     checker_close(&broker->checker);
     client_calls_close(&broker->client_calls);
@@ -294,6 +296,7 @@ void broker_on_state(struct broker *broker, const struct replica_state *state)
         proposer_on_leader_changed(&broker->proposer);
     }
     broker->state = *state;
+    catch_up_on_state(broker);
     if (broker_leads(broker) == led) {
         return;
     }
@@ -301,9 +304,11 @@ void broker_on_state(struct broker *broker, const struct replica_state *state)
              "term=%" PRIu64 " leader=%" PRIu64, state->term, state->leader_id);
     broker->ports->register_soon(broker->ports->context);
     lite_on_role(broker);
+    broker->record_current = false;
     if (!led) {
         broker->led_since_ms = clock_monotonic_ms(broker->ports->clock);
         timekeeper_on_leading(broker);
+        catch_up_on_leading(broker);
         queue_locks_extend(broker);
         system_topics_propose(broker);
         queue_drains_on_leading(broker);
@@ -324,6 +329,7 @@ static void on_result(void *context, uint32_t ordinal, const struct operation *o
         pops_on_ack(&broker->pops, operation->ack.topic);
     }
     setting_changes_on_result(broker, operation);
+    catch_up_on_result(broker, operation);
     quotas_on_result(broker, operation);
     lite_on_result(broker, operation);
     if (broker->applying != NULL && broker->traffic.meters != NULL) {
@@ -381,6 +387,8 @@ static void on_topic_changed(void *context, const struct topic *topic, bool dele
 
 void broker_turn_end(struct broker *broker)
 {
+    deletions_turn(broker);
+    catch_up_turn(broker);
     quotas_turn(broker);
     cold_reads_turn(&broker->cold_reads);
     reviewer_turn(broker->reviewer);
@@ -443,14 +451,20 @@ void broker_tick(struct broker *broker)
     relay_tick(broker->relay);
     client_calls_tick(&broker->client_calls, now);
     rates_tick(&broker->rates, now);
-    checker_tick(&broker->checker);
+    // A message that became visible now would outlive a deletion that the group has missed.
+    bool waits = broker->catch_up.behind && broker_leads(broker);
+    if (!waits) {
+        checker_tick(&broker->checker);
+    }
     reviewer_tick(broker->reviewer);
     twin_holders_tick(broker->twin_holders);
     record_sync_tick(broker->record_sync);
     publication_tick(broker->publication);
     controller_tick(broker->controller);
     commit_searches_tick(broker);
-    scheduler_tick(&broker->scheduler);
+    if (!waits) {
+        scheduler_tick(&broker->scheduler);
+    }
     recaller_tick(broker);
     pop_sweeper_tick(broker);
     queue_drains_tick(broker);

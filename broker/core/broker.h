@@ -10,6 +10,8 @@
 #include "broker/core/channel/channel.h"
 #include "broker/core/channel/client_calls.h"
 #include "broker/core/channel/consumer_notices.h"
+#include "broker/core/cluster/catch_up.h"
+#include "broker/core/cluster/deletions.h"
 #include "broker/core/config/live_settings.h"
 #include "broker/core/config/settings.h"
 #include "broker/core/consume/pop_sweeper.h"
@@ -197,7 +199,11 @@ struct broker {
     bool tick_stepped;      /* The last tick took a step of a job that takes one in each. */
     unsigned record_node;   /* The metadata group's replica to ask first. */
     bool record_reached;    /* It has responded to this leader's last report. */
+    bool record_current;    /* And this group has taken all its items. */
+    uint64_t record_level;  /* The feature level that both have; 0: it is of release 0.3. */
     size_t record_requests; /* Of clients, passed on to it. */
+    struct catch_up catch_up;
+    struct deletions deletions;
     struct commit_searches commit_searches;
     struct settle_waits settle_waits;
     struct scheduler scheduler;

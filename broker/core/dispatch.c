@@ -5,6 +5,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
 #include "broker/core/channel/request_bounds.h"
+#include "broker/core/cluster/peer_news.h"
 #include "broker/core/cluster/processors.h"
 #include "broker/core/config/permission.h"
 #include "broker/core/consume/processors.h"
@@ -26,6 +27,7 @@
 #include "common/remoting/body.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/signature.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -177,6 +179,8 @@ static const struct processor processors[] = {
     {REQUEST_RAFTMQ_TOPIC_DETAIL, PLACE_LEADER, ACL_GET, ON_TOPIC, process_topic_detail},
     {REQUEST_RAFTMQ_TIMELINE, PLACE_HERE, ACL_GET, ON_CLUSTER, process_timeline},
     {REQUEST_RAFTMQ_REVOKE, PLACE_LEADER, ACL_ALL, ON_NODE, process_revoke},
+    {REQUEST_RAFTMQ_NEWS, PLACE_HERE, ACL_ALL, ON_NODE, process_news},
+    {REQUEST_RAFTMQ_CATCH_UP, PLACE_HERE, ACL_ALL, ON_NODE, process_catch_up},
     {REQUEST_POP_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_pop},
     {REQUEST_ACK_MESSAGE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_ack},
     {REQUEST_PEEK_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_peek},
@@ -285,6 +289,15 @@ static enum channel_place reserved_place(const struct broker *broker, const stru
     return administers ? CHANNEL_OF_ADMINISTRATOR : CHANNEL_TURNED_AWAY;
 }
 
+/* Operators must be able to examine and repair a group without a leader. Clients send a heartbeat
+ * rarely, and a revocation undoes it. */
+static bool is_served_while_behind(const struct processor *processor)
+{
+    return processor->resource == ON_NODE || processor->place == PLACE_BOTH ||
+           (processor->place == PLACE_HERE &&
+            (processor->resource == ON_CLUSTER || processor->resource == ON_QUESTION));
+}
+
 /* The checks that every request passes before its processor sees it. */
 static enum status admit(struct broker *broker, const struct processor *processor,
                          struct request *request, bool repeat)
@@ -294,8 +307,17 @@ static enum status admit(struct broker *broker, const struct processor *processo
     if (status != STATUS_OK) {
         status = long_list_admit(broker, processor, request);
     }
+    // A follower relays only once it has caught up itself.
+    bool behind = broker->catch_up.behind && channel->via == NULL;
+    if (status == STATUS_OK && behind && !is_served_while_behind(processor)) {
+        return catch_up_hold(broker, request);
+    }
     if (status == STATUS_OK) {
         status = access_check(broker, request, processor->actions, processor->resource, repeat);
+    }
+    if (status == STATUS_DENIED && behind && processor->resource != ON_NODE &&
+        command_find(request->command, FIELD_ACCESS_KEY, &(struct slice){0})) {
+        return catch_up_hold(broker, request);
     }
     if (status != STATUS_OK) {
         return status;

@@ -181,6 +181,7 @@ static enum status try_open(struct group_host *host, struct replica_setup *setup
         *damage = DAMAGE_STORE;
     }
     if (status == STATUS_OK) {
+        catch_up_begin(&host->broker);
         host->registrar = registrar_new(&host->loop, &host->broker,
                                         group_tls_to_nameserver(&host->tls), host->tls.made);
         leader_link_init(&host->leader, &host->loop, &host->broker,

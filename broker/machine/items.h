@@ -20,7 +20,11 @@ enum item_kind {
     ITEM_SETTING = 'S',
     ITEM_QUOTA = 'Q',
     ITEM_INTENT = 'i', /* In the record: an item that one broker group is yet to take. */
+    ITEM_READER =
+        'R', /* A consumer group reads a topic (readers.h). From level 4 on, as the next. */
+    ITEM_DELETION = 'D', /* One broker group is to delete what a name meant at the item's stamp. */
     /* ITEMS_PRIVATE */
+    ITEM_LIFE = 'v',      /* Its stamp: the birth of a topic or consumer group. From level 4 on. */
     ITEM_TOPOLOGY = 'T',  /* In the record. */
     ITEM_MIRROR = 'm',    /* In the record: an item as one broker group has reported it. */
     ITEM_PUBLISHED = 'p', /* Its stamp: the last of ITEMS_OWN of which other groups can learn. */
@@ -44,7 +48,12 @@ enum {
     ITEM_TOMBSTONES_MAX = LIMITS_PICK(32768, 256), /* In each class; the oldest goes first. */
     /* The stamp of what is older than level 3 or was created on first use: anything beats it. */
     STAMP_WEAK = 1,
+    QUOTA_KEY_AT_NAME = 3, /* After the kind, the limit and the scope. */
 };
+
+/* The values of ITEM_DELETION. */
+#define DELETION_WHOLE "w"
+#define DELETION_KEEPS_OFFSETS "k"
 
 struct machine;
 struct topic;
@@ -75,6 +84,11 @@ static inline struct slice item_key_slice(const struct item_key *key)
 }
 /* ITEM_CLASSES if the key is empty or of no known kind. */
 enum item_class item_class_of(struct slice key);
+bool item_needs_level_4(struct slice key);
+/* `kind` is ITEM_TOPIC or ITEM_CONSUMER_GROUP, and the name has at most NAME_MAX_SIZE bytes. */
+struct item_key life_key(enum item_kind kind, struct slice name);
+/* The key of the topic or consumer group in that of an ITEM_DELETION; empty if it is malformed. */
+struct slice deletion_subject(struct slice key);
 /* False for system, retry and dead-letter topics, which have no item. */
 bool topic_has_item(struct slice topic);
 

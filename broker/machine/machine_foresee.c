@@ -46,7 +46,23 @@ static foresee_cb *const foresees[UINT8_MAX + 1] = {
 
 static bool returns_pops(enum operation_type type)
 {
-    return type == OPERATION_MODE_PUT || type == OPERATION_GROUP_DELETE;
+    return type == OPERATION_MODE_PUT || type == OPERATION_GROUP_DELETE || type == OPERATION_ITEM;
+}
+
+/* An ITEM that may delete a consumer group is turned into that deletion. */
+static void returns_foresee(const struct machine *machine, struct operation *operation,
+                            uint32_t ended)
+{
+    if (operation->type == OPERATION_ITEM) {
+        const struct operation_item item = operation->item;
+        struct slice key = item.mode == ITEM_CARRY_OUT ? deletion_subject(item.key) : item.key;
+        if (key.data[0] != ITEM_CONSUMER_GROUP) {
+            return;
+        }
+        operation->type = OPERATION_GROUP_DELETE;
+        operation->group_delete.name = slice_from(key, 1);
+    }
+    popped_foresee_return(machine, operation, ended);
 }
 
 static bool reads_paged_rows(enum operation_type type)
@@ -114,7 +130,7 @@ enum status machine_foresee(struct machine *machine, struct slice payload,
     uint32_t ended = 0; // No more deliveries than these have ended before an operation.
     while (entry_reader_find_if(&reader, reads_paged_rows, &operation)) {
         if (returns_pops(operation.type)) {
-            popped_foresee_return(machine, &operation, ended);
+            returns_foresee(machine, &operation, ended);
         } else {
             foresees[operation.type](machine, &operation);
             ended += operation.type == OPERATION_ACK ? operation.ack.count : 1;

@@ -446,6 +446,12 @@ enum item_mode {
     ITEM_SWAP = 3,  /* The expected sequence number; 0: there is no item. If that differs. */
     ITEM_SET = 4,   /* The stamp. Never. */
     ITEM_DROP = 5,  /* As ITEM_SWAP; removes the item and leaves no tombstone. */
+    /* From feature level 4 on. */
+    /* The stamp. The value begins with a u64, the expected sequence number; else STATUS_BUSY. */
+    ITEM_REPLACE = 6,
+    /* That of the ITEM_DELETION to carry out. If it differs. The value is a u64: the log time from
+     * which on everything is spared. */
+    ITEM_CARRY_OUT = 7,
 };
 
 /* Further results: STATUS_LIMIT, and those of the operation that changes a topic, a consumer group

@@ -13,7 +13,7 @@ enum {
 
 /* Messages. Those that several consumer groups await count once for each. */
 struct remains {
-    uint64_t unread;         /* By consumer groups with offsets in the topic; also retry topics. */
+    uint64_t unread; /* By consumer groups that read the topic (readers.h); also retry topics. */
     uint64_t unacknowledged; /* Popped. */
     uint64_t unconsumed;     /* Retained in topics where no consumer group has offsets. */
     /* For one whole topic: in the retry topics of its consumer groups, in any state. Those mix

@@ -134,6 +134,10 @@ enum {
     REQUEST_RAFTMQ_TIMELINE = 7283,
     /* Node-only; ext target, body as REVOKE's. Another group recalls a timer. */
     REQUEST_RAFTMQ_REVOKE = 7284,
+    /* Node-only; ext number, recordId, after. The users and deletions that a group has missed. */
+    REQUEST_RAFTMQ_NEWS = 7310,
+    /* Node-only. The response's ext index is the entry that a follower needs before it serves. */
+    REQUEST_RAFTMQ_CATCH_UP = 7311,
 };
 
 /* Of a send, pull or pop: a quota may delay it by at most so many milliseconds. */

@@ -92,6 +92,9 @@ static void put_holders(struct json_writer *json, const struct controller *contr
         const struct item *change =
             machine_item_find(controller->broker->machine, item_key_slice(&intent));
         bool doomed = change != NULL && change->present && change->value.size == 1;
+        struct item_key order = record_key(ITEM_DELETION, group->number, item_key_slice(&key));
+        change = machine_item_find(controller->broker->machine, item_key_slice(&order));
+        doomed |= change != NULL && change->present;
         if (group->state == GROUP_ACTIVE && item != NULL && item->present && !doomed) {
             json_text(json, name_slice(&group->name));
         }

@@ -1,6 +1,7 @@
 /* A repeated pass over the record, in steps of bounded work. It removes what groups no longer have
  * or have taken, compares what they have, and gives a starting group the consumer groups. */
 #include "broker/core/cluster/controller_internal.h"
+#include "broker/machine/feature.h"
 #include "broker/machine/state/rows.h"
 
 enum { STEP_LOOKUPS = 16384, STEP_WRITES = 256, REST_MS = 500 };
@@ -174,10 +175,36 @@ static void visit_mirror(struct visit *visit)
     }
 }
 
+/* From level 4 on, the group reports that it has carried the deletion out. Other groups have
+ * copies, so it ends as a tombstone. */
+static void visit_deletion(struct visit *visit, int32_t number)
+{
+    struct controller *controller = visit->controller;
+    const struct topology_group *group = topology_group_numbered(controller->topology, number);
+    bool gone = group == NULL || group->state == GROUP_RETIRED;
+    const struct group_sighting *sighting =
+        gone ? NULL : sightings_group(&controller->sightings, group);
+    if (gone ||
+        (sighting != NULL && sighting->session != 0 && sighting->report.level < FEATURE_LEVEL_4 &&
+         visit->inner.data[0] == ITEM_CONSUMER_GROUP &&
+         sighting->report.taken >= visit->item->sequence)) {
+        const struct operation_item end = {
+            ITEM_MERGE, visit->item->stamp, visit->item->node.key, {0}};
+        note_write(controller, controller_write(controller, &end, NULL));
+    } else {
+        controller->survey.pending[group - controller->topology->groups]++;
+    }
+}
+
 static void visit_intent(struct visit *visit)
 {
     struct controller *controller = visit->controller;
     int32_t number = 0;
+    if (visit->item->present &&
+        record_key_parse(visit->item->node.key, ITEM_DELETION, &number, &visit->inner)) {
+        visit_deletion(visit, number);
+        return;
+    }
     if (!record_key_parse(visit->item->node.key, ITEM_INTENT, &number, &visit->inner) ||
         !find_group(visit, number)) {
         return;

@@ -3,8 +3,10 @@
  * A session lasts while both leaders stay. Each begins with everything, in both directions, so
  * neither side has to know whether the other was restored from a backup. */
 #include "broker/core/cluster/controller_internal.h"
+#include "broker/core/cluster/item_exchange.h"
 #include "broker/core/cluster/record_sync.h"
 #include "broker/core/cluster/succession.h"
+#include "broker/machine/feature.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/names.h"
 
@@ -28,7 +30,6 @@ struct exchange {
 static void put_items(const struct machine *machine, int32_t number, struct sync_response *response,
                       struct buf *out)
 {
-    struct buf value = {0};
     size_t count = 0;
     const struct item *item;
     for (size_t examined = 0;
@@ -40,17 +41,20 @@ static void put_items(const struct machine *machine, int32_t number, struct sync
             break;
         }
         response->taken = item->sequence;
-        if (!record_key_parse(item->node.key, ITEM_INTENT, &addressee, &inner)) {
-            buf_clear(&value);
-            machine_item_value(machine, item, &value);
-            sync_put_item(out, item->stamp, item->node.key, buf_slice(&value));
+        // Below level 4 a group would delete later messages too, so a topic waits for the upgrade.
+        if (response->level < FEATURE_LEVEL_4 && item->present &&
+            record_key_parse(item->node.key, ITEM_DELETION, &addressee, &inner) &&
+            addressee == number && inner.data[0] == ITEM_CONSUMER_GROUP) {
+            sync_put_item(out, item->stamp, inner, (struct slice){0});
+            count++;
+        } else if (!record_key_parse(item->node.key, ITEM_INTENT, &addressee, &inner)) {
+            item_offer(machine, item, response->level, out);
             count++;
         } else if (addressee == number && item->present) {
             sync_put_item(out, item->stamp, inner, slice_from(item->value, 1));
             count++;
         }
     }
-    buf_close(&value);
 }
 
 static void respond(struct controller *controller, struct group_sighting *sighting,
@@ -59,7 +63,10 @@ static void respond(struct controller *controller, struct group_sighting *sighti
     struct broker *broker = controller->broker;
     const struct topology_group *group =
         topology_group_named(controller->topology, name_slice(&sighting->name));
-    struct sync_response words = {.session = sighting->session, .taken = sighting->report.taken};
+    struct sync_response words = {.session = sighting->session,
+                                  .taken = sighting->report.taken,
+                                  .level = sighting->report.level,
+                                  .clock_ms = broker_now_ms(broker)};
     struct buf items = {0};
     struct buf body = {0};
     struct command response;
@@ -170,17 +177,11 @@ static void adopt(struct exchange *exchange, const struct operation_item *report
         mirror(exchange, reported);
         return;
     }
-    struct buf value = {0};
-    if (item != NULL && item->stamp == reported->stamp) {
-        machine_item_value(machine, item, &value);
+    enum status status = item_take(exchange->controller->broker, reported,
+                                   &(struct waiter){.done = on_applied, .context = exchange});
+    if (status != STATUS_STALE) {
+        count(exchange, status);
     }
-    if (item == NULL || item->stamp < reported->stamp ||
-        (item->stamp == reported->stamp && !slice_equals(buf_slice(&value), reported->value))) {
-        count(exchange,
-              controller_write(exchange->controller, reported,
-                               &(struct waiter){.done = on_applied, .context = exchange}));
-    }
-    buf_close(&value);
 }
 
 static bool report_valid(const struct group_report *report)
@@ -246,8 +247,10 @@ enum status controller_group_sync(struct controller *controller, struct request 
         return status;
     }
     ASSERT(sighting != NULL);
+    uint32_t level = machine_feature_level(controller->broker->machine);
+    report.level = report.level < level ? report.level : level;
     bool continues = sighting->session != 0 && report.session == sighting->session &&
-                     report.term == sighting->report.term;
+                     report.term == sighting->report.term && report.level == sighting->report.level;
     sighting->report = report;
     sighting->seen_ms = controller->sightings.now_ms;
     const struct topology_group *group =
@@ -284,6 +287,30 @@ enum status controller_group_sync(struct controller *controller, struct request 
 
 /* --- Other requests of groups ------------------------------------------------------------- */
 
+/* A deletion has a key of its own, so a later creation does not replace it. */
+static enum status defer(struct exchange *exchange, int32_t number, struct operation_item item,
+                         bool keeps_offsets)
+{
+    const struct broker *broker = exchange->controller->broker;
+    const struct waiter waiter = {.done = on_applied, .context = exchange};
+    const struct item_key key = record_key(ITEM_DELETION, number, item.key);
+    const struct item *earlier = machine_item_find(broker->machine, item_key_slice(&key));
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4 ||
+        item_class_of(item_key_slice(&key)) == ITEM_CLASSES) {
+        return controller_intend(exchange->controller, number, &item, &waiter);
+    }
+    // One clock orders them, whichever groups passed them on.
+    item.stamp = broker_now_ms(broker);
+    item.stamp = earlier != NULL && earlier->stamp >= item.stamp ? earlier->stamp + 1 : item.stamp;
+    if (item.value.size > 0) {
+        return controller_intend(exchange->controller, number, &item, &waiter);
+    }
+    keeps_offsets &= earlier == NULL || !slice_equals_text(earlier->value, DELETION_WHOLE);
+    item.key = item_key_slice(&key);
+    item.value = slice_text(keeps_offsets ? DELETION_KEEPS_OFFSETS : DELETION_WHOLE);
+    return controller_write(exchange->controller, &item, &waiter);
+}
+
 enum status controller_spread(struct controller *controller, struct request *request)
 {
     struct slice body = request->command->body;
@@ -294,6 +321,8 @@ enum status controller_spread(struct controller *controller, struct request *req
         item_class_of(item.key) != ITEMS_OWN || !command_find(request->command, "to", &names)) {
         return STATUS_MALFORMED;
     }
+    struct slice kind = {0};
+    command_find(request->command, "kind", &kind);
     size_t named = 0;
     for (struct slice rest = names; config_next_item(&rest, ';', &name); named++) {
         const struct topology_group *group = topology_group_named(controller->topology, name);
@@ -306,9 +335,7 @@ enum status controller_spread(struct controller *controller, struct request *req
     struct exchange *exchange = begin(controller, request, NULL);
     while (exchange->status == STATUS_OK && config_next_item(&names, ';', &name)) {
         int32_t number = topology_group_named(controller->topology, name)->number;
-        count(exchange,
-              controller_intend(controller, number, &item,
-                                &(struct waiter){.done = on_applied, .context = exchange}));
+        count(exchange, defer(exchange, number, item, slice_equals_text(kind, "group-settings")));
     }
     release(exchange);
     return STATUS_PENDING;

@@ -2,6 +2,7 @@
 #include "broker/core/cluster/processors.h"
 #include "broker/core/replication/record_link.h"
 #include "broker/core/replication/relay.h"
+#include "broker/machine/feature.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
@@ -79,10 +80,16 @@ static enum status put_spread_item(const struct broker *broker, struct request *
     bool deletes = false;
     command_find(request->command, "kind", &kind);
     command_find(request->command, "name", &name);
-    bool topic = slice_equals_text(kind, "topic");
+    bool topic = slice_equals_text(kind, "topic") || slice_equals_text(kind, "new-topic");
+    bool group = slice_equals_text(kind, "group") || slice_equals_text(kind, "group-settings");
+    bool level_4 = broker->record_level >= FEATURE_LEVEL_4;
+    if (slice_equals_text(kind, "new-topic") && !level_4) { // It would replace a pending deletion.
+        return request_fail(request, STATUS_NOT_SUPPORTED, "this needs feature level 4");
+    }
     if (command_bool(request->command, "delete", &deletes) != STATUS_OK ||
-        !(topic ? topic_name_valid(name) && topic_has_item(name)
-                : slice_equals_text(kind, "group") && group_name_valid(name))) {
+        !(topic ? topic_name_valid(name) &&
+                      (topic_has_item(name) || (deletes && level_4 && !topic_is_system(name)))
+                : group && group_name_valid(name))) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "kind must be topic or group, and name that of an ordinary one");
     }
@@ -106,7 +113,7 @@ static bool copy_fields(const struct command *from, struct command *to)
 {
     static const char *const names[] = {
         "action",     "group",    "node", "to",    "nodes",   "replicas", "operation", "graceMs",
-        "clientAddr", "raftAddr", "rack", "force", "confirm", "dryRun",   "topic"};
+        "clientAddr", "raftAddr", "rack", "force", "confirm", "dryRun",   "topic",     "kind"};
     size_t size = 0;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         struct slice value;

@@ -1,6 +1,7 @@
 #include "broker/core/cluster/record_sync.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/cluster/item_exchange.h"
 #include "broker/core/replication/record_link.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
@@ -193,7 +194,6 @@ static void scan_remains(struct record_sync *sync)
 static bool put_changes(struct record_sync *sync, struct buf *out)
 {
     const struct machine *machine = sync->broker->machine;
-    struct buf value = {0};
     size_t count = 0;
     bool all = true;
     sync->sent = sync->reported;
@@ -203,14 +203,11 @@ static bool put_changes(struct record_sync *sync, struct buf *out)
                                                 sync->sent.of[class])) != NULL) {
             all = count++ < SYNC_ITEMS_MAX && out->size < SYNC_SIZE_TARGET;
             if (all) {
-                buf_clear(&value);
-                machine_item_value(machine, item, &value);
-                sync_put_item(out, item->stamp, item->node.key, buf_slice(&value));
+                item_offer(machine, item, sync->broker->record_level, out);
                 sync->sent.of[class] = item->sequence;
             }
         }
     }
-    buf_close(&value);
     return all;
 }
 
@@ -262,6 +259,8 @@ static void release_applying(struct record_sync *sync)
         sync->taken = sync->response.taken;
         sync->rejected += sync->refusals;
     }
+    sync->broker->record_current = !sync->lost && !sync->response.more;
+    sync->broker->catch_up.record_taken |= sync->broker->record_current;
     rest(sync, sync->lost, sync->lost ? RETRY_MS : progress ? 0 : IDLE_PERIOD_MS);
 }
 
@@ -269,7 +268,7 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
                        const struct operation *operation, const struct operation_result *result)
 {
     struct record_sync *sync = waiter->context;
-    if (operation == NULL) {
+    if (operation == NULL || result->status == STATUS_BUSY) {
         sync->lost = true;
     } else if (result->status != STATUS_OK && result->status != STATUS_STALE) {
         sync->refusals++;
@@ -279,35 +278,16 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
     release_applying(sync);
 }
 
-static void propose(struct record_sync *sync, const struct operation_item *item)
+static void take(struct record_sync *sync, const struct operation_item *item)
 {
-    struct proposer *proposer = &sync->broker->proposer;
-    struct buf *entry = NULL;
-    if (proposer_begin(proposer, 32 + item->key.size + item->value.size, &entry) != STATUS_OK) {
-        sync->lost = true;
-        return;
-    }
-    sync->unapplied++;
-    entry_put_item(entry, item);
-    proposer_add(proposer, &(struct waiter){.done = on_applied, .context = sync});
-}
-
-static bool is_news(const struct machine *machine, const struct operation_item *put)
-{
-    const struct item *item = machine_item_find(machine, put->key);
-    if (item == NULL || item->stamp != put->stamp) {
-        return item == NULL || item->stamp < put->stamp;
-    }
-    struct buf value = {0};
-    machine_item_value(machine, item, &value);
-    bool differs = !slice_equals(buf_slice(&value), put->value);
-    buf_close(&value);
-    return differs;
+    enum status status =
+        item_take(sync->broker, item, &(struct waiter){.done = on_applied, .context = sync});
+    sync->unapplied += status == STATUS_OK;
+    sync->lost |= status != STATUS_OK && status != STATUS_STALE;
 }
 
 static void take_items(struct record_sync *sync, struct slice body)
 {
-    const struct machine *machine = sync->broker->machine;
     struct item_key key = item_key(ITEM_PUBLISHED, (struct slice){0});
     struct operation_item item = {ITEM_MERGE, sync->reported.of[ITEMS_OWN], item_key_slice(&key),
                                   slice_text("1")};
@@ -315,13 +295,11 @@ static void take_items(struct record_sync *sync, struct slice body)
     sync->unapplied = 1;
     sync->refusals = 0;
     sync->lost = false;
-    if (item.stamp > 0 && is_news(machine, &item)) {
-        propose(sync, &item);
+    if (item.stamp > 0) {
+        take(sync, &item);
     }
     while (!sync->lost && sync_take_item(&body, &item) == STATUS_OK) {
-        if (is_news(machine, &item)) {
-            propose(sync, &item);
-        }
+        take(sync, &item);
     }
     release_applying(sync);
 }
@@ -332,6 +310,7 @@ static void on_response(void *context, const struct command *response)
     struct broker *broker = sync->broker;
     struct slice body = response == NULL ? (struct slice){0} : response->body;
     broker->record_reached = response != NULL && response->code == 0;
+    broker->record_current &= broker->record_reached;
     if (response == NULL || response->code != 0 || !broker_leads(broker) || broker->stopping ||
         !sync_take_words(&body, &sync->response, sizeof sync->response) ||
         !sync_items_valid(body)) {
@@ -343,6 +322,8 @@ static void on_response(void *context, const struct command *response)
         rest(sync, true, RETRY_MS);
         return;
     }
+    broker->record_level = sync->response.level;
+    deletions_note_clock(broker, sync->response.clock_ms);
     if (sync->response.session != sync->session) {
         sync->session = sync->response.session;
         sync->reported = (struct cursors){0};
@@ -371,6 +352,7 @@ static void ask(struct record_sync *sync)
     describe_remains(sync, &report);
     struct item_key published = item_key(ITEM_PUBLISHED, (struct slice){0});
     report.guards = machine_item_find(broker->machine, item_key_slice(&published)) != NULL;
+    report.level = machine_feature_level(broker->machine);
     report.session = sync->session;
     report.round = ++sync->round;
     report.taken = sync->taken;

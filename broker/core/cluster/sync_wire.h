@@ -45,6 +45,7 @@ struct group_report {
     uint64_t readers_behind; /* 1: a consumer without stored offsets may still be reading. */
     uint64_t lineage_id;
     uint64_t change; /* Index of the membership. */
+    uint64_t level;  /* Its feature level; 0 from release 0.3. */
 };
 
 enum member_order { ORDER_NONE, ORDER_ADD, ORDER_PROMOTE, ORDER_HAND_OVER, ORDER_REMOVE };
@@ -55,6 +56,8 @@ struct sync_response {
     uint64_t more;    /* 1: further items wait. */
     uint64_t order;   /* enum member_order, */
     uint64_t member;  /* and whom it concerns. */
+    uint64_t level;   /* The lower feature level of both; it holds for the session. */
+    uint64_t clock_ms;
 };
 
 void sync_put_words(struct buf *out, const void *words, size_t size);

@@ -4,6 +4,7 @@
 #include "broker/core/read/block_fetch.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/pops.h"
+#include "broker/machine/readers.h"
 #include "common/remoting/names.h"
 
 enum {
@@ -204,7 +205,9 @@ static void scan(struct broker *broker, const struct pop *pop, const struct queu
 int64_t pop_first_offset(struct broker *broker, const struct pop *pop, const struct queue *queue)
 {
     // A group that has offsets in other queues subscribed before this one was added.
-    bool is_new = machine_offset_count(broker->machine, name_slice(&pop->group), queue->topic) == 0;
+    bool is_new =
+        machine_offset_count(broker->machine, name_slice(&pop->group), queue->topic) == 0 &&
+        !machine_reader_precedes(broker->machine, name_slice(&pop->group), queue->topic);
     return pop->from_max && is_new && !queue_is_young(broker, queue) ? queue->offset_next
                                                                      : queue->offset_first;
 }

@@ -8,6 +8,7 @@
 #include "broker/core/consume/queue_start.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/history.h"
+#include "broker/machine/readers.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
@@ -81,6 +82,12 @@ enum status process_query_offset(struct broker *broker, struct request *request)
     status = command_bool(request->command, "setZeroIfNotFound", &zero);
     if (status == STATUS_OK && zero && queue != NULL && queue_is_young(broker, queue)) {
         request_add_i64(request, "offset", 0);
+        return STATUS_OK;
+    }
+    // The topic has expanded under this group, so all that is here is unread.
+    if (status == STATUS_OK && zero && queue != NULL &&
+        machine_reader_precedes(broker->machine, place.group, queue->topic)) {
+        request_add_i64(request, "offset", queue->offset_first);
         return STATUS_OK;
     }
     return request_fail(request, STATUS_NOT_FOUND, "the group has no offset for this queue yet");

@@ -50,6 +50,12 @@ struct history_report history_report(const struct broker *broker);
 /* The size of the live packs that are still to be copied from another lineage. Scans all packs. */
 uint64_t history_foreign_bytes(const struct machine *machine);
 
+typedef void purged_cb(struct broker *broker, void *context, enum status status);
+/* Discards a topic's visible messages from before a log time. Copies the name.
+ * Calls done once, maybe before it returns. */
+void history_purge(struct broker *broker, struct slice topic, uint64_t before_ms, purged_cb *done,
+                   void *context);
+
 enum status process_purge_topic(struct broker *broker, struct request *request);
 enum status process_topic_usage(struct broker *broker, struct request *request);
 

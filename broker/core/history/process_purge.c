@@ -7,6 +7,8 @@
 #include <stdlib.h>
 
 struct purge {
+    purged_cb *done; /* NULL: `to` gets a response. */
+    void *context;
     struct reply_to to;
     struct name topic;
     int64_t before_ms; /* Negative: all. */
@@ -32,6 +34,18 @@ static void respond(struct broker *broker, const struct purge *purge)
     buf_close(&body);
 }
 
+static void finish(struct broker *broker, struct purge *purge, enum status status)
+{
+    if (purge->done != NULL) {
+        purge->done(broker, purge->context, status);
+    } else if (status == STATUS_OK) {
+        respond(broker, purge);
+    } else {
+        broker_reply_status(broker, &purge->to, status, NULL);
+    }
+    free(purge);
+}
+
 static void on_purged(struct broker *broker, const struct waiter *waiter,
                       const struct operation *operation, const struct operation_result *result)
 {
@@ -40,11 +54,8 @@ static void on_purged(struct broker *broker, const struct waiter *waiter,
         purge->messages = operation != NULL ? result->discarded : purge->messages;
         log_info(broker->log, "purged a topic", "topic=%s messages=%llu", purge->topic.text,
                  (unsigned long long)purge->messages);
-        respond(broker, purge);
-    } else {
-        broker_reply_status(broker, &purge->to, result->status, NULL);
     }
-    free(purge);
+    finish(broker, purge, result->status);
 }
 
 /* Adds the queue to the operation. The scope has any error. */
@@ -98,13 +109,20 @@ static bool attempt_purge(struct broker *broker, void *context)
     if (status == STATUS_BUSY || (proposes && status == STATUS_OK)) {
         return status != STATUS_BUSY;
     }
-    if (status == STATUS_OK) {
-        respond(broker, purge);
-    } else {
-        broker_reply_status(broker, &purge->to, status, NULL);
-    }
-    free(purge);
+    finish(broker, purge, status);
     return true;
+}
+
+void history_purge(struct broker *broker, struct slice topic, uint64_t before_ms, purged_cb *done,
+                   void *context)
+{
+    struct purge *purge = mem_alloc(sizeof *purge);
+    *purge = (struct purge){.done = done, .context = context, .before_ms = (int64_t)before_ms};
+    if (name_set(&purge->topic, topic)) {
+        store_attempt(broker, attempt_purge, purge, 0, sizeof *purge);
+    } else {
+        finish(broker, purge, STATUS_TOPIC_UNKNOWN);
+    }
 }
 
 enum status process_purge_topic(struct broker *broker, struct request *request)

@@ -8,6 +8,7 @@
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/history.h"
 #include "broker/machine/pops.h"
+#include "broker/machine/readers.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
@@ -172,7 +173,7 @@ enum status process_group_detail(struct broker *broker, struct request *request)
     }
     json_key(json, "queues");
     json_begin(json, '[');
-    machine_offsets_visit(broker->machine, put_queues, &detail);
+    machine_readers_visit(broker->machine, put_queues, &detail);
     json_end(json, ']');
     json_key(json, "members");
     json_begin(json, '[');
@@ -234,7 +235,7 @@ enum status process_topic_detail(struct broker *broker, struct request *request)
     summary_put_topic(&detail.json, topic);
     json_key(&detail.json, "consumers");
     json_begin(&detail.json, '{');
-    machine_offsets_visit(broker->machine, put_consumer, &detail);
+    machine_readers_visit(broker->machine, put_consumer, &detail);
     json_end(&detail.json, '}');
     json_member_bool(&detail.json, "truncated", detail.queues >= QUEUES_MAX);
     json_member_bool(&detail.json, "withheld", detail.withheld);

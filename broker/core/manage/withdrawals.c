@@ -131,7 +131,9 @@ static bool advance(struct broker *broker, const struct item *item, const struct
     if (machine_remains_step(broker->machine, &withdrawals->scan, REMAINS_STEP) != STATUS_OK) {
         return false;
     }
-    bool empty = remains_empty(&withdrawals->scan.found) &&
+    // Only the record knows of every consumer group that reads the topic.
+    bool informed = broker->topology == NULL || broker->record_current;
+    bool empty = informed && remains_empty(&withdrawals->scan.found) &&
                  broker->ports->quorum_fresh(broker->ports->context);
     if (empty && topic->perm != 0 &&
         untracked_readers_finished(broker, topic, (uint64_t)grace_s * 1000)) {

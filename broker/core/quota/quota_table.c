@@ -10,7 +10,9 @@
 #define MESSAGES_MAX INT64_C(1000000000)
 #define BYTES_MAX (INT64_C(1) << 40)
 
-enum { AT_LIMIT = 1, AT_SCOPE = 2, AT_NAME = 3, VALUE_SIZE = 8 };
+enum { AT_LIMIT = 1, AT_SCOPE = 2, AT_NAME = QUOTA_KEY_AT_NAME, VALUE_SIZE = 8 };
+
+static_assert(QUOTA_USER == 0, "apply deletes a user's quotas by their keys");
 
 static const char *const scope_names[QUOTA_SCOPES] = {"user", "topic", "group"};
 

@@ -6,6 +6,7 @@
 #include "broker/core/stats/runtime_load.h"
 #include "broker/machine/history.h"
 #include "broker/machine/pops.h"
+#include "broker/machine/readers.h"
 #include "common/base/config.h"
 #include "common/remoting/body_list.h"
 #include "common/remoting/body_stats.h"
@@ -175,7 +176,7 @@ enum status process_consume_stats(struct broker *broker, struct request *request
             add_topic(&consumed, topic); // Also what the group has yet to begin with.
         }
     } else {
-        machine_offsets_visit(broker->machine, visit_offset, &consumed);
+        machine_readers_visit(broker->machine, visit_offset, &consumed);
     }
     const struct consume_stats stats = {
         .tps = consumed.per_second,
@@ -240,7 +241,7 @@ static void all_topics_open(struct broker *broker, struct all_topics *all)
         map_put(&all->by_name, &next->node, next->group);
         next++;
     }
-    machine_offsets_visit(broker->machine, visit_any, all);
+    machine_readers_visit(broker->machine, visit_any, all);
 }
 
 static void all_topics_close(struct all_topics *all)
@@ -369,7 +370,7 @@ enum status process_topic_consumers(struct broker *broker, struct request *reque
             add_group(&consumers, name_slice(&group->name));
         }
     }
-    machine_offsets_visit(broker->machine, visit_consumer, &consumers);
+    machine_readers_visit(broker->machine, visit_consumer, &consumers);
     const struct name_list list = {.names = consumers.groups, .count = consumers.count};
     group_list_encode(&list, &request->body);
     free(consumers.groups);

@@ -73,7 +73,8 @@ static enum status drop_topology(struct writing *writing, enum item_class class)
            (item = machine_item_next(writing->state.machine, class, sequence)) != NULL) {
         uint8_t kind = item->node.key.data[0];
         sequence = item->sequence;
-        if (kind == ITEM_TOPOLOGY || kind == ITEM_MIRROR || kind == ITEM_INTENT) {
+        if (kind == ITEM_TOPOLOGY || kind == ITEM_MIRROR || kind == ITEM_INTENT ||
+            kind == ITEM_DELETION) {
             entry_put_item(&writing->entry, &(struct operation_item){.mode = ITEM_DROP,
                                                                      .stamp = sequence,
                                                                      .key = item->node.key});
@@ -90,8 +91,8 @@ static enum status take_over(struct writing *writing, const struct replica_resto
     entry_begin(&writing->entry);
     if (restore->group->metadata) {
         status = status == STATUS_OK ? drop_topology(writing, ITEMS_PRIVATE) : status;
-        status = status == STATUS_OK ? drop_topology(writing, ITEMS_SHARED) : status;
     }
+    status = status == STATUS_OK ? drop_topology(writing, ITEMS_SHARED) : status;
     entry_put_backup(&writing->entry, &(struct operation_backup){.action = BACKUP_RESTORED});
     status = status == STATUS_OK ? commit_entry(writing) : status;
     status = status == STATUS_OK ? explain(writing->call, replica_import_finish(writing->import))

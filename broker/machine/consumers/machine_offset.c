@@ -3,6 +3,7 @@
  * An offset that was reset is held: running consumers go on committing where they were, which must
  * not undo it. A commit of the very offset shows that one has taken note, and ends that. */
 #include "broker/machine/backlog.h"
+#include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/machine_internal.h"
 
 #include <stdlib.h>
@@ -249,7 +250,11 @@ static struct offset_row *row_get(struct machine *machine, struct slice group,
         (needed > count && machine->offset_count + (needed - count) > OFFSETS_TOTAL_MAX)) {
         return NULL;
     }
-    return row == NULL ? row_new(machine, &key) : row;
+    if (row == NULL) {
+        row = row_new(machine, &key);
+        reader_confirm(machine, slice_from(key_slice(&key), 1));
+    }
+    return row;
 }
 
 static int64_t row_at(const struct offset_row *row, int32_t queue_id)
@@ -478,7 +483,7 @@ enum status machine_backlog_scan(const struct machine *machine, struct buf *curs
                                  backlog_visit *visit, void *context)
 {
     struct backlog_visitor visitor = {machine, visit, context};
-    return offsets_scan(machine, cursor, budget, visit_backlog, &visitor);
+    return readers_scan(machine, cursor, budget, visit_backlog, &visitor);
 }
 
 void machine_offsets_visit(const struct machine *machine,

@@ -12,6 +12,26 @@ struct item_key item_key(enum item_kind kind, struct slice name)
     return key;
 }
 
+struct item_key life_key(enum item_kind kind, struct slice name)
+{
+    const struct item_key subject = item_key(kind, name);
+    return item_key(ITEM_LIFE, item_key_slice(&subject));
+}
+
+struct slice deletion_subject(struct slice key)
+{
+    enum { AT_SUBJECT = 3 }; // After the kind and the number of the broker group.
+    bool valid =
+        key.size > AT_SUBJECT + 1 && key.size <= AT_SUBJECT + 1 + NAME_MAX_SIZE &&
+        (key.data[AT_SUBJECT] == ITEM_TOPIC || key.data[AT_SUBJECT] == ITEM_CONSUMER_GROUP);
+    return slice_from(key, valid ? AT_SUBJECT : key.size);
+}
+
+bool item_needs_level_4(struct slice key)
+{
+    return key.data[0] == ITEM_READER || key.data[0] == ITEM_DELETION || key.data[0] == ITEM_LIFE;
+}
+
 enum item_class item_class_of(struct slice key)
 {
     switch (key.size == 0 || key.size > ITEM_KEY_MAX ? 0 : key.data[0]) {
@@ -21,10 +41,14 @@ enum item_class item_class_of(struct slice key)
         return key.size > 1 && key.size <= 1 + NAME_MAX_SIZE ? ITEMS_OWN : ITEM_CLASSES;
     case ITEM_USER:
         return key.size > 1 && key.size <= 1 + NAME_MAX_SIZE ? ITEMS_SHARED : ITEM_CLASSES;
+    case ITEM_DELETION:
+        return deletion_subject(key).size > 0 ? ITEMS_SHARED : ITEM_CLASSES;
+    case ITEM_READER:
     case ITEM_SETTING:
     case ITEM_QUOTA:
     case ITEM_INTENT:
         return ITEMS_SHARED;
+    case ITEM_LIFE:
     case ITEM_TOPOLOGY:
     case ITEM_MIRROR:
     case ITEM_PUBLISHED:

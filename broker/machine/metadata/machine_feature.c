@@ -4,6 +4,7 @@
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/history_table.h"
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/metadata/lives.h"
 #include "broker/machine/metadata/machine_item.h"
 #include "common/base/bytes.h"
 
@@ -21,13 +22,17 @@ void apply_feature_level(struct machine *machine, uint32_t level)
         topics_mark_ignored_retention(machine);
         items_begin(machine);
     }
-    if (level >= FEATURE_LEVEL_4 && machine->feature_level < FEATURE_LEVEL_4) {
+    bool reaches_4 = level >= FEATURE_LEVEL_4 && machine->feature_level < FEATURE_LEVEL_4;
+    if (reaches_4) {
         timer_index_begin(machine);
         note_stale_commit(machine);
     }
     if (level > machine->feature_level) {
         machine->feature_level = level;
         machine->dirty_size += ROW_SIZE;
+    }
+    if (reaches_4) {
+        lives_begin(machine);
     }
 }
 

@@ -2,43 +2,21 @@
  * holds the last sequence number. */
 #include "broker/machine/metadata/machine_item.h"
 
+#include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/metadata/lives.h"
+#include "broker/machine/state/item_store.h"
 #include "broker/machine/users.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
 
-enum { AT_STAMP = 8, AT_PRESENT = 16, AT_VALUE = 17, HEAD_SIZE = 8 };
+enum { AT_STAMP = 8, AT_PRESENT = 16, AT_VALUE = ITEM_ROW_HEAD_SIZE, HEAD_SIZE = 8 };
 
 static_assert((int)ITEM_KEY_MAX < (int)KEY_BYTES_MAX, "a store key holds any item's key");
 static_assert((int)ITEM_VALUE_MAX >= (int)USER_RECORD_MAX, "an item holds any user");
 
-static struct key store_key(struct slice item)
-{
-    struct key key = key_family_first(KEY_ITEM);
-    memcpy(key.bytes + 1, item.data, item.size);
-    key.size = 1 + (uint32_t)item.size;
-    return key;
-}
-
-static bool is_maintained(struct slice key)
-{
-    return key.data[0] == ITEM_TOPIC || key.data[0] == ITEM_CONSUMER_GROUP ||
-           key.data[0] == ITEM_USER;
-}
-
 /* --- Reading ------------------------------------------------------------------------------ */
-
-struct item *machine_item_find(const struct machine *machine, struct slice key)
-{
-    struct map_node *node = map_find(&machine->items.items, key);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct item, node);
-}
-
-struct item *machine_item_next(const struct machine *machine, enum item_class class, uint64_t after)
-{
-    return item_table_next(&machine->items, class, after);
-}
 
 static void put_topic(const struct topic *topic, struct buf *out)
 {
@@ -77,47 +55,35 @@ void machine_item_value(const struct machine *machine, const struct item *item, 
 
 /* --- Changing ----------------------------------------------------------------------------- */
 
-static void drop(struct machine *machine, struct item *item)
+/* A user who gets the name later must not inherit them. */
+static void end_quotas(struct machine *machine, struct slice user, uint64_t stamp)
 {
-    struct key key = store_key(item->node.key);
-    kv_batch_delete(machine->deletes, key_slice(&key));
-    machine->dirty_size += key.size;
-    item_table_remove(&machine->items, item);
+    struct item_key key = {.size = QUOTA_KEY_AT_NAME + user.size, .bytes = {ITEM_QUOTA}};
+    memcpy(key.bytes + QUOTA_KEY_AT_NAME, user.data, user.size);
+    for (unsigned limit = 0; limit <= UINT8_MAX; limit++) {
+        key.bytes[1] = (uint8_t)limit;
+        const struct item *quota = machine_item_find(machine, item_key_slice(&key));
+        if (quota != NULL && quota->present && quota->stamp <= stamp) {
+            item_store(machine, item_key_slice(&key), stamp, false, (struct slice){0});
+        }
+    }
 }
 
 static void store(struct machine *machine, struct slice key, uint64_t stamp, bool present,
                   struct slice value)
 {
-    struct item_table *table = &machine->items;
-    struct item *item = machine_item_find(machine, key);
-    enum item_class class = item_class_of(key);
-    if (item != NULL) {
-        item_table_remove(table, item);
+    item_store(machine, key, stamp, present, value);
+    if (!present && key.data[0] == ITEM_USER && machine->feature_level >= FEATURE_LEVEL_4) {
+        end_quotas(machine, slice_from(key, 1), stamp);
+    } else if (!present && key.data[0] == ITEM_READER) {
+        reader_confirm(machine, slice_from(key, 1));
     }
-    item = item_table_add(table, key, ++table->sequence, present,
-                          is_maintained(key) ? (struct slice){0} : value);
-    item->stamp = stamp;
-    list_append(&table->dirty, &item->dirty);
-    machine->dirty_size += key.size + AT_VALUE + item->value.size;
-    if (table->orders[class].tombstones > ITEM_TOMBSTONES_MAX) {
-        drop(machine, item_table_oldest_tombstone(table, class));
-    }
-}
-
-/* Later than the item's, whatever clock gave that. */
-static uint64_t next_stamp(const struct item *item, uint64_t at_least)
-{
-    return item != NULL && item->stamp >= at_least ? item->stamp + 1 : at_least;
-}
-
-static uint64_t now_stamp(const struct machine *machine)
-{
-    return machine->meta.clock_ms + 2 * (uint64_t)STAMP_WEAK;
 }
 
 static void follow(struct machine *machine, enum item_kind kind, struct slice name, bool present,
                    bool weak)
 {
+    life_follow(machine, kind, name, item_stamp_now(machine));
     if (name.size == 0 || name.size > NAME_MAX_SIZE ||
         (kind == ITEM_TOPIC && !topic_has_item(name))) {
         return;
@@ -129,8 +95,9 @@ static void follow(struct machine *machine, enum item_kind kind, struct slice na
     if ((weak && was_present) || (!present && item == NULL && kind != ITEM_USER)) {
         return;
     }
-    store(machine, item_key_slice(&key), next_stamp(item, weak ? STAMP_WEAK : now_stamp(machine)),
-          present, (struct slice){0});
+    store(machine, item_key_slice(&key),
+          item_stamp_after(item, weak ? STAMP_WEAK : item_stamp_now(machine)), present,
+          (struct slice){0});
 }
 
 void items_follow(struct machine *machine, const struct operation *operation,
@@ -139,6 +106,7 @@ void items_follow(struct machine *machine, const struct operation *operation,
     if (machine->feature_level < FEATURE_LEVEL_3 || result->status != STATUS_OK) {
         return;
     }
+    lives_follow(machine, operation);
     switch (operation->type) {
     case OPERATION_TOPIC_PUT:
         follow(machine, ITEM_TOPIC, operation->topic_put.config.name, true,
@@ -165,32 +133,26 @@ void items_follow(struct machine *machine, const struct operation *operation,
     }
 }
 
-static int compare_names(const void *a, const void *b)
+static void begin_item(struct machine *machine, enum item_kind kind, struct slice name)
 {
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
-/* By name, because a table that was loaded is in another order than one that was built. */
-static void begin_kind(struct machine *machine, enum item_kind kind, const struct map *table)
-{
-    struct slice *names = mem_alloc((table->count + 1) * sizeof *names);
-    size_t count = 0;
-    MAP_FOREACH(node, table)
-    {
-        names[count++] = node->key;
-    }
-    qsort(names, count, sizeof *names, compare_names);
-    for (size_t i = 0; i < count; i++) {
-        follow(machine, kind, names[i], true, true);
-    }
-    free(names);
+    follow(machine, kind, name, true, true);
 }
 
 void items_begin(struct machine *machine)
 {
-    begin_kind(machine, ITEM_USER, &machine->users);
-    begin_kind(machine, ITEM_TOPIC, &machine->topics);
-    begin_kind(machine, ITEM_CONSUMER_GROUP, &machine->groups);
+    items_visit_sorted(machine, &machine->users, ITEM_USER, begin_item);
+    items_visit_sorted(machine, &machine->topics, ITEM_TOPIC, begin_item);
+    items_visit_sorted(machine, &machine->groups, ITEM_CONSUMER_GROUP, begin_item);
+}
+
+static void delete_consumer_group(struct machine *machine, struct slice name, bool with_offsets)
+{
+    struct operation *deletion = mem_zalloc(sizeof *deletion);
+    deletion->version = VERSION_SECOND;
+    deletion->group_delete.name = name;
+    deletion->group_delete.clean_offsets = with_offsets;
+    apply_group_delete(machine, deletion, &(struct operation_result){0});
+    free(deletion);
 }
 
 static enum status take_topic(struct machine *machine, struct slice name, struct slice value)
@@ -217,11 +179,7 @@ static enum status take_consumer_group(struct machine *machine, struct slice nam
     struct operation_result result = {0};
     struct operation_group_put put = {.replaces_attributes = true};
     if (value.size == 0) {
-        struct operation *deletion = mem_zalloc(sizeof *deletion);
-        deletion->version = VERSION_SECOND;
-        deletion->group_delete.name = name;
-        apply_group_delete(machine, deletion, &result);
-        free(deletion);
+        delete_consumer_group(machine, name, false);
         return STATUS_OK;
     }
     if (group_row_decode(value, &put.config) != STATUS_OK || !slice_equals(put.config.name, name)) {
@@ -297,22 +255,91 @@ static bool overrule(struct machine *machine, const struct operation_item *put,
         !item->present) {
         return false;
     }
-    store(machine, put->key, next_stamp(item, stamp + 1), true, (struct slice){0});
+    store(machine, put->key, item_stamp_after(item, stamp + 1), true, (struct slice){0});
     return true;
+}
+
+static enum status take(struct machine *machine, const struct operation_item *put, uint64_t stamp)
+{
+    enum status status = take_value(machine, put, machine_item_find(machine, put->key));
+    if (status == STATUS_OK) {
+        store(machine, put->key, stamp, put->value.size > 0, put->value);
+        life_follow(machine, (enum item_kind)put->key.data[0], slice_from(put->key, 1), stamp);
+    }
+    return status;
+}
+
+/* Settings that were written after the order are those of a new life, which begins empty. */
+static void end_life(struct machine *machine, struct slice key, uint64_t stamp, uint64_t before_ms,
+                     bool whole)
+{
+    enum item_kind kind = (enum item_kind)key.data[0];
+    struct slice name = slice_from(key, 1);
+    const struct item *item = machine_item_find(machine, key);
+    struct buf successor = {0};
+    if (item != NULL && item->stamp > before_ms) {
+        machine_item_value(machine, item, &successor);
+        stamp = item->stamp;
+    }
+    if (kind == ITEM_TOPIC) {
+        apply_topic_delete(machine, name, &(struct operation_result){0});
+    } else {
+        delete_consumer_group(machine, name, whole);
+    }
+    life_follow(machine, kind, name, stamp);
+    if (whole) {
+        readers_forget(machine, kind, name);
+    }
+    if (kind != ITEM_TOPIC || topic_has_item(name)) {
+        store(machine, key, stamp, false, (struct slice){0});
+    }
+    if (successor.size > 0) {
+        take(machine, &(struct operation_item){.key = key, .value = buf_slice(&successor)}, stamp);
+    }
+    buf_close(&successor);
+}
+
+static enum status carry_out(struct machine *machine, const struct operation_item *put,
+                             const struct item *order)
+{
+    if (order == NULL || !order->present || order->stamp != put->stamp) {
+        return STATUS_STALE;
+    }
+    struct slice subject = deletion_subject(put->key);
+    uint64_t before_ms = le64_get(put->value.data);
+    bool whole = slice_equals_text(order->value, DELETION_WHOLE);
+    // A mirror follows its source.
+    if (!mirror_phase_follows(machine->mirror.phase) &&
+        life_ended_by(machine, subject, before_ms)) {
+        end_life(machine, subject, put->stamp, before_ms, whole);
+    }
+    store(machine, put->key, put->stamp, false, (struct slice){0});
+    return STATUS_OK;
+}
+
+static enum status replace(struct machine *machine, struct operation_item put,
+                           const struct item *item)
+{
+    uint64_t expected = le64_get(put.value.data);
+    put.value = slice_from(put.value, sizeof expected);
+    return expected == (item == NULL ? 0 : item->sequence) ? take(machine, &put, put.stamp)
+                                                           : STATUS_BUSY;
 }
 
 void apply_item(struct machine *machine, const struct operation_item *put,
                 struct operation_result *result)
 {
+    uint32_t level =
+        put->mode > ITEM_DROP || item_needs_level_4(put->key) ? FEATURE_LEVEL_4 : FEATURE_LEVEL_3;
     struct item *item = machine_item_find(machine, put->key);
     uint64_t stamp = put->stamp;
-    result->status = machine->feature_level < FEATURE_LEVEL_3 ? STATUS_NOT_SUPPORTED : STATUS_OK;
+    result->status = machine->feature_level < level ? STATUS_NOT_SUPPORTED : STATUS_OK;
     if (result->status != STATUS_OK) {
         return;
     }
     switch (put->mode) {
     case ITEM_WRITE:
-        stamp = next_stamp(item, now_stamp(machine));
+        stamp = item_stamp_after(item, item_stamp_now(machine));
         break;
     case ITEM_MERGE:
         result->status = beats(machine, put, item) ? STATUS_OK : STATUS_STALE;
@@ -320,41 +347,31 @@ void apply_item(struct machine *machine, const struct operation_item *put,
     case ITEM_SWAP:
         result->status =
             (item == NULL ? 0 : item->sequence) == put->stamp ? STATUS_OK : STATUS_STALE;
-        stamp = now_stamp(machine);
+        stamp = item_stamp_now(machine);
         break;
     case ITEM_SET:
         break;
+    case ITEM_REPLACE:
+        result->status = replace(machine, *put, item);
+        return;
+    case ITEM_CARRY_OUT:
+        result->status = carry_out(machine, put, item);
+        return;
     case ITEM_DROP:
-        if (item == NULL || item->sequence != put->stamp || is_maintained(put->key)) {
+        if (item == NULL || item->sequence != put->stamp || item_is_maintained(put->key)) {
             result->status = STATUS_STALE;
         } else {
-            drop(machine, item);
+            item_drop(machine, item);
         }
         return;
     }
     if (result->status == STATUS_OK && overrule(machine, put, item, stamp)) {
         return;
     }
-    result->status = result->status == STATUS_OK ? take_value(machine, put, item) : result->status;
-    if (result->status == STATUS_OK) {
-        store(machine, put->key, stamp, put->value.size > 0, put->value);
-    }
+    result->status = result->status == STATUS_OK ? take(machine, put, stamp) : result->status;
 }
 
 /* --- The store ---------------------------------------------------------------------------- */
-
-static bool exists(const struct machine *machine, struct slice key)
-{
-    struct slice name = slice_from(key, 1);
-    switch (key.data[0]) {
-    case ITEM_TOPIC:
-        return topic_find(machine, name) != NULL;
-    case ITEM_CONSUMER_GROUP:
-        return machine_group_find(machine, name) != NULL;
-    default:
-        return machine_user_find(machine, name) != NULL;
-    }
-}
 
 enum status item_load(struct machine *machine, struct slice key, struct slice value)
 {
@@ -370,7 +387,7 @@ enum status item_load(struct machine *machine, struct slice key, struct slice va
     uint64_t sequence = le64_get(value.data);
     bool present = value.data[AT_PRESENT] != 0;
     if (sequence == 0 || sequence > table->sequence || (!present && value.size > AT_VALUE) ||
-        (is_maintained(key) && exists(machine, key) != present)) {
+        (item_is_maintained(key) && item_subject_exists(machine, key) != present)) {
         return STATUS_CORRUPT;
     }
     item_table_add(table, key, sequence, present, slice_from(value, AT_VALUE))->stamp =
@@ -392,7 +409,7 @@ void items_checkpoint(struct machine *machine, struct kv_batch *batch)
     struct key key;
     for (struct list *node; (node = list_pop(&machine->items.dirty)) != NULL;) {
         const struct item *item = CONTAINER_OF(node, struct item, dirty);
-        key = store_key(item->node.key);
+        key = item_row_key(item->node.key);
         put_head(item, &row);
         buf_put_slice(&row, item->value);
         kv_batch_put(batch, key_slice(&key), buf_slice(&row));
@@ -416,6 +433,9 @@ uint64_t items_hash(const struct machine *machine)
         const struct item *item = CONTAINER_OF(node, struct item, node);
         put_head(item, &head);
         buf_put_le64(&head, item->value.size);
+        if (node->key.data[0] == ITEM_LIFE) { // It changes in place.
+            buf_put_slice(&head, item->value);
+        }
         hash += machine_item_hash(KEY_ITEM, node->key, buf_slice(&head));
     }
     buf_close(&head);

@@ -5,6 +5,7 @@
  * its end and notes what became visible meanwhile. */
 #include "broker/machine/remains.h"
 
+#include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/lite.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/names.h"
@@ -272,7 +273,7 @@ enum status machine_remains_step(const struct machine *machine, struct remains_s
     }
     enum status status = STATUS_OK;
     if (scan->phase == REMAINS_OFFSETS) {
-        status = offsets_scan(machine, &scan->cursor, budget, visit_offsets, &step);
+        status = readers_scan(machine, &scan->cursor, budget, visit_offsets, &step);
     }
     if (status == STATUS_OK && topic != NULL) {
         visit_topic(&step, topic);

@@ -18,7 +18,7 @@ void entry_put_item(struct buf *entry, const struct operation_item *item)
 
 enum status operation_item_decode(struct slice body, struct operation_item *item)
 {
-    if (body.size < AT_KEY || body.data[0] < ITEM_WRITE || body.data[0] > ITEM_DROP ||
+    if (body.size < AT_KEY || body.data[0] < ITEM_WRITE || body.data[0] > ITEM_CARRY_OUT ||
         le16_get(body.data + AT_KEY_SIZE) > body.size - AT_KEY) {
         return STATUS_MALFORMED;
     }
@@ -28,5 +28,7 @@ enum status operation_item_decode(struct slice body, struct operation_item *item
     item->value = slice_from(body, AT_KEY + item->key.size);
     bool valid = item_class_of(item->key) < ITEM_CLASSES && item->value.size <= ITEM_VALUE_MAX &&
                  item->stamp <= INT64_MAX;
+    valid = valid && (item->mode <= ITEM_DROP || item->value.size >= sizeof(uint64_t)) &&
+            (item->mode != ITEM_CARRY_OUT || item->key.data[0] == ITEM_DELETION);
     return valid ? STATUS_OK : STATUS_MALFORMED;
 }

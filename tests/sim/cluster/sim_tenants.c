@@ -45,10 +45,10 @@ static struct tenants {
     unsigned passing_sent;
 } all;
 
-void __real_broker_on_command(struct broker *broker, struct channel *channel,
-                              const struct command *command);
-void __wrap_broker_on_command(struct broker *broker, struct channel *channel,
-                              const struct command *command);
+void __real_dispatch_request(struct broker *broker, struct channel *channel,
+                             const struct command *command);
+void __wrap_dispatch_request(struct broker *broker, struct channel *channel,
+                             const struct command *command);
 
 /* ---- Requests ---- */
 
@@ -317,16 +317,17 @@ static size_t passing_number(struct slice digits)
     return number;
 }
 
-void __wrap_broker_on_command(struct broker *broker, struct channel *channel,
-                              const struct command *command)
+void __wrap_dispatch_request(struct broker *broker, struct channel *channel,
+                             const struct command *command)
 {
     struct slice body = command->body;
-    if (all.host != NULL && channel->member_id == 0 && command->code == REQUEST_SEND_MESSAGE_V2 &&
-        take(&body, PASSING_BODY) &&
+    // A replica that is behind holds the request, and dispatches it again.
+    if (all.host != NULL && channel->member_id == 0 && !broker->catch_up.behind &&
+        command->code == REQUEST_SEND_MESSAGE_V2 && take(&body, PASSING_BODY) &&
         machine_user_find(broker->machine, slice_text("passing")) == NULL) {
         all.unwelcome[passing_number(body)] = true;
     }
-    __real_broker_on_command(broker, channel, command);
+    __real_dispatch_request(broker, channel, command);
 }
 
 static size_t number_of(const struct broker *broker)

@@ -1,0 +1,131 @@
+/* The key of a reader is that of its offsets, with ITEM_READER as the first byte. */
+#include "broker/machine/consumers/reader_items.h"
+
+#include "broker/machine/readers.h"
+#include "broker/machine/state/item_store.h"
+#include "common/base/decimal.h"
+#include "common/remoting/names.h"
+
+#include <inttypes.h>
+
+enum { ITEM_COST = 4 }; /* In queues. */
+
+static bool split(struct slice pair, struct slice *group, struct slice *topic)
+{
+    const uint8_t *end = memchr(pair.data, 0, pair.size);
+    if (end == NULL) {
+        return false;
+    }
+    *group = slice_of(pair.data, (size_t)(end - pair.data));
+    *topic = slice_from(pair, group->size + 1);
+    return group->size > 0 && group->size <= NAME_MAX_SIZE && topic->size <= NAME_MAX_SIZE;
+}
+
+static bool is_reader(const struct item *item, struct slice *group, struct slice *topic)
+{
+    return item->present && item->node.key.data[0] == ITEM_READER &&
+           split(slice_from(item->node.key, 1), group, topic);
+}
+
+static bool reads_only_elsewhere(const struct machine *machine, const struct item *item,
+                                 struct slice *group, struct slice *topic)
+{
+    return is_reader(item, group, topic) && topic_find(machine, *topic) != NULL &&
+           offset_row_find(machine, *group, *topic) == NULL;
+}
+
+void reader_confirm(struct machine *machine, struct slice pair)
+{
+    struct slice group;
+    struct slice topic;
+    if (machine->feature_level < FEATURE_LEVEL_4 || !split(pair, &group, &topic) ||
+        group_is_system(group) || !topic_has_item(topic) ||
+        offset_row_find(machine, group, topic) == NULL) {
+        return;
+    }
+    const struct item_key key = item_key(ITEM_READER, pair);
+    const struct item *item = machine_item_find(machine, item_key_slice(&key));
+    if (item == NULL || !item->present) {
+        item_store(machine, item_key_slice(&key), item_stamp_after(item, item_stamp_now(machine)),
+                   true, slice_text("1"));
+    }
+}
+
+static void begin_row(struct machine *machine, enum item_kind kind, struct slice key)
+{
+    (void)kind;
+    reader_confirm(machine, slice_from(key, 1));
+}
+
+void readers_begin(struct machine *machine)
+{
+    items_visit_sorted(machine, &machine->offsets, ITEM_READER, begin_row);
+}
+
+void readers_forget(struct machine *machine, enum item_kind kind, struct slice name)
+{
+    const struct item *item;
+    for (uint64_t after = 0; (item = machine_item_next(machine, ITEMS_SHARED, after)) != NULL;) {
+        struct slice group;
+        struct slice topic;
+        after = item->sequence;
+        if (is_reader(item, &group, &topic) &&
+            slice_equals(kind == ITEM_TOPIC ? topic : group, name)) {
+            // Just above what it deletes: a reader that was listed since is of a later life.
+            item_store(machine, item->node.key, item->stamp + 1, false, (struct slice){0});
+        }
+    }
+}
+
+/* Items come first, so a reader that gets its row meanwhile is still seen. Their cursor is
+ * ITEM_READER and a sequence number. */
+enum status readers_scan(const struct machine *machine, struct buf *cursor, size_t budget,
+                         offset_row_visit *visit, void *context)
+{
+    int64_t after = 0;
+    if (cursor->size > 0 && (cursor->data[0] != ITEM_READER ||
+                             !decimal_parse(slice_from(buf_slice(cursor), 1), &after))) {
+        return offsets_scan(machine, cursor, budget, visit, context);
+    }
+    buf_clear(cursor);
+    const struct item *item;
+    for (size_t spent = 0;
+         (item = machine_item_next(machine, ITEMS_SHARED, (uint64_t)after)) != NULL;
+         spent += ITEM_COST) {
+        struct slice group;
+        struct slice topic;
+        if (spent >= budget) {
+            buf_printf(cursor, "%c%" PRId64, ITEM_READER, after);
+            return STATUS_PENDING;
+        }
+        after = (int64_t)item->sequence;
+        if (reads_only_elsewhere(machine, item, &group, &topic)) {
+            spent += visit(context, NULL, group, topic);
+        }
+    }
+    return offsets_scan(machine, cursor, budget, visit, context);
+}
+
+void machine_readers_visit(const struct machine *machine, offset_visit *visit, void *context)
+{
+    machine_offsets_visit(machine, visit, context);
+    for (const struct item *item = machine_item_next(machine, ITEMS_SHARED, 0); item != NULL;
+         item = machine_item_next(machine, ITEMS_SHARED, item->sequence)) {
+        struct slice group;
+        struct slice topic;
+        if (reads_only_elsewhere(machine, item, &group, &topic)) {
+            visit(context, group, topic, 0, 0);
+        }
+    }
+}
+
+bool machine_reader_precedes(const struct machine *machine, struct slice group,
+                             const struct topic *topic)
+{
+    struct key key = key_offsets(group, name_slice(&topic->name));
+    key.bytes[0] = ITEM_READER;
+    const struct item *reader = machine_item_find(machine, key_slice(&key));
+    const struct item_key life = life_key(ITEM_TOPIC, name_slice(&topic->name));
+    const struct item *birth = machine_item_find(machine, item_key_slice(&life));
+    return reader != NULL && reader->present && birth != NULL && reader->stamp < birth->stamp;
+}

@@ -1,0 +1,139 @@
+/* The value of a life is a u64: the log time of its last use that no queue shows. For a topic that
+ * is a half or delayed message, and for a consumer group any progress. */
+#include "broker/machine/metadata/lives.h"
+
+#include "broker/machine/consumers/reader_items.h"
+#include "broker/machine/state/item_store.h"
+
+enum { VALUE_SIZE = 8 };
+
+static struct item *life_of(const struct machine *machine, enum item_kind kind, struct slice name)
+{
+    if (name.size > NAME_MAX_SIZE) {
+        return NULL;
+    }
+    const struct item_key key = life_key(kind, name);
+    struct item *life = machine_item_find(machine, item_key_slice(&key));
+    return life != NULL && life->value.size == VALUE_SIZE ? life : NULL;
+}
+
+void life_follow(struct machine *machine, enum item_kind kind, struct slice name, uint64_t stamp)
+{
+    static const uint8_t unused[VALUE_SIZE];
+    if (machine->feature_level < FEATURE_LEVEL_4 || name.size > NAME_MAX_SIZE ||
+        (kind != ITEM_TOPIC && kind != ITEM_CONSUMER_GROUP)) {
+        return;
+    }
+    const struct item_key key = life_key(kind, name);
+    struct item *life = life_of(machine, kind, name);
+    bool exists = item_subject_exists(machine, slice_from(item_key_slice(&key), 1));
+    if (exists && life == NULL) {
+        item_store(machine, item_key_slice(&key), stamp, true, slice_of(unused, sizeof unused));
+    } else if (!exists && life != NULL) {
+        item_drop(machine, life);
+    }
+}
+
+/* In place, because it is frequent and no other log takes it. */
+static void note_use(struct machine *machine, enum item_kind kind, struct slice name)
+{
+    struct item *life = life_of(machine, kind, name);
+    if (life == NULL) {
+        return;
+    }
+    le64_put(life->bytes + life->node.key.size, machine->meta.clock_ms);
+    if (!list_linked(&life->dirty)) {
+        list_append(&machine->items.dirty, &life->dirty);
+        machine->dirty_size += life->node.key.size + ITEM_ROW_HEAD_SIZE + VALUE_SIZE;
+    }
+}
+
+static void note_message(struct machine *machine, struct slice bytes)
+{
+    struct message message;
+    size_t size;
+    if (message_decode(bytes, &message, &size) == STATUS_OK) {
+        note_use(machine, ITEM_TOPIC, message.topic);
+    }
+}
+
+static bool hides_messages(const struct topic *topic)
+{
+    bool hides = false;
+    for (uint32_t id = 0; id < topic->queue_count; id++) {
+        const struct queue_waits *waits = &topic->waits[id];
+        hides |= (waits->delayed | waits->pending | waits->expired | waits->claims) != 0;
+    }
+    return hides;
+}
+
+static void begin_life(struct machine *machine, enum item_kind kind, struct slice name)
+{
+    life_follow(machine, kind, name, STAMP_WEAK);
+    if (kind == ITEM_TOPIC && hides_messages(topic_find(machine, name))) {
+        note_use(machine, kind, name);
+    }
+}
+
+void lives_begin(struct machine *machine)
+{
+    items_visit_sorted(machine, &machine->topics, ITEM_TOPIC, begin_life);
+    items_visit_sorted(machine, &machine->groups, ITEM_CONSUMER_GROUP, begin_life);
+    readers_begin(machine);
+}
+
+void lives_follow(struct machine *machine, const struct operation *operation)
+{
+    if (machine->feature_level < FEATURE_LEVEL_4) {
+        return;
+    }
+    switch (operation->type) {
+    case OPERATION_HALF:
+    case OPERATION_HALF_DELAYED:
+        note_message(machine, operation->half.message);
+        break;
+    case OPERATION_DELAYED:
+        note_message(machine, operation->delayed.message);
+        break;
+    case OPERATION_OFFSETS:
+        for (uint32_t i = 0; i < operation->offsets.count; i++) {
+            note_use(machine, ITEM_CONSUMER_GROUP, operation->offsets.commits[i].group);
+        }
+        break;
+    case OPERATION_OFFSET_SET:
+        note_use(machine, ITEM_CONSUMER_GROUP, operation->offset_set.commit.group);
+        break;
+    case OPERATION_POP:
+    case OPERATION_POP_ORDERED:
+        note_use(machine, ITEM_CONSUMER_GROUP, operation->pop.group);
+        break;
+    case OPERATION_LITE_POP:
+    case OPERATION_LITE_SEEK:
+        note_use(machine, ITEM_CONSUMER_GROUP, operation->lite.group);
+        break;
+    case OPERATION_TOPIC_DELETE:
+        readers_forget(machine, ITEM_TOPIC, operation->topic_delete);
+        break;
+    case OPERATION_GROUP_DELETE:
+        if (operation->group_delete.clean_offsets) {
+            readers_forget(machine, ITEM_CONSUMER_GROUP, operation->group_delete.name);
+        }
+        break;
+    default:
+        break;
+    }
+}
+
+bool life_ended_by(const struct machine *machine, struct slice key, uint64_t time_ms)
+{
+    struct slice name = slice_from(key, 1);
+    const struct item *life = life_of(machine, (enum item_kind)key.data[0], name);
+    const struct topic *topic = key.data[0] == ITEM_TOPIC ? topic_find(machine, name) : NULL;
+    // The leader has purged the older messages.
+    for (uint32_t id = 0; topic != NULL && id < topic->queue_count; id++) {
+        if (topic->queues[id].offset_first < topic->queues[id].offset_next) {
+            return false;
+        }
+    }
+    return life == NULL || (life->stamp < time_ms && le64_get(life->value.data) < time_ms);
+}
