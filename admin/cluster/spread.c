@@ -9,6 +9,17 @@
 /* The failure that took the broker group down may have taken the metadata group's leader too. */
 enum { ATTEMPTS = 10, RETRY_MS = 500 };
 
+static const struct {
+    const char *kind;
+    bool deletes;
+} changes[] = {
+    [SPREAD_TOPIC_DELETION] = {"topic", true},
+    [SPREAD_GROUP_DELETION] = {"group", true},
+    [SPREAD_GROUP_SETTINGS_DELETION] = {"group-settings", true},
+    [SPREAD_GROUP] = {"group", false},
+    [SPREAD_NEW_TOPIC] = {"new-topic", false},
+};
+
 void spread_init(struct spread *spread)
 {
     *spread = (struct spread){.reached = json_object()};
@@ -26,13 +37,14 @@ void spread_note_reached(struct spread *spread, const struct broker_data *group)
                          json_true());
 }
 
-static void list_rest(struct cli *cli, const struct spread *spread, struct buf *names)
+static void list_rest(struct cli *cli, const struct spread *spread, bool only_active,
+                      struct buf *names)
 {
     struct record record = {0};
     (void)record_open_in(cli, spread->via, &record);
     for (size_t i = 1; record.topology != NULL && i < record.topology->group_count; i++) {
         const struct topology_group *group = &record.topology->groups[i];
-        if (group_state_is_listed(group->state) &&
+        if ((only_active ? group->state == GROUP_ACTIVE : group_state_is_listed(group->state)) &&
             json_object_get(spread->reached, group->name.text) == NULL) {
             buf_printf(names, "%s;", group->name.text);
         }
@@ -60,18 +72,18 @@ bool spread_to_rest(struct cli *cli, const struct spread *spread, enum spread_ch
     struct command request;
     quiet.err = NULL;
     if (spread->via != NULL) {
-        list_rest(&quiet, spread, &names);
+        list_rest(&quiet, spread, change == SPREAD_NEW_TOPIC, &names);
     }
     command_init_request(&request, REQUEST_RAFTMQ_CLUSTER_SPREAD, 1);
-    command_add(&request, "kind", slice_text(change == SPREAD_TOPIC_DELETION ? "topic" : "group"));
+    command_add(&request, "kind", slice_text(changes[change].kind));
     command_add(&request, "name", name);
-    command_add(&request, "delete", slice_text(change == SPREAD_GROUP ? "false" : "true"));
+    command_add(&request, "delete", slice_text(changes[change].deletes ? "true" : "false"));
     command_add(&request, "to", buf_slice(&names));
     bool taken = names.size > 0 && submit(&quiet, spread->via, &request);
     struct slice group;
     for (struct slice rest = buf_slice(&names); taken && config_next_item(&rest, ';', &group);) {
         cli_fail(cli, CLI_OK, "%.*s is down; the cluster record %s %.*s there when it is back",
-                 SLICE_ARGS(group), change == SPREAD_GROUP ? "writes" : "deletes",
+                 SLICE_ARGS(group), changes[change].deletes ? "deletes" : "writes",
                  SLICE_ARGS(name));
     }
     buf_close(&names);

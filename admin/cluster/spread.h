@@ -6,7 +6,13 @@
 
 #include <jansson.h>
 
-enum spread_change { SPREAD_TOPIC_DELETION, SPREAD_GROUP_DELETION, SPREAD_GROUP };
+enum spread_change {
+    SPREAD_TOPIC_DELETION,
+    SPREAD_GROUP_DELETION,
+    SPREAD_GROUP_SETTINGS_DELETION, /* Its offsets stay. */
+    SPREAD_GROUP,
+    SPREAD_NEW_TOPIC,
+};
 
 struct spread {
     const struct broker_data *via; /* One that has the change; borrowed. */

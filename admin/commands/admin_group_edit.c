@@ -1,6 +1,7 @@
 /* raftmq group create|delete. */
 #include "admin/cluster/group_copies.h"
 #include "admin/cluster/spread.h"
+#include "admin/cluster/topic_places.h"
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
@@ -172,10 +173,14 @@ static enum cli_exit edit_chosen(struct edit *edit, const struct brokers *broker
         }
     }
     if (edit->options->broker == NULL && (worst == CLI_OK || worst == CLI_UNREACHABLE) &&
-        !edit->cli->dry_run &&
-        !edit->options->keep_offsets) { // A deletion by the record takes the offsets along.
-        spread_to_rest(edit->cli, &spread,
-                       edit->apply == create_on ? SPREAD_GROUP : SPREAD_GROUP_DELETION, edit->name);
+        !edit->cli->dry_run) {
+        enum spread_change change = edit->apply == create_on      ? SPREAD_GROUP
+                                    : edit->options->keep_offsets ? SPREAD_GROUP_SETTINGS_DELETION
+                                                                  : SPREAD_GROUP_DELETION;
+        if (!spread_to_rest(edit->cli, &spread, change, edit->name) && change != SPREAD_GROUP &&
+            worst == CLI_OK) {
+            worst = tell_missing(edit->cli, brokers, "repeat the command when the group is back");
+        }
     }
     spread_close(&spread);
     return worst;

@@ -200,6 +200,9 @@ static enum cli_exit create_in(struct cli *cli, struct topic_places *places,
     if (model != NULL) {
         tell_effects(cli, places, model, options);
     }
+    struct spread spread;
+    spread_init(&spread);
+    bool spreads = named == NULL && model == NULL && !cli->dry_run;
     for (size_t i = 0; i < places->count; i++) {
         struct topic_place *place = &places->places[i];
         enum cli_exit code = CLI_OK;
@@ -209,13 +212,20 @@ static enum cli_exit create_in(struct cli *cli, struct topic_places *places,
         if (code == CLI_OK && is_written(place, model, options)) {
             code = create_at(cli, places, place, model, options, rows);
         }
+        if (code == CLI_OK) {
+            spread_note_reached(&spread, place->broker);
+        }
+        spreads &= code == CLI_OK || code == CLI_UNREACHABLE;
         worst = code != CLI_OK ? code : worst;
     }
+    spreads = spreads && spread_to_rest(cli, &spread, SPREAD_NEW_TOPIC, slice_text(places->topic));
+    spread_close(&spread);
     if (named == NULL) {
         enum cli_exit missing = tell_missing(
             cli, &places->brokers,
-            model == NULL ? "create the topic again with -b when the group is back"
-                          : "if it has the topic, create the topic again when the group is back");
+            spreads         ? "the creation is pending"
+            : model == NULL ? "create the topic again with -b when the group is back"
+                            : "if it has the topic, create the topic again when the group is back");
         worst = missing != CLI_OK ? missing : worst;
     }
     return worst;
