@@ -9,6 +9,7 @@
                                                     clusters that grow and shrink, one of 32 nodes
     seeds.py mirror BINARY [--count N] [--first N]  a group that mirrors a source
     seeds.py lineages BINARY [--count N] [--first N]  disks and hosts that come and go
+    seeds.py names BINARY [--count N] [--first N]   a topic that is deleted during outages
     seeds.py history BINARY [--count N] [--first N]  retention by topic, purges and tiering
     seeds.py archive BINARY [--count N] [--first N]  clusters with an archive
     seeds.py long BINARY [--years Y] [--transactions N] [--faults N]
@@ -76,6 +77,7 @@ LEAST_OF_OPERATIONS = ["nodes decommissioned", "lost nodes decommissioned", "gro
                        "fault: cluster partitioned", "commits"]
 LEAST_OF_LINEAGES = ["lone founders", "disks replaced", "disks swapped", "unsafe recoveries",
                      "returns of removed hosts", "messages found again"]
+LEAST_OF_NAMES = ["deferred deletions", "deferred creations", "sends before a late deletion"]
 LEAST_OF_MIRRORS = ["messages imported", "imports rejected", "gaps stepped over",
                     "imported messages read", "sends to a mirror", "cut-overs aborted", "cut-overs",
                     "promotions", "carried messages delivered", "carried halves overtaken",
@@ -212,6 +214,10 @@ def lineages(options):
     return run_kind(options, ["--lineages"], 20, LEAST_OF_LINEAGES)
 
 
+def names(options):
+    return run_kind(options, ["--names"], 12, LEAST_OF_NAMES)
+
+
 def history(options):
     return (run_kind(options, ["--history"], 12, LEAST_OF_HISTORY) or
             run_kind(options, ["--history", "--archive"], 8, LEAST_OF_HISTORY))
@@ -276,7 +282,7 @@ def long_run(options):
 def main():
     modes = {"fresh": fresh, "corpus": corpus, "repeat": repeat, "operations": operations,
              "mirror": mirror, "archive": archive, "history": history, "lineages": lineages,
-             "long": long_run}
+             "names": names, "long": long_run}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("mode", choices=modes)

@@ -6,20 +6,15 @@
 #include "common/remoting/extension.h"
 #include "raft-glue/replica_host.h"
 #include "tests/sim/cluster/sim_nodes.h"
+#include "tests/sim/cluster/sim_story.h"
 #include "tests/sim/os/sim_thread.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 
 enum {
-    CLIENT_ADDRESS = 0x0A000501,
-    PORT_STEP = 10,
     REPLICAS = 3,
     EPISODES = 4,
     SENDS_MAX = 65536,
-    TIMEOUT_MS = 500,
-    LOOK_US = 100 * SIM_MS,
-    PATIENCE_US = 120 * SIM_SECOND,
 };
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
@@ -42,101 +37,41 @@ static size_t group_at(size_t place)
     return place == sim_group_count() ? SIM_METADATA : place;
 }
 
-static unsigned any_of(const struct node_set *nodes)
-{
-    unsigned id = node_set_next(nodes, 0);
-    for (uint64_t skip = sim_draw(SIM_FAULT, node_set_count(nodes)); skip > 0; skip--) {
-        id = node_set_next(nodes, id);
-    }
-    return id;
-}
-
 /* ---- The client ---- */
-
-/* NULL without a response. */
-static struct raftmq_response *invoke(unsigned id, size_t group, int32_t code,
-                                      const struct raftmq_property *fields, size_t count)
-{
-    char address[32];
-    struct raftmq_response *response = NULL;
-    struct raftmq_error error;
-    snprintf(address, sizeof address, "10.0.1.%u:%zu", id, SIM_CLIENT_PORT + (PORT_STEP * group));
-    uint8_t body[8];
-    le64_put(body, story.sent);
-    return raftmq_invoke(story.client, address, code, fields, count, body,
-                         code == REQUEST_SEND_MESSAGE_V2 ? sizeof body : 0, TIMEOUT_MS, &response,
-                         &error) == RAFTMQ_OK
-               ? response
-               : NULL;
-}
 
 static void send_one(unsigned id)
 {
-    static const struct raftmq_property fields[] = {{"a", "shop"}, {"b", "orders"}, {"c", "TBW102"},
-                                                    {"d", "1"},    {"e", "0"},      {"f", "0"},
-                                                    {"g", "1"},    {"h", "0"}};
     ASSERT(story.sent < SENDS_MAX);
-    struct raftmq_response *response =
-        invoke(id, story.sent % sim_group_count(), REQUEST_SEND_MESSAGE_V2, fields, COUNT(fields));
-    if (response != NULL && response->code == RESPONSE_SUCCESS) {
+    if (story_send(story.client, id, story.sent % sim_group_count(), story.sent)) {
         story.owed[story.sent] = true;
         sim_trace("client", "has an acknowledgement", story.sent, id);
     }
     story.sent++;
-    raftmq_response_free(response);
 }
 
 static void operate(void)
 {
     char number[8];
     bool removes = node_set_count(&story.removed) > 0 && sim_one_in(SIM_LOAD, 2);
-    snprintf(number, sizeof number, "%u", removes ? any_of(&story.removed) : REPLICAS);
+    snprintf(number, sizeof number, "%u", removes ? story_any_of(&story.removed) : REPLICAS);
     const struct raftmq_property fields[] = {{"action", removes ? "decommission" : "rebalance"},
                                              {removes ? "node" : "replicas", number},
                                              {"graceMs", "0"},
                                              {"confirm", "true"}};
-    raftmq_response_free(
-        invoke(any_of(&story.members), 0, REQUEST_RAFTMQ_CLUSTER_CHANGE, fields, COUNT(fields)));
+    raftmq_response_free(story_invoke(story.client, story_any_of(&story.members), 0,
+                                      REQUEST_RAFTMQ_CLUSTER_CHANGE, fields, COUNT(fields)));
 }
 
-static void read_group(size_t group)
+static void on_found(uint64_t number)
 {
-    int64_t offset = 0;
-    for (bool more = true; more; sim_sleep(10 * SIM_MS)) {
-        char text[24];
-        snprintf(text, sizeof text, "%" PRId64, offset);
-        const struct raftmq_property fields[] = {
-            {"topic", "orders"},   {"consumerGroup", "AUDIT"},
-            {"queueId", "0"},      {"queueOffset", text},
-            {"subscription", "*"}, {"maxMsgNums", "32"},
-            {"sysFlag", "4"},      {"subVersion", "0"},
-            {"commitOffset", "0"}, {"suspendTimeoutMillis", "0"}};
-        struct raftmq_response *response =
-            invoke(any_of(&story.members), group, REQUEST_PULL_MESSAGE, fields, COUNT(fields));
-        struct slice rest =
-            response == NULL ? (struct slice){0} : slice_of(response->body, response->body_size);
-        struct message message;
-        for (size_t size; rest.size > 0 && message_decode(rest, &message, &size) == STATUS_OK;
-             rest = slice_from(rest, size)) {
-            uint64_t number = le64_get(message.body.data);
-            story.counts.found += story.owed[number];
-            story.owed[number] = false;
-            offset++;
-        }
-        more = response == NULL || response->code != RESPONSE_PULL_NOT_FOUND;
-        raftmq_response_free(response);
-    }
+    story.counts.found += story.owed[number];
+    story.owed[number] = false;
 }
 
 static void client_main(void *argument)
 {
-    struct raftmq_error error;
-    const struct raftmq_client_options options = {
-        .nameservers = sim_nameserver_addresses(), .instance_name = "shop", .worker_threads = 1};
     (void)argument;
-    if (raftmq_client_new(&options, &story.client, &error) != RAFTMQ_OK) {
-        sim_violation("client", "no client: %s", error.remark);
-    }
+    story.client = story_client_new();
     for (; !story.reads; sim_sleep(20 * SIM_MS)) {
         unsigned id = (unsigned)sim_between(SIM_LOAD, 1, story.last_id);
         if (story.operates && sim_one_in(SIM_LOAD, 8)) {
@@ -147,7 +82,7 @@ static void client_main(void *argument)
     }
     sim_sleep(2 * SIM_SECOND); // Followers serve pulls too.
     for (size_t group = 0; group < sim_group_count(); group++) {
-        read_group(group);
+        story_read(story.client, &story.members, group, on_found);
     }
     raftmq_client_close(story.client);
     sim_process_die(SIM_EXIT);
@@ -160,20 +95,6 @@ static void on_client_death(void *context, enum sim_death death)
 }
 
 /* ---- Waiting ---- */
-
-static void pass(uint64_t us)
-{
-    sim_run_until(sim_now_us() + us);
-}
-
-static void await(bool (*holds)(void), const char *what)
-{
-    for (uint64_t end = sim_now_us() + PATIENCE_US; !holds(); pass(LOOK_US)) {
-        if (sim_now_us() > end) {
-            sim_violation("lineage", "still waiting for %s", what);
-        }
-    }
-}
 
 static bool is_sound(unsigned id, size_t group)
 {
@@ -212,27 +133,18 @@ static bool all_sound(void)
 
 static void settle(void)
 {
-    await(all_sound, "every group on all its nodes");
+    story_await(all_sound, "every group on all its nodes");
     story.operates = false;
-    pass(SIM_SECOND + sim_draw(SIM_FAULT, SIM_SECOND));
+    story_pass(SIM_SECOND + sim_draw(SIM_FAULT, SIM_SECOND));
 }
 
 /* ---- Episodes ---- */
-
-static void power(unsigned id, bool on)
-{
-    sim_node_want(id - 1, on);
-    if (!on && sim_node_up(id - 1)) {
-        sim_process_kill(sim_node_host(id - 1)->process, SIM_KILL);
-        pass(SIM_MS);
-    }
-}
 
 static void power_all(const struct node_set *nodes, bool on)
 {
     NODE_SET_FOREACH(id, nodes)
     {
-        power(id, on);
+        story_power(id, on);
     }
 }
 
@@ -240,7 +152,7 @@ static void grow(void)
 {
     while (node_set_count(&story.members) < REPLICAS) {
         node_set_put(&story.members, ++story.last_id, true);
-        power(story.last_id, true);
+        story_power(story.last_id, true);
     }
     story.operates = true;
 }
@@ -249,18 +161,18 @@ static void grow(void)
 static void replace_disk(void)
 {
     unsigned id =
-        sim_one_in(SIM_FAULT, 2) ? node_set_next(&story.members, 0) : any_of(&story.members);
+        sim_one_in(SIM_FAULT, 2) ? node_set_next(&story.members, 0) : story_any_of(&story.members);
     struct sim_host *host = sim_node_host(id - 1);
     sim_trace(host->name, "gets an empty disk", 0, 0);
-    power(id, false);
+    story_power(id, false);
     sim_host_wipe(host);
     if (sim_one_in(SIM_FAULT, 2)) {
         buf_clear(&host->growth_mark);
     } else {
         power_all(&story.members, false);
     }
-    power(id, true);
-    pass(sim_draw(SIM_FAULT, 4 * SIM_SECOND));
+    story_power(id, true);
+    story_pass(sim_draw(SIM_FAULT, 4 * SIM_SECOND));
     power_all(&story.members, true);
     settle();
     if (sim_host_store_find(host, "/data/" QUARANTINE) != NULL) {
@@ -271,16 +183,16 @@ static void replace_disk(void)
 
 static void swap_disks(void)
 {
-    unsigned a = any_of(&story.members);
+    unsigned a = story_any_of(&story.members);
     unsigned b = (unsigned)sim_between(SIM_FAULT, 1, story.last_id);
     if (a == b) {
         return;
     }
-    power(a, false);
-    power(b, false);
+    story_power(a, false);
+    story_power(b, false);
     sim_hosts_swap_disks(sim_node_host(a - 1), sim_node_host(b - 1));
-    power(b, true);
-    pass(2 * SIM_SECOND);
+    story_power(b, true);
+    story_pass(2 * SIM_SECOND);
     if (sim_node_wanted(b - 1)) {
         sim_violation("lineage", "node %u runs on the disk of node %u", b, a);
     }
@@ -294,7 +206,7 @@ static void return_hosts(void)
     for (uint64_t boots = sim_between(SIM_FAULT, 1, 3);
          boots > 0 && node_set_count(&story.removed) > 0; boots--) {
         power_all(&story.removed, true);
-        pass(sim_draw(SIM_FAULT, 4 * SIM_SECOND));
+        story_pass(sim_draw(SIM_FAULT, 4 * SIM_SECOND));
         power_all(&story.removed, false);
         story.counts.returns++;
     }
@@ -324,13 +236,13 @@ static void lose_majority(void)
     if (story.last_id + REPLICAS - 1 > sim_node_count()) {
         return;
     }
-    unsigned survivor = any_of(&story.members);
+    unsigned survivor = story_any_of(&story.members);
     size_t safe = story.sent;
-    pass(2 * SIM_SECOND);
-    power(survivor, false);
-    pass(sim_draw(SIM_FAULT, 2 * SIM_SECOND));
+    story_pass(2 * SIM_SECOND);
+    story_power(survivor, false);
+    story_pass(sim_draw(SIM_FAULT, 2 * SIM_SECOND));
     power_all(&story.members, false);
-    pass(SIM_SECOND);
+    story_pass(SIM_SECOND);
     memset(story.owed + safe, 0, story.sent - safe);
     NODE_SET_FOREACH(id, &story.members)
     {
@@ -338,13 +250,13 @@ static void lose_majority(void)
         node_set_put(&story.members, id, id == survivor);
     }
     sim_trace(sim_node_host(survivor - 1)->name, "is the survivor", 0, 0);
-    power(survivor, true);
-    pass(SIM_SECOND);
+    story_power(survivor, true);
+    story_pass(SIM_SECOND);
     // A power cut may interrupt the recovery.
     struct sim_disk_faults *disk = &sim_node_host(survivor - 1)->disk_faults;
     disk->deadly_sync = (uint32_t)sim_draw(SIM_FAULT, 60);
     disk->deadly_power = true;
-    await(survivor_leads, "the recovery");
+    story_await(survivor_leads, "the recovery");
     disk->deadly_sync = 0;
     story.counts.recoveries++;
     if (sim_one_in(SIM_FAULT, 3)) {
@@ -369,8 +281,8 @@ struct sim_lineage_counts sim_lineages_run(const struct sim_plan *plan)
     while (story.last_id < plan->nodes) {
         node_set_put(&story.members, ++story.last_id, true);
     }
-    sim_process_start(sim_host_new("shop", CLIENT_ADDRESS), client_main, NULL, on_client_death,
-                      NULL);
+    sim_process_start(sim_host_new("shop", STORY_CLIENT_ADDRESS), client_main, NULL,
+                      on_client_death, NULL);
     settle();
     grow();
     for (size_t i = 0; i < EPISODES; i++) {
@@ -379,7 +291,7 @@ struct sim_lineage_counts sim_lineages_run(const struct sim_plan *plan)
     }
     settle();
     story.reads = true;
-    await(has_read, "the end of each queue");
+    story_await(has_read, "the end of each queue");
     for (size_t i = 0; i < story.sent; i++) {
         if (story.owed[i]) {
             sim_violation("lineage", "message %zu was acknowledged, and is gone", i);

@@ -7,6 +7,7 @@
  *               [--nodes N]            with so many nodes, instead of what the seed draws
  *               [--mirror]             a group mirrors a source, and takes its place
  *               [--lineages]           disks are replaced, majorities lost, and old hosts return
+ *               [--names]              a topic is deleted and used again during outages
  *               [--history]            topics have their own retention, and are purged
  *               [--archive]            the nodes have an archive, in a store with faults
  *               [--trace]              print all that happens
@@ -103,6 +104,9 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("unsafe recoveries", r->lineages.recoveries)                                                 \
     X("returns of removed hosts", r->lineages.returns)                                             \
     X("messages found again", r->lineages.found)                                                   \
+    X("deferred deletions", r->names.deletions)                                                    \
+    X("deferred creations", r->names.creations)                                                    \
+    X("sends before a late deletion", r->names.unaware)                                            \
     X("copies", r->copies)                                                                         \
     X("frames repaired", r->frames_repaired)                                                       \
     X("stores fetched", r->stores_fetched)                                                         \
@@ -196,8 +200,9 @@ static bool number(int argc, char **argv, int *at, uint64_t *out)
 
 static bool options_fit(const struct sim_run_options *run)
 {
-    if (run->operations + run->glacial + run->mirror + run->lineages > 1) {
-        fprintf(stderr, "--operations, --glacial, --mirror and --lineages exclude each other\n");
+    if (run->operations + run->glacial + run->mirror + run->lineages + run->names > 1) {
+        fprintf(stderr,
+                "--operations, --glacial, --mirror, --lineages and --names exclude each other\n");
         return false;
     }
     if (run->nodes != 0 &&
@@ -228,6 +233,8 @@ static bool read_options(int argc, char **argv, struct program *program)
             program->run.mirror = true;
         } else if (slice_equals_text(option, "--lineages")) {
             program->run.lineages = true;
+        } else if (slice_equals_text(option, "--names")) {
+            program->run.names = true;
         } else if (slice_equals_text(option, "--history")) {
             program->run.history = true;
         } else if (slice_equals_text(option, "--archive")) {

@@ -97,9 +97,11 @@ static void make_names(void)
     char text[64];
     for (uint32_t i = 0; i < cluster.plan->groups; i++) {
         uint32_t nodes = cluster.plan->nodes;
-        snprintf(text, sizeof text, "%s@%u,%u,%u", sim_group_name(i), 1 + (i % nodes),
-                 1 + ((i + 1) % nodes), 1 + ((i + 2) % nodes));
-        add_text(cluster.group_list, cluster.plan->operations ? text : sim_group_name(i));
+        uint32_t at = cluster.plan->names ? 3 * i : i;
+        snprintf(text, sizeof text, "%s@%u,%u,%u", sim_group_name(i), 1 + (at % nodes),
+                 1 + ((at + 1) % nodes), 1 + ((at + 2) % nodes));
+        add_text(cluster.group_list,
+                 cluster.plan->operations || cluster.plan->names ? text : sim_group_name(i));
     }
     for (uint32_t i = 0; i < cluster.plan->nameservers; i++) {
         snprintf(text, sizeof text, "10.0.2.%u:%d", i + 1, SIM_NAMESERVER_PORT);

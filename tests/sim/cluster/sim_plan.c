@@ -268,6 +268,15 @@ void sim_plan_draw_lineages(struct sim_plan *plan)
     memset(plan->weights, 0, sizeof plan->weights);
 }
 
+void sim_plan_draw_names(struct sim_plan *plan)
+{
+    sim_plan_draw_lineages(plan);
+    plan->names = true;
+    plan->nodes = 6;
+    plan->spares = 0;
+    plan->groups = 2;
+}
+
 void sim_plan_draw_history(struct sim_plan *plan)
 {
     plan->history = true;

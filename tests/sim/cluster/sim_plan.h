@@ -64,6 +64,7 @@ struct sim_plan {
     bool operations; /* An operator changes the cluster, and the spares join by themselves. */
     bool mirror;     /* The first group mirrors a source, and there are no other clients. */
     bool lineages;   /* Disks and hosts come and go, and there are no other clients. */
+    bool names;      /* With `lineages`: the history is that of sim_names.h. */
     bool archive;    /* The nodes have one, in the store of sim_objects.h. */
     bool history;    /* Topics change their retention, and are purged. */
     uint32_t racks;
@@ -126,6 +127,8 @@ void sim_plan_draw_operations(struct sim_plan *plan, uint32_t nodes, uint64_t ch
 void sim_plan_draw_mirror(struct sim_plan *plan);
 /* Turn a drawn plan into one for sim_lineages.h. */
 void sim_plan_draw_lineages(struct sim_plan *plan);
+/* The same for sim_names.h. */
+void sim_plan_draw_names(struct sim_plan *plan);
 /* Add history to a drawn plan, after its other kinds. */
 void sim_plan_draw_history(struct sim_plan *plan);
 void sim_plan_print(const struct sim_plan *plan);

@@ -141,11 +141,11 @@ static void describe_replay(const struct sim_run_options *options, char *text, s
     if (options->nodes > 0) {
         snprintf(nodes, sizeof nodes, " --nodes %" PRIu64, options->nodes);
     }
-    snprintf(text, size, "sim_cluster --seed %" PRIu64 "%s%s%s%s%s%s%s%s --trace", options->seed,
+    snprintf(text, size, "sim_cluster --seed %" PRIu64 "%s%s%s%s%s%s%s%s%s --trace", options->seed,
              options->glacial ? " --glacial" : "", options->operations ? " --operations" : "",
              options->mirror ? " --mirror" : "", options->archive ? " --archive" : "",
-             options->history ? " --history" : "", options->lineages ? " --lineages" : "", nodes,
-             chaos_ms);
+             options->history ? " --history" : "", options->lineages ? " --lineages" : "",
+             options->names ? " --names" : "", nodes, chaos_ms);
 }
 
 static bool converged(const char **why)
@@ -211,6 +211,27 @@ static void run_clients(const struct sim_plan *plan)
     wait_for(read_done, plan->scale, READ_MAX_US, "readable");
 }
 
+static void draw_plan(struct sim_plan *plan, const struct sim_run_options *options)
+{
+    sim_plan_draw(plan, options->chaos_ms, options->glacial);
+    if (options->operations) {
+        sim_plan_draw_operations(plan, (uint32_t)options->nodes, options->chaos_ms);
+    }
+    if (options->mirror) {
+        sim_plan_draw_mirror(plan);
+    }
+    if (options->lineages) {
+        sim_plan_draw_lineages(plan);
+    }
+    if (options->names) {
+        sim_plan_draw_names(plan);
+    }
+    plan->archive = options->archive;
+    if (options->history) {
+        sim_plan_draw_history(plan);
+    }
+}
+
 void sim_run(const struct sim_run_options *options, struct sim_result *result)
 {
     char replay[160];
@@ -218,20 +239,7 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     describe_replay(options, replay, sizeof replay);
     *result = (struct sim_result){0};
     sim_world_open(&(struct sim_world_options){options->seed, options->trace, replay});
-    sim_plan_draw(&plan, options->chaos_ms, options->glacial);
-    if (options->operations) {
-        sim_plan_draw_operations(&plan, (uint32_t)options->nodes, options->chaos_ms);
-    }
-    if (options->mirror) {
-        sim_plan_draw_mirror(&plan);
-    }
-    if (options->lineages) {
-        sim_plan_draw_lineages(&plan);
-    }
-    plan.archive = options->archive;
-    if (options->history) {
-        sim_plan_draw_history(&plan);
-    }
+    draw_plan(&plan, options);
     if (plan.archive) {
         sim_objects_open();
     }
@@ -254,7 +262,9 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     sim_clients_open(&plan);
     sim_faults_open(&plan);
 
-    if (plan.lineages) {
+    if (plan.names) {
+        result->names = sim_names_run();
+    } else if (plan.lineages) {
         result->lineages = sim_lineages_run(&plan);
     } else {
         (plan.mirror ? run_mirror : run_clients)(&plan);

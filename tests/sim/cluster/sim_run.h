@@ -7,6 +7,7 @@
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_lineages.h"
 #include "tests/sim/cluster/sim_mirror.h"
+#include "tests/sim/cluster/sim_names.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_record.h"
 #include "tests/sim/cluster/sim_tenants.h"
@@ -20,6 +21,7 @@ struct sim_run_options {
     uint64_t nodes;    /* Of such a cluster; 0: as the seed has it. */
     bool mirror;       /* A group mirrors a source. */
     bool lineages;     /* Disks are replaced, majorities lost, and old hosts return. */
+    bool names;        /* A topic is deleted and used again during outages. */
     bool history;      /* Retention by topic and purges; with an archive, tiering too. */
     bool archive;      /* The nodes have an archive. */
     bool trace;
@@ -50,6 +52,7 @@ struct sim_result {
     struct sim_tenant_counts tenants;
     struct sim_mirror_counts mirror;
     struct sim_lineage_counts lineages;
+    struct sim_name_counts names;
     struct sim_object_counts objects;
     struct sim_backup_counts backups;
     uint64_t users_changed;

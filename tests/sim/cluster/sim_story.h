@@ -1,0 +1,30 @@
+/* What scripted histories share: a client with numbered messages, waits and power switches.
+ * Nodes are named by id. Functions with a client run in its process, and the others outside any. */
+#ifndef TESTS_SIM_CLUSTER_SIM_STORY_H
+#define TESTS_SIM_CLUSTER_SIM_STORY_H
+
+#include "client/include/raftmq.h"
+#include "common/remoting/topology.h"
+
+#define STORY_TOPIC "orders"
+
+enum { STORY_CLIENT_ADDRESS = 0x0A000501 };
+
+struct raftmq_client *story_client_new(void);
+/* NULL without a response. */
+struct raftmq_response *story_invoke(struct raftmq_client *client, unsigned id, size_t group,
+                                     int32_t code, const struct raftmq_property *fields,
+                                     size_t count);
+/* True if it is acknowledged. It creates the topic if need be. */
+bool story_send(struct raftmq_client *client, unsigned id, size_t group, uint64_t number);
+/* Reads all that the group retains, through these nodes. */
+void story_read(struct raftmq_client *client, const struct node_set *nodes, size_t group,
+                void (*found)(uint64_t number));
+
+unsigned story_any_of(const struct node_set *nodes);
+void story_pass(uint64_t us);
+/* Ends the program if it takes too long. */
+void story_await(bool (*holds)(void), const char *what);
+void story_power(unsigned id, bool on);
+
+#endif
