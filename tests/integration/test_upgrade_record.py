@@ -82,8 +82,9 @@ class Upgrade(unittest.TestCase):
             cluster.upgrade(node)
             cluster.wait_level(FEATURE_LEVEL if node == 3 else level)
         cluster.wait_well()
-        self.assertEqual({name: row["nodes"] for name, row in cluster.groups().items()},
-                         {name: [1, 2, 3] for name in (METADATA_GROUP, *GROUPS)})
+        wait_for("the record to adopt every group", lambda: {
+            name: row["nodes"] for name, row in cluster.groups().items()
+        } == {name: [1, 2, 3] for name in (METADATA_GROUP, *GROUPS)})
         topology = Path(cluster.directory, "node-1", "topology.json")
         wait_for("an id for each group", lambda: len({
             group.get("lineage", "0") for group in json.loads(topology.read_text())["groups"]
