@@ -152,6 +152,11 @@ static void encode(const struct operation *operation, struct buf *entry)
         entry_put_revoke(entry, &operation->revoke);
         return;
     default:
+        if (operation_is_review(operation->type)) {
+            entry_put_review(entry, operation->type, operation->review.position,
+                             operation->review.data);
+            return;
+        }
         encode_for_retention(operation, entry);
     }
 }

@@ -70,7 +70,7 @@ CALLS = {
     "topic expand": "New --move-keys", "topic delete": "New", "group delete": "New",
     "offset reset": "-g Gpop -T T --earliest", "txn recheck": "{half}", "txn commit": "{half}",
     "txn rollback": "{other_half}", "txn forget": "broker-z",
-    "txn resolve": "rollback --yes",
+    "txn resolve": "rollback --yes", "txn resend": "{half}", "txn dismiss": "{half}",
     "user create": "made --file {file}", "user update": "made --status disable",
     "acl grant": "made Pub Topic:X", "acl deny": "made Pub Topic:Y", "acl revoke": "made Topic:X",
     "user sync": "broker-a", "user delete": "made", "node add": "3", "node promote": "3",
@@ -88,7 +88,7 @@ CALLS = {
     "config unset": "logSizeMax", "node drain": "3 --client-refresh 0 --force",
 }
 # A healthy cluster has nothing for these to act on, so they end as they do for a super user.
-AS_FOR_ADMIN = {"backup delete", "backup rekey",
+AS_FOR_ADMIN = {"backup delete", "backup rekey", "txn resend", "txn dismiss",
                 "message recall", "txn forget", "node add", "node promote", "node remove",
                 "node replace", "group unsafe-recover", "group accept-loss",
                 "broker-group unsafe-recover", "broker-group accept-loss", "migrate plan",
