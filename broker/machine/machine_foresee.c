@@ -28,20 +28,20 @@ static void revoke_foresee(const struct machine *machine, const struct operation
 }
 
 static foresee_cb *const foresees[UINT8_MAX + 1] = {
-    [OPERATION_FIRE] = delayed_foresee,          [OPERATION_FIRE_DUE] = delayed_foresee,
-    [OPERATION_RECALL] = delayed_foresee,        [OPERATION_REVOKE] = revoke_foresee,
-    [OPERATION_RELOCATE] = delayed_foresee,      [OPERATION_POP] = popped_foresee,
-    [OPERATION_POP_ORDERED] = popped_foresee,    [OPERATION_ACK] = popped_foresee,
-    [OPERATION_INVISIBLE] = popped_foresee,      [OPERATION_RENEW] = popped_foresee,
-    [OPERATION_RELEASE] = popped_foresee,        [OPERATION_DEAD_LETTER] = popped_foresee,
-    [OPERATION_LITE_MESSAGE] = lite_foresee,     [OPERATION_LITE_POP] = lite_foresee,
-    [OPERATION_LITE_SETTLE] = lite_foresee,      [OPERATION_LITE_SEEK] = lite_foresee,
-    [OPERATION_LITE_SWEEP] = lite_foresee,       [OPERATION_RELOCATE_PINNED] = pinned_foresee,
-    [OPERATION_IMPORT] = import_foresee,         [OPERATION_CARRY] = carry_foresee,
-    [OPERATION_CUT] = segment_usage_foresee,     [OPERATION_PACK] = history_foresee,
-    [OPERATION_RUN_SWEEP] = history_foresee,     [OPERATION_END] = contradiction_foresee,
-    [OPERATION_LIST] = contradiction_foresee,    [OPERATION_RESEND] = contradiction_foresee,
-    [OPERATION_DISMISS] = contradiction_foresee,
+    [OPERATION_FIRE] = delayed_foresee,         [OPERATION_FIRE_DUE] = delayed_foresee,
+    [OPERATION_RECALL] = delayed_foresee,       [OPERATION_REVOKE] = revoke_foresee,
+    [OPERATION_RELOCATE] = delayed_foresee,     [OPERATION_POP] = popped_foresee,
+    [OPERATION_POP_ORDERED] = popped_foresee,   [OPERATION_ACK] = popped_foresee,
+    [OPERATION_INVISIBLE] = popped_foresee,     [OPERATION_RENEW] = popped_foresee,
+    [OPERATION_RELEASE] = popped_foresee,       [OPERATION_DEAD_LETTER] = popped_foresee,
+    [OPERATION_LITE_MESSAGE] = lite_foresee,    [OPERATION_LITE_POP] = lite_foresee,
+    [OPERATION_LITE_SETTLE] = lite_foresee,     [OPERATION_LITE_SEEK] = lite_foresee,
+    [OPERATION_LITE_SWEEP] = lite_foresee,      [OPERATION_RELOCATE_PINNED] = pinned_foresee,
+    [OPERATION_IMPORT] = import_foresee,        [OPERATION_CARRY] = carry_foresee,
+    [OPERATION_CUT] = segment_usage_foresee,    [OPERATION_PACK] = history_foresee,
+    [OPERATION_RUN_SWEEP] = history_foresee,    [OPERATION_END] = contradiction_foresee,
+    [OPERATION_CLAIM] = contradiction_foresee,  [OPERATION_LIST] = contradiction_foresee,
+    [OPERATION_RESEND] = contradiction_foresee, [OPERATION_DISMISS] = contradiction_foresee,
 };
 
 static bool returns_pops(enum operation_type type)

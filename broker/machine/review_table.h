@@ -78,6 +78,8 @@ void records_cut(struct machine *machine, uint64_t before);
 /* A valid END has met the opposite outcome. */
 void contradiction_note(struct machine *machine, struct transaction *transaction,
                         const struct operation_end *end);
+/* Another group delivers what its sender may have rolled back here. */
+void contradiction_note_claim(struct machine *machine, const struct operation_claim *claim);
 /* The result of an END whose transaction is not in memory. */
 void end_forgotten(struct machine *machine, const struct operation_end *end,
                    struct operation_result *result);
@@ -88,7 +90,7 @@ void transaction_yield(struct machine *machine, struct transaction *transaction)
 /* LIST, RESEND and DISMISS. */
 void apply_contradiction(struct machine *machine, const struct operation *operation,
                          struct operation_result *result);
-/* Those, and END. */
+/* Those, END and CLAIM. */
 void contradiction_foresee(const struct machine *machine, const struct operation *operation);
 
 /* --- review_state.c ----------------------------------------------------------------------- */

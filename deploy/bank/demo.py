@@ -88,7 +88,7 @@ class Demo:
             "storePathRootDir": os.path.join(self.directory, f"node-{node}"),
             # So that check-backs, and what B failed at, come within seconds.
             "transactionTimeOut": 2000, "transactionCheckInterval": 2000,
-            "transactionRollbackGrace": 4000,
+            "transactionRollbackGrace": 8000,
             "messageDelayLevel": "1s 1s 1s 2s 3s 5s 10s",
         }
         arguments = [part for key, value in settings.items() for part in ("--set", f"{key}={value}")]

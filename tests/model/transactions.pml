@@ -142,6 +142,7 @@ end:
         overdue = overdue || application == sending || application == running
     }
     :: d_step { half[me] == grace_over && application != paid -> half[me] = rolled_back }
+    :: d_step { half[me] == grace_over && application == paid && overdue -> half[me] = listed }
 
     /* An operator, without --force. */
     :: d_step { UNDECIDED(me) && application == sending && serving == ALL -> early = true; commit(me, true) }

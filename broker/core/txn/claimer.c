@@ -50,6 +50,7 @@ struct claim {
     uint64_t stored_ms;  /* Going by the clocks, and early rather than late. */
     uint64_t sent_ms;    /* As in struct transaction_notes, */
     uint64_t held_up_ms; /* and how much later it was stored. */
+    bool direct; /* Its sender committed it, and it claims only to find an identical repeat. */
     enum finding finding;
 };
 
@@ -89,7 +90,9 @@ static void move(struct claimer *claimer, enum claim_phase to)
 
 static void note(struct claim *claim, enum finding finding)
 {
-    claim->finding = finding > claim->finding ? finding : claim->finding;
+    if (finding > claim->finding && !(claim->direct && finding == FOUND_UNPROVEN)) {
+        claim->finding = finding;
+    }
 }
 
 static void note_no_answer(struct round *round)
@@ -453,6 +456,7 @@ static void add_claim(struct round *round, const struct transaction *half)
         .half_offset = half->half_offset,
         .stored_ms = stored_at_the_earliest(round->broker, half),
         .sent_ms = half->notes.sent_ms,
+        .direct = half->notes.confirmed && !half->notes.contested,
         .held_up_ms = half->notes.sent_ms == 0 ? 0 : half->stored_ms - half->notes.sent_ms,
         .finding = half->topic == NULL ? FOUND_NO_TOPIC : FOUND_NO_TWIN,
     };

@@ -31,7 +31,7 @@ static void put_why(const struct outcome_record *record, struct buf *why)
         buf_printf(why, "not delivered: %s committed it after %s had rolled it back", second,
                    first);
     } else if (record->outcome == OUTCOME_COMMITTED) {
-        buf_printf(why, "delivered: %s rolled it back after %s had committed it", second, first);
+        buf_printf(why, "delivered: %s rolled it back, but %s committed it", second, first);
     } else {
         buf_put_text(why, "taken for a duplicate of a message with its id and body, whose "
                           "properties could not be compared");

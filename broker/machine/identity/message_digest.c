@@ -61,7 +61,6 @@ static const struct pattern tracing[] = {
     PATTERN("trace_context"),
     PATTERN("traceparent"), // W3C, OpenTelemetry
     PATTERN("tracestate"),
-    PATTERN("baggage"),
     PATTERN("b3"), // Zipkin
     PATTERN("x-b3-*"),
     PATTERN("sw6"), // SkyWalking

@@ -385,6 +385,7 @@ enum {
     NOTE_CONFIRMED = 1,
     NOTE_CONTESTED = 2,
     NOTE_DISPUTED = 4,
+    NOTE_DENIED_LATE = 8,
 };
 
 static void put_extension(const struct transaction_row *row, size_t begin, struct buf *out)
@@ -392,7 +393,8 @@ static void put_extension(const struct transaction_row *row, size_t begin, struc
     const struct transaction_notes *notes = &row->notes;
     uint8_t flags =
         (uint8_t)((notes->confirmed ? NOTE_CONFIRMED : 0) |
-                  (notes->contested ? NOTE_CONTESTED : 0) | (notes->disputed ? NOTE_DISPUTED : 0));
+                  (notes->contested ? NOTE_CONTESTED : 0) | (notes->disputed ? NOTE_DISPUTED : 0) |
+                  (notes->denied_late ? NOTE_DENIED_LATE : 0));
     if ((row->variant.rule | notes->sent_ms | notes->provisional_ms | flags) != 0) {
         out->data[begin + TRANSACTION_AT_STATE] |= STATE_EXTENDED;
         variant_encode(&row->variant, buf_extend(out, VARIANT_SIZE));
@@ -411,12 +413,13 @@ static void take_extension(struct cursor *cursor, struct transaction_row *row)
     row->notes.confirmed = (flags & NOTE_CONFIRMED) != 0;
     row->notes.contested = (flags & NOTE_CONTESTED) != 0;
     row->notes.disputed = (flags & NOTE_DISPUTED) != 0;
+    row->notes.denied_late = (flags & NOTE_DENIED_LATE) != 0;
     if (variant != NULL) {
         row->variant = variant_decode(variant);
         cursor->failed |= memcmp(row->variant.digest.bytes, variant + 4, MESSAGE_DIGEST_SIZE) != 0;
     }
-    cursor->failed |= flags >= 2 * NOTE_DISPUTED || (row->variant.rule | row->notes.sent_ms |
-                                                     row->notes.provisional_ms | flags) == 0;
+    cursor->failed |= flags >= 2 * NOTE_DENIED_LATE || (row->variant.rule | row->notes.sent_ms |
+                                                        row->notes.provisional_ms | flags) == 0;
 }
 
 size_t outcome_row_size(struct slice rows)

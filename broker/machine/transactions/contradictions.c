@@ -80,6 +80,33 @@ void contradiction_note(struct machine *machine, struct transaction *transaction
     }
 }
 
+/* By its sender. One from before a change of the rule may be found only after a start, so it must
+ * not count. */
+static struct transaction *twin_rolled_back(const struct machine *machine,
+                                            const struct operation_claim *claim)
+{
+    struct transaction *twin = twin_find(machine, claim->identity, &claim->variant);
+    if (twin == NULL || twin->variant.rule != machine->rule.id ||
+        twin->decided_ms < machine->review.stale_ms) {
+        return NULL;
+    }
+    return twin->notes.confirmed && !twin->settled_by_hand && !twin->dropped_by_cut &&
+                   !is_committed(twin)
+               ? twin
+               : NULL;
+}
+
+void contradiction_note_claim(struct machine *machine, const struct operation_claim *claim)
+{
+    struct transaction *twin = twin_rolled_back(machine, claim);
+    if (twin != NULL && take_first_dispute(machine, twin)) {
+        struct outcome_record record = record_of(machine, twin, STAGE_NOTED);
+        record.outcome = OUTCOME_COMMITTED;
+        record.decider = BY_CHECK;
+        record_put(machine, &record);
+    }
+}
+
 void end_forgotten(struct machine *machine, const struct operation_end *end,
                    struct operation_result *result)
 {
@@ -205,6 +232,13 @@ void apply_contradiction(struct machine *machine, const struct operation *operat
 
 void contradiction_foresee(const struct machine *machine, const struct operation *operation)
 {
+    if (operation->type == OPERATION_CLAIM) {
+        const struct transaction *twin = twin_rolled_back(machine, &operation->claim);
+        if (twin != NULL) {
+            record_foresee(machine, twin->position);
+        }
+        return;
+    }
     if (operation->type != OPERATION_END) {
         record_foresee(machine, operation->review.position);
         return;

@@ -152,6 +152,7 @@ void apply_claim(struct machine *machine, const struct operation_claim *claim,
     if (result->status != STATUS_EXISTS && claim->variant.rule != RULE_NONE &&
         machine->feature_level >= FEATURE_LEVEL_4) {
         grant_add(machine, claim->identity, &claim->variant);
+        contradiction_note_claim(machine, claim);
     }
 }
 

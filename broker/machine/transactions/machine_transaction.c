@@ -52,6 +52,7 @@ static void check_anew(struct machine *machine, struct transaction *transaction,
 {
     transaction->attempts = 0;
     transaction->notes.provisional_ms = 0;
+    transaction->notes.denied_late = false;
     transaction->expired_by_age = false;
     transaction->decided_ms = machine->meta.clock_ms; // Its age begins anew, too.
     transaction_set_state(machine, transaction, TRANSACTION_PENDING, due_ms);
@@ -94,9 +95,12 @@ static bool take_provisional(struct machine *machine, struct transaction *transa
     }
     if (transaction->notes.provisional_ms == 0 && end->grace_ms > 0) {
         uint64_t until_ms = check_due_ms(machine, end->grace_ms);
+        uint64_t begun_ms =
+            transaction->decided_ms != 0 ? transaction->decided_ms : transaction->stored_ms;
         (transaction->state == TRANSACTION_EXPIRED ? check_anew : reschedule)(machine, transaction,
                                                                               until_ms);
         transaction->notes.provisional_ms = until_ms;
+        transaction->notes.denied_late = machine->meta.clock_ms >= begun_ms + end->grace_ms;
     }
     return machine->meta.clock_ms < transaction->notes.provisional_ms;
 }
@@ -245,6 +249,13 @@ static void take_decision(struct machine *machine, struct transaction *transacti
                           const struct operation *operation, struct operation_result *result)
 {
     const struct operation_end *end = &operation->end;
+    // No local transaction is expected to run so long: the row that a checker finds now is more
+    // likely that of a second attempt, which has its own message. So only the sender overrides that
+    // rollback.
+    if (end->from_check && end->decision == DECISION_COMMIT && transaction->notes.denied_late &&
+        is_open(transaction) && transaction->claim == CLAIM_NONE) {
+        decide(machine, transaction, DECISION_ROLLBACK, 0, &(struct operation_result){0});
+    }
     if (!claim_take_end(machine, transaction, end, result)) {
         decide(machine, transaction, end->decision, machine->entry_position + operation->offset,
                result);

@@ -44,7 +44,7 @@ void review_end_entry(struct machine *machine)
     if (next->id != RULE_NONE && next->id != machine->rule.id) {
         machine->rule = *next;
         machine->dirty_size += NUMBERS_SIZE + next->size;
-        note_stale_commit(machine);
+        machine->review.stale_ms = machine->meta.clock_ms + 1;
     }
     next->id = RULE_NONE;
     grants_forget(machine);

@@ -47,7 +47,8 @@ static bool is_beyond_help(const struct ledger_half *half)
 {
     return !half->sent_anew &&
            (half->yielded ||
-            (half->denied && (half->unprotected || bank_denials(half->transfer) >= 2)));
+            (half->denied && (half->unprotected || (half->denied_late && half->objected) ||
+                              bank_denials(half->transfer) >= 2)));
 }
 
 /* Debited transfers whose message is given up (and can be settled by a person), or has become too

@@ -37,7 +37,7 @@ enum raftmq_transaction sim_local_transaction(const struct sim_client *client, u
     }
     if (sim_one_in(SIM_LOAD, 40)) {
         bank_run_slowly(transfer);
-        longest_ms = 3 * (uint64_t)client->plan->transaction_timeout_ms; // Beyond the grace.
+        longest_ms = 4 * (uint64_t)client->plan->transaction_timeout_ms; // Beyond the grace.
     }
     sim_sleep(sim_draw(SIM_LOAD, longest_ms * SIM_MS));
     enum bank_state state = sim_one_in(SIM_LOAD, 5) ? bank_abort(transfer) : bank_execute(transfer);

@@ -73,8 +73,10 @@ struct ledger_half {
     struct variant variant;
     bool superseded; /* A later copy is found instead. */
     bool contested;
-    bool denied;   /* A check-back's rollback became final. */
-    bool objected; /* Its application's commit came after that. */
+    bool denied_late;
+    uint64_t begun_ms; /* When it was stored, or its checks began anew. */
+    bool denied;       /* A check-back's rollback became final. */
+    bool objected;     /* Its application's commit came after that. */
     bool yielded;
     bool sent_anew;
     enum { LEDGER_UNLISTED, LEDGER_LISTED, LEDGER_CLOSED } listing;

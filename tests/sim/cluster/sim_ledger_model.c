@@ -159,6 +159,8 @@ void ledger_check_anew(struct ledger_group *group, struct ledger_half *half, uin
         half->attempts = 0;
         half->anew = true;
         half->provisional_ms = 0;
+        half->denied_late = false;
+        half->begun_ms = group->clock_ms;
         half->checked_ms = checked_ms;
     }
 }
@@ -203,6 +205,7 @@ struct ledger_half *ledger_half_add(struct ledger_group *group, const struct led
     }
     struct ledger_half *half = mem_alloc(sizeof *half);
     *half = *named;
+    half->begun_ms = group->clock_ms;
     half->half_offset = group->next_half_offset++;
     half->queue_id = message->queue_id;
     half->body_crc = crc32c(0, message->body.data, message->body.size);
@@ -271,6 +274,11 @@ static void apply_end(struct ledger_group *group, const struct operation_end *en
         return; // It was said before the client began.
     }
     bool commits = end->decision == DECISION_COMMIT;
+    if (commits && end->from_check && half->denied_late && !half->claiming &&
+        (half->state == LEDGER_PENDING || half->state == LEDGER_EXPIRED)) {
+        decide(group, half, DECISION_ROLLBACK, position);
+        half->denied = half->objected = true;
+    }
     if (ledger_take_provisional(group, half, end) ||
         (commits && (end->from_check || ledger_is_contested(group, half)) &&
          ledger_open_claim(group, half))) {

@@ -80,11 +80,13 @@ bool ledger_take_provisional(struct ledger_group *group, struct ledger_half *hal
         return false;
     }
     if (half->provisional_ms == 0 && end->grace_ms > 0) {
+        bool late = group->clock_ms >= half->begun_ms + end->grace_ms;
         half->checked_ms = group->clock_ms + end->grace_ms;
         if (half->state == LEDGER_EXPIRED) {
             ledger_check_anew(group, half, half->checked_ms);
         }
         half->provisional_ms = half->checked_ms;
+        half->denied_late = late;
         ledger_counts()->provisional++;
     }
     return group->clock_ms < half->provisional_ms;

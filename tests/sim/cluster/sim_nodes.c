@@ -223,7 +223,7 @@ static enum status load(struct settings *settings, const struct node *node, size
     SET("transactionTimeOut=%u", plan->transaction_timeout_ms);
     SET("transactionCheckInterval=%u", plan->check_interval_ms);
     SET("transactionCheckMax=%u", plan->check_max);
-    SET("transactionRollbackGrace=%u", plan->transaction_timeout_ms);
+    SET("transactionRollbackGrace=%u", 2 * plan->transaction_timeout_ms);
     SET("registerNameServerPeriod=%u", plan->register_ms);
     SET("leaderWaitMs=%u", plan->leader_wait_ms);
     SET("electionTimeoutMs=%u", plan->election_ms);

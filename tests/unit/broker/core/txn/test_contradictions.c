@@ -1,4 +1,5 @@
 /* Provisional rollbacks, and decisions that contradict a final one. */
+#include "broker/machine/contradictions.h"
 #include "common/remoting/codes.h"
 #include "tests/support/test.h"
 #include "tests/unit/broker/core/txn/twin_fixture.h"
@@ -133,6 +134,25 @@ static void a_rollback_during_a_claim_is_listed(void **state)
     assert_int_equal(count_contradicted(), 1);
 }
 
+/* Its sender crashed, and the application has since redone the order with another message. */
+static void a_checker_that_changes_its_mind_much_later_is_listed(void **state)
+{
+    (void)state;
+    twins_advance(GRACE_MS);
+    answer(ROLLBACK);
+    harness_reopen(twins.own.pipe->replica);
+    assert_int_equal(commit_by_check(), 0);
+    assert_int_equal(count_contradicted(), 1);
+}
+
+static void a_rollback_of_the_twin_is_listed(void **state)
+{
+    (void)state;
+    assert_int_equal(end_half(twins.other.pipe, &twins.other.half, ROLLBACK, "P"), 0);
+    assert_int_equal(commit_by_check(), 1);
+    assert_int_equal(machine_contradiction_counts(twins.other.pipe->replica->machine).open, 1);
+}
+
 #define TEST(test) cmocka_unit_test_setup_teardown(test, twins_setup, twins_teardown)
 
 int main(void)
@@ -145,6 +165,8 @@ int main(void)
         TEST(a_resend_gives_way_to_a_twin),
         TEST(a_late_rollback_is_listed_until_it_is_dismissed),
         TEST(a_rollback_during_a_claim_is_listed),
+        TEST(a_checker_that_changes_its_mind_much_later_is_listed),
+        TEST(a_rollback_of_the_twin_is_listed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

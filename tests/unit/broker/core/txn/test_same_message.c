@@ -216,6 +216,21 @@ static void a_held_up_retry_waits_for_an_operator(void **state)
     assert_shown("no longer knows");
 }
 
+static void a_new_rule_does_not_stop_a_large_fan_out(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 100; i++) {
+        char properties[32];
+        snprintf(properties, sizeof properties, "baggage\001tenant=%d\002", i);
+        store(&twins.own, properties);
+        commit(&twins.own);
+        if (i == 95) {
+            assert_int_equal(configure(&twins.own, "tracingProperties=hop"), 0);
+        }
+    }
+    assert_int_equal(delivered(), 100);
+}
+
 #define UPGRADED(test) cmocka_unit_test_setup_teardown(test, twins_setup, twins_teardown)
 #define FROM_LEVEL_3(test)                                                                         \
     cmocka_unit_test_setup_teardown(test, twins_setup_level_3, twins_teardown)
@@ -226,6 +241,7 @@ int main(void)
         UPGRADED(each_recipient_gets_its_copy),
         UPGRADED(order_and_tracing_headers_do_not_count),
         UPGRADED(tags_with_one_hash_differ),
+        UPGRADED(a_new_rule_does_not_stop_a_large_fan_out),
         UPGRADED(an_operator_adds_a_tracing_header),
         UPGRADED(a_retry_after_an_operators_commit_is_a_twin),
         FROM_LEVEL_3(an_old_commit_is_compared_by_its_message),
