@@ -9,9 +9,10 @@ typedef void backlog_visit(void *context, struct slice group, struct slice topic
                            uint64_t messages);
 
 /* Visit pairs of group and topic that have offsets anywhere, until about `budget` queues were
- * examined. An empty cursor begins a scan; entries may be applied between steps. STATUS_OK the scan
- * is complete and the cursor is empty STATUS_PENDING  call again with the same cursor STATUS_STALE
- * the next pair was deleted; discard the results, the cursor is empty */
+ * examined. An empty cursor begins a scan; entries may be applied between steps.
+ *   STATUS_OK       the scan is complete and the cursor is empty
+ *   STATUS_PENDING  call again with the same cursor
+ *   STATUS_STALE    the next pair was deleted; discard the results, the cursor is empty */
 WARN_UNUSED enum status machine_backlog_scan(const struct machine *machine, struct buf *cursor,
                                              size_t budget, backlog_visit *visit, void *context);
 

@@ -5,6 +5,7 @@
 #include "broker/machine/backlog.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/state/item_store.h"
 
 #include <stdlib.h>
 
@@ -252,7 +253,7 @@ static struct offset_row *row_get(struct machine *machine, struct slice group,
     }
     if (row == NULL) {
         row = row_new(machine, &key);
-        reader_confirm(machine, slice_from(key_slice(&key), 1));
+        reader_confirm(machine, slice_from(key_slice(&key), 1), item_stamp_now(machine));
     }
     return row;
 }

@@ -34,7 +34,7 @@ static bool reads_only_elsewhere(const struct machine *machine, const struct ite
            offset_row_find(machine, *group, *topic) == NULL;
 }
 
-void reader_confirm(struct machine *machine, struct slice pair)
+void reader_confirm(struct machine *machine, struct slice pair, uint64_t since)
 {
     struct slice group;
     struct slice topic;
@@ -46,15 +46,15 @@ void reader_confirm(struct machine *machine, struct slice pair)
     const struct item_key key = item_key(ITEM_READER, pair);
     const struct item *item = machine_item_find(machine, item_key_slice(&key));
     if (item == NULL || !item->present) {
-        item_store(machine, item_key_slice(&key), item_stamp_after(item, item_stamp_now(machine)),
-                   true, slice_text("1"));
+        item_store(machine, item_key_slice(&key), item_stamp_after(item, since), true,
+                   slice_text("1"));
     }
 }
 
 static void begin_row(struct machine *machine, enum item_kind kind, struct slice key)
 {
     (void)kind;
-    reader_confirm(machine, slice_from(key, 1));
+    reader_confirm(machine, slice_from(key, 1), item_stamp_now(machine));
 }
 
 void readers_begin(struct machine *machine)

@@ -6,8 +6,9 @@
 
 /* The feature level has reached 4. */
 void readers_begin(struct machine *machine);
-/* Lists the reader if it has offsets here. `pair` is a consumer group, a NUL and a topic. */
-void reader_confirm(struct machine *machine, struct slice pair);
+/* Lists the reader if it has offsets here. `pair` is a consumer group, a NUL and a topic.
+ * `since` is the stamp from which it is known to have read. */
+void reader_confirm(struct machine *machine, struct slice pair, uint64_t since);
 /* The topic, or the offsets of the consumer group, were deleted here. Broker groups that still have
  * offsets list their readers again. */
 void readers_forget(struct machine *machine, enum item_kind kind, struct slice name);

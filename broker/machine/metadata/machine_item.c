@@ -76,7 +76,8 @@ static void store(struct machine *machine, struct slice key, uint64_t stamp, boo
     if (!present && key.data[0] == ITEM_USER && machine->feature_level >= FEATURE_LEVEL_4) {
         end_quotas(machine, slice_from(key, 1), stamp);
     } else if (!present && key.data[0] == ITEM_READER) {
-        reader_confirm(machine, slice_from(key, 1));
+        // It keeps its age, which decides where it starts in the groups that the topic came to.
+        reader_confirm(machine, slice_from(key, 1), stamp);
     }
 }
 
