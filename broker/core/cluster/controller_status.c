@@ -86,16 +86,8 @@ static void put_holders(struct json_writer *json, const struct controller *contr
     json_begin(json, '[');
     for (size_t i = 1; i < controller->topology->group_count; i++) {
         const struct topology_group *group = &controller->topology->groups[i];
-        const struct item *item =
-            record_mirror(controller->broker->machine, group->number, item_key_slice(&key));
-        struct item_key intent = record_key(ITEM_INTENT, group->number, item_key_slice(&key));
-        const struct item *change =
-            machine_item_find(controller->broker->machine, item_key_slice(&intent));
-        bool doomed = change != NULL && change->present && change->value.size == 1;
-        struct item_key order = record_key(ITEM_DELETION, group->number, item_key_slice(&key));
-        change = machine_item_find(controller->broker->machine, item_key_slice(&order));
-        doomed |= change != NULL && change->present;
-        if (group->state == GROUP_ACTIVE && item != NULL && item->present && !doomed) {
+        if (group->state == GROUP_ACTIVE &&
+            record_group_keeps(controller->broker->machine, group->number, item_key_slice(&key))) {
             json_text(json, name_slice(&group->name));
         }
     }

@@ -331,6 +331,12 @@ enum status controller_spread(struct controller *controller, struct request *req
             return request_fail(request, STATUS_NOT_FOUND,
                                 "the cluster record does not have all of these broker groups");
         }
+        // The caller could not see it, and would replace its retention and queues.
+        if (slice_equals_text(kind, "new-topic") &&
+            record_group_keeps(controller->broker->machine, group->number, item.key)) {
+            return request_fail(request, STATUS_INVALID_ARGUMENT, "%s has this topic already",
+                                group->name.text);
+        }
     }
     struct exchange *exchange = begin(controller, request, NULL);
     while (exchange->status == STATUS_OK && config_next_item(&names, ';', &name)) {

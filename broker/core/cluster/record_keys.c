@@ -28,6 +28,18 @@ struct item *record_mirror(const struct machine *machine, int32_t number, struct
     return machine_item_find(machine, item_key_slice(&key));
 }
 
+bool record_group_keeps(const struct machine *machine, int32_t number, struct slice inner)
+{
+    const struct item_key intent_key = record_key(ITEM_INTENT, number, inner);
+    const struct item_key order_key = record_key(ITEM_DELETION, number, inner);
+    const struct item *intent = machine_item_find(machine, item_key_slice(&intent_key));
+    const struct item *order = machine_item_find(machine, item_key_slice(&order_key));
+    const struct item *item = record_mirror(machine, number, inner);
+    bool doomed = (intent != NULL && intent->present && intent->value.size == 1) ||
+                  (order != NULL && order->present);
+    return item != NULL && item->present && !doomed;
+}
+
 struct slice record_known_key(void)
 {
     static const uint8_t key[] = {ITEM_PUBLISHED};

@@ -15,6 +15,8 @@ bool record_key_parse(struct slice key, enum item_kind kind, int32_t *number, st
 
 /* What a group has reported, maybe a tombstone; NULL if it never has. */
 struct item *record_mirror(const struct machine *machine, int32_t number, struct slice inner);
+/* Has the group reported this topic or consumer group, and is no deletion of it pending? */
+bool record_group_keeps(const struct machine *machine, int32_t number, struct slice inner);
 /* The mirror of this key exists once a group has reported all its items. */
 struct slice record_known_key(void);
 bool record_knows_group(const struct machine *machine, int32_t number);
