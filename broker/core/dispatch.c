@@ -24,6 +24,7 @@
 #include "broker/core/stats/processors.h"
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/publication.h"
+#include "broker/machine/users.h"
 #include "common/remoting/body.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -298,6 +299,15 @@ static bool is_served_while_behind(const struct processor *processor)
             (processor->resource == ON_CLUSTER || processor->resource == ON_QUESTION));
 }
 
+/* While behind, these are served only to those whose rights the log cannot have revoked. The record
+ * takes a change on this replica's word. */
+static bool is_served_to_local_users(const struct broker *broker, int32_t code)
+{
+    bool reads = code == REQUEST_PULL_MESSAGE || code == REQUEST_LITE_PULL_MESSAGE ||
+                 code == REQUEST_QUERY_MESSAGE || code == REQUEST_VIEW_MESSAGE_BY_ID;
+    return code == REQUEST_RAFTMQ_CLUSTER_CHANGE || (reads && catch_up_is_survivor(broker));
+}
+
 /* The checks that every request passes before its processor sees it. */
 static enum status admit(struct broker *broker, const struct processor *processor,
                          struct request *request, bool repeat)
@@ -309,7 +319,8 @@ static enum status admit(struct broker *broker, const struct processor *processo
     }
     // A follower relays only once it has caught up itself.
     bool behind = broker->catch_up.behind && channel->via == NULL;
-    if (status == STATUS_OK && behind && !is_served_while_behind(processor)) {
+    bool local_only = behind && is_served_to_local_users(broker, processor->code);
+    if (status == STATUS_OK && behind && !local_only && !is_served_while_behind(processor)) {
         return catch_up_hold(broker, request);
     }
     if (status == STATUS_OK) {
@@ -321,6 +332,10 @@ static enum status admit(struct broker *broker, const struct processor *processo
     }
     if (status != STATUS_OK) {
         return status;
+    }
+    if (local_only &&
+        machine_user_find(broker->machine, name_slice(&channel->principal.user)) != NULL) {
+        return catch_up_hold(broker, request);
     }
     if (channel->place != CHANNEL_ORDINARY) {
         channel->place = reserved_place(broker, channel, processor);

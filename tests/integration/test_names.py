@@ -142,12 +142,41 @@ class Outages(SixNodes):
         groups = json.loads(self.at_c(lambda c: c.invoke(201)).body)["subscriptionGroupTable"]
         self.assertEqual((groups["Billing"]["retryMaxTimes"], "Paused" in groups), (7, False))
 
+    def test_a_deferred_creation_does_not_replace_a_topic(self):
+        self.run_cli("topic create Ledger")
+        self.run_cli(f"topic create Ledger -r unlimited -b {C}")
+        self.heal()
+        frame = first_response(self.cluster.address(1, A), lambda connection: connection.invoke(
+            "RAFTMQ_CLUSTER_SPREAD", {"kind": "new-topic", "name": "Ledger", "to": C}, expect=None))
+        self.assertIn("broker-c has this topic already", frame.remark)
+
+    def test_a_reader_starts_at_the_first_message_where_its_topic_came_later(self):
+        self.run_cli(f"topic create Grown -b {A}")
+        first_response(self.cluster.address(1, A), committing("Sleeper", "Grown", 0))
+        self.heal()
+        self.run_cli("topic expand Grown --move-keys")
+        self.send("Grown", "expired")
+        self.run_cli("topic purge Grown --all")
+        self.send("Grown", "unread")
+        self.run_cli(f"topic delete Grown -b {B}")
+        self.spread(B, A)
+        self.spread(A, C)
+        frame = self.at_c(lambda connection: call(
+            connection, "QUERY_CONSUMER_OFFSET", consumerGroup="Sleeper", topic="Grown", queueId=0,
+            expect=None))
+        self.assertEqual(frame.fields.get("offset"), "1")
+
     def test_other_groups_tell_while_the_record_is_down(self):
         self.fill("Refunds")
         self.run_cli(f"user create leaver --file {self.cluster.credentials('leaver')}")
         self.run_cli("acl grant leaver Pub Topic:*")
+        self.run_cli("acl grant leaver Update Cluster:*")
         self.take_away()
         self.defer("topic delete Refunds", "user delete leaver")
+        self.start([4])
+        with wait_for("its port", lambda: Signed(self.cluster.address(4, C), "leaver")) as leaver:
+            self.assertIn("has not caught up", call(leaver, "RAFTMQ_CLUSTER_CHANGE", dryRun="true",
+                                                    action="rebalance", expect=None).remark)
         self.kill(MAJORITY)
         self.start(AWAY)
         self.assertEqual([self.bodies("Refunds", node) for node in AWAY], [[], [], []])

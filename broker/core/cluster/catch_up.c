@@ -4,6 +4,7 @@
 #include "broker/core/channel/command_copy.h"
 #include "broker/core/cluster/peer_news.h"
 #include "broker/core/dispatch.h"
+#include "broker/core/replication/relay.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
 #include "common/remoting/extension.h"
@@ -45,6 +46,14 @@ void catch_up_begin(struct broker *broker)
     struct catch_up *catch_up = &broker->catch_up;
     catch_up->enabled = catch_up->behind = !broker->group->metadata;
     catch_up->changed_index = machine_applied_index(broker->machine);
+    catch_up->leader_since_ms = now_ms(broker);
+}
+
+static bool is_away(const struct broker *broker)
+{
+    uint64_t away_ms = AWAY_ELECTIONS * (uint64_t)broker->group->election_timeout_ms;
+    return broker->catch_up.leader_id == 0 &&
+           now_ms(broker) >= broker->catch_up.leader_since_ms + away_ms;
 }
 
 void catch_up_on_state(struct broker *broker)
@@ -55,9 +64,7 @@ void catch_up_on_state(struct broker *broker)
     if (leader_id == catch_up->leader_id) {
         return;
     }
-    uint64_t away_ms = AWAY_ELECTIONS * (uint64_t)broker->group->election_timeout_ms;
-    catch_up->behind |= catch_up->enabled && catch_up->leader_id == 0 &&
-                        now_ms(broker) >= catch_up->leader_since_ms + away_ms;
+    catch_up->behind |= catch_up->enabled && is_away(broker);
     catch_up->leader_id = leader_id;
     catch_up->leader_since_ms = now_ms(broker);
     catch_up->asked = catch_up->record_taken = false;
@@ -79,7 +86,9 @@ enum status catch_up_hold(struct broker *broker, struct request *request)
     struct catch_up *catch_up = &broker->catch_up;
     size_t size = sizeof(struct held) + command_copy_size(request->command);
     if (broker->stopping || catch_up->held_size + size > HELD_SIZE_MAX) {
-        return request_fail(request, STATUS_NO_LEADER, REMARK_BEHIND);
+        return takes_refusal_for_none(request->command)
+                   ? STATUS_PENDING
+                   : request_fail(request, STATUS_NO_LEADER, REMARK_BEHIND);
     }
     struct held *held = mem_alloc(sizeof *held);
     *held = (struct held){.to = request->to,
@@ -155,6 +164,11 @@ static bool has_peers(const struct broker *broker)
     return broker->topology != NULL && broker->topology->group_count > 2;
 }
 
+bool catch_up_is_survivor(const struct broker *broker)
+{
+    return is_away(broker) && !has_peers(broker);
+}
+
 void catch_up_on_leading(struct broker *broker)
 {
     if (broker->catch_up.behind && has_peers(broker)) {
@@ -197,7 +211,9 @@ void catch_up_turn(struct broker *broker)
         list_remove(at);
         catch_up->held_size -= held->size;
         if (catch_up->behind || broker->stopping) {
-            broker_reply_status(broker, &held->to, STATUS_NO_LEADER, REMARK_BEHIND);
+            if (!takes_refusal_for_none(held->command)) {
+                broker_reply_status(broker, &held->to, STATUS_NO_LEADER, REMARK_BEHIND);
+            }
         } else if (channel != NULL) {
             dispatch_request(broker, channel, held->command);
         }

@@ -38,6 +38,9 @@ void catch_up_on_result(struct broker *broker, const struct operation *operation
 /* Also when the broker stops, to reject what is held. */
 void catch_up_turn(struct broker *broker);
 
+/* Is this a replica of the cluster's only broker group that has long had no leader? */
+bool catch_up_is_survivor(const struct broker *broker);
+
 /* Copies the request of a local channel, and dispatches it when the replica has caught up, or
  * rejects it after leaderWaitMs. Returns STATUS_PENDING, or STATUS_NO_LEADER if too much waits. */
 enum status catch_up_hold(struct broker *broker, struct request *request);

@@ -129,7 +129,7 @@ static void relayed_free(struct relay *relay, struct relayed *relayed)
 
 /* Java's clients before 5.0 take any refusal to tell a consumer's offset for "there is none", and
  * begin anew: at the first message, or behind all. Without an answer they ask again. */
-static bool takes_refusal_for_none(const struct command *request)
+bool takes_refusal_for_none(const struct command *request)
 {
     enum { QUERY_CONSUMER_OFFSET = 14, VERSION_5_0_0 = 413 };
     return request->code == QUERY_CONSUMER_OFFSET && request->language == LANGUAGE_JAVA &&

@@ -391,6 +391,34 @@ static void old_clients_are_not_refused_an_offset(void **state)
     expect_silence(stage.client);
 }
 
+static void a_restarted_replica_does_not_refuse_them_either(void **state)
+{
+    (void)state;
+    hears_of_leader(stage.follower, 1, 0);
+    catch_up_begin(&stage.follower->broker);
+    ask_consumer_offset(1, 409); // 4.9.8
+    ask_consumer_offset(2, 413); // 5.0.0
+    harness_advance(stage.harness, 1200);
+    expect_answer(stage.client, 2, 14);
+    expect_silence(stage.client);
+}
+
+static void a_restarted_survivor_of_the_only_group_can_be_read(void **state)
+{
+    (void)state;
+    stage.follower->group.election_timeout_ms = 500;
+    hears_of_leader(stage.follower, 1, 0);
+    catch_up_begin(&stage.follower->broker);
+    for (int32_t opaque = 1; opaque <= 2; opaque++) {
+        harness_send(stage.client, 11, opaque, 0, NO_BODY, "consumerGroup", "G", "topic",
+                     "SELF_TEST_TOPIC", "queueId", "0", "queueOffset", "0", "maxMsgNums", "32",
+                     "sysFlag", "4", "commitOffset", "0", "suspendTimeoutMillis", "0",
+                     "subscription", "*", "subVersion", "0", NULL);
+        harness_advance(stage.harness, 1200);
+        expect_answer(stage.client, opaque, opaque == 1 ? 14 : 19);
+    }
+}
+
 static struct harness_pipe *take_link(struct harness_replica *follower)
 {
     struct harness_pipe *pipe = mem_zalloc(sizeof *pipe);
@@ -488,6 +516,8 @@ int main(void)
         STAGED(a_group_that_was_left_is_not_forgotten_where_it_waits),
         STAGED(what_a_former_leader_refuses_stays_in_its_order),
         STAGED(old_clients_are_not_refused_an_offset),
+        STAGED(a_restarted_replica_does_not_refuse_them_either),
+        STAGED(a_restarted_survivor_of_the_only_group_can_be_read),
         STAGED(an_answer_to_a_former_leader_does_not_go_to_the_new_one),
         STAGED(a_client_that_came_while_no_leader_was_known_is_announced),
         cmocka_unit_test(a_client_that_left_a_follower_is_forgotten_by_the_leader),
