@@ -54,9 +54,15 @@ static void judge_attribute(struct verdicts *verdicts, const char *subject, cons
          "raftmq has no batch queues. Move its producers to a topic with queue.type=SimpleCQ, "
          "which takes batches too."},
     };
-    static const char *const kept[] = {
-        "message.type",     "lite.topic.expiration",   "lite.topic.quota", "unique.key.window",
-        TOPIC_RESERVE_TIME, TOPIC_RESERVE_EXTEND_ONLY, ATTRIBUTE_WITHDRAW, NULL};
+    static const char *const kept[] = {"message.type",
+                                       "lite.topic.expiration",
+                                       "lite.topic.quota",
+                                       "unique.key.window",
+                                       "unique.key.author",
+                                       TOPIC_RESERVE_TIME,
+                                       TOPIC_RESERVE_EXTEND_ONLY,
+                                       ATTRIBUTE_WITHDRAW,
+                                       NULL};
     const char *remedy = is_one_of(key, kept) ? NULL : "Remove the attribute at the source.";
     for (size_t i = 0; i < OUTPUT_COUNT(only); i++) {
         if (strcmp(key, only[i][0]) == 0) {

@@ -262,7 +262,8 @@ static void spell_attributes(const struct copy *copy, json_t *attributes, struct
     json_t *value;
     json_object_foreach(attributes, key, value)
     {
-        bool ours = strcmp(key, "unique.key.window") == 0 || strcmp(key, "lite.topic.quota") == 0 ||
+        bool ours = slice_starts_with(slice_text(key), "unique.key.") ||
+                    strcmp(key, "lite.topic.quota") == 0 ||
                     strcmp(key, TOPIC_RESERVE_EXTEND_ONLY) == 0;
         if (strcmp(key, ATTRIBUTE_WITHDRAW) == 0 || (ours && !copy->to->raftmq)) {
             buf_printf(dropped, "%s %s", dropped->size == 0 ? "without" : ",", key);

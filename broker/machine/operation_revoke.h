@@ -15,7 +15,7 @@ struct operation_revoke {
     uint64_t due_ms;
     int64_t born_ms;       /* Of the acknowledged attempt, by the producer's clock, */
     struct host born_host; /* and its connection. */
-    bool by_key;           /* TIMER_DEL_UNIQKEY: only topic, key and due time are known. */
+    bool by_key;           /* TIMER_DEL_UNIQKEY: no fingerprint, and its own born time. */
     struct fingerprint print;
     struct slice topic; /* 1 to 255 bytes. */
     struct slice key;   /* 1 to KEY_SIZE_MAX bytes. */

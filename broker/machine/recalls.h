@@ -25,7 +25,7 @@ static inline bool timers_share_slot(uint64_t a_ms, uint64_t b_ms)
 struct timer_trace {
     uint64_t due_ms;
     uint64_t position;
-    bool described; /* With the next three; not if it is older than feature level 4. */
+    bool described; /* With the next three; not for a commit, or below feature level 4. */
     int64_t born_ms;
     struct message_digest digest;
     uint32_t rule_id; /* That made the digest. */
@@ -45,5 +45,15 @@ bool machine_timer_revoked(const struct machine *machine, uint64_t position, uin
  * that is later. */
 int64_t machine_timer_last_born(const struct machine *machine, struct slice topic,
                                 uint64_t position, int64_t born_ms);
+/* STATUS_OK if a pending transaction may become a timer with this key and time, or
+ * STATUS_NOT_FOUND. STATUS_OVERLOADED: there are too many to tell. Reads no row. */
+enum status machine_timer_pending(const struct machine *machine, const struct topic *topic,
+                                  struct slice key, uint64_t due_ms);
+
+/* Is a library known to make the keys that begin like this one? */
+bool machine_key_process_known(const struct machine *machine, struct slice key);
+/* Does its topic's window go by this key alone? Reads no row. */
+bool machine_key_names_message(const struct machine *machine, const struct message *message,
+                               struct slice key, bool process_known);
 
 #endif

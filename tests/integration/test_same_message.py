@@ -10,8 +10,8 @@ import uuid
 import released
 import test_claims
 from cluster import wait_for
-from operations import pop
-from remoting import AGAIN, messages, properties, pull, read_queue, send_fields
+from operations import end, pop
+from remoting import AGAIN, message_position, messages, properties, pull, read_queue, send_fields
 from secured import Signed
 from written_cluster import WrittenCluster
 
@@ -70,6 +70,10 @@ class Producing(unittest.TestCase):
     def bodies(self, group):
         return [message.body for message in self.read(group)]
 
+    def waiting(self, group):
+        return json.loads(self.ask(group, LIST_DELAYED, {"topic": self.topic, "maxNum": "9"}).body)[
+            "waiting"]
+
     def fired(self, **timer):
         """What all groups deliver before a last timer."""
         for group in GROUPS:
@@ -83,7 +87,7 @@ class SameMessage(Producing):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Recalling())
         cls.cluster.wait_well()
-        cls.cluster.add_user("app", "Pub,Sub", "Topic:*", "Group:*")
+        cls.cluster.add_user("app", "Pub,Sub,Get", "Topic:*", "Group:*")
         cls.cluster.wait_well()
 
     def create(self, window=False):
@@ -121,14 +125,63 @@ class SameMessage(Producing):
     def test_a_recall_takes_all_copies_and_nothing_else(self):
         self.create()
         timer = {"TIMER_DELAY_SEC": "5"}
-        for group in (A, B, C, A):
-            sent = self.send(group, b"recalled", traceparent=group, **timer)
+        born = now() - 9000
+        for n, group in enumerate((A, B, C, A)):
+            sent = self.send(group, b"recalled", born + 3000 * n, traceparent=group, **timer)
         self.send(A, b"other", born=1, **timer)
         self.send(B, b"other", born=1, **timer)
         self.recall(A, sent)
         self.send(C, b"recalled", **timer)  # On purpose.
         self.recall(A, sent)
         self.assertEqual(self.fired(**timer), [b"other", b"other", b"recalled"])
+
+    def test_a_recall_spares_repeats(self):
+        self.create()
+        timer = {"TIMER_DELAY_SEC": "5"}
+        self.send(A, b"fired", TIMER_DELAY_SEC="3")
+        for body, gap in ((b"later", 400), (b"earlier", -20000), (b"twin", 20), (b"twin 2", -20)):
+            born = now()
+            self.send(B, body, born + gap, **timer)
+            self.recall(A, self.send(A, body, born, **timer))
+        wait_for("the first", lambda: self.bodies(A))
+        self.recall(A, self.send(A, b"fired", TIMER_DELAY_SEC="3"))
+        self.assertEqual(self.fired(**timer), [b"earlier", b"fired", b"later"])
+
+    def test_a_recall_goes_by_an_applications_key_in_a_window(self):
+        self.create(window=True)
+        born, timer = now(), {"TIMER_DELAY_SEC": "3"}
+        self.send(B, b"1", UNIQ_KEY="order", **timer)
+        self.recall(A, self.send(A, b"2", UNIQ_KEY="order", **timer))
+        self.send(C, b"0", born, ILLEGAL, UNIQ_KEY="order", **timer)
+        self.assertEqual(self.fired(**timer), [])
+
+    def test_an_operator_says_who_makes_the_keys(self):
+        for author, key, second in (("application", KEY, "0"), ("library", "order", "1")):
+            self.topic = author
+            self.cluster.cli("topic", "create", author, "--attributes",
+                             f"+unique.key.window=600,+unique.key.author={author}")
+            self.assertEqual([self.send(A, body, UNIQ_KEY=key)["queueOffset"]
+                              for body in (b"1", b"2")], ["0", second])
+
+    def test_bans_end_with_their_topic(self):
+        self.create()
+        born = now()
+        self.recall(A, self.send(A, b"x", born, **HOUR))
+        self.send(A, b"x", born, ILLEGAL, **HOUR)
+        self.cluster.cli("topic", "delete", self.topic)
+        self.create()
+        self.send(A, b"x", born, **HOUR)
+
+    def test_a_transactions_timer_is_not_cancelled(self):
+        self.create()
+        timer = {"TIMER_DELIVER_MS": str(now() + 3600000)}
+        sent = self.send(A, b"x", TRAN_MSG="true", PGROUP="P", **timer)
+        self.send(B, b"cancel", expect=REFUSED, TIMER_DEL_UNIQKEY=KEY, **timer)
+        with self.connect(A) as connection:
+            end(connection, {"producerGroup": "P", "tranStateTableOffset": sent["queueOffset"],
+                             "commitLogOffset": message_position(sent["msgId"])}, True)
+        wait_for("the commit", lambda: self.waiting(A))
+        self.send(B, b"cancel", expect=REFUSED, TIMER_DEL_UNIQKEY=KEY, **timer)
 
     def test_a_late_copy_is_rejected(self):
         self.create(window=True)
@@ -152,9 +205,10 @@ class SameMessage(Producing):
 
     def test_a_recall_fails_if_a_copy_has_fired(self):
         self.create()
-        self.send(B, b"copy", TIMER_DELAY_SEC="3")
+        born = now()
+        self.send(B, b"copy", born, TIMER_DELAY_SEC="3")
         wait_for("the copy", lambda: self.bodies(B))
-        refusal = self.recall(A, self.send(A, b"copy", TIMER_DELAY_SEC="3"), REFUSED)
+        refusal = self.recall(A, self.send(A, b"copy", born + 1, TIMER_DELAY_SEC="3"), REFUSED)
         self.assertIn("a copy", refusal.remark)
 
     def test_timers_are_cancelled_by_key(self):
@@ -163,12 +217,13 @@ class SameMessage(Producing):
         timer, later = ({"TIMER_DELIVER_MS": str(due + more)} for more in (0, 1000))
         self.send(A, b"later", UNIQ_KEY="0", **later)
         self.send(A, b"cancel", TIMER_DEL_UNIQKEY="overtaken", **timer)
-        self.send(B, b"timer", UNIQ_KEY="overtaken", **timer)
+        self.send(B, b"timer", due - 6000, ILLEGAL, UNIQ_KEY="overtaken", **timer)
+        self.send(B, b"again", now() + 1, UNIQ_KEY="overtaken", **timer)
         for n in range(10):
             self.send(GROUPS[n % 3], b"timer", UNIQ_KEY=str(n), **timer)
             self.send(GROUPS[n // 3 % 3], b"cancel", **timer,
                       TIMER_DEL_UNIQKEY=f"{self.topic}+{n}" if n % 2 else str(n))
-        self.assertEqual(self.fired(**later), [b"later"])
+        self.assertEqual(self.fired(**later), [b"again", b"later"])
 
     def test_properties_that_cannot_take_effect_are_rejected(self):
         self.create()
@@ -216,10 +271,6 @@ class UpgradeAndOutage(Producing):
     def connect(self, group):
         return self.cluster.connect(group)
 
-    def waiting(self, group):
-        return json.loads(self.ask(group, LIST_DELAYED, {"topic": self.topic, "maxNum": "9"}).body)[
-            "waiting"]
-
     def wait_level(self, level):
         self.cluster.wait_ready()
         wait_for("the level", lambda: all(
@@ -235,11 +286,17 @@ class UpgradeAndOutage(Producing):
             self.send(B, b"other", **HOUR)
             sent = {body: [self.send(group, body, **HOUR) for group in (B, A, A)][-1]
                     for body in (b"first", b"second")}
+            timer = {"TIMER_DELIVER_MS": str(now() + 3600000)}
+            old = [self.send(group, b"old", UNIQ_KEY="old", **timer) for group in (B, A)][-1]
+            self.recall(A, old)
             cluster.broker_program = new
             for node in cluster.nodes:
                 cluster.stop(node)
                 cluster.start(node)
             self.wait_level(4)
+            self.assertIn("before the upgrade", self.recall(A, old, REFUSED).remark)
+            self.send(A, b"cancel", TIMER_DEL_UNIQKEY="old", **timer)
+            self.recall(A, old)
             self.recall(A, sent[b"first"])
             self.assertEqual((self.waiting(A), self.waiting(B)), (2, 2))
             cluster.kill(2)
@@ -250,3 +307,7 @@ class UpgradeAndOutage(Producing):
             cluster.wait_ready()
             self.recall(A, sent[b"second"])
             self.assertEqual((self.waiting(A), self.waiting(B)), (0, 1))
+            # A leader that has acknowledged a timer promptly knows that it was not retried.
+            self.send(B, b"tick", now() + 900, **HOUR)
+            self.recall(A, self.send(A, b"tick", now() + 3000, **HOUR))
+            self.assertEqual((self.waiting(A), self.waiting(B)), (0, 2))

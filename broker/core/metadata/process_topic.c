@@ -88,6 +88,11 @@ static enum status check_spec(const struct broker *broker, struct request *reque
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "that message.type needs feature level 3; upgrade all nodes");
     }
+    if (topic_attributes_have(spec->attributes, "\"unique.key.author\"") &&
+        machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "unique.key.author needs feature level 4; upgrade all nodes");
+    }
     if (changes_retention(broker, spec) &&
         machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
@@ -196,10 +201,9 @@ static enum status refuse_attributes(struct request *request, enum status why)
     }
     return request_fail(
         request, STATUS_INVALID_ARGUMENT,
-        "attributes: message.type (NORMAL, FIFO, DELAY, TRANSACTION, PRIORITY, LITE, MIXED), "
-        "unique.key.window (1 to %d s), lite.topic.expiration (1 to 43200 min), lite.topic.quota, "
-        "queue.type, cleanup.policy, reserve.time (hours, -1 for the default, or with a unit, such "
-        "as 90m), reserve.extend.only (true); as +key=value,-key",
+        "attributes (+key=value,-key): message.type (NORMAL, FIFO, ...), unique.key.window (1 to "
+        "%d s), unique.key.author (application, library), lite.topic.expiration (1 to 43200 min), "
+        "lite.topic.quota, reserve.time (72, 90m, -1), reserve.extend.only",
         UNIQUE_WINDOW_MAX_S);
 }
 

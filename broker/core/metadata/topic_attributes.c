@@ -9,10 +9,12 @@
 #include <stdio.h>
 
 static const char unique_window_key[] = "unique.key.window";
+static const char unique_author_key[] = "unique.key.author";
 static const char *const known_keys[] = {
     "queue.type",          "cleanup.policy",  "message.type",
     TOPIC_RESERVE_TIME,    unique_window_key, ATTRIBUTE_WITHDRAW,
-    TOPIC_LITE_EXPIRATION, TOPIC_LITE_QUOTA,  TOPIC_RESERVE_EXTEND_ONLY};
+    TOPIC_LITE_EXPIRATION, TOPIC_LITE_QUOTA,  TOPIC_RESERVE_EXTEND_ONLY,
+    unique_author_key};
 enum { KNOWN_COUNT = sizeof known_keys / sizeof known_keys[0], VALUE_SIZE_MAX = 1024 };
 
 const struct text_pair *topic_attributes_read(struct slice json, struct body *body, size_t *count)
@@ -146,6 +148,15 @@ static bool is_message_type(struct slice value)
     return false;
 }
 
+/* False if the attribute has a few fixed values, and this is none of them. */
+static bool is_choice(struct slice key, struct slice value)
+{
+    if (slice_equals_text(key, unique_author_key)) {
+        return slice_equals_text(value, "application") || slice_equals_text(value, "library");
+    }
+    return !slice_equals_text(key, TOPIC_RESERVE_EXTEND_ONLY) || slice_equals_text(value, "true");
+}
+
 static enum status apply_one(struct slice change, struct slice *values)
 {
     if (change.size < 2 || (change.data[0] != '+' && change.data[0] != '-')) {
@@ -173,8 +184,7 @@ static enum status apply_one(struct slice change, struct slice *values)
     if (adds && slice_equals_text(key, ATTRIBUTE_WITHDRAW) && !read_grace(value, &grace_s)) {
         return STATUS_INVALID_ARGUMENT;
     }
-    if (adds && slice_equals_text(key, TOPIC_RESERVE_EXTEND_ONLY) &&
-        !slice_equals_text(value, "true")) {
+    if (adds && !is_choice(key, value)) {
         return STATUS_INVALID_ARGUMENT;
     }
     // A topic keeps a value that an earlier release accepted.

@@ -20,6 +20,7 @@ struct recalling {
     struct reply_to to;
     uint64_t position;
     uint64_t deliver_ms;
+    struct name topic;
     struct buf unique_key;
 };
 
@@ -48,6 +49,8 @@ static struct recalling *recalling_new(const struct request *request,
     struct recalling *recalling = mem_alloc(sizeof *recalling);
     *recalling = (struct recalling){
         .to = request->to, .position = handle->position, .deliver_ms = handle->deliver_ms};
+    bool fits = name_set(&recalling->topic, handle->topic);
+    ASSERT(fits);
     buf_put_slice(&recalling->unique_key, handle->unique_key);
     return recalling;
 }
@@ -132,6 +135,11 @@ static void respond(struct broker *broker, struct recalling *recalling, enum sta
     respond_with(broker, recalling, status, NULL);
 }
 
+static void on_probed(struct broker *broker, void *context, enum status status, const char *remark)
+{
+    respond_with(broker, context, status, remark);
+}
+
 /* A message that has fired or still waits can be read by its position. A recalled one cannot. */
 static void on_looked_up(struct broker *broker, void *context, enum status status, uint8_t *data,
                          size_t size)
@@ -140,6 +148,13 @@ static void on_looked_up(struct broker *broker, void *context, enum status statu
     (void)size;
     if (status == STATUS_OK) {
         respond(broker, context, STATUS_RECALL_REFUSED);
+    } else if (status == STATUS_NOT_FOUND &&
+               machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+        const struct recalling *recalling = context;
+        const struct operation_revoke timer = {.due_ms = recalling->deliver_ms,
+                                               .topic = name_slice(&recalling->topic),
+                                               .key = buf_slice(&recalling->unique_key)};
+        recaller_probe(broker, &timer, on_probed, context);
     } else {
         respond(broker, context, status == STATUS_NOT_FOUND ? STATUS_OK : status);
     }

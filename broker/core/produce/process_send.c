@@ -9,6 +9,7 @@
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/core/produce/processors.h"
 #include "broker/core/produce/recall_handle.h"
+#include "broker/core/produce/recaller.h"
 #include "broker/core/produce/retry.h"
 #include "broker/core/produce/send_batch.h"
 #include "broker/core/produce/send_cancel.h"
@@ -82,7 +83,8 @@ enum status process_send(struct broker *broker, struct request *request)
         const struct delay *delay = &send.delay.delay;
         uint64_t due_ms = delay->absolute ? delay->ms : broker_now_ms(broker) + delay->ms;
         const struct cancellation cancellation = {send.header.topic, send.queue_id, wishes.cancels,
-                                                  send.half || send.delay.out_ms == 0 ? 0 : due_ms};
+                                                  send.half || send.delay.out_ms == 0 ? 0 : due_ms,
+                                                  send.header.born_time_ms};
         return send_cancel(broker, request, &cancellation);
     }
     return send.header.batch ? append_batch(broker, request, &send)
@@ -605,7 +607,10 @@ static void on_stored(struct broker *broker, const struct waiter *waiter,
                       const struct operation *operation, const struct operation_result *result)
 {
     const struct stored_context *context = waiter->context;
-    (void)operation;
+    if (result->status == STATUS_OK && operation != NULL && operation->type == OPERATION_DELAYED &&
+        channels_find(&broker->channels, waiter->to.channel_id) != NULL) {
+        recaller_note_ack(broker, operation, result);
+    }
     if (result->status == STATUS_OK && result->message.duplicate && !waiter->to.oneway &&
         context->recall.size > 0) {
         struct duplicate_timer timer = {*waiter, *result};

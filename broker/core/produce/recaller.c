@@ -1,6 +1,7 @@
 #include "broker/core/produce/recaller.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/produce/retry_signs.h"
 #include "broker/core/read/position_reader.h"
 #include "broker/core/txn/twin_holders.h"
 #include "broker/machine/delays.h"
@@ -10,6 +11,7 @@
 #include "common/remoting/extension.h"
 #include "common/remoting/properties.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -31,7 +33,8 @@ struct recall {
     void *context;
     enum stage stage;
     bool for_peer;
-    bool fired;           /* A copy has. */
+    bool process_known;   /* Of its key. */
+    bool refused;         /* A copy has fired, or stays. */
     uint64_t deadline_ms; /* Monotonic; from its first failure on. */
     struct name topic;
     struct operation_revoke timer;
@@ -50,6 +53,7 @@ struct recaller {
     struct list to_ask;
     size_t count;
     size_t asking;
+    struct prompt_acks acks;
 };
 
 struct peer_call {
@@ -57,12 +61,28 @@ struct peer_call {
     struct name group;
 };
 
+static bool is_probe(const struct operation_revoke *timer)
+{
+    static const struct fingerprint none;
+    return !timer->by_key && fingerprints_match(&timer->print, &none);
+}
+
+static const char *refusal_of(const struct operation_revoke *timer)
+{
+    if (timer->by_key) {
+        return "a timer with this key has been delivered already, or belongs to a transaction";
+    }
+    return is_probe(timer) ? "it was recalled before the upgrade, but another timer with its key "
+                             "may be a copy; cancel that with TIMER_DEL_UNIQKEY"
+                           : "a copy of this message has been delivered already";
+}
+
 static void finish(struct recall *recall, enum status status)
 {
     char remark[NAME_MAX_SIZE + 96] = "";
-    if (recall->fired) {
+    if (recall->refused) {
         status = STATUS_RECALL_REFUSED;
-        snprintf(remark, sizeof remark, "a copy of this message has been delivered already");
+        snprintf(remark, sizeof remark, "%s", refusal_of(&recall->timer));
     } else if (recall->silent.size > 0) {
         snprintf(remark, sizeof remark,
                  "%s has not responded, so a copy may still be delivered; repeat the request",
@@ -103,7 +123,6 @@ static void on_revoked(struct broker *broker, const struct waiter *waiter,
                        const struct operation *operation, const struct operation_result *result)
 {
     struct recall *recall = waiter->context;
-    (void)broker;
     if (result->status == STATUS_NOT_FOUND) { // It has just fired, or another recall was faster.
         recall->stage = recall->stage == STAGE_BAN ? STAGE_IDENTIFY : recall->stage;
         retry(recall, result->status);
@@ -112,7 +131,13 @@ static void on_revoked(struct broker *broker, const struct waiter *waiter,
     } else if (operation == NULL) {
         finish(recall, STATUS_NOT_LEADER); // This replica may lack copies from before the ban.
     } else {
-        recall->banned_at = result->message.position;
+        if (recall->stage == STAGE_BAN) {
+            recall->banned_at = result->message.position;
+        } else if (!recall->timer.by_key) {
+            log_info(broker->log, "a recall has removed a copy of its timer",
+                     "topic=%s position=%" PRIu64 " due_ms=%" PRIu64, recall->topic.text,
+                     recall->trace.position, recall->trace.due_ms);
+        }
         recall->timer.position = 0;
         recall->passed = recall->trace;
         go_on(recall, STAGE_SEARCH);
@@ -167,6 +192,10 @@ static void on_timer_read(struct broker *broker, void *context, enum status stat
         finish(recall, STATUS_RECALL_REFUSED);
     } else {
         timer->print = message_fingerprint(machine_identity_rule(broker->machine), &message);
+        if (machine_key_names_message(broker->machine, &message, timer->key,
+                                      recall->process_known)) {
+            timer->print.digests[0] = name_digest_of(timer->topic, timer->key);
+        }
         timer->born_ms =
             message.born_time_ms > timer->born_ms ? message.born_time_ms : timer->born_ms;
         timer->born_host = message.born_host;
@@ -186,6 +215,7 @@ static bool attempt_identify(struct broker *broker, void *context)
         !waits && machine_timer_revoked(broker->machine, timer->position, timer->due_ms, &earlier);
     timer->born_ms =
         machine_timer_last_born(broker->machine, timer->topic, timer->position, INT64_MIN);
+    recall->process_known = machine_key_process_known(broker->machine, timer->key);
     enum status status = machine_index_status(broker->machine);
     if (store_missed(broker)) {
         return false;
@@ -208,37 +238,64 @@ static bool attempt_identify(struct broker *broker, void *context)
     return true;
 }
 
-/* An equal message that was born later is no failed attempt: the application has sent it again. It
- * goes only if it was there before the recall, for the same time, as on Apache. */
-static bool is_timed_like_a_copy(const struct recall *recall, int64_t born_ms)
+/* Is the traced message, if equal, an attempt of the recalled send? */
+static bool is_sent_like_a_copy(const struct recall *recall, int64_t born_ms, bool same_host)
 {
     const struct timer_trace *trace = &recall->trace;
-    return trace->position < recall->banned_at &&
-           (timers_share_slot(trace->due_ms, recall->timer.due_ms) ||
-            (!recall->timer.by_key && born_ms <= recall->timer.born_ms));
+    const struct topic *topic = machine_topic_find(recall->broker->machine, recall->timer.topic);
+    const struct retry_signs signs = {
+        .born_ms = born_ms,
+        .recalled_born_ms = recall->timer.born_ms,
+        .fired_ms = recall->trace_waits ? 0 : trace->due_ms,
+        .window_ms = topic == NULL ? 0 : (uint64_t)topic->unique_window_s * 1000,
+        .same_due_time = trace->due_ms == recall->timer.due_ms,
+        .same_group = !recall->for_peer,
+        .same_connection = !recall->for_peer && same_host,
+        .acknowledged = prompt_acks_have(&recall->broker->recaller->acks, trace->position),
+    };
+    return recall->timer.by_key || retry_signs_show_copy(&signs);
+}
+
+/* Where the key names the message, the recall has the digest of that name. */
+static bool has_content(const struct operation_revoke *timer, const struct fingerprint *print)
+{
+    struct message_digest name = name_digest_of(timer->topic, timer->key);
+    return timer->by_key || message_digest_equals(&name, &timer->print.digests[0]) ||
+           fingerprints_match(print, &timer->print);
 }
 
 /* Spares the read of a message that its trace shows to be another. */
 static bool may_be_copy(const struct recall *recall)
 {
     const struct timer_trace *trace = &recall->trace;
+    const struct operation_revoke *timer = &recall->timer;
     const struct fingerprint print = {{trace->digest, trace->digest}};
-    return is_timed_like_a_copy(recall, trace->described ? trace->born_ms : INT64_MIN) &&
-           (!trace->described || recall->timer.by_key || trace->rule_id != RULE_BUILT_IN ||
-            machine_identity_rule(recall->broker->machine)->id != RULE_BUILT_IN ||
-            fingerprints_match(&print, &recall->timer.print));
+    if (trace->position >= recall->banned_at) {
+        return false;
+    }
+    if (timer->by_key) {
+        return timers_share_slot(trace->due_ms, timer->due_ms);
+    }
+    if (is_probe(timer)) {
+        return !trace->described && trace->due_ms + RETRY_BUDGET_MS >= timer->due_ms &&
+               trace->due_ms <= timer->due_ms + RETRY_BUDGET_MS;
+    }
+    return !trace->described || trace->rule_id != RULE_BUILT_IN ||
+           machine_identity_rule(recall->broker->machine)->id != RULE_BUILT_IN ||
+           has_content(timer, &print);
 }
 
 static bool is_copy(const struct recall *recall, struct slice bytes)
 {
     struct message message;
-    if (!decode_named(recall, bytes, &message) ||
-        !is_timed_like_a_copy(recall, message.born_time_ms)) {
+    if (!decode_named(recall, bytes, &message)) {
         return false;
     }
     struct fingerprint print =
         message_fingerprint(machine_identity_rule(recall->broker->machine), &message);
-    return recall->timer.by_key || fingerprints_match(&print, &recall->timer.print);
+    return has_content(&recall->timer, &print) &&
+           is_sent_like_a_copy(recall, message.born_time_ms,
+                               host_equals(message.born_host, recall->timer.born_host));
 }
 
 static void on_trace_read(struct broker *broker, void *context, enum status status, uint8_t *data,
@@ -256,20 +313,33 @@ static void on_trace_read(struct broker *broker, void *context, enum status stat
         revoke_at(recall, recall->trace.position);
         return;
     }
-    recall->fired |= copy;
+    recall->refused |= copy;
     recall->passed = recall->trace;
     go_on(recall, STAGE_SEARCH);
 }
 
-static bool waits_or_has_fired(struct recall *recall)
+enum finding { FINDING_NONE, FINDING_SUSPECT, FINDING_STAYS };
+
+static enum finding examine_trace(struct recall *recall)
 {
     const struct machine *machine = recall->broker->machine;
     const struct timer_trace *trace = &recall->trace;
     struct operation_revoke revoke;
-    recall->trace_waits = machine_delayed_find(machine, trace->position, NULL);
-    return recall->trace_waits ||
-           (trace->due_ms <= machine_clock_ms(machine) &&
-            !machine_timer_revoked(machine, trace->position, trace->due_ms, &revoke));
+    struct machine_delayed delayed;
+    if (!may_be_copy(recall)) {
+        return FINDING_NONE;
+    }
+    recall->trace_waits = machine_delayed_find(machine, trace->position, &delayed);
+    if (recall->trace_waits && !delayed.recallable) { // What is committed is delivered.
+        return recall->timer.by_key ? FINDING_STAYS : FINDING_NONE;
+    }
+    bool withdrawn = !recall->trace_waits &&
+                     (trace->due_ms > machine_clock_ms(machine) ||
+                      machine_timer_revoked(machine, trace->position, trace->due_ms, &revoke));
+    if (withdrawn || (trace->described && !is_sent_like_a_copy(recall, trace->born_ms, false))) {
+        return FINDING_NONE;
+    }
+    return is_probe(&recall->timer) ? FINDING_STAYS : FINDING_SUSPECT;
 }
 
 static bool attempt_search(struct broker *broker, void *context)
@@ -279,10 +349,19 @@ static bool attempt_search(struct broker *broker, void *context)
     const struct topic *topic = machine_topic_find(broker->machine, timer->topic);
     uint64_t until_ms = timer->due_ms + (timer->by_key ? TIMER_SLOT_MS : COPY_LATE_MAX_MS);
     bool more = topic != NULL;
+    if (more && timer->by_key && recall->passed.position == 0) { // Before a commit can slip by.
+        enum status pending =
+            machine_timer_pending(broker->machine, topic, timer->key, timer->due_ms);
+        if (pending == STATUS_OVERLOADED) {
+            finish(recall, pending);
+            return true;
+        }
+        recall->refused |= pending == STATUS_OK;
+    }
     for (unsigned i = 0; more && i < TRACES_PER_STEP; i++) {
         recall->trace = recall->passed;
         more = machine_timer_next(broker->machine, topic, timer->key, until_ms, &recall->trace);
-        bool suspect = more && may_be_copy(recall) && waits_or_has_fired(recall);
+        enum finding finding = more ? examine_trace(recall) : FINDING_NONE;
         if (store_missed(broker)) {
             return false;
         }
@@ -290,7 +369,8 @@ static bool attempt_search(struct broker *broker, void *context)
             retry(recall, machine_index_status(broker->machine));
             return true;
         }
-        if (suspect) {
+        recall->refused |= finding == FINDING_STAYS;
+        if (finding == FINDING_SUSPECT) {
             read_position(broker, recall->trace.position, on_trace_read, recall);
             return true;
         }
@@ -332,7 +412,7 @@ static void on_answer(void *context, const struct command *response)
     int32_t code = response == NULL ? -1 : response->code;
     // A group below feature level 4 abstains: recalls must go on working during an upgrade.
     if (code == status_response_code(STATUS_RECALL_REFUSED)) {
-        recall->fired = true;
+        recall->refused = true;
     } else if (code != RESPONSE_SUCCESS && code != status_response_code(STATUS_NOT_SUPPORTED)) {
         note_silent(recall, &call->group);
     }
@@ -430,6 +510,7 @@ void recaller_free(struct broker *broker)
         recaller_tick(broker);
         recaller_turn(broker);
         ASSERT(broker->recaller->count == 0);
+        prompt_acks_close(&broker->recaller->acks);
         free(broker->recaller);
         broker->recaller = NULL;
     }
@@ -450,13 +531,36 @@ static void start(struct broker *broker, const struct recall *wanted)
     recall->timer.topic = name_slice(&recall->topic);
     recall->timer.key = slice_of(memcpy(recall->key, key.data, key.size), key.size);
     broker->recaller->count++;
-    go_on(recall, recall->for_peer || recall->timer.by_key ? STAGE_BAN : STAGE_IDENTIFY);
+    go_on(recall, recall->for_peer || recall->timer.by_key ? STAGE_BAN : recall->stage);
 }
 
 void recaller_start(struct broker *broker, const struct operation_revoke *timer, recaller_cb *done,
                     void *context)
 {
     start(broker, &(struct recall){.timer = *timer, .done = done, .context = context});
+}
+
+void recaller_probe(struct broker *broker, const struct operation_revoke *timer, recaller_cb *done,
+                    void *context)
+{
+    ASSERT(is_probe(timer) && timer->position == 0);
+    start(broker,
+          &(struct recall){.stage = STAGE_BAN, .timer = *timer, .done = done, .context = context});
+}
+
+void recaller_note_ack(struct broker *broker, const struct operation *operation,
+                       const struct operation_result *result)
+{
+    struct message message;
+    size_t size;
+    int64_t now_ms = (int64_t)clock_wall_ms(broker->ports->clock);
+    if (!result->message.duplicate &&
+        message_decode(operation->delayed.message, &message, &size) == STATUS_OK &&
+        message.born_time_ms > now_ms - PROMPT_ACK_MS &&
+        message.born_time_ms < now_ms + PROMPT_ACK_MS) {
+        prompt_acks_add(&broker->recaller->acks, result->message.position,
+                        result->message.queue_offset);
+    }
 }
 
 static void answer_peer(struct broker *broker, void *context, enum status status,

@@ -12,8 +12,8 @@
 struct recaller;
 
 /* STATUS_OK: no copy fires. STATUS_NOT_FOUND: no such timer waits or was revoked here.
- * STATUS_RECALL_REFUSED: a copy has fired. Otherwise it may be repeated. `remark` is borrowed, and
- * may be empty. */
+ * STATUS_RECALL_REFUSED: a copy has fired or stays. Otherwise it may be repeated. `remark` is
+ * borrowed, and may be empty. */
 typedef void recaller_cb(struct broker *broker, void *context, enum status status,
                          const char *remark);
 
@@ -27,6 +27,15 @@ void recaller_tick(struct broker *broker);
  * once, maybe before it returns. */
 void recaller_start(struct broker *broker, const struct operation_revoke *timer, recaller_cb *done,
                     void *context);
+
+/* The same for a timer that was recalled below feature level 4. Its content is gone, so this
+ * removes nothing, and is refused if a group has what may be a copy. */
+void recaller_probe(struct broker *broker, const struct operation_revoke *timer, recaller_cb *done,
+                    void *context);
+
+/* This replica acknowledges a DELAYED operation on an open connection. */
+void recaller_note_ack(struct broker *broker, const struct operation *operation,
+                       const struct operation_result *result);
 
 /* RAFTMQ_REVOKE, node-only: another group's recall. */
 enum status process_revoke(struct broker *broker, struct request *request);

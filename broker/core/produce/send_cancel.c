@@ -53,6 +53,7 @@ enum status send_cancel(struct broker *broker, struct request *request,
 {
     const struct operation_revoke timer = {.by_key = true,
                                            .due_ms = cancellation->due_ms,
+                                           .born_ms = cancellation->born_ms,
                                            .topic = cancellation->topic,
                                            .key = key_of(broker, cancellation)};
     if (timer.due_ms == 0 || topic_is_retry(timer.topic)) {

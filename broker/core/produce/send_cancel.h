@@ -10,6 +10,7 @@ struct cancellation {
     int32_t queue_id;
     struct slice target; /* The property's value: KEY or TOPIC+KEY. */
     uint64_t due_ms;     /* In the log's time; 0: the send is no timer. */
+    int64_t born_ms;
 };
 
 /* Returns as a processor does. Errors: STATUS_MESSAGE_ILLEGAL, with the reason. */

@@ -26,7 +26,9 @@ void apply_delayed(struct machine *machine, const struct operation *operation,
     if (result->status == STATUS_OK && !delayed_has_room(machine)) {
         result->status = STATUS_OVERLOADED;
     }
-    if (result->status == STATUS_OK && late_copy_is_recalled(machine, &message)) {
+    uint64_t due_ms = delay_end_ms(machine, &operation->delayed.delay);
+    if (result->status == STATUS_OK && (late_copy_is_recalled(machine, &message) ||
+                                        late_copy_is_cancelled(machine, &message, due_ms))) {
         result->status = STATUS_RECALLED;
     }
     if (result->status != STATUS_OK) {
@@ -53,12 +55,6 @@ void apply_delayed(struct machine *machine, const struct operation *operation,
     result->message.queue_offset = (int64_t)machine->meta.counters.delayed;
     result->message.position = hidden.position;
     result->message.queue_id = queue->id;
-    uint64_t due_ms = delay_end_ms(machine, &operation->delayed.delay);
-    if (late_copy_is_cancelled(machine, &message, due_ms)) {
-        machine->meta.counters.delayed++;
-        machine->meta.counters.delayed_dropped++;
-        return;
-    }
     window_add(machine, &arrival, machine->meta.clock_ms, result);
     timer_index_add(machine, queue->topic, &message, hidden.position, due_ms);
     delayed_add(machine, queue->topic, queue->id, &hidden, due_ms);
@@ -102,6 +98,9 @@ void delayed_add(struct machine *machine, struct topic *topic, int32_t queue_id,
         waiting_add(machine, &row);
     } else {
         resident_add(machine, topic, &row);
+    }
+    if (!row.recallable) {
+        timer_index_add_row(machine, &row);
     }
     machine->meta.counters.delayed++;
 }

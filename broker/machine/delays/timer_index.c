@@ -52,6 +52,17 @@ void timer_index_add(struct machine *machine, const struct topic *topic,
     paged_add(machine, key_slice(&key), slice_of(value, sizeof value));
 }
 
+/* The first of a message's keys is its UNIQ_KEY. */
+void timer_index_add_row(struct machine *machine, const struct delayed_row *row)
+{
+    if (machine->feature_level >= FEATURE_LEVEL_4 && row->key_count > 0 &&
+        is_indexed(topic_by_id(machine, row->topic_id))) {
+        struct key key = key_of(row->due_ms / PARTITION_MS, row->topic_id, row->keys[0],
+                                row->due_ms, row->position);
+        paged_put(machine, key_slice(&key), slice_text(""));
+    }
+}
+
 static bool trace_decode(const struct machine *machine, struct slice key, struct slice value,
                          struct timer_trace *trace)
 {
@@ -164,13 +175,7 @@ static void index_some(struct machine *machine)
             machine->timers_unindexed.size = 0;
             return;
         }
-        // The first of a message's keys is its UNIQ_KEY.
-        if (row->recallable && row->key_count > 0 &&
-            is_indexed(topic_by_id(machine, row->topic_id))) {
-            struct key key = key_of(row->due_ms / PARTITION_MS, row->topic_id, row->keys[0],
-                                    row->due_ms, row->position);
-            paged_put(machine, key_slice(&key), slice_text(""));
-        }
+        timer_index_add_row(machine, row);
         machine->timers_unindexed = key_schedule(row->topic_id, row->due_ms, row->position + 1);
     }
 }

@@ -7,6 +7,8 @@
 /* A recallable message enters the schedule. Reads nothing, as the next. */
 void timer_index_add(struct machine *machine, const struct topic *topic,
                      const struct message *message, uint64_t position, uint64_t due_ms);
+/* The same without the message at hand, as for a commit. */
+void timer_index_add_row(struct machine *machine, const struct delayed_row *row);
 /* This operation has removed a message that was due then. */
 void timer_index_note_revoked(struct machine *machine, const struct operation *revoke,
                               uint64_t due_ms);

@@ -7,13 +7,22 @@
 #include "common/remoting/properties.h"
 
 enum { ROW_RECALLED = 0, ROW_CANCELLED = 1, ROW_RETRIED = 2 };
-/* Born time, position and born host; the latest due times of a key; a born time. */
-enum { RECALLED_SIZE = 24, CANCELLED_SIZE = 8 * 8, RETRIED_SIZE = 8 };
+/* Born time, position and born host; due and born times of a key's latest cancellations; a born
+ * time. */
+enum { RECALLED_SIZE = 24, TIMES_SIZE = 16, CANCELLED_SIZE = 8 * TIMES_SIZE, RETRIED_SIZE = 8 };
 
-static struct expiring_key key_of(struct slice topic, uint8_t kind, const void *name)
+/* By id, so that bans end with their topic. Nothing is put into the table of id 0. */
+static uint64_t table_of(const struct machine *machine, struct slice name)
+{
+    const struct topic *topic = topic_find(machine, name);
+    return TABLE_OF_RECALLS(topic == NULL ? 0 : topic->id);
+}
+
+static struct expiring_key key_of(const struct machine *machine, struct slice topic, uint8_t kind,
+                                  const void *name)
 {
     size_t size = kind == ROW_RETRIED ? sizeof(uint64_t) : MESSAGE_DIGEST_SIZE;
-    return (struct expiring_key){TABLE_OF_RECALLS(map_hash(topic)), kind, slice_of(name, size), 0};
+    return (struct expiring_key){table_of(machine, topic), kind, slice_of(name, size), 0};
 }
 
 /* NULL if there is no such row. */
@@ -38,7 +47,7 @@ static const uint8_t *cancelled_times(const struct machine *machine, struct slic
                                       struct slice key)
 {
     struct message_digest name = name_digest_of(topic, key);
-    return get(machine, key_of(topic, ROW_CANCELLED, &name), CANCELLED_SIZE);
+    return get(machine, key_of(machine, topic, ROW_CANCELLED, &name), CANCELLED_SIZE);
 }
 
 static void cancel(struct machine *machine, const struct operation_revoke *revoke)
@@ -46,23 +55,29 @@ static void cancel(struct machine *machine, const struct operation_revoke *revok
     uint8_t value[CANCELLED_SIZE] = {0};
     struct message_digest name = name_digest_of(revoke->topic, revoke->key);
     const uint8_t *times = cancelled_times(machine, revoke->topic, revoke->key);
+    le64_put(value, revoke->due_ms);
+    le64_put(value + 8, (uint64_t)revoke->born_ms);
     if (times != NULL) {
-        size_t shift = le64_get(times) == revoke->due_ms ? 0 : 8;
+        size_t shift = memcmp(times, value, TIMES_SIZE) == 0 ? 0 : TIMES_SIZE;
         memcpy(value + shift, times, sizeof value - shift);
     }
-    le64_put(value, revoke->due_ms);
-    put(machine, key_of(revoke->topic, ROW_CANCELLED, &name), slice_of(value, sizeof value));
+    put(machine, key_of(machine, revoke->topic, ROW_CANCELLED, &name),
+        slice_of(value, sizeof value));
 }
 
 uint64_t late_copies_ban(struct machine *machine, const struct operation_revoke *revoke,
                          uint64_t position)
 {
+    if (topic_find(machine, revoke->topic) == NULL) {
+        return position;
+    }
     if (revoke->by_key) {
         cancel(machine, revoke);
         return position;
     }
     for (size_t i = 0; i < fingerprint_count(&revoke->print); i++) {
-        struct expiring_key key = key_of(revoke->topic, ROW_RECALLED, &revoke->print.digests[i]);
+        struct expiring_key key =
+            key_of(machine, revoke->topic, ROW_RECALLED, &revoke->print.digests[i]);
         const uint8_t *known = get(machine, key, RECALLED_SIZE);
         if (known != NULL && (int64_t)le64_get(known) >= revoke->born_ms) {
             position = le64_get(known + 8);
@@ -84,7 +99,7 @@ void late_copies_foresee_ban(const struct machine *machine, const struct operati
         return;
     }
     for (size_t i = 0; i < fingerprint_count(&revoke->print); i++) {
-        (void)get(machine, key_of(revoke->topic, ROW_RECALLED, &revoke->print.digests[i]),
+        (void)get(machine, key_of(machine, revoke->topic, ROW_RECALLED, &revoke->print.digests[i]),
                   RECALLED_SIZE);
     }
 }
@@ -97,7 +112,8 @@ void late_copies_note_retry(struct machine *machine, const struct message *messa
     if (machine->feature_level >= FEATURE_LEVEL_4) {
         be64_put(name, position);
         le64_put(value, (uint64_t)message->born_time_ms);
-        put(machine, key_of(message->topic, ROW_RETRIED, name), slice_of(value, sizeof value));
+        put(machine, key_of(machine, message->topic, ROW_RETRIED, name),
+            slice_of(value, sizeof value));
     }
 }
 
@@ -106,23 +122,24 @@ int64_t machine_timer_last_born(const struct machine *machine, struct slice topi
 {
     uint8_t name[sizeof position];
     be64_put(name, position);
-    const uint8_t *retry = get(machine, key_of(topic, ROW_RETRIED, name), RETRIED_SIZE);
+    const uint8_t *retry = get(machine, key_of(machine, topic, ROW_RETRIED, name), RETRIED_SIZE);
     return retry != NULL && (int64_t)le64_get(retry) > born_ms ? (int64_t)le64_get(retry) : born_ms;
 }
 
 static bool has_recalls(const struct machine *machine, struct slice topic)
 {
-    return machine->expiring.count > 0 &&
-           expiring_until_ms(machine, TABLE_OF_RECALLS(map_hash(topic))) > 0;
+    return machine->expiring.count > 0 && expiring_until_ms(machine, table_of(machine, topic)) > 0;
 }
 
 /* Some producers stamp every message with one old time. Their connection still keeps an order. */
-static bool is_sent_anew(const struct machine *machine, const struct message *message,
-                         const uint8_t *recalled)
+static bool is_banned(const struct machine *machine, const struct message *message,
+                      struct message_digest digest)
 {
-    return message->born_time_ms > (int64_t)le64_get(recalled) ||
-           (connection_of(message->born_host) == le64_get(recalled + 16) &&
-            (uint64_t)message->born_time_ms + COPY_LATE_MAX_MS < machine->meta.clock_ms);
+    const uint8_t *recalled =
+        get(machine, key_of(machine, message->topic, ROW_RECALLED, &digest), RECALLED_SIZE);
+    return recalled != NULL && message->born_time_ms <= (int64_t)le64_get(recalled) &&
+           (connection_of(message->born_host) != le64_get(recalled + 16) ||
+            (uint64_t)message->born_time_ms + COPY_LATE_MAX_MS >= machine->meta.clock_ms);
 }
 
 bool late_copy_is_recalled(const struct machine *machine, const struct message *message)
@@ -135,11 +152,11 @@ bool late_copy_is_recalled(const struct machine *machine, const struct message *
         return false;
     }
     struct fingerprint print = message_fingerprint(machine_identity_rule(machine), message);
-    bool late = false;
+    struct slice key;
+    bool late = properties_find(message->properties, PROPERTY_UNIQUE_KEY, &key) &&
+                is_banned(machine, message, name_digest_of(message->topic, key));
     for (size_t i = 0; i < fingerprint_count(&print); i++) {
-        const uint8_t *recalled =
-            get(machine, key_of(message->topic, ROW_RECALLED, &print.digests[i]), RECALLED_SIZE);
-        late |= recalled != NULL && !is_sent_anew(machine, message, recalled);
+        late |= is_banned(machine, message, print.digests[i]);
     }
     return late;
 }
@@ -155,8 +172,9 @@ bool late_copy_is_cancelled(const struct machine *machine, const struct message 
         return false;
     }
     const uint8_t *times = cancelled_times(machine, message->topic, key);
-    for (size_t at = 0; times != NULL && at < CANCELLED_SIZE; at += 8) {
-        if (timers_share_slot(le64_get(times + at), due_ms)) {
+    for (size_t at = 0; times != NULL && at < CANCELLED_SIZE; at += TIMES_SIZE) {
+        if (timers_share_slot(le64_get(times + at), due_ms) &&
+            message->born_time_ms <= (int64_t)le64_get(times + at + 8)) {
             return true;
         }
     }

@@ -14,7 +14,7 @@ void late_copies_note_retry(struct machine *machine, const struct message *messa
 
 /* Is this an earlier attempt to send a timer that has been recalled? */
 bool late_copy_is_recalled(const struct machine *machine, const struct message *message);
-/* Has TIMER_DEL_UNIQKEY named this timer? The rows that it reads do not depend on due_ms. */
+/* Was this timer born before its cancellation? The rows that it reads do not depend on due_ms. */
 bool late_copy_is_cancelled(const struct machine *machine, const struct message *message,
                             uint64_t due_ms);
 

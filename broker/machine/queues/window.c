@@ -4,6 +4,7 @@
 #include "broker/machine/queues/window.h"
 
 #include "broker/machine/paged/expiring.h"
+#include "broker/machine/recalls.h"
 #include "common/remoting/properties.h"
 
 enum { ROW_KEY = 0, ROW_LONG_KEY = 1, ROW_DIGEST = 2, ROW_WITHDRAWN = 3 };
@@ -94,14 +95,45 @@ static bool stands(const struct machine *machine, const struct topic *topic,
            !(seen->delayed && has_row(machine, by_position(topic->id, seen->position, scratch)));
 }
 
-static enum key_author author_of(const struct machine *machine, const struct message *message,
+static bool has_attribute(const struct topic *topic, const char *member)
+{
+    struct slice json = topic == NULL ? slice_text("") : buf_slice(&topic->attributes);
+    return json.size > 0 && memmem(json.data, json.size, member, strlen(member)) != NULL;
+}
+
+/* The operator's word, or else a guess. The topic may be NULL. */
+static enum key_author author_in(const struct topic *topic, const struct message *message,
                                  struct slice key)
 {
-    enum key_author author = key_author_of(message, key);
+    if (has_attribute(topic, "\"unique.key.author\":\"application\"")) {
+        return AUTHOR_APPLICATION;
+    }
+    return has_attribute(topic, "\"unique.key.author\":\"library\"") ? AUTHOR_LIBRARY
+                                                                     : key_author_of(message, key);
+}
+
+bool machine_key_process_known(const struct machine *machine, struct slice key)
+{
+    return key.size >= KEY_PROCESS_SIZE && has_row(machine, by_process(key));
+}
+
+bool machine_key_names_message(const struct machine *machine, const struct message *message,
+                               struct slice key, bool process_known)
+{
+    const struct topic *topic = topic_find(machine, message->topic);
+    enum key_author author = author_in(topic, message, key);
+    return topic != NULL && topic->unique_window_s > 0 &&
+           (author == AUTHOR_APPLICATION || (author == AUTHOR_UNKNOWN && !process_known));
+}
+
+static enum key_author author_of(const struct machine *machine, const struct topic *topic,
+                                 const struct message *message, struct slice key)
+{
+    enum key_author author = author_in(topic, message, key);
     if (author != AUTHOR_UNKNOWN) {
         return author;
     }
-    return has_row(machine, by_process(key)) ? AUTHOR_LIBRARY_JUST_NOW : AUTHOR_APPLICATION;
+    return machine_key_process_known(machine, key) ? AUTHOR_LIBRARY_JUST_NOW : AUTHOR_APPLICATION;
 }
 
 /* Among the messages with its key before the latest. Reads on after a match, as foresight must. */
@@ -123,14 +155,14 @@ static bool find_earlier(const struct machine *machine, const struct topic *topi
 struct arrival window_arrival(const struct machine *machine, const struct topic *topic,
                               struct slice bytes, struct slice key)
 {
-    struct arrival arrival = {.topic = topic};
+    struct arrival arrival = {.topic = topic, .author = AUTHOR_APPLICATION};
     arrival.key = topic->unique_window_s > 0 ? key : arrival.key;
     if (arrival.key.size > 0 && machine->feature_level >= FEATURE_LEVEL_4) {
         struct message message;
         size_t size;
         enum status status = message_decode(bytes, &message, &size);
         ASSERT(status == STATUS_OK);
-        arrival.author = author_of(machine, &message, key);
+        arrival.author = author_of(machine, topic, &message, key);
         arrival.print = message_fingerprint(machine_identity_rule(machine), &message);
         arrival.delayed = message.prepared_offset == DELAYED_PREPARED_OFFSET;
     }
@@ -144,7 +176,8 @@ bool window_repeats(struct machine *machine, const struct arrival *arrival,
     const struct unique *known = unique_find(machine, topic, arrival->key);
     struct message_digest scratch;
     struct seen seen;
-    if (known != NULL) {
+    // The ring has no digests, and a duplicate is better than the loss of a refilled object.
+    if (known != NULL && arrival->author == AUTHOR_APPLICATION) {
         unique_answer(machine, known, result);
         return true;
     }
@@ -222,7 +255,7 @@ void window_foresee(const struct machine *machine, const struct topic *topic,
         return;
     }
     if (expiring_until_ms(machine, TABLE_PROCESSES) > 0) {
-        (void)author_of(machine, message, key);
+        (void)author_of(machine, NULL, message, key); // The entry may change the attribute.
     }
     if (topic != NULL && seen_get(machine, by_key(topic, key, &scratch), &seen)) {
         struct fingerprint print = message_fingerprint(machine_identity_rule(machine), message);

@@ -1,5 +1,5 @@
 /* A topic's deduplication window (decision 0016). Below feature level 4 it is the ring of
- * machine_unique.c, whose entries go on matching by key until they expire. Private to
+ * machine_unique.c, whose entries go on matching applications' keys until they expire. Private to
  * broker/machine; loop thread only. */
 #ifndef BROKER_MACHINE_QUEUES_WINDOW_H
 #define BROKER_MACHINE_QUEUES_WINDOW_H

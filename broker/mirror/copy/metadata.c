@@ -33,9 +33,9 @@ void metadata_close(struct metadata *metadata)
 static void put_attributes(struct items *items, const struct topic_config *topic, bool apache,
                            struct buf *out)
 {
-    static const char *const keys[] = {"message.type",          "unique.key.window",
-                                       "lite.topic.expiration", "lite.topic.quota",
-                                       TOPIC_RESERVE_TIME,      TOPIC_RESERVE_EXTEND_ONLY};
+    static const char *const keys[] = {
+        "message.type",     "unique.key.window",       "lite.topic.expiration", "lite.topic.quota",
+        TOPIC_RESERVE_TIME, TOPIC_RESERVE_EXTEND_ONLY, "unique.key.author"};
     for (size_t k = 0; k < sizeof keys / sizeof keys[0]; k++) {
         struct slice value = {0};
         for (size_t i = 0; i < topic->attribute_count; i++) {

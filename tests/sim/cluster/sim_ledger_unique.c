@@ -43,7 +43,7 @@ bool ledger_recognises(struct ledger_group *group, const struct message *message
     buf_put_slice(&key, message->topic);
     buf_put_u8(&key, 0);
     buf_put_slice(&key, unique);
-    if (group->feature_level >= FEATURE_LEVEL_4 && !stands(group, find(group, &key))) {
+    if (group->feature_level >= FEATURE_LEVEL_4) {
         buf_put_u8(&key, 0);
         buf_put_slice(&key, message->body);
     }

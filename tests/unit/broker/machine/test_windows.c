@@ -130,6 +130,16 @@ static void an_upgrade_and_a_new_rule_keep_the_window(void **state)
     assert_int_equal(offset_of(JAVA_KEY, "n\0011\002span\0012"), 2);
 }
 
+static void an_object_of_level_3_can_be_refilled(void **state)
+{
+    (void)state;
+    assert_int_equal(offset_of(JAVA_KEY, "n\0010"), 0);
+    assert_int_equal(offset_of(JAVA_KEY, "n\0011"), 0); // Old logs replay as they did.
+    raise_level(FEATURE_LEVEL_4);
+    assert_int_equal(offset_of(JAVA_KEY, "n\0012"), 1);
+    assert_int_equal(offset_of(JAVA_KEY, "n\0012"), 1);
+}
+
 /* Several messages in an entry, through restarts and many generations. */
 static void the_window_agrees_with_a_model(void **state)
 {
@@ -234,6 +244,7 @@ int main(void)
         cmocka_unit_test(digests_and_uuids_are_an_applications),
         TEST(a_public_hosts_object_stays_a_librarys),
         TEST(an_upgrade_and_a_new_rule_keep_the_window),
+        TEST(an_object_of_level_3_can_be_refilled),
         TEST(the_window_agrees_with_a_model),
         TEST(memory_is_bounded_and_rows_expire),
         TEST(timers_of_level_3_are_indexed),

@@ -2,6 +2,7 @@
 #include "tests/support/test.h"
 
 #include "broker/core/produce/recall_handle.h"
+#include "broker/core/produce/retry_signs.h"
 #include "common/base/base64url.h"
 #include "tests/support/broker_harness.h"
 
@@ -102,6 +103,44 @@ static void a_handle_is_what_clients_expect(void **state)
     buf_close(&begun);
     buf_close(&text);
     buf_close(&scratch);
+}
+
+static void retries_are_told_from_repeats(void **state)
+{
+    (void)state;
+    enum { BORN = 100000 };
+    static const struct {
+        bool copy;
+        struct retry_signs signs;
+    } cases[] = {
+        {true, {.born_ms = BORN, .acknowledged = true, .same_connection = true}},
+        {true, {.born_ms = BORN + 50}},
+        {false, {.born_ms = BORN + 50, .same_group = true}},
+        {false, {.born_ms = BORN + 400}},
+        {true, {.born_ms = BORN - 50, .acknowledged = true}},
+        {false, {.born_ms = BORN - 50, .acknowledged = true, .same_connection = true}},
+        {true, {.born_ms = BORN - 2000}},
+        {false, {.born_ms = BORN - 2000, .acknowledged = true}},
+        {false, {.born_ms = BORN - 2000, .fired_ms = BORN - 1}},
+        {false, {.born_ms = BORN - 20000}},
+        {true, {.born_ms = BORN - 20000, .window_ms = 60000}},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct retry_signs signs = cases[i].signs;
+        signs.recalled_born_ms = BORN;
+        assert_int_equal(retry_signs_show_copy(&signs), cases[i].copy);
+    }
+    struct prompt_acks acks = {0};
+    for (uint32_t n = 0; n < 90000; n++) {
+        if (n % 3 != 0) {
+            prompt_acks_add(&acks, n, n);
+        }
+    }
+    assert_false(prompt_acks_have(&acks, 1));
+    for (uint32_t n = 45000; n <= 90000; n++) {
+        assert_int_equal(prompt_acks_have(&acks, n), n % 3 != 0);
+    }
+    prompt_acks_close(&acks);
 }
 
 static void rubbish_is_no_handle(void **state)
@@ -285,6 +324,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_handle_is_what_clients_expect),
         cmocka_unit_test(rubbish_is_no_handle),
+        cmocka_unit_test(retries_are_told_from_repeats),
         TEST(what_is_recalled_in_time_is_never_seen),
         TEST(what_has_fired_or_is_anothers_stays),
         TEST(a_duplicate_is_recalled_by_the_time_of_the_first),
