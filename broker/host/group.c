@@ -193,11 +193,11 @@ static void after_run(void *argument)
     group_close_store(host);
     log_info(&host->log, "stopped", "");
     bool again = recovery_closes(host->recovery) && !host->stop_wanted;
-    if (again) {
+    if (again || host->recovery == RECOVERY_SUPERSEDED) {
         enum status status = host->recovery == RECOVERY_REOPEN ? STATUS_OK : group_get_copy(host);
         status = status == STATUS_DISK_FULL ? STATUS_OK : status; // Opening waits for space.
         tell_started(host, status);
-        again = status == STATUS_OK;
+        again = again && status == STATUS_OK;
     }
     if (again) {
         open_and_run(host);
@@ -330,6 +330,9 @@ static void on_stop(uv_async_t *async)
     if (host->stopping != RUNNING) {
         return; // It closes already, or is not open yet and looks at stop_wanted.
     }
+    // The topology that ends this replica may also show that its data is no spare copy.
+    group_follow_view(host, true);
+    group_lineage_check(host);
     stopping_move(&host->stopping, TRANSFERRING);
     host->stop_deadline_ms = clock_monotonic_ms(clock_system()) + TRANSFER_WAIT_MS;
     bool hand_over = broker_leads(&host->broker) && has_other_voter(host);

@@ -69,6 +69,13 @@ class Site(WrittenCluster):
         self.change("cluster", "rebalance", "--replicas", 3)
         wait_for("three replicas", lambda: self.has_replicas([1, *nodes]), 60)
 
+    def snapshot(self, node):
+        self.stop(node)
+        copy = shutil.copytree(self.root(node), Path(self.directory, "snapshot"))
+        self.start(node)
+        self.wait_well()
+        return copy
+
     def replace_host(self, node):
         """Only its configuration is left."""
         self.kill(node)
@@ -87,10 +94,7 @@ class LoneFounder(unittest.TestCase):
     def test_its_disk_is_replaced_after_it_has_grown(self):
         with Site(founders=1) as site:
             site.begin()
-            site.stop(1)
-            shutil.copytree(site.root(1), snapshot := Path(site.directory, "snapshot"))
-            site.start(1)
-            site.wait_well()
+            snapshot = site.snapshot(1)
             site.grow(2, 3)
 
             site.replace_host(1)
@@ -138,6 +142,23 @@ class LoneFounder(unittest.TestCase):
         wait_for("the second lineage's end", (site.root(1) / QUARANTINE / f"{A}.1").exists)
         self.recovers(site)
         wait_for("the report", lambda: QUARANTINE in site.cli("cluster", "status", expect=None))
+
+    def test_an_old_image_serves_a_group_that_has_moved_away(self):
+        with Site(founders=1, groups=1) as site:
+            site.begin()
+            snapshot = site.snapshot(1)
+            site.join(2)
+            site.change("broker-group", "move", A, "--from", 1, "--to", 2)
+            wait_for("the moves", lambda: not any(
+                (site.root(1) / name).exists() for name in (A, METADATA_GROUP)))
+            site.stop(2)
+            site.replace_host(1)
+            snapshot.rename(site.root(1))
+            site.start(1)
+            wait_for("a send that only the image has", lambda: site.offer(1))
+            site.start(2)
+            wait_for("the image's end", lambda: not (site.root(1) / A).exists(), 60)
+            self.assertTrue((site.root(1) / QUARANTINE / f"{A}.1").exists())
 
     def test_calls_of_its_members_suffice_without_a_record(self):
         with Cluster(nodes=1, groups=1, settings={"metadataPortOffset": 0}) as cluster:
