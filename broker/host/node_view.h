@@ -23,8 +23,7 @@ void node_view_release(struct node_view *view);
 struct node_signals {
     _Atomic bool record_reachable;
     _Atomic bool has_problem;
-    _Atomic bool record_lost_entries; /* By accept-loss; the record has yet to hear of it. */
-    _Atomic uint64_t mirror_ticks;    /* Rises while a group leads and has a mirror. */
+    _Atomic uint64_t mirror_ticks; /* Rises while a group leads and has a mirror. */
 };
 
 struct node_board;

@@ -7,6 +7,7 @@
 #include "broker/host/rules/topology_offer.h"
 #include "broker/host/storage/directory_owner.h"
 #include "broker/host/storage/growth_mark.h"
+#include "broker/host/storage/loss_marks.h"
 #include "broker/host/storage/topology_file.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -195,7 +196,7 @@ static void on_reported(void *context, const struct command *response)
         return;
     }
     if (command_find(response, "lostEntries", &upload)) {
-        steward->signals->record_lost_entries = false;
+        loss_mark_clear(steward->settings, MARK_LOST_ENTRIES, &steward->log);
     }
     if (reports->warned) {
         log_info(&steward->log, "the metadata group accepts reports again", "%s", "");
@@ -259,7 +260,7 @@ static void send_report(struct steward *steward, struct host to)
     command_add(&request, "problem", slice_text(problem_of(steward)));
     command_add_i64(&request, "recordId", topology == NULL ? 0 : (int64_t)topology->id, &numbers);
     command_add_i64(&request, "revision", (int64_t)steward->reports.revision, &numbers);
-    if (steward->signals->record_lost_entries) {
+    if (loss_mark_exists(settings, MARK_LOST_ENTRIES)) {
         command_add(&request, "lostEntries", slice_text("true"));
     }
     steward->reports.carries_former = !steward->reports.upload && steward->former != NULL;

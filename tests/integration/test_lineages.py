@@ -336,8 +336,18 @@ class RecoveredRecord(unittest.TestCase):
             segment.seek(self.log_end)
             segment.write(bytes(65536))
         self.cluster.start(2)
+        wait_for("its doubt", lambda: (self.cluster.status(2, METADATA_GROUP) or {}).get(
+            "waitingFor"))
+        # Without a majority, the record cannot hear of the loss yet.
+        self.cluster.stop(1)
+        with self.cluster.connect(METADATA_GROUP, 2) as connection:
+            call(connection, "RAFTMQ_RECOVER", action="acceptLoss")
+        mark = Path(self.cluster.directory, "node-2", "raftmq.lost-entries")
+        wait_for("a notice that outlasts a crash", mark.exists)
+        self.cluster.start(1)
         self.give_up("accept-loss", METADATA_GROUP)
         self.commit_waits()
+        wait_for("the notice's end", lambda: not mark.exists())
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 #include "broker/host/rules/group_preferred.h"
 #include "broker/host/rules/group_readers.h"
 #include "broker/host/rules/group_spare.h"
+#include "broker/host/storage/loss_marks.h"
 #include "common/base/feature_level.h"
 
 #include <stdio.h>
@@ -285,6 +286,32 @@ static enum status recover(void *context, uint64_t last_index)
     return STATUS_OK;
 }
 
+static void mark_loss(uv_work_t *work)
+{
+    struct group_host *host = CONTAINER_OF(work, struct group_host, membership.loss.work);
+    host->membership.loss.marked = loss_mark_set(host->settings, MARK_LOST_ENTRIES, &host->log);
+}
+
+static void after_mark(uv_work_t *work, int canceled)
+{
+    struct group_host *host = CONTAINER_OF(work, struct group_host, membership.loss.work);
+    (void)canceled;
+    host->membership.loss.marking = false;
+    if (host->membership.loss.marked && host->stopping == RUNNING) {
+        replica_host_accept_loss(host->replica);
+    }
+}
+
+/* Only once the notice for the record would outlast a crash. */
+static void accept_record_loss(struct group_host *host)
+{
+    if (!host->membership.loss.marking) {
+        host->membership.loss.marking = true;
+        loop_work(&host->loop, host->seat, WORK_ORDINARY, &host->membership.loss.work, mark_loss,
+                  after_mark);
+    }
+}
+
 static bool accept_loss(void *context)
 {
     struct group_host *host = context;
@@ -292,9 +319,8 @@ static bool accept_loss(void *context)
     replica_host_glance(host->replica, &view);
     bool waits = view.cautious && view.state.leader_id == 0;
     if (waits && host->group->metadata) {
-        host->signals->record_lost_entries = true;
-    }
-    if (waits) {
+        accept_record_loss(host);
+    } else if (waits) {
         replica_host_accept_loss(host->replica);
     }
     return waits;

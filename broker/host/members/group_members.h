@@ -6,6 +6,8 @@
 #include "broker/core/replication/members.h"
 #include "broker/host/rules/elections.h"
 
+#include <uv.h>
+
 struct group_host;
 
 /* Valid when zeroed. It outlasts a resync. */
@@ -15,6 +17,11 @@ struct group_membership {
     bool drained;            /* By an operator. */
     struct elections elections;
     char remark[128]; /* Why a change of the membership was rejected. */
+    struct {
+        uv_work_t work;
+        bool marking;
+        bool marked; /* The pool's while `marking`. */
+    } loss;          /* Of the metadata group's last entries. */
 };
 
 /* What the core is told of the members, and can do to them. */

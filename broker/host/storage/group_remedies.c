@@ -1,6 +1,7 @@
 /* Remedies for a data directory that a replica cannot start from, the mildest first. */
 #include "broker/host/storage/directory_owner.h"
 #include "broker/host/storage/group_data_internal.h"
+#include "broker/host/storage/loss_marks.h"
 #include "broker/host/storage/tree.h"
 #include "raft-glue/replica_repair.h"
 #include "raft-glue/state/replica_recover.h"
@@ -115,9 +116,13 @@ static void on_repair_wait(void *context)
 /* The operator's word counts once. */
 static bool loss_accepted(void *context)
 {
+    const struct group_data *data = context;
     char path[GROUP_PATH_SIZE];
-    group_data_path(context, "accept-loss", path);
-    return tree_exists(path) && tree_remove(path) == STATUS_OK;
+    group_data_path(data, "accept-loss", path);
+    return tree_exists(path) &&
+           (!data->group->metadata ||
+            loss_mark_set(data->settings, MARK_LOST_ENTRIES, data->log)) &&
+           tree_remove(path) == STATUS_OK;
 }
 
 enum status group_data_repair(struct group_data *data, const struct replica_host_options *replica)
