@@ -98,9 +98,29 @@ static void mark_growth(struct steward *steward, const struct topology *topology
     }
 }
 
+/* Emptying a group on all its nodes is allowed, but missing volumes look the same. */
+static void mark_refounded(struct steward *steward, const struct topology *topology)
+{
+    for (size_t i = 1; stored(steward) != NULL && i < topology->group_count; i++) {
+        const struct topology_group *group = &topology->groups[i];
+        const struct topology_group *known =
+            topology_group_named(stored(steward), name_slice(&group->name));
+        if (known != NULL && known->lineage.id != 0 && group->lineage.epoch == 0 &&
+            (group->lineage.id == 0 || group->lineage.id > known->lineage.id) &&
+            group->lineage.change == 1 &&
+            node_set_has(&group->replicas, steward->settings->node_id)) {
+            log_error(&steward->log, "a broker group began again without its data",
+                      "group=%s; check that the volume is mounted; see docs/recovery.md",
+                      group->name.text);
+            loss_mark_set(steward->settings, MARK_REFOUNDED, &steward->log);
+        }
+    }
+}
+
 /* Takes the topology. */
 static void adopt(struct steward *steward, struct topology *topology)
 {
+    mark_refounded(steward, topology);
     enum status status = topology_file_store(steward->settings, topology);
     if (status != STATUS_OK) {
         bool told = steward->problem[0] != '\0';
@@ -237,8 +257,13 @@ static const char *problem_of(struct steward *steward)
     if (steward->ports.state == PORTS_CEDED) {
         return PORTS_CEDED_TEXT;
     }
-    return steward->problem[0] != '\0' ? steward->problem
-                                       : node_replicas_problem(steward->replicas);
+    const char *problem =
+        steward->problem[0] != '\0' ? steward->problem : node_replicas_problem(steward->replicas);
+    if (problem[0] == '\0' && loss_mark_exists(steward->settings, MARK_REFOUNDED)) {
+        return "a broker group began again without its data; mount the volume, or accept that by "
+               "removing " MARK_REFOUNDED " from the data directory (docs/recovery.md)";
+    }
+    return problem;
 }
 
 static void send_report(struct steward *steward, struct host to)

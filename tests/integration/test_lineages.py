@@ -76,6 +76,16 @@ class Site(WrittenCluster):
         self.wait_well()
         return copy
 
+    def restore(self, backup, nodes):
+        for node in nodes:
+            self.stop(node)
+            shutil.rmtree(self.root(node) / A)
+        (backup.rename(self.root(1) / A) / "recovering").mkdir()
+        for node in nodes:
+            self.start(node)
+        wait_for("the restored group", lambda: self.offer(1))
+        self.wait_well()
+
     def replace_host(self, node):
         """Only its configuration is left."""
         self.kill(node)
@@ -159,6 +169,20 @@ class LoneFounder(unittest.TestCase):
             site.start(2)
             wait_for("the image's end", lambda: not (site.root(1) / A).exists(), 60)
             self.assertTrue((site.root(1) / QUARANTINE / f"{A}.1").exists())
+
+    def test_its_group_is_emptied_and_then_restored(self):
+        with Site(founders=1, groups=1) as site:
+            site.begin()
+            site.stop(1)
+            backup = (site.root(1) / A).rename(Path(site.directory, "backup"))
+            site.start(1)
+            wait_for("the warning", lambda: "began again without its data" in site.cli(
+                "cluster", "status", expect=None))
+            site.stop(1)
+            (site.root(1) / "raftmq.refounded").rmdir()
+            site.restore(backup, [1])
+            self.assertEqual(site.missing(), 0)
+            site.cli("cluster", "status")
 
     def test_calls_of_its_members_suffice_without_a_record(self):
         with Cluster(nodes=1, groups=1, settings={"metadataPortOffset": 0}) as cluster:
