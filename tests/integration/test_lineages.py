@@ -122,6 +122,10 @@ class LoneFounder(unittest.TestCase):
             self.recovers(site)
             self.assertTrue((site.root(1) / QUARANTINE / f"{A}.1").exists())
 
+            del site.acknowledged[50:]
+            site.restore(site.root(1) / QUARANTINE / f"{A}.1", [1, 2, 3])
+            self.assertEqual(site.missing(), 0)
+
     def starts_first_on_a_new_disk(self, site):
         for node in 1, 2, 3:
             site.stop(node)
