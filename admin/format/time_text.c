@@ -161,6 +161,16 @@ static const char *read_number(int64_t number, int64_t *ms)
                  "unit, as in 15m";
 }
 
+/* What scripts write for "always" and "never": 1, nines, INT64_MAX, or a year up to 9999. Other
+ * numbers are more likely a duration, a date as in 20261122205726, or a finer unit. */
+static bool is_open_end(const char *text, int64_t number, int64_t now_ms)
+{
+    const int64_t year_10000_ms = INT64_C(253402300800000);
+    bool date = strlen(text) == 14 && strncmp(text, "20", 2) == 0;
+    return number == 1 ||
+           (number > now_ms && (text[0] == '9' || (number <= year_10000_ms && !date)));
+}
+
 static bool read_day(const char *text, int64_t now_ms, int64_t *ms)
 {
     static const char *const days[] = {"yesterday", "today", "tomorrow"};
@@ -208,8 +218,7 @@ const char *time_read(const char *text, enum time_side side, int64_t now_ms, int
     const char *error = NULL;
     if (decimal_parse(given, &number)) {
         error = read_number(number, ms);
-        // Scripts write nines or INT64_MAX for "never". No date or finer unit begins with a 9.
-        error = side == TIME_LIMIT && trimmed[0] == '9' && number > now_ms ? NULL : error;
+        error = side == TIME_LIMIT && is_open_end(trimmed, number, now_ms) ? NULL : error;
     } else if (!read_day(trimmed, now_ms, ms) && !read_relative(scratch, side, now_ms, ms)) {
         error = read_date(trimmed, ms);
     }

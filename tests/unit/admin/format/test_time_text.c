@@ -88,6 +88,19 @@ static void implausible_and_ambiguous_times_are_rejected(void **state)
     }
 }
 
+static void a_limit_may_be_an_open_end(void **state)
+{
+    (void)state;
+    const char *const ends[] = {"1", "32503680000000", "253402300799000"};
+    const char *const slips[] = {"3600", "20231114221320", "1700000000000000"};
+    for (size_t i = 0; i < 3; i++) {
+        int64_t ms;
+        assert_null(time_read(ends[i], TIME_LIMIT, NOW, &ms));
+        assert_int_equal(ms, strtoll(ends[i], NULL, 10));
+        assert_non_null(time_read(slips[i], TIME_LIMIT, NOW, &ms));
+    }
+}
+
 static void durations_need_units(void **state)
 {
     (void)state;
@@ -105,6 +118,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(times_are_read),
         cmocka_unit_test(implausible_and_ambiguous_times_are_rejected),
+        cmocka_unit_test(a_limit_may_be_an_open_end),
         cmocka_unit_test(durations_need_units),
     };
     setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
