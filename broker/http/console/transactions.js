@@ -156,7 +156,7 @@ function remedies({ id, topic, contradiction }) {
       run: () => post("txn/dismiss", { id }).then(() => "The contradiction was dismissed."),
     }),
     contradiction !== "delivered" && actionButton("Send anew", {
-      title: `Send ${id} anew`, style: force ? "danger" : "primary",
+      title: `Send anew: ${id}`, style: force ? "danger" : "primary",
       effect: `The message is delivered to consumers of ${topic}${force
         ? ". Confirm first that it was committed and that they never got it"
         : ", unless another broker group delivers a copy"}. This cannot be undone.`,
