@@ -17,6 +17,7 @@
 #include "broker/core/produce/send_lite.h"
 #include "broker/core/produce/send_priority.h"
 #include "broker/core/produce/send_properties.h"
+#include "broker/core/produce/send_repeat.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
@@ -468,8 +469,8 @@ static enum status append_single(struct broker *broker, struct request *request,
     size_t begin = entry_operation_begin(entry, type);
     put_prefix(broker, &send, entry);
     message.prepared_offset = type == OPERATION_DELAYED ? DELAYED_PREPARED_OFFSET : 0;
+    const struct open_send open = {entry, type, begin, entry->size};
     message_encode(&message, entry);
-    entry_operation_end(entry, begin);
     broker->counters.messages_in++;
     broker->counters.dead_letters += send.dead_letter.size > 0;
     broker->counters.bytes_in += size;
@@ -479,7 +480,7 @@ static enum status append_single(struct broker *broker, struct request *request,
         waiter = send.half ? publication_guard(broker, send.header.topic, waiter) : waiter;
     }
     waiter = quota_watch_send(broker, request, &usage, waiter);
-    proposer_add(&broker->proposer, &waiter);
+    send_propose_unless_repeat(broker, &open, &waiter);
     return STATUS_PENDING;
 }
 
@@ -522,12 +523,12 @@ static enum status append_batch(struct broker *broker, struct request *request,
     }
     put_topic(broker, send, entry);
     size_t begin = entry_operation_begin(entry, OPERATION_MESSAGE);
+    const struct open_send open = {entry, OPERATION_MESSAGE, begin, entry->size};
     context = send_batch_append(request->command->body, &common, &shape, entry);
-    entry_operation_end(entry, begin);
     broker->counters.messages_in += shape.count;
     broker->counters.bytes_in += shape.stored_size;
     const struct waiter waiter = {.done = on_stored, .to = request->to, .context = context};
-    proposer_add(&broker->proposer, &waiter);
+    send_propose_unless_repeat(broker, &open, &waiter);
     return STATUS_PENDING;
 }
 

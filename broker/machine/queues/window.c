@@ -3,6 +3,7 @@
  * producer share the store's blocks. */
 #include "broker/machine/queues/window.h"
 
+#include "broker/machine/old_window.h"
 #include "broker/machine/paged/expiring.h"
 #include "broker/machine/recalls.h"
 #include "common/remoting/properties.h"
@@ -126,6 +127,29 @@ bool machine_key_names_message(const struct machine *machine, const struct messa
            (author == AUTHOR_APPLICATION || (author == AUTHOR_UNKNOWN && !process_known));
 }
 
+bool machine_old_window_lasts(const struct machine *machine)
+{
+    return machine->feature_level >= FEATURE_LEVEL_4 &&
+           machine->meta.unique_first < machine->meta.unique_next;
+}
+
+bool machine_old_window_doubts(const struct machine *machine, const struct message *message,
+                               struct operation_result *first)
+{
+    const struct topic *topic = topic_find(machine, message->topic);
+    struct slice key = {0};
+    (void)properties_find(message->properties, PROPERTY_UNIQUE_KEY, &key);
+    const struct unique *known = topic == NULL ? NULL : unique_find(machine, topic, key);
+    if (known == NULL || author_in(topic, message, key) == AUTHOR_APPLICATION) {
+        return false;
+    }
+    *first = (struct operation_result){.message = {.queue_offset = known->queue_offset,
+                                                   .position = known->position,
+                                                   .queue_id = known->queue_id,
+                                                   .duplicate = true}};
+    return true;
+}
+
 static enum key_author author_of(const struct machine *machine, const struct topic *topic,
                                  const struct message *message, struct slice key)
 {
@@ -176,7 +200,7 @@ bool window_repeats(struct machine *machine, const struct arrival *arrival,
     const struct unique *known = unique_find(machine, topic, arrival->key);
     struct message_digest scratch;
     struct seen seen;
-    // The ring has no digests, and a duplicate is better than the loss of a refilled object.
+    // The ring has no digests, so the broker has compared a library's message (old_window.h).
     if (known != NULL && arrival->author == AUTHOR_APPLICATION) {
         unique_answer(machine, known, result);
         return true;
