@@ -70,7 +70,8 @@ static bool is_probe(const struct operation_revoke *timer)
 static const char *refusal_of(const struct operation_revoke *timer)
 {
     if (timer->by_key) {
-        return "a timer with this key has been delivered already, or belongs to a transaction";
+        return "a timer with this key has been delivered already, belongs to a transaction, or was "
+               "born after this cancellation";
     }
     return is_probe(timer) ? "it was recalled before the upgrade, but another timer with its key "
                              "may be a copy; cancel that with TIMER_DEL_UNIQKEY"
@@ -298,6 +299,17 @@ static bool is_copy(const struct recall *recall, struct slice bytes)
                                host_equals(message.born_host, recall->timer.born_host));
 }
 
+/* A cancellation can be held up until its retry has succeeded and the timer is set again. Two
+ * clocks must agree on that order, and a larger gap is more likely a wrong clock. */
+static bool is_set_again(const struct operation_revoke *timer, struct slice bytes)
+{
+    struct message message;
+    size_t size = 0;
+    return timer->by_key && message_decode(bytes, &message, &size) == STATUS_OK &&
+           message.born_time_ms > timer->born_ms && message.store_time_ms > timer->born_ms &&
+           message.store_time_ms - RETRY_BUDGET_MS <= timer->born_ms;
+}
+
 static void on_trace_read(struct broker *broker, void *context, enum status status, uint8_t *data,
                           size_t size)
 {
@@ -309,7 +321,7 @@ static void on_trace_read(struct broker *broker, void *context, enum status stat
     }
     // Once retention has deleted it, nothing shows that it was another message.
     bool copy = status != STATUS_OK || is_copy(recall, slice_of(data, size));
-    if (copy && recall->trace_waits) {
+    if (copy && recall->trace_waits && !is_set_again(&recall->timer, slice_of(data, size))) {
         revoke_at(recall, recall->trace.position);
         return;
     }

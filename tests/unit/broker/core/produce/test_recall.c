@@ -4,6 +4,7 @@
 #include "broker/core/produce/recall_handle.h"
 #include "broker/core/produce/retry_signs.h"
 #include "common/base/base64url.h"
+#include "common/base/feature_level.h"
 #include "tests/support/broker_harness.h"
 
 #include <inttypes.h>
@@ -318,6 +319,41 @@ static void only_timers_have_a_handle_and_only_if_it_is_switched_on(void **state
     assert_int_equal(recall(world->pipe, "T", world->handle), 16);
 }
 
+/* The code of a send for a time a minute after `start_ms`, born `born_ms` after it. */
+static int32_t send_born(struct world *world, const char *name, uint64_t start_ms, uint64_t born_ms)
+{
+    struct command response;
+    char born[24];
+    char properties[96];
+    snprintf(born, sizeof born, "%" PRIu64, start_ms + born_ms);
+    snprintf(properties, sizeof properties, "%s\001U1\002TIMER_DELIVER_MS\001%" PRIu64 "\002", name,
+             start_ms + 60000);
+    harness_send(world->pipe, 310, 1, 0, slice_text("m"), "a", "P", "b", "T", "c", "TBW102", "d",
+                 "4", "e", "0", "f", "0", "g", born, "h", "0", "i", properties, "j", "0", NULL);
+    harness_advance(world->harness, 1000);
+    assert_true(harness_receive(world->pipe, &response));
+    return response.code;
+}
+
+static void a_held_up_cancellation_spares_a_timer_that_was_set_again(void **state)
+{
+    struct world *world = *state;
+    struct broker *broker = &harness_leader(world->harness)->broker;
+    struct buf *entry = NULL;
+    assert_int_equal(proposer_begin(&broker->proposer, 32, &entry), STATUS_OK);
+    entry_put_feature_level(entry, FEATURE_LEVEL_4);
+    proposer_add(&broker->proposer, &(struct waiter){0});
+    harness_commit(world->harness);
+    harness_leader(world->harness)->settings.nameserver_count = 0;
+    uint64_t start_ms = broker_now_ms(broker);
+    assert_int_equal(send_born(world, "UNIQ_KEY", start_ms, 5000), 0); // That clock is ahead.
+    assert_int_equal(send_born(world, "TIMER_DEL_UNIQKEY", start_ms, 1000), 0);
+    assert_int_equal(send_born(world, "UNIQ_KEY", start_ms, 2000), 0);
+    assert_int_equal(send_born(world, "TIMER_DEL_UNIQKEY", start_ms, 500), 604);
+    harness_advance(world->harness, 60000);
+    assert_int_equal(visible(world), 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
@@ -330,6 +366,7 @@ int main(void)
         TEST(a_duplicate_is_recalled_by_the_time_of_the_first),
         TEST(a_duplicate_of_a_delivered_message_is_not_recalled),
         TEST(only_timers_have_a_handle_and_only_if_it_is_switched_on),
+        TEST(a_held_up_cancellation_spares_a_timer_that_was_set_again),
     };
 #undef TEST
     return cmocka_run_group_tests_name("recall", tests, NULL, NULL);
