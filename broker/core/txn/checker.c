@@ -463,6 +463,11 @@ const char *checker_reason(const struct checker *checker, const struct transacti
         }
         return transaction->settled_by_hand ? "rolled back by an operator" : "rolled back";
     case TRANSACTION_EXPIRED:
+        if (!transaction->expired_by_age &&
+            transaction->attempts < live_transaction_check_max(&broker->live)) {
+            return "expired: checks were left, so it was probably committed while its topic was "
+                   "deleted; resolve it with txn commit|rollback";
+        }
         return transaction->expired_by_age ? "expired: too old; resolve it with txn commit|rollback"
                                            : "expired: no decision after the last check; resolve "
                                              "it with txn commit|rollback";

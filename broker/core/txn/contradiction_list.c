@@ -21,7 +21,8 @@ static void put_why(const struct outcome_record *record, struct buf *why)
                                                    [BY_RETENTION] = "retention"};
     static const char *const remedies[RECORDED_OUTCOMES] = {
         [OUTCOME_ROLLED_BACK] = "run txn resend or txn dismiss",
-        [OUTCOME_COMMITTED] = "undo its effect, then run txn dismiss",
+        [OUTCOME_COMMITTED] =
+            "undo its effect only if no attempt of the producer succeeded, then run txn dismiss",
         [OUTCOME_YIELDED] = "run txn resend --force if it was committed and consumers never got "
                             "it, else txn dismiss",
     };

@@ -88,6 +88,14 @@ static enum status propose_resend(struct broker *broker, const struct resending 
     return status;
 }
 
+static const char *remark_of(enum status status)
+{
+    if (status == STATUS_TOPIC_UNKNOWN) {
+        return "this broker group no longer has its topic; run topic create or topic expand first";
+    }
+    return status == STATUS_NOT_FOUND ? "retention has deleted its message" : NULL;
+}
+
 static void on_read(struct broker *broker, void *context, enum status status, uint8_t *data,
                     size_t size)
 {
@@ -97,9 +105,7 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     status = status == STATUS_OK ? message_decode(slice_of(data, size), &message, &size) : status;
     status = status == STATUS_OK ? propose_resend(broker, resending, message) : status;
     if (status != STATUS_OK) {
-        broker_reply_status(broker, &resending->to, status,
-                            status == STATUS_NOT_FOUND ? "retention has deleted its message"
-                                                       : NULL);
+        broker_reply_status(broker, &resending->to, status, remark_of(status));
     }
     free(resending);
 }

@@ -1,6 +1,7 @@
 /* Provisional rollbacks, and decisions that contradict a final one. */
 #include "broker/machine/contradictions.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 #include "tests/support/test.h"
 #include "tests/unit/broker/core/txn/twin_fixture.h"
 
@@ -153,6 +154,39 @@ static void a_rollback_of_the_twin_is_listed(void **state)
     assert_int_equal(machine_contradiction_counts(twins.other.pipe->replica->machine).open, 1);
 }
 
+/* An event is handled twice, and the second local transaction finds its work done. */
+static void a_rolled_back_repeat_is_no_reason_to_undo(void **state)
+{
+    (void)state;
+    assert_int_equal(decide(COMMIT), 0);
+    twins.own.half = make_half(twins.own.pipe, "KEY");
+    assert_int_not_equal(decide(ROLLBACK), 0);
+    assert_shown("only if no attempt");
+}
+
+static void a_resend_says_how_to_get_its_topic_back(void **state)
+{
+    (void)state;
+    struct command response;
+    assert_int_equal(settle("rollback", false), 0);
+    assert_int_not_equal(decide(COMMIT), 0);
+    delete_topic(&twins.own);
+    harness_send(twins.own.pipe, REQUEST_RAFTMQ_TXN_SETTLE, 5, 0, slice_of(NULL, 0), "position",
+                 twins.own.half.position, "action", "resend", NULL);
+    twins_advance(200);
+    assert_true(harness_receive(twins.own.pipe, &response));
+    assert_non_null(memmem(response.remark.data, response.remark.size, "expand", 6));
+}
+
+static void a_commit_without_its_topic_is_not_called_undecided(void **state)
+{
+    (void)state;
+    delete_topic(&twins.own);
+    assert_int_not_equal(decide(COMMIT), 0);
+    put_topic(&twins.own, 4);
+    assert_shown("committed while its topic was deleted");
+}
+
 #define TEST(test) cmocka_unit_test_setup_teardown(test, twins_setup, twins_teardown)
 
 int main(void)
@@ -167,6 +201,9 @@ int main(void)
         TEST(a_rollback_during_a_claim_is_listed),
         TEST(a_checker_that_changes_its_mind_much_later_is_listed),
         TEST(a_rollback_of_the_twin_is_listed),
+        TEST(a_rolled_back_repeat_is_no_reason_to_undo),
+        TEST(a_resend_says_how_to_get_its_topic_back),
+        TEST(a_commit_without_its_topic_is_not_called_undecided),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
