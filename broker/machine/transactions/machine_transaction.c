@@ -114,6 +114,13 @@ static bool is_resent(const struct operation *operation, const struct transactio
            first->claim == CLAIM_LOST;
 }
 
+/* Its message went with its topic, so it cannot stand for one that is sent to the next of that
+ * name. Claims still find its commit in the history. */
+static bool is_of_deleted_topic(const struct machine *machine, const struct transaction *first)
+{
+    return machine->feature_level >= FEATURE_LEVEL_4 && first->topic == NULL && !is_open(first);
+}
+
 /* Whoever gave up on a half may use its message object for another one, with the same id: what
  * stays the same when a client sends again by itself. Tracing changes other properties each time.
  */
@@ -163,7 +170,8 @@ void apply_half(struct machine *machine, const struct operation *operation,
     bool has_identity = identify(operation, &message, &terms, identity);
     const struct variant variant = half_variant(machine, &message);
     struct transaction *first = has_identity ? twin_find(machine, identity, &variant) : NULL;
-    if (first != NULL && is_resent(operation, first)) {
+    bool replayed = first != NULL && is_of_deleted_topic(machine, first);
+    if (first != NULL && !replayed && is_resent(operation, first)) {
         machine->meta.counters.half_duplicates++;
         begin_again(machine, operation, first);
         answer_half(first, true, result);
@@ -177,6 +185,9 @@ void apply_half(struct machine *machine, const struct operation *operation,
     }
     if (result->status != STATUS_OK) {
         return;
+    }
+    if (replayed) {
+        twin_supersede(machine, first);
     }
     struct transaction *transaction =
         half_write(machine, position, bytes, operation->half.delay, &terms, queue);

@@ -27,13 +27,13 @@ void half_name(struct machine *machine, struct transaction *transaction,
     }
 }
 
-/* A start would find it again once the open one has another variant. That matters for a duplicate,
- * so its stored outcome is rewritten. */
+/* A start would find it again once the open one has another variant. That matters for a duplicate
+ * or a commit, so its stored outcome is rewritten. */
 void twin_supersede(struct machine *machine, struct transaction *transaction)
 {
-    ASSERT(transaction->state == TRANSACTION_ROLLED_BACK);
+    ASSERT(!transaction_is_open(transaction));
     twin_remove(machine, transaction);
-    if (transaction->claim == CLAIM_LOST) {
+    if (transaction->claim == CLAIM_LOST || transaction->state == TRANSACTION_COMMITTED) {
         transaction->has_identity = false;
         if (transaction->outcome_number < machine->outcomes_written) {
             machine->outcomes_written = transaction->outcome_number;

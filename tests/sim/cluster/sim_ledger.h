@@ -73,6 +73,8 @@ struct ledger_half {
     struct variant variant;
     bool superseded; /* A later copy is found instead. */
     bool contested;
+    bool topic_gone; /* It was decided before its topic was created again. */
+    bool replayed;   /* It took the place of such a one. */
     bool denied_late;
     uint64_t begun_ms; /* When it was stored, or its checks began anew. */
     bool denied;       /* A check-back's rollback became final. */

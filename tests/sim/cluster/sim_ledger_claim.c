@@ -135,6 +135,7 @@ void ledger_topic_created(struct ledger_group *group, struct slice topic)
     LIST_FOREACH(at, &group->order)
     {
         struct ledger_half *half = CONTAINER_OF(at, struct ledger_half, in_order);
+        half->topic_gone |= !is_open(half) && slice_equals(name_slice(&half->topic), topic);
         if (half->claiming && half->state == LEDGER_EXPIRED &&
             group->feature_level >= FEATURE_LEVEL_3 &&
             slice_equals(name_slice(&half->topic), topic)) {
@@ -195,7 +196,8 @@ static bool is_documented(const struct ledger_half *half, const struct ledger_ha
     bool cut = first->committed_at < other->cut_position;
     bool held_up = half->late_ms > 0 && (cut || half->late_ms > CLAIM_LOOK_BACK_MS);
     bool clock_ahead = half->born_ms > first->committed_ms;
-    return half->unprotected || first->unprotected || (out_of_memory && held_up && clock_ahead);
+    return half->unprotected || first->unprotected || (half->replayed && !half->claiming) ||
+           (out_of_memory && held_up && clock_ahead);
 }
 
 void ledger_check_once(struct ledger_group *group, struct ledger_half *half, uint64_t position)

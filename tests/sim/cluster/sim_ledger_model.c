@@ -186,7 +186,9 @@ static void apply_half(struct ledger_group *group, const struct operation *opera
     };
     ledger_half_name(group, &message, &named);
     struct ledger_half *first = ledger_same_half(group, &named, named.variant.rule);
-    if (first != NULL && (first->state != LEDGER_ROLLED_BACK || first->duplicate)) {
+    named.replayed = first != NULL && first->topic_gone && group->feature_level >= FEATURE_LEVEL_4;
+    if (first != NULL && !named.replayed &&
+        (first->state != LEDGER_ROLLED_BACK || first->duplicate)) {
         ledger_counts()->half_duplicates++; // The first one stands.
         if (!first->claiming) {
             first->resent = true;

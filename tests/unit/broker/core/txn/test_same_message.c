@@ -235,9 +235,27 @@ static void a_new_rule_does_not_stop_a_large_fan_out(void **state)
 #define FROM_LEVEL_3(test)                                                                         \
     cmocka_unit_test_setup_teardown(test, twins_setup_level_3, twins_teardown)
 
+static void a_replay_fills_a_topic_that_was_created_again(void **state)
+{
+    (void)state;
+    for (int life = 0; life < 3; life++) {
+        for (int repeat = 0; repeat < 2; repeat++) {
+            twins.own.half = make_half(twins.own.pipe, "KEY");
+            assert_int_equal(end_half(twins.own.pipe, &twins.own.half, "8", "P"), 0);
+            assert_int_equal(visible(&twins.own), 1);
+            harness_reopen(twins.own.pipe->replica);
+        }
+        delete_topic(&twins.own);
+        put_topic(&twins.own, 4);
+    }
+    twins.own.half = make_half(twins.own.pipe, "KEY"); // A retry that its sender has given up.
+    assert_int_equal(commit_by_check(), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        UPGRADED(a_replay_fills_a_topic_that_was_created_again),
         UPGRADED(each_recipient_gets_its_copy),
         UPGRADED(order_and_tracing_headers_do_not_count),
         UPGRADED(tags_with_one_hash_differ),
