@@ -88,7 +88,8 @@ inline claim(from, to, heard) {
         :: UNDECIDED(to) || CLAIMS(to) -> become(to, duplicate)
         :: half[to] == forgotten && FAULT != FORGOTTEN_MEANS_NO_TWIN &&
            !HAS(preceded[from], to) -> doubted = doubted | (heard << from)
-        :: half[to] == none || half[to] == on_its_way || half[to] == rolled_back ->
+        :: half[to] == none || half[to] == on_its_way || half[to] == rolled_back ||
+           half[to] == listed ->
             granted = granted | BIT(to)
         :: else
         fi
