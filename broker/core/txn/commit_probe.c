@@ -2,6 +2,7 @@
 
 #include "broker/core/read/reader.h"
 #include "broker/machine/claims.h"
+#include "broker/machine/topic_birth.h"
 
 #include <stdlib.h>
 
@@ -48,6 +49,15 @@ static enum status search(struct broker *broker, struct commit_probe *probe, con
     return status;
 }
 
+static void finish_with_twin(struct broker *broker, struct commit_probe *probe, uint32_t index)
+{
+    const struct commit_question *question = &probe->question;
+    bool predates = question->variant.rule != RULE_NONE &&
+                    probe->job.search.entries[index].store_time_ms <
+                        machine_topic_birth(broker->machine, name_slice(&question->topic)).time_ms;
+    finish(broker, probe, predates ? VERDICT_UNPROVEN : VERDICT_TAKEN);
+}
+
 static void on_read(struct broker *broker, void *context, enum status status, uint8_t *data,
                     size_t size);
 
@@ -78,7 +88,7 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
         const struct message_digest digest =
             message_digest_of(machine_identity_rule(broker->machine), &message);
         if (message_digest_equals(&digest, &probe->question.variant.digest)) {
-            finish(broker, probe, VERDICT_TAKEN);
+            finish_with_twin(broker, probe, probe->next - 1);
             return;
         }
         probe->compared++;
@@ -116,7 +126,7 @@ static void on_twin_searched(struct broker *broker, struct key_job *job, enum st
         .max = KEY_FOUND_MAX,
     };
     if (job->search.count > 0) {
-        finish(broker, probe, VERDICT_TAKEN);
+        finish_with_twin(broker, probe, 0);
     } else if (question->variant.rule == RULE_NONE || family.end_ms <= family.begin_ms) {
         finish(broker, probe, VERDICT_GRANTED);
     } else if (search(broker, probe, question->identity, family, on_family_found) != STATUS_OK) {

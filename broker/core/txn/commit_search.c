@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/txn/commit_probe.h"
 #include "broker/machine/claims.h"
+#include "broker/machine/topic_birth.h"
 
 #include <stdlib.h>
 
@@ -71,7 +72,13 @@ static enum claim_verdict verdict_of(struct broker *broker, const struct commit_
     const struct remembered_commits known = machine_remembered_commits(
         broker->machine, search->identities[index], &search->variants[index]);
     if (known.twin) {
-        return VERDICT_TAKEN;
+        // The claimant may be a replay into the new topic, which only an operator can tell.
+        return machine_twin_predates(
+                   broker->machine,
+                   machine_topic_birth(broker->machine, name_slice(&search->topic)),
+                   search->identities[index], &search->variants[index])
+                   ? VERDICT_UNPROVEN
+                   : VERDICT_TAKEN;
     }
     if (known.stale == 0 && (memory_ms == 0 || search->since_ms > memory_ms)) {
         return VERDICT_GRANTED;

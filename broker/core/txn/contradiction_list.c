@@ -35,7 +35,7 @@ static void put_why(const struct outcome_record *record, struct buf *why)
         buf_printf(why, "delivered: %s rolled it back, but %s committed it", second, first);
     } else {
         buf_put_text(why, "taken for a duplicate of a message with its id and body, whose "
-                          "properties could not be compared");
+                          "properties could not be compared or whose topic was deleted");
     }
     if (record->resent_as != 0) {
         buf_printf(why, "; an operator sent it anew, at position %" PRIu64, record->resent_as);

@@ -12,6 +12,7 @@
 #include "broker/core/txn/twin_holders.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/topic_birth.h"
 #include "common/base/base64url.h"
 
 #include <inttypes.h>
@@ -88,6 +89,12 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
     ASSERT(waiter->number < call->search.count);
     call->search.verdicts[waiter->number] =
         result->status == STATUS_EXISTS ? VERDICT_TAKEN : VERDICT_GRANTED;
+    if (result->status == STATUS_EXISTS &&
+        machine_twin_predates(
+            broker->machine, machine_topic_birth(broker->machine, name_slice(&call->search.topic)),
+            call->search.identities[waiter->number], &call->search.variants[waiter->number])) {
+        call->search.verdicts[waiter->number] = VERDICT_UNPROVEN;
+    }
     if (result->status == STATUS_BUSY) {
         call->search.verdicts[waiter->number] = VERDICT_LATER;
         reviewer_wake(broker->reviewer);

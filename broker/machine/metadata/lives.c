@@ -1,11 +1,13 @@
 /* The value of a life is a u64: the log time of its last use that no queue shows. For a topic that
- * is a half or delayed message, and for a consumer group any progress. */
+ * is a half or delayed message, and for a consumer group any progress. A second u64 counts the
+ * commits before its birth. */
 #include "broker/machine/metadata/lives.h"
 
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/state/item_store.h"
+#include "broker/machine/topic_birth.h"
 
-enum { VALUE_SIZE = 8 };
+enum { AT_COMMITS = 8, VALUE_SIZE = 16 };
 
 static struct item *life_of(const struct machine *machine, enum item_kind kind, struct slice name)
 {
@@ -19,7 +21,6 @@ static struct item *life_of(const struct machine *machine, enum item_kind kind, 
 
 void life_follow(struct machine *machine, enum item_kind kind, struct slice name, uint64_t stamp)
 {
-    static const uint8_t unused[VALUE_SIZE];
     if (machine->feature_level < FEATURE_LEVEL_4 || name.size > NAME_MAX_SIZE ||
         (kind != ITEM_TOPIC && kind != ITEM_CONSUMER_GROUP)) {
         return;
@@ -28,10 +29,19 @@ void life_follow(struct machine *machine, enum item_kind kind, struct slice name
     struct item *life = life_of(machine, kind, name);
     bool exists = item_subject_exists(machine, slice_from(item_key_slice(&key), 1));
     if (exists && life == NULL) {
-        item_store(machine, item_key_slice(&key), stamp, true, slice_of(unused, sizeof unused));
+        uint8_t value[VALUE_SIZE] = {0};
+        le64_put(value + AT_COMMITS, machine->history.next);
+        item_store(machine, item_key_slice(&key), stamp, true, slice_of(value, sizeof value));
     } else if (!exists && life != NULL) {
         item_drop(machine, life);
     }
+}
+
+struct topic_birth machine_topic_birth(const struct machine *machine, struct slice topic)
+{
+    const struct item *life = life_of(machine, ITEM_TOPIC, topic);
+    uint64_t commits = life == NULL ? 0 : le64_get(life->value.data + AT_COMMITS);
+    return (struct topic_birth){commits == 0 ? 0 : life->stamp, commits};
 }
 
 /* In place, because it is frequent and no other log takes it. */
@@ -70,6 +80,10 @@ static bool hides_messages(const struct topic *topic)
 static void begin_life(struct machine *machine, enum item_kind kind, struct slice name)
 {
     life_follow(machine, kind, name, STAMP_WEAK);
+    struct item *life = life_of(machine, kind, name);
+    if (life != NULL) {
+        le64_put(life->bytes + life->node.key.size + AT_COMMITS, 0);
+    }
     if (kind == ITEM_TOPIC && hides_messages(topic_find(machine, name))) {
         note_use(machine, kind, name);
     }

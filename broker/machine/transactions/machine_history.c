@@ -4,6 +4,7 @@
  * commits displace them: no clock, no retention and no deletion of a topic. Below that level the
  * remembered outcomes take their place. Older commits are in the key index until retention. */
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/topic_birth.h"
 
 #include <stdlib.h>
 
@@ -72,12 +73,13 @@ static void append(struct commit_history *history, uint64_t fingerprint, const u
     *bucket = history->next;
 }
 
+/* Among the commits from number `since` on. */
 static struct remembered_commits look_up(const struct commit_history *history, uint64_t fingerprint,
-                                         const struct variant *variant)
+                                         const struct variant *variant, uint64_t since)
 {
     struct remembered_commits found = {0};
     uint64_t end = history->rows == NULL ? 0 : history->buckets[fingerprint % BUCKETS];
-    while (end > history->first && !found.twin) {
+    while (end > history->first && end > since && !found.twin) {
         const struct history_row *row = *slot_of(history, end - 1);
         if (le64_get(row->value + offset_of(end - 1)) == fingerprint) {
             const uint8_t *print = row->variants[(end - 1) % HISTORY_ROW_COMMITS];
@@ -147,7 +149,15 @@ struct remembered_commits machine_remembered_commits(const struct machine *machi
     const struct transaction *twin = twin_find(machine, identity, variant);
     return twin != NULL && twin->state == TRANSACTION_COMMITTED
                ? (struct remembered_commits){.twin = true}
-               : look_up(&machine->history, fingerprint_of(identity), variant);
+               : look_up(&machine->history, fingerprint_of(identity), variant, 0);
+}
+
+bool machine_twin_predates(const struct machine *machine, struct topic_birth birth,
+                           const uint8_t *identity, const struct variant *variant)
+{
+    uint64_t fingerprint = fingerprint_of(identity);
+    return variant->rule != RULE_NONE && look_up(&machine->history, fingerprint, variant, 0).twin &&
+           !look_up(&machine->history, fingerprint, variant, birth.commits).twin;
 }
 
 struct commit_horizon machine_commit_horizon(const struct machine *machine)

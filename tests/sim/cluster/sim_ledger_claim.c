@@ -196,7 +196,9 @@ static bool is_documented(const struct ledger_half *half, const struct ledger_ha
     bool cut = first->committed_at < other->cut_position;
     bool held_up = half->late_ms > 0 && (cut || half->late_ms > CLAIM_LOOK_BACK_MS);
     bool clock_ahead = half->born_ms > first->committed_ms;
-    return half->unprotected || first->unprotected || (half->replayed && !half->claiming) ||
+    bool senders_claim = half->contested || half->variant.rule != first->variant.rule;
+    bool replayed = half->claiming ? senders_claim && first->topic_gone : half->replayed;
+    return half->unprotected || first->unprotected || replayed ||
            (out_of_memory && held_up && clock_ahead);
 }
 

@@ -1,4 +1,5 @@
 /* Which half messages are one transaction: in one group, across groups, and across an upgrade. */
+#include "broker/machine/contradictions.h"
 #include "common/remoting/codes.h"
 #include "tests/support/test.h"
 #include "tests/unit/broker/core/txn/twin_fixture.h"
@@ -250,12 +251,33 @@ static void a_replay_fills_a_topic_that_was_created_again(void **state)
     }
     twins.own.half = make_half(twins.own.pipe, "KEY"); // A retry that its sender has given up.
     assert_int_equal(commit_by_check(), 0);
+    assert_shown("\"unproven\"");
+}
+
+/* It may be a replay, or a retry of what consumers of the deleted topic got. */
+static void a_twin_in_a_deleted_topic_proves_nothing(void **state)
+{
+    (void)state;
+    store(&twins.other, ANN);
+    commit(&twins.other);
+    delete_topic(&twins.other);
+    put_topic(&twins.other, 4);
+    harness_reopen(twins.other.pipe->replica);
+    store(&twins.own, ANN);
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown("\"unproven\"");
+    store(&twins.other, BOB);
+    commit(&twins.other);
+    store(&twins.own, BOB);
+    assert_int_equal(commit_by_check(), 0);
+    assert_int_equal(machine_contradiction_counts(twins.own.pipe->replica->machine).open, 1);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         UPGRADED(a_replay_fills_a_topic_that_was_created_again),
+        UPGRADED(a_twin_in_a_deleted_topic_proves_nothing),
         UPGRADED(each_recipient_gets_its_copy),
         UPGRADED(order_and_tracing_headers_do_not_count),
         UPGRADED(tags_with_one_hash_differ),
