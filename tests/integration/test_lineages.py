@@ -172,6 +172,32 @@ class LoneFounder(unittest.TestCase):
             wait_for("a send that only the image has", lambda: site.offer(1))
             site.start(2)
             wait_for("the image's end", lambda: not (site.root(1) / A).exists(), 60)
+            image = site.root(1) / QUARANTINE / f"{A}.1"
+
+            # As after a crash between the new topology and the quarantine.
+            site.kill(1)
+            image.rename(site.root(1) / A)
+            site.start(1)
+            wait_for("the image's end", lambda: not (site.root(1) / A).exists(), 60)
+            self.assertTrue(image.exists())
+
+    def test_an_old_image_serves_a_group_that_was_retired(self):
+        with Site(founders=1, groups=2) as site:
+            site.begin()
+            snapshot = site.snapshot(1)
+            site.change("broker-group", "retire", A, "--force")
+            wait_for("the deletion", lambda: not (site.root(1) / A).exists())
+            self.assertFalse((site.root(1) / QUARANTINE).exists())
+            site.join(2)
+            site.change("broker-group", "move", B, "--from", 1, "--to", 2)
+            wait_for("the moves", lambda: not (site.root(1) / METADATA_GROUP).exists())
+            site.stop(2)
+            site.replace_host(1)
+            snapshot.rename(site.root(1))
+            site.start(1)
+            wait_for("a send that only the image has", lambda: site.offer(1))
+            site.start(2)
+            wait_for("the image's end", lambda: not (site.root(1) / A).exists(), 60)
             self.assertTrue((site.root(1) / QUARANTINE / f"{A}.1").exists())
 
     def test_its_group_is_emptied_and_then_restored(self):

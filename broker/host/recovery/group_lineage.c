@@ -93,7 +93,7 @@ static bool is_superseded(const struct group_host *host)
         .sole = view.change_index != 0,
         .outdated = view.outdated,
     };
-    if (view.superseded || (!host->data.members_recorded && recorded->change == 0) ||
+    if (view.superseded || !host->data.members_recorded ||
         memcmp(recorded, &host->lineage.obeyed, sizeof *recorded) == 0 ||
         memcmp(recorded, &standing.lineage, sizeof *recorded) == 0) {
         return view.superseded;

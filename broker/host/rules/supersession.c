@@ -7,9 +7,6 @@ bool replica_is_superseded(const struct replica_standing *replica,
     struct lineage known = recorded->lineage;
     bool listed = node_set_has(&recorded->replicas, replica->node);
     bool related = !lineage_ids_differ(own.id, known.id);
-    if (recorded->state == GROUP_RETIRED) {
-        return replica->sole && own.change < known.change; // The retirement did not drain this one.
-    }
     if (node_set_count(&recorded->replicas) == (listed ? 1 : 0) ||
         own.epoch > (related ? known.epoch : lineage_since(known))) {
         return false;

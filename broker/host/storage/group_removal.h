@@ -24,7 +24,10 @@ WARN_UNUSED enum status group_quarantine(const struct settings *settings, const 
 /* Whether data of this group is there; of any group, if it is NULL. */
 bool group_is_quarantined(const struct settings *settings, const struct name *group);
 
-/* Is the directory empty, or this node's replica of the recorded lineage and epoch? */
-bool group_directory_is_of(const struct settings *settings, const struct topology_group *group);
+/* Is the directory empty, or this node's replica of the recorded lineage and epoch? A sole voter
+ * may have acknowledged what no other copy has, so it is spare only if a retirement has `drained`
+ * it. Opens the log: the replica must not run. */
+bool group_directory_is_spare(const struct settings *settings, const struct topology_group *group,
+                              bool drained);
 
 #endif

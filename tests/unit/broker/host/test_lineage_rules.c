@@ -75,11 +75,6 @@ static void a_topology_that_may_be_behind_supersedes_nothing(void **state)
         replica_is_superseded(&(struct replica_standing){2, {0, 0, 1}, .voter = true}, &group));
     assert_false(
         replica_is_superseded(&(struct replica_standing){4, {0, 0, 1}, .voter = true}, &group));
-    group = (struct topology_group){.state = GROUP_RETIRED, .lineage = group.lineage};
-    struct replica_standing image = {1, group.lineage, .sole = true};
-    assert_false(replica_is_superseded(&image, &group));
-    image.lineage.change = 1;
-    assert_true(replica_is_superseded(&image, &group));
 }
 
 static void a_recovered_record_learns_the_moves_and_groups_that_it_lost(void **state)
