@@ -293,6 +293,36 @@ static enum cli_exit send_accept_loss(struct cli *cli, const struct broker_data 
     return code;
 }
 
+/* The metadata group's replica responds before it has stored its notice of the loss. */
+static enum cli_exit await_acceptance(struct cli *cli, const struct broker_data *group,
+                                      json_int_t node)
+{
+    uint64_t until = clock_monotonic_ms(clock_system()) + WAIT_MS;
+    for (;;) {
+        json_t *status = group_status(cli, group);
+        bool accepted = json_object_get(status, "leader") != NULL;
+        size_t i;
+        const json_t *row;
+        json_array_foreach(json_object_get(status, "replicas"), i, row)
+        {
+            const json_t *own = json_object_get(row, "status");
+            accepted |=
+                integer(row, "memberId") == node && own != NULL && integer(own, "waitingFor") == 0;
+        }
+        json_decref(status);
+        if (accepted) {
+            return CLI_OK;
+        }
+        if (clock_monotonic_ms(clock_system()) >= until) {
+            return cli_fail(cli, CLI_FAILED,
+                            "%.*s: node %lld still waits; check its log and its disk, then repeat "
+                            "the command",
+                            SLICE_ARGS(group->name), (long long)node);
+        }
+        usleep(POLL_MS * 1000);
+    }
+}
+
 static enum cli_exit accept_loss(struct cli *cli, const struct broker_data *group,
                                  const struct recover_options *options, const char *name)
 {
@@ -315,6 +345,13 @@ static enum cli_exit accept_loss(struct cli *cli, const struct broker_data *grou
                 (long long)integer(row, "last"));
         if (options->yes && !cli->dry_run) {
             code = send_accept_loss(cli, group, json_string_value(json_object_get(row, "address")));
+        }
+    }
+    bool sent = waiting > 0 && options->yes && !cli->dry_run;
+    json_array_foreach(json_object_get(status, "replicas"), i, row)
+    {
+        if (sent && code == CLI_OK && integer(json_object_get(row, "status"), "waitingFor") != 0) {
+            code = await_acceptance(cli, group, integer(row, "memberId"));
         }
     }
     json_decref(status);
