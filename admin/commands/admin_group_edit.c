@@ -1,9 +1,11 @@
 /* raftmq group create|delete. */
 #include "admin/cluster/group_copies.h"
+#include "admin/cluster/inventory.h"
 #include "admin/cluster/spread.h"
 #include "admin/cluster/topic_places.h"
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
 struct edit_options {
@@ -107,6 +109,21 @@ static enum cli_exit create_on(struct edit *edit, const struct broker_data *brok
     return code;
 }
 
+/* A consumer group needs no settings to read a topic. Quiet, because Delete does not imply Get. */
+static bool reads_on(const struct edit *edit, const struct broker_data *broker)
+{
+    struct cli quiet = *edit->cli;
+    struct command request;
+    json_t *detail = NULL;
+    quiet.err = NULL;
+    command_init_request(&request, REQUEST_RAFTMQ_GROUP_DETAIL, 1);
+    command_add(&request, "consumerGroup", edit->name);
+    bool reads = ask_if_supported(&quiet, broker, &request, &detail) == CLI_OK &&
+                 json_array_size(json_object_get(detail, "queues")) > 0;
+    json_decref(detail);
+    return reads;
+}
+
 static enum cli_exit delete_on(struct edit *edit, const struct broker_data *broker,
                                const struct group_config *existing)
 {
@@ -116,9 +133,10 @@ static enum cli_exit delete_on(struct edit *edit, const struct broker_data *brok
     command_add(&request, "groupName", edit->name);
     command_add(&request, "cleanOffset", clean);
     command_add(&request, "removeOffset", clean); // The field's name before RocketMQ 5.0.
-    return existing == NULL ? CLI_OK
-                            : submit(edit, broker, &request,
-                                     edit->cli->dry_run ? "would be deleted" : "deleted");
+    if (existing == NULL && (edit->options->keep_offsets || !reads_on(edit, broker))) {
+        return CLI_OK;
+    }
+    return submit(edit, broker, &request, edit->cli->dry_run ? "would be deleted" : "deleted");
 }
 
 static enum cli_exit edit_on(struct edit *edit, const struct broker_data *broker)

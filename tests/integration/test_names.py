@@ -89,6 +89,11 @@ class SixNodes(unittest.TestCase):
             setZeroIfNotFound=False, expect=None))
         return None if frame.code == NO_OFFSET else int(frame.fields["offset"])
 
+    def start_of(self, group, topic):
+        return self.at_c(lambda connection: call(
+            connection, "QUERY_CONSUMER_OFFSET", consumerGroup=group, topic=topic, queueId=0,
+            expect=None)).fields.get("offset")
+
     def fill(self, *topics):
         for topic in topics:
             self.run_cli(f"topic create {topic} -q 2")
@@ -161,10 +166,16 @@ class Outages(SixNodes):
         self.run_cli(f"topic delete Grown -b {B}")
         self.spread(B, A)
         self.spread(A, C)
-        frame = self.at_c(lambda connection: call(
-            connection, "QUERY_CONSUMER_OFFSET", consumerGroup="Sleeper", topic="Grown", queueId=0,
-            expect=None))
-        self.assertEqual(frame.fields.get("offset"), "1")
+        self.assertEqual(self.start_of("Sleeper", "Grown"), "1")
+
+    def test_a_reader_without_settings_is_deleted(self):
+        self.fill("Clicks")
+        first_response(self.cluster.address(1, A), committing("Script", "Clicks", 0))
+        self.spread(A, C)
+        self.run_cli(f"topic withdraw Clicks -b {A} --move-keys --grace 0")
+        self.run_cli("group describe Script")
+        self.run_cli("group delete Script")
+        self.run_cli("group describe Script", 3)
 
     def test_other_groups_tell_while_the_record_is_down(self):
         self.fill("Refunds")
@@ -276,6 +287,12 @@ class Upgrade(SixNodes):
         self.heal()
         self.assertEqual(self.bodies("Orders"), ["new"])
         self.assertIn(b"Billing", self.at_c(lambda c: c.invoke(300, {"topic": "Stays"})).body)
+        self.run_cli("topic purge Stays --all")
+        self.send("Stays", "unread")
+        first_response(cluster.address(1, A), committing("Newcomer", "Stays", 0))
+        self.spread(A, C)
+        self.assertEqual([self.start_of(group, "Stays") for group in ("Billing", "Newcomer")],
+                         ["2", None])
 
 
 class DefaultCluster(unittest.TestCase):

@@ -1,4 +1,5 @@
 /* Consumer groups: create, change, delete. */
+#include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/lite_life.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/group_attributes.h"
@@ -74,7 +75,8 @@ void apply_group_delete(struct machine *machine, const struct operation *operati
         popped_delete_group(machine, del->name); // What lies below an offset means nothing without.
     }
     if (group == NULL) {
-        result->status = offsets > 0 ? STATUS_OK : STATUS_GROUP_UNKNOWN;
+        bool read = offsets > 0 || (del->clean_offsets && readers_include(machine, del->name));
+        result->status = read ? STATUS_OK : STATUS_GROUP_UNKNOWN;
         return;
     }
     struct key key = key_group(group->id);

@@ -9,6 +9,8 @@
 #include <inttypes.h>
 
 enum { ITEM_COST = 4 }; /* In queues. */
+/* The stamps of readers from before level 4. Each deletion that one outlasts adds two. */
+enum { STAMP_OLD = STAMP_WEAK + 1, STAMP_OLD_MAX = 1000000 };
 
 static bool split(struct slice pair, struct slice *group, struct slice *topic)
 {
@@ -54,12 +56,25 @@ void reader_confirm(struct machine *machine, struct slice pair, uint64_t since)
 static void begin_row(struct machine *machine, enum item_kind kind, struct slice key)
 {
     (void)kind;
-    reader_confirm(machine, slice_from(key, 1), item_stamp_now(machine));
+    reader_confirm(machine, slice_from(key, 1), STAMP_OLD);
 }
 
 void readers_begin(struct machine *machine)
 {
     items_visit_sorted(machine, &machine->offsets, ITEM_READER, begin_row);
+}
+
+bool readers_include(const struct machine *machine, struct slice name)
+{
+    for (const struct item *item = machine_item_next(machine, ITEMS_SHARED, 0); item != NULL;
+         item = machine_item_next(machine, ITEMS_SHARED, item->sequence)) {
+        struct slice group;
+        struct slice topic;
+        if (is_reader(item, &group, &topic) && slice_equals(group, name)) {
+            return machine->feature_level >= FEATURE_LEVEL_4;
+        }
+    }
+    return false;
 }
 
 void readers_forget(struct machine *machine, enum item_kind kind, struct slice name)
@@ -127,5 +142,7 @@ bool machine_reader_precedes(const struct machine *machine, struct slice group,
     const struct item *reader = machine_item_find(machine, key_slice(&key));
     const struct item_key life = life_key(ITEM_TOPIC, name_slice(&topic->name));
     const struct item *birth = machine_item_find(machine, item_key_slice(&life));
-    return reader != NULL && reader->present && birth != NULL && reader->stamp < birth->stamp;
+    // If both are from before level 4, their order is unknown, and skipping would lose messages.
+    return reader != NULL && reader->present && birth != NULL &&
+           reader->stamp < (birth->stamp == STAMP_WEAK ? STAMP_OLD_MAX : birth->stamp);
 }
