@@ -50,7 +50,7 @@ struct removal {
     uv_work_t work;
     struct name group; /* Empty: what a crash has left. */
     struct topology_group recorded;
-    bool drained;
+    struct departure departure;
     bool quarantined;
     bool kept[TOPOLOGY_GROUPS_MAX]; /* By the group's place in the topology. */
     uint64_t confirmed_until_ms;
@@ -66,8 +66,8 @@ struct node_replicas {
     uv_mutex_t lock; /* For changes of `slots` and their hosts, and for other threads' reads. */
     struct list slots;
     struct removal removal;
-    /* By the group's place in the topology: it took no sends when it last ran, and only here. */
-    bool drained[TOPOLOGY_GROUPS_MAX];
+    /* As in struct departure, by the group's place in the topology. */
+    unsigned drained[TOPOLOGY_GROUPS_MAX];
     uint64_t revision;
     bool booted;
     char overflow[PROBLEM_SIZE];
@@ -161,7 +161,7 @@ static void tell_ended_groups(const struct node_replicas *replicas, const struct
 static void note_drained(struct node_replicas *replicas, const struct topology *topology)
 {
     const struct topology *before = replicas->view == NULL ? NULL : replicas->view->topology;
-    bool drained[TOPOLOGY_GROUPS_MAX] = {0};
+    unsigned drained[TOPOLOGY_GROUPS_MAX] = {0};
     for (size_t i = 0; before != NULL && topology != NULL && i < topology->group_count; i++) {
         const struct topology_group *group = &topology->groups[i];
         const struct topology_group *was = topology_group_named(before, name_slice(&group->name));
@@ -170,9 +170,7 @@ static void note_drained(struct node_replicas *replicas, const struct topology *
         }
         drained[i] = was->state == GROUP_RETIRED
                          ? replicas->drained[was - before->groups]
-                         : was->state != GROUP_ACTIVE && was->state != GROUP_CLOSING &&
-                               node_set_count(&was->replicas) == 1 &&
-                               node_set_has(&was->replicas, replicas->options.settings->node_id);
+                         : departure_drained(was, replicas->options.settings->node_id);
     }
     memcpy(replicas->drained, drained, sizeof drained);
 }
@@ -378,7 +376,7 @@ static void remove_directory(uv_work_t *work)
     struct removal *removal = &replicas->removal;
     removal->quarantined =
         removal->group.size > 0 &&
-        !group_directory_is_spare(settings, &removal->recorded, removal->drained);
+        !group_directory_is_spare(settings, &removal->recorded, &removal->departure);
     removal->status = removal->quarantined
                           ? group_quarantine(settings, &removal->group, replicas->options.log)
                           : group_remove_directory(settings, &removal->group);
@@ -465,7 +463,8 @@ static void remove_next(struct node_replicas *replicas, uint64_t now)
         } else if (group->state == GROUP_RETIRED ||
                    (now < removal->confirmed_until_ms && !removal->kept[i])) {
             removal->recorded = *group;
-            removal->drained = replicas->drained[i];
+            removal->departure =
+                (struct departure){replicas->drained[i], departure_latest_ms(topology, group)};
             start_removal(replicas, &group->name);
             return;
         } else {

@@ -69,7 +69,7 @@ LAYERS = [
         BASE + ["common/remoting/", "common/net/", "common/store/kv.h", "raft-glue/replica_host.h",
          "raft-glue/net/replica_admit.h", "raft-glue/state/replica_recover.h",
          "raft-glue/net/fetch.h", "raft-glue/fetch_image.h", "raft-glue/replica_repair.h",
-                "raft-glue/net/shared_links.h",
+                "raft-glue/net/shared_links.h", "raft-glue/state/replica_last.h",
                 "raft-glue/replica_export.h", "raft-glue/replica_import.h",
                 "common/loops/loop_pool.h", "common/archive/archive.h",
                 "common/archive/archive_keys.h", "broker/"],

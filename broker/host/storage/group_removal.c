@@ -3,10 +3,10 @@
 #include "broker/host/storage/directory_owner.h"
 #include "broker/host/storage/group_data.h"
 #include "broker/host/storage/tree.h"
-#include "raft-glue/state/replica_storage.h"
+#include "broker/machine/operation.h"
+#include "raft-glue/state/replica_last.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 /* No group can have this name, because of the dot. */
 #define TRASH "raftmq.deleted"
@@ -75,53 +75,34 @@ bool group_is_quarantined(const struct settings *settings, const struct name *gr
                                      : quarantine_path(settings, group, 1, path));
 }
 
-/* By the last membership in its log. True if that cannot be read. */
-static bool may_be_sole_voter(const struct segment_log_options *options, uint64_t node)
+/* False if it cannot be read. */
+static bool log_is_spare(const struct settings *settings, const struct name *group,
+                         const struct departure *departure)
 {
-    struct replica_storage storage = {0};
-    char *error = NULL;
-    uint64_t at = 0;
-    enum status status = segment_log_open(options, &storage.log, &error);
-    free(error);
-    if (status == STATUS_OK && segment_log_first_index(storage.log) > 1) {
-        status = replica_base_open(&storage.base_file, &options->directory, &storage.base);
-    }
-    bool sole = status != STATUS_OK || segment_log_last_index(storage.log) > 0;
-    struct slice change =
-        status == STATUS_OK ? replica_storage_change(&storage, UINT64_MAX, &at) : (struct slice){0};
-    if (at != 0 && configuration_valid(change)) {
-        struct raft_configuration members = configuration_decode(change);
-        sole = configuration_lone_voter(&members, node);
-        raft_configuration_close(&members);
-    }
-    replica_storage_close(&storage);
-    return sole;
-}
-
-static bool may_have_served_alone(const struct settings *settings, const struct name *group)
-{
-    enum { CACHE_SIZE = 1024 * 1024 };
     char path[GROUP_PATH_SIZE];
-    struct segment_log_options options = {
-        .group = replica_group_identity(name_slice(&settings->cluster), name_slice(group)),
-        .segment_size = SEGMENT_SIZE,
-        .cache_size = CACHE_SIZE,
-    };
+    struct directory directory;
+    struct replica_last last;
+    struct entry_reader entry = {0};
     snprintf(path, sizeof path, "%s/%s/log", settings->store_path.text, group->text);
-    if (directory_posix_open(path, &options.directory) != STATUS_OK) {
-        return true;
+    if (directory_posix_open(path, &directory) != STATUS_OK) {
+        return false;
     }
-    bool alone = may_be_sole_voter(&options, settings->node_id);
-    directory_posix_close(&options.directory);
-    return alone;
+    uint64_t identity = replica_group_identity(name_slice(&settings->cluster), name_slice(group));
+    enum status status = replica_last_read(&directory, identity, settings->node_id, &last);
+    directory_posix_close(&directory);
+    if (status == STATUS_OK && last.command.size > 0) {
+        status = entry_reader_init(&entry, buf_slice(&last.command));
+    }
+    buf_close(&last.command);
+    return status == STATUS_OK && departure_covers(departure, last.sole, entry.time_ms);
 }
 
 bool group_directory_is_spare(const struct settings *settings, const struct topology_group *group,
-                              bool drained)
+                              const struct departure *departure)
 {
     struct directory_owner owner = directory_owner_read(settings, &group->name);
     return !owner.has_log || (owner.node == settings->node_id && !owner.other_name &&
                               epoch_of(owner.term) == group->lineage.epoch &&
                               (group->lineage.id == 0 || owner.lineage_id == group->lineage.id) &&
-                              (drained || !may_have_served_alone(settings, &group->name)));
+                              log_is_spare(settings, &group->name, departure));
 }

@@ -3,6 +3,7 @@
 #define BROKER_HOST_STORAGE_GROUP_REMOVAL_H
 
 #include "broker/core/config/settings.h"
+#include "broker/host/storage/departure.h"
 
 bool group_has_directory(const struct settings *settings, const struct name *group);
 
@@ -24,10 +25,9 @@ WARN_UNUSED enum status group_quarantine(const struct settings *settings, const 
 /* Whether data of this group is there; of any group, if it is NULL. */
 bool group_is_quarantined(const struct settings *settings, const struct name *group);
 
-/* Is the directory empty, or this node's replica of the recorded lineage and epoch? A sole voter
- * may have acknowledged what no other copy has, so it is spare only if a retirement has `drained`
- * it. Opens the log: the replica must not run. */
+/* Is the directory empty, or this node's replica of the recorded lineage and epoch, with a log
+ * that its departure covers? Opens the log: the replica must not run. */
 bool group_directory_is_spare(const struct settings *settings, const struct topology_group *group,
-                              bool drained);
+                              const struct departure *departure);
 
 #endif

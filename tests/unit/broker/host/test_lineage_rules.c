@@ -3,6 +3,7 @@
 
 #include "broker/core/cluster/succession.h"
 #include "broker/host/rules/supersession.h"
+#include "broker/host/storage/departure.h"
 #include "raft-glue/wire/replica_hello.h"
 
 #include <stdlib.h>
@@ -137,12 +138,40 @@ static void peers_exchange_data_only_within_a_lineage_and_epoch(void **state)
     }
 }
 
+static void a_log_that_went_on_after_its_departure_is_kept(void **state)
+{
+    (void)state;
+    struct topology *record = topology_copy(NULL);
+    struct topology_group group = {.state = GROUP_CLOSING, .replicas = nodes(123)};
+    record->operation_count = 2;
+    record->operations[0] = (struct topology_operation){
+        .kind = KIND_RETIRE_GROUP, .state = OPERATION_DONE, .ended_ms = DAY(1)};
+    record->operations[1] = (struct topology_operation){.kind = KIND_REBALANCE};
+    assert_int_equal(departure_latest_ms(record, &group), UINT64_MAX);
+    record->operations[1].state = OPERATION_DONE;
+    record->operations[1].ended_ms = DAY(3);
+    struct departure moved = {departure_drained(&group, 1), departure_latest_ms(record, &group)};
+    assert_true(departure_covers(&moved, false, DAY(3) + 1000));
+    assert_false(departure_covers(&moved, false, DAY(4)));
+    assert_false(departure_covers(&moved, true, DAY(0)));
+    group.state = GROUP_RETIRED;
+    struct departure retired = {0, departure_latest_ms(record, &group)};
+    assert_true(departure_covers(&retired, false, DAY(0)));
+    assert_false(departure_covers(&retired, false, DAY(2)));
+    group.state = GROUP_UNLISTED;
+    retired.drained = departure_drained(&group, 1);
+    assert_true(departure_covers(&retired, false, DAY(2)));
+    assert_false(departure_covers(&retired, true, DAY(2)));
+    free(record);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_record_follows_only_a_successor),
         cmocka_unit_test(a_topology_that_may_be_behind_supersedes_nothing),
         cmocka_unit_test(a_recovered_record_learns_the_moves_and_groups_that_it_lost),
+        cmocka_unit_test(a_log_that_went_on_after_its_departure_is_kept),
         cmocka_unit_test(peers_exchange_data_only_within_a_lineage_and_epoch),
     };
     return cmocka_run_group_tests_name("lineage_rules", tests, NULL, NULL);

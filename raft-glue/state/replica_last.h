@@ -1,0 +1,17 @@
+/* How the log of a stopped replica ends. Blocks; nothing else may have the directory open. */
+#ifndef RAFT_GLUE_STATE_REPLICA_LAST_H
+#define RAFT_GLUE_STATE_REPLICA_LAST_H
+
+#include "raft-glue/state/replica_storage.h"
+
+struct replica_last {
+    bool sole;          /* Its last membership has no other voter. */
+    struct buf command; /* The payload of its last command; empty if it has none. */
+};
+
+/* `group` is replica_group_identity(). Cuts a torn tail, as a start does. The caller closes
+ * last->command, also after an error. Errors: as replica_storage_open(). */
+WARN_UNUSED enum status replica_last_read(const struct directory *directory, uint64_t group,
+                                          uint64_t id, struct replica_last *last);
+
+#endif
