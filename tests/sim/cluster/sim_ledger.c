@@ -265,7 +265,9 @@ void ledger_half_acknowledged(struct ledger_group *group, uint64_t position, int
 void ledger_decided(struct ledger_group *group, uint64_t position, enum ledger_state outcome)
 {
     const struct ledger_half *half = ledger_half_find(group, position);
-    if (half == NULL || (half->duplicate ? LEDGER_COMMITTED : half->state) != outcome) {
+    // A sender's commit that has to claim is acknowledged when it is durable.
+    if (half == NULL ||
+        (half->duplicate || half->claiming ? LEDGER_COMMITTED : half->state) != outcome) {
         sim_violation("one outcome",
                       "outcome %d of the half at %" PRIu64 " of %s was acknowledged, but the log "
                       "says %d",
