@@ -86,6 +86,8 @@ class Operator(unittest.TestCase):
                     len(self.json("dlq show G")),
                     [row["membership"] for row in self.json("node list")]]
 
+        wait_for("all groups to know the reader",
+                 lambda: len(self.json("group describe G")["queues"]) == 3)
         before = state()
         reset = "offset reset -g G -T T -b broker-a --time"
         for line, shows in (
