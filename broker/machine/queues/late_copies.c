@@ -11,7 +11,8 @@ enum { ROW_RECALLED = 0, ROW_CANCELLED = 1, ROW_RETRIED = 2 };
  * time. */
 enum { RECALLED_SIZE = 24, TIMES_SIZE = 16, CANCELLED_SIZE = 8 * TIMES_SIZE, RETRIED_SIZE = 8 };
 
-/* By id, so that bans end with their topic. Nothing is put into the table of id 0. */
+/* By id, so that bans end with their topic. Id 0 has those of topics that a late copy
+ * may yet create. */
 static uint64_t table_of(const struct machine *machine, struct slice name)
 {
     const struct topic *topic = topic_find(machine, name);
@@ -29,7 +30,14 @@ static struct expiring_key key_of(const struct machine *machine, struct slice to
 static const uint8_t *get(const struct machine *machine, struct expiring_key key, size_t size)
 {
     struct expiring_row row;
-    return expiring_get(machine, &key, size, &row) ? row.value.data : NULL;
+    struct expiring_key unborn = key;
+    unborn.table = TABLE_OF_RECALLS(0);
+    // Both are always read, because foresight cannot know whether the entry deletes the topic.
+    bool early = expiring_get(machine, &unborn, size, &row);
+    return expiring_get(machine, &key, size, &row) ||
+                   (early && expiring_get(machine, &unborn, size, &row))
+               ? row.value.data
+               : NULL;
 }
 
 static void put(struct machine *machine, struct expiring_key key, struct slice value)
@@ -68,9 +76,6 @@ static void cancel(struct machine *machine, const struct operation_revoke *revok
 uint64_t late_copies_ban(struct machine *machine, const struct operation_revoke *revoke,
                          uint64_t position)
 {
-    if (topic_find(machine, revoke->topic) == NULL) {
-        return position;
-    }
     if (revoke->by_key) {
         cancel(machine, revoke);
         return position;
@@ -128,7 +133,9 @@ int64_t machine_timer_last_born(const struct machine *machine, struct slice topi
 
 static bool has_recalls(const struct machine *machine, struct slice topic)
 {
-    return machine->expiring.count > 0 && expiring_until_ms(machine, table_of(machine, topic)) > 0;
+    return machine->expiring.count > 0 &&
+           (expiring_until_ms(machine, table_of(machine, topic)) > 0 ||
+            expiring_until_ms(machine, TABLE_OF_RECALLS(0)) > 0);
 }
 
 /* Some producers stamp every message with one old time. Their connection still keeps an order. */

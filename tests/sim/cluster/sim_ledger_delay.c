@@ -162,8 +162,7 @@ void ledger_apply_revoke(struct ledger_group *group, const struct operation_revo
     uint64_t waiting = group->delayed_waiting;
     ledger_apply_recall(group,
                         &(struct operation_recall){revoke->position, revoke->topic, revoke->key});
-    if ((revoke->position == 0 || group->delayed_waiting < waiting) &&
-        ledger_queue_exists(group, revoke->topic, 0) && !is_banned(group, digest)) {
+    if ((revoke->position == 0 || group->delayed_waiting < waiting) && !is_banned(group, digest)) {
         struct ban *ban = mem_zalloc(sizeof *ban);
         ban->digest = digest;
         map_put(&group->banned, &ban->by_digest, slice_of(&ban->digest, sizeof ban->digest));
