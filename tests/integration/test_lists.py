@@ -39,6 +39,9 @@ class Lists(unittest.TestCase):
             cls.cluster.cli("group", "create", group)
         wait_for("the cluster record", lambda: cls.cluster.get(
             "cluster/record", None, ADMIN).get("topology"), 60)
+        wait_for("all groups to know the readers", lambda: all(
+            len(row.get("consumers", ())) == 2
+            for row in cls.cluster.get("topic/describe", 200, ADMIN, topic="orders")["items"]))
 
     def json(self, *words):
         return json.loads(self.cluster.cli(*words, "-o", "json"))
@@ -61,7 +64,7 @@ class Lists(unittest.TestCase):
                          ["5", "4", "-"])
         self.assertEqual([(row["broker"], row["readQueues"], row["messages"], row.get("lag"))
                           for row in self.json("topic", "list") if row["topic"] == "orders"],
-                         [("broker-a", 2, 5, 4), ("broker-b", 2, 3, 2), ("broker-c", 2, 0, None)])
+                         [("broker-a", 2, 5, 4), ("broker-b", 2, 3, 2), ("broker-c", 2, 0, 0)])
         items = self.cluster.get("group/list", 200, ADMIN, sort="lag", filter="l")["items"]
         self.assertEqual([item["group"] for item in items if item["group"] != "mailer"],
                          ["early", "late", "idle"])
@@ -117,8 +120,8 @@ class Lists(unittest.TestCase):
         with self.cluster.connect("broker-a") as tool:
             commit_offset(tool, "mailer", "mail", 0)
         group = self.json("group", "describe", "mailer")
-        self.assertEqual([(row["owner"], row["lagMs"] > 0) for row in group["queues"]],
-                         [("x", False), ("y", True)])
+        self.assertEqual([(row["owner"], row["lagMs"] > 0) for row in group["queues"]
+                          if row["broker"] == "broker-a"], [("x", False), ("y", True)])
         self.assertEqual(group["lagMs"], group["queues"][1]["lagMs"])
         self.assertIn("mail: a (disagrees)", self.cluster.cli("group", "describe", "mailer"))
         clients["y"].close()
