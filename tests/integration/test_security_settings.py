@@ -167,8 +167,14 @@ class Unauthenticated(unittest.TestCase):
                 "maxUnauthenticatedConnections": 8, "authenticationTimeoutMs": "1h"}) as cluster:
             user = self.enterContext(cluster.connect("broker-a"))
             user.invoke("RAFTMQ_STATUS")
-            silent = self.strangers(cluster, 20, b"")
-            wait_for("the newest 8", lambda: silent() == 8)
+
+            def kept():
+                silent = self.strangers(cluster, 20, b"")
+                wait_for("at most 8", lambda: silent() <= 8)
+                return silent()
+
+            # A starting node's own connections count, too, until they have authenticated.
+            self.assertIn(8, (kept() for _ in range(10)))
             large = self.strangers(cluster, 8, struct.pack(">II", 15 << 20, 10) + bytes(14 << 20))
             wait_for("64 MiB of frames", lambda: large() == 4)
             user.invoke("RAFTMQ_STATUS")
