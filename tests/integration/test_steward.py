@@ -112,7 +112,8 @@ class Steward(unittest.TestCase):
         self.assertTrue(os.path.isdir(self.path("broker-b", "log")))
         self.assertEqual(cluster.samples("raftmq_open", node_id="broker-b"), [])
 
-        self.publish(4, first, group("broker-b", 1, "retired"))
+        self.publish(4, first, group("broker-b", 1, "unlisted", placed=[1]))
+        self.publish(5, first, group("broker-b", 1, "retired"))
         self.assertFalse(os.path.exists(self.path("broker-b")))
         wait_for("one group", lambda: cluster.status(1, "broker-a")["groups"] == ["broker-a"])
 
@@ -122,11 +123,12 @@ class Steward(unittest.TestCase):
             os.makedirs(self.path(leftover, "log"))
         cluster.start(1)
         with cluster.connect("broker-a") as connection:
-            self.assertEqual(json.loads(connection.invoke(TOPOLOGY).body)["revision"], 4)
+            self.assertEqual(json.loads(connection.invoke(TOPOLOGY).body)["revision"], 5)
         wait_for("the deletions", lambda: sorted(os.listdir(self.path()))
                  == ["broker-a", "lock", "topology.json"])
-        self.publish(5, group("broker-a", 0, left=[1]))
+        self.publish(6, group("broker-a", 0, left=[1]))
         self.assertFalse(os.path.exists(self.path("broker-a")))
+        self.assertEqual(len(os.listdir(self.path("raftmq.quarantine"))), 1, "the only copy")
         self.assertEqual(cluster.stop(1), 0)
 
     def test_a_replica_that_cannot_start_is_reported_and_tried_again(self):
