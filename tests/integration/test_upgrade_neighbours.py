@@ -48,7 +48,7 @@ class AdjacentPorts(unittest.TestCase):
             for broker in upper, lower:
                 broker.start_upgraded()
                 self.assertEqual(backups.bodies(broker, "T"), [b"kept"])
-                self.assertIn("another broker", upper.cli("cluster", "status"))
+                wait_for("the cause", lambda: "another broker" in upper.cli("cluster", "status"))
 
     def test_both_ports(self):
         self.upgrade_in_turn(1)

@@ -87,7 +87,7 @@ class FromSecondRelease(unittest.TestCase):
             advice = cluster.cli("cluster", "status", expect=None).split(" set ")[1].split()[0]
             cluster.reload(advice)
             wait_for("free space", lambda: cluster.field(1, "logFirstPosition"))
-            self.assertEqual(levels(cluster), {3})
+            self.assertEqual(levels(cluster), {FEATURE_LEVEL})
 
     def commit_five_segments_late(self, cluster):
         with cluster.connect(GROUP) as connection:
