@@ -10,7 +10,7 @@ struct topic_birth {
     uint64_t commits; /* The history's count at that time. */
 };
 
-/* Zero if the topic does not exist, or is older than the level. */
+/* Zero if the topic is older than the level. One that does not exist is born after all commits. */
 struct topic_birth machine_topic_birth(const struct machine *machine, struct slice topic);
 
 /* Is the latest twin in memory a commit from before the topic's birth? */

@@ -40,6 +40,9 @@ void life_follow(struct machine *machine, enum item_kind kind, struct slice name
 struct topic_birth machine_topic_birth(const struct machine *machine, struct slice topic)
 {
     const struct item *life = life_of(machine, ITEM_TOPIC, topic);
+    if (topic_find(machine, topic) == NULL) {
+        return (struct topic_birth){UINT64_MAX, UINT64_MAX};
+    }
     uint64_t commits = life == NULL ? 0 : le64_get(life->value.data + AT_COMMITS);
     return (struct topic_birth){commits == 0 ? 0 : life->stamp, commits};
 }

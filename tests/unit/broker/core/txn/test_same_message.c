@@ -273,9 +273,21 @@ static void a_twin_in_a_deleted_topic_proves_nothing(void **state)
     assert_int_equal(machine_contradiction_counts(twins.own.pipe->replica->machine).open, 1);
 }
 
+static void a_twin_in_a_topic_that_stays_deleted_proves_nothing(void **state)
+{
+    (void)state;
+    store(&twins.other, ANN);
+    commit(&twins.other);
+    delete_topic(&twins.other);
+    store(&twins.own, ANN);
+    assert_int_equal(commit_by_check(), 0);
+    assert_shown("\"unproven\"");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        UPGRADED(a_twin_in_a_topic_that_stays_deleted_proves_nothing),
         UPGRADED(a_replay_fills_a_topic_that_was_created_again),
         UPGRADED(a_twin_in_a_deleted_topic_proves_nothing),
         UPGRADED(each_recipient_gets_its_copy),
