@@ -123,7 +123,9 @@ static inline bool operation_is_lite(enum operation_type type)
  *   GROUP_DELETE        leaves what was popped and not acknowledged to those who pull
  *   RECALL              has the message's UNIQ_KEY no longer recognised
  *   POP                 takes nothing for a group that was told to pull
- *   MODE_PUT            to pull: also returns what was popped by a group that was told nothing */
+ *   MODE_PUT            to pull: also returns what was popped by a group that was told nothing
+ *   MESSAGE, DELAYED, LITE_MESSAGE  (feature level 4, and only where needed) has been compared
+ *                       with the message that has its key in the earlier window (old_window.h) */
 enum { VERSION_FIRST = 1, VERSION_SECOND = 2 };
 
 enum decision {
@@ -525,6 +527,8 @@ void entry_begin(struct buf *entry);
  * entry_operation_begin and _end. Counts it. */
 size_t entry_operation_begin(struct buf *entry, enum operation_type type);
 void entry_operation_end(struct buf *entry, size_t begin);
+/* Gives the operation at `begin` another version that its type has. */
+void entry_operation_set_version(struct buf *entry, size_t begin, uint8_t version);
 
 /* A delay as part of such a body. */
 void entry_put_delay(struct buf *entry, const struct delay *delay);

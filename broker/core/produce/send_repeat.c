@@ -45,6 +45,7 @@ static enum status propose(struct broker *broker, const struct held_send *held)
     }
     size_t begin = entry->size;
     buf_put_slice(entry, buf_slice(&held->operation));
+    entry_operation_set_version(entry, begin, VERSION_SECOND);
     entry_operation_end(entry, begin);
     proposer_add(&broker->proposer, &held->waiter);
     return STATUS_PENDING;

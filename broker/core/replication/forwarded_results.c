@@ -197,6 +197,7 @@ enum status proposer_process_forwarded(struct broker *broker, struct request *re
             continue;
         }
         size_t begin = entry_operation_begin(entry, operation.type);
+        entry_operation_set_version(entry, begin, operation.version);
         buf_put_slice(entry, operation.body);
         entry_operation_end(entry, begin);
         const struct waiter waiter = {

@@ -23,7 +23,8 @@ void apply_delayed(struct machine *machine, const struct operation *operation,
         return;
     }
     result->status = message_queue_find(machine, message.topic, message.queue_id, &queue);
-    if (result->status == STATUS_OK && !delayed_has_room(machine)) {
+    if (result->status == STATUS_OK &&
+        (!delayed_has_room(machine) || window_needs_comparison(machine, operation, bytes))) {
         result->status = STATUS_OVERLOADED;
     }
     uint64_t due_ms = delay_end_ms(machine, &operation->delayed.delay);

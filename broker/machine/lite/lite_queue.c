@@ -43,6 +43,7 @@ void lite_store(struct machine *machine, const struct operation *operation,
     }
     const struct operation message = {
         .type = OPERATION_MESSAGE,
+        .version = operation->version,
         .body = bytes,
         .offset = operation->offset + (size_t)(bytes.data - operation->body.data),
     };

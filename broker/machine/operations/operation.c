@@ -37,6 +37,20 @@ static uint8_t version_of(enum operation_type type)
     }
 }
 
+static uint8_t version_max(enum operation_type type)
+{
+    return type == OPERATION_MESSAGE || type == OPERATION_DELAYED || type == OPERATION_LITE_MESSAGE
+               ? VERSION_SECOND
+               : version_of(type);
+}
+
+void entry_operation_set_version(struct buf *entry, size_t begin, uint8_t version)
+{
+    uint8_t *header = entry->data + begin;
+    ASSERT(version >= VERSION_FIRST && version <= version_max(header[OPERATION_AT_TYPE]));
+    header[OPERATION_AT_VERSION] = version;
+}
+
 size_t entry_operation_begin(struct buf *entry, enum operation_type type)
 {
     ASSERT(entry->size >= ENTRY_HEADER_SIZE);
@@ -164,7 +178,7 @@ static enum status header_decode(struct slice bytes, struct operation *operation
     uint8_t version = bytes.data[OPERATION_AT_VERSION];
     if (size > bytes.size - OPERATION_HEADER_SIZE || type < OPERATION_MESSAGE ||
         type > OPERATION_LAST || version < VERSION_FIRST ||
-        version > version_of((enum operation_type)type) ||
+        version > version_max((enum operation_type)type) ||
         le16_get(bytes.data + OPERATION_AT_ZERO) != 0) {
         return STATUS_MALFORMED;
     }

@@ -17,7 +17,9 @@ void apply_message(struct machine *machine, const struct operation *operation,
                    struct operation_result *result)
 {
     uint32_t count = 0;
-    result->status = batch_check(machine, operation->body, &count);
+    result->status = window_needs_comparison(machine, operation, operation->body)
+                         ? STATUS_OVERLOADED
+                         : batch_check(machine, operation->body, &count);
     if (result->status == STATUS_OK) {
         uint64_t position = machine->entry_position + operation->offset + OPERATION_HEADER_SIZE;
         batch_write(machine, count, position, result);

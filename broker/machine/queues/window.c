@@ -150,6 +150,17 @@ bool machine_old_window_doubts(const struct machine *machine, const struct messa
     return true;
 }
 
+bool window_needs_comparison(const struct machine *machine, const struct operation *operation,
+                             struct slice bytes)
+{
+    struct operation_result first;
+    struct message message;
+    size_t size;
+    return machine_old_window_lasts(machine) && operation->version < VERSION_SECOND &&
+           message_decode(bytes, &message, &size) == STATUS_OK &&
+           machine_old_window_doubts(machine, &message, &first);
+}
+
 static enum key_author author_of(const struct machine *machine, const struct topic *topic,
                                  const struct message *message, struct slice key)
 {

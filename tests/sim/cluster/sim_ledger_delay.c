@@ -84,6 +84,7 @@ void ledger_apply_delayed(struct ledger_group *group, const struct operation *op
         return;
     }
     if (is_banned(group, message_digest_of(&IDENTITY_RULE_BUILT_IN, &message)) ||
+        ledger_lacks_comparison(group, operation, &message) ||
         ledger_recognises(group, &message, position + DELAYED_PREFIX_SIZE)) {
         return;
     }

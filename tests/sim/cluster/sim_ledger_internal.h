@@ -33,6 +33,9 @@ void ledger_delay_begin(struct ledger_group *group, const struct ledger_delayed 
 void ledger_delays_close(struct ledger_group *group);
 
 /* sim_ledger_unique.c */
+/* Does only the window of an earlier feature level have its key, and nobody compared the two? */
+bool ledger_lacks_comparison(const struct ledger_group *group, const struct operation *operation,
+                             const struct message *message);
 /* Was it stored in its topic less than a window ago? If not, it is now, at this position. */
 bool ledger_recognises(struct ledger_group *group, const struct message *message,
                        uint64_t position);

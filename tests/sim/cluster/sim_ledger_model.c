@@ -133,6 +133,10 @@ static void apply_message(struct ledger_group *group, const struct operation *op
         if (!ledger_queue_exists(group, message.topic, message.queue_id)) {
             return; // Refused as a whole: the simulator's batches go to one queue.
         }
+        if (rest.data == operation->body.data &&
+            ledger_lacks_comparison(group, operation, &message)) {
+            return;
+        }
         if (ledger_recognises(group, &message, position)) {
             position += size;
             continue;

@@ -31,6 +31,30 @@ static bool stands(const struct ledger_group *group, const struct recognised *kn
     return delayed == NULL || !delayed->recalled;
 }
 
+static struct buf key_of(const struct message *message, struct slice unique)
+{
+    struct buf key = {0};
+    buf_put_slice(&key, message->topic);
+    buf_put_u8(&key, 0);
+    buf_put_slice(&key, unique);
+    return key;
+}
+
+bool ledger_lacks_comparison(const struct ledger_group *group, const struct operation *operation,
+                             const struct message *message)
+{
+    struct slice unique = {0};
+    if (group->feature_level < FEATURE_LEVEL_4 || operation->version >= VERSION_SECOND ||
+        ledger_window(group, message->topic) == 0 ||
+        !properties_find(message->properties, PROPERTY_UNIQUE_KEY, &unique)) {
+        return false;
+    }
+    struct buf key = key_of(message, unique);
+    bool lacks = stands(group, find(group, &key));
+    buf_close(&key);
+    return lacks;
+}
+
 /* All keys of the simulator's clients are a library's, and their messages differ in the body. */
 bool ledger_recognises(struct ledger_group *group, const struct message *message, uint64_t position)
 {
@@ -39,10 +63,7 @@ bool ledger_recognises(struct ledger_group *group, const struct message *message
     if (window_s == 0 || !properties_find(message->properties, PROPERTY_UNIQUE_KEY, &unique)) {
         return false;
     }
-    struct buf key = {0};
-    buf_put_slice(&key, message->topic);
-    buf_put_u8(&key, 0);
-    buf_put_slice(&key, unique);
+    struct buf key = key_of(message, unique);
     if (group->feature_level >= FEATURE_LEVEL_4) {
         buf_put_u8(&key, 0);
         buf_put_slice(&key, message->body);

@@ -1,11 +1,12 @@
 /* A topic's window across the upgrade to feature level 4. */
 #include "tests/support/test.h"
 
+#include "common/base/feature_level.h"
 #include "tests/support/broker_expect.h"
 
 #define JAVA_KEY "UNIQ_KEY\001AC110002000118B4AAC28B6A0E1F000"
 
-enum { SEND = 310, SEND_BATCH = 320 };
+enum { SEND = 310, SEND_BATCH = 320, SYSTEM_BUSY = 2 };
 
 static struct harness *harness;
 static struct harness_pipe *producer;
@@ -91,12 +92,32 @@ static void a_batch_repeats_only_as_a_whole(void **state)
     assert_int_equal(offset_of_batch("ac"), 2);
 }
 
+static void a_retry_that_the_new_level_overtakes_is_not_stored(void **state)
+{
+    (void)state;
+    struct broker *broker = &harness_leader(harness)->broker;
+    struct command response;
+    struct buf *entry = NULL;
+    assert_int_equal(offset_of(SEND, JAVA_KEY "0\002", slice_text("one")), 0);
+    assert_int_equal(proposer_begin(&broker->proposer, 32, &entry), STATUS_OK);
+    entry_put_feature_level(entry, FEATURE_LEVEL_4);
+    proposer_add(&broker->proposer, &(struct waiter){0});
+    harness_send(producer, SEND, 2, 0, slice_text("one"), "a", "P", "b", "T", "e", "0", "f", "0",
+                 "g", "1", "h", "0", "i", JAVA_KEY "0\002", NULL);
+    harness_advance(harness, 100);
+    assert_true(harness_receive(producer, &response));
+    assert_int_equal(response.code, SYSTEM_BUSY);
+    assert_int_equal(offset_of(SEND, JAVA_KEY "0\002", slice_text("one")), 0);
+    assert_int_equal(offset_of(SEND, JAVA_KEY "0\002", slice_text("two")), 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_group, close_group)
     const struct CMUnitTest tests[] = {
         TEST(a_retry_is_told_from_a_refilled_object),
         TEST(a_retried_timer_fires_once),
+        TEST(a_retry_that_the_new_level_overtakes_is_not_stored),
         TEST(a_batch_repeats_only_as_a_whole),
     };
 #undef TEST
