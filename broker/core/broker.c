@@ -184,12 +184,14 @@ void broker_channel_close(struct broker *broker, struct channel *channel)
     uint64_t id = channel->id;
     channel->transport = NULL;
     quota_on_channel_closed(channel);
+    recaller_note_close(broker, channel);
     client_calls_drop(&broker->client_calls, channel);
     pulls_drop_channel(&broker->pulls, channel);
     pops_drop_channel(&broker->pops, channel);
     LIST_FOREACH(at, &channel->remotes)
     {
         struct channel *remote = CONTAINER_OF(at, struct channel, behind);
+        recaller_note_close(broker, remote);
         pulls_drop_channel(&broker->pulls, remote);
         pops_drop_channel(&broker->pops, remote);
     }

@@ -1,8 +1,8 @@
 /* REVOKE, feature level 4: rejects late copies of a recalled timer, and removes one that waits
  * (decision 0086). Pure; any thread.
  *
- * Body: u64 position, u64 due_ms, i64 born_ms, u32 address, u32 port, u8 by_key, the fingerprint,
- * u8 size of the topic, topic, key.
+ * Body: u64 position, u64 due_ms, i64 born_ms, u32 address, u32 port, i64 lag_ms, u8 by_key, the
+ * fingerprint, u8 size of the topic, topic, key.
  * Result: message.position is where this group first heard of the recall. STATUS_NOT_FOUND: no such
  * message waits, and nothing has changed. */
 #ifndef BROKER_MACHINE_OPERATION_REVOKE_H
@@ -15,6 +15,7 @@ struct operation_revoke {
     uint64_t due_ms;
     int64_t born_ms;       /* Of the acknowledged attempt, by the producer's clock, */
     struct host born_host; /* and its connection. */
+    int64_t lag_ms;        /* Its store time less its born time: mostly that clock's error. */
     bool by_key;           /* TIMER_DEL_UNIQKEY: no fingerprint, and its own born time. */
     struct fingerprint print;
     struct slice topic; /* 1 to 255 bytes. */

@@ -307,7 +307,14 @@ class UpgradeAndOutage(Producing):
             cluster.wait_ready()
             self.recall(A, sent[b"second"])
             self.assertEqual((self.waiting(A), self.waiting(B)), (0, 1))
-            # A leader that has acknowledged a timer promptly knows that it was not retried.
-            self.send(B, b"tick", now() + 900, **HOUR)
-            self.recall(A, self.send(A, b"tick", now() + 3000, **HOUR))
+            # A leader whose response went out promptly knows that the timer was not retried.
+            with self.connect(B) as kept:
+                kept.invoke(SEND, {**send_fields(self.topic, 0, {"UNIQ_KEY": KEY, **HOUR}),
+                                   "g": str(born := now() + 900)}, b"tick")
+                self.recall(A, self.send(A, b"tick", born + 1, **HOUR))
             self.assertEqual((self.waiting(A), self.waiting(B)), (0, 2))
+            self.send(B, b"either", born, **HOUR)
+            remark = self.recall(A, self.send(A, b"either", born + 14000, **HOUR), REFUSED).remark
+            self.assertEqual((self.waiting(A), self.waiting(B)), (0, 3))
+            self.recall(B, {"recallHandle": remark.split()[-1]})
+            self.assertEqual(self.waiting(B), 2)

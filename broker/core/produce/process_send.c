@@ -608,9 +608,8 @@ static void on_stored(struct broker *broker, const struct waiter *waiter,
                       const struct operation *operation, const struct operation_result *result)
 {
     const struct stored_context *context = waiter->context;
-    if (result->status == STATUS_OK && operation != NULL && operation->type == OPERATION_DELAYED &&
-        channels_find(&broker->channels, waiter->to.channel_id) != NULL) {
-        recaller_note_ack(broker, operation, result);
+    if (result->status == STATUS_OK && operation != NULL && operation->type == OPERATION_DELAYED) {
+        recaller_note_ack(broker, channels_find(&broker->channels, waiter->to.channel_id), result);
     }
     if (result->status == STATUS_OK && result->message.duplicate && !waiter->to.oneway &&
         context->recall.size > 0) {

@@ -1,6 +1,7 @@
 #include "broker/core/produce/recaller.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/produce/recall_handle.h"
 #include "broker/core/produce/retry_signs.h"
 #include "broker/core/read/position_reader.h"
 #include "broker/core/txn/twin_holders.h"
@@ -34,7 +35,7 @@ struct recall {
     enum stage stage;
     bool for_peer;
     bool process_known;   /* Of its key. */
-    bool refused;         /* A copy has fired, or stays. */
+    struct buf refusal;   /* Why a copy may be delivered; empty: none is. */
     uint64_t deadline_ms; /* Monotonic; from its first failure on. */
     struct name topic;
     struct operation_revoke timer;
@@ -78,19 +79,48 @@ static const char *refusal_of(const struct operation_revoke *timer)
                            : "a copy of this message has been delivered already";
 }
 
+#define NO_REASON slice_of(NULL, 0)
+
+/* The first reason stands. Without one, it is the usual one. */
+static void refuse(struct recall *recall, struct slice reason)
+{
+    if (recall->refusal.size == 0) {
+        buf_put_slice(&recall->refusal,
+                      reason.size > 0 ? reason : slice_text(refusal_of(&recall->timer)));
+    }
+}
+
+/* Removing the traced timer might lose a message, and success might be false. */
+static void refuse_in_doubt(struct recall *recall)
+{
+    const struct name *group = &recall->broker->group->name;
+    struct buf begun = {0};
+    struct buf reason = {0};
+    buf_printf(&reason,
+               "the timer is recalled, but an equal one stays in %s, which may be a retry or "
+               "another send; its handle is ",
+               group->text);
+    (void)recall_handle_begin(recall->timer.topic, name_slice(group), recall->trace.due_ms,
+                              recall->timer.key, &begun);
+    recall_handle_end(buf_slice(&begun), recall->trace.position, &reason);
+    refuse(recall, buf_slice(&reason));
+    buf_close(&begun);
+    buf_close(&reason);
+}
+
 static void finish(struct recall *recall, enum status status)
 {
-    char remark[NAME_MAX_SIZE + 96] = "";
-    if (recall->refused) {
+    struct buf *remark = &recall->refusal;
+    if (remark->size > 0) {
         status = STATUS_RECALL_REFUSED;
-        snprintf(remark, sizeof remark, "%s", refusal_of(&recall->timer));
     } else if (recall->silent.size > 0) {
-        snprintf(remark, sizeof remark,
-                 "%s has not responded, so a copy may still be delivered; repeat the request",
-                 recall->silent.text);
+        buf_printf(remark,
+                   "%s has not responded, so a copy may still be delivered; repeat the request",
+                   recall->silent.text);
     }
     recall->broker->recaller->count--;
-    recall->done(recall->broker, recall->context, status, remark);
+    recall->done(recall->broker, recall->context, status, buf_text(remark));
+    buf_close(remark);
     free(recall);
 }
 
@@ -181,6 +211,12 @@ static bool decode_named(const struct recall *recall, struct slice bytes, struct
            slice_equals(key, recall->timer.key);
 }
 
+/* Producers choose born times, so the difference wraps. */
+static int64_t lag_of(const struct message *message)
+{
+    return (int64_t)((uint64_t)message->store_time_ms - (uint64_t)message->born_time_ms);
+}
+
 static void on_timer_read(struct broker *broker, void *context, enum status status, uint8_t *data,
                           size_t size)
 {
@@ -200,6 +236,7 @@ static void on_timer_read(struct broker *broker, void *context, enum status stat
         timer->born_ms =
             message.born_time_ms > timer->born_ms ? message.born_time_ms : timer->born_ms;
         timer->born_host = message.born_host;
+        timer->lag_ms = lag_of(&message);
         go_on(recall, STAGE_BAN);
     }
 }
@@ -239,22 +276,26 @@ static bool attempt_identify(struct broker *broker, void *context)
     return true;
 }
 
-/* Is the traced message, if equal, an attempt of the recalled send? */
-static bool is_sent_like_a_copy(const struct recall *recall, int64_t born_ms, bool same_host)
+/* Of the traced message, if it is equal. Without `message`, only LIKENESS_OTHER is final. */
+static enum likeness likeness_of(const struct recall *recall, const struct message *message)
 {
     const struct timer_trace *trace = &recall->trace;
     const struct topic *topic = machine_topic_find(recall->broker->machine, recall->timer.topic);
-    const struct retry_signs signs = {
-        .born_ms = born_ms,
+    struct retry_signs signs = {
+        .born_ms = trace->born_ms,
         .recalled_born_ms = recall->timer.born_ms,
         .fired_ms = recall->trace_waits ? 0 : trace->due_ms,
         .window_ms = topic == NULL ? 0 : (uint64_t)topic->unique_window_s * 1000,
         .same_due_time = trace->due_ms == recall->timer.due_ms,
         .same_group = !recall->for_peer,
-        .same_connection = !recall->for_peer && same_host,
-        .acknowledged = prompt_acks_have(&recall->broker->recaller->acks, trace->position),
     };
-    return recall->timer.by_key || retry_signs_show_copy(&signs);
+    if (message != NULL) {
+        signs.born_ms = message->born_time_ms;
+        signs.held_ms = (int64_t)((uint64_t)lag_of(message) - (uint64_t)recall->timer.lag_ms);
+        signs.acknowledged = prompt_acks_have(&recall->broker->recaller->acks, trace->position,
+                                              message->born_host, (uint64_t)message->store_time_ms);
+    }
+    return retry_signs_judge(&signs);
 }
 
 /* Where the key names the message, the recall has the digest of that name. */
@@ -286,28 +327,23 @@ static bool may_be_copy(const struct recall *recall)
            has_content(timer, &print);
 }
 
-static bool is_copy(const struct recall *recall, struct slice bytes)
+static enum likeness judge(const struct recall *recall, struct slice bytes)
 {
+    const struct operation_revoke *timer = &recall->timer;
     struct message message;
     if (!decode_named(recall, bytes, &message)) {
-        return false;
+        return LIKENESS_OTHER;
+    }
+    if (timer->by_key) {
+        // A cancellation can be held up until its retry has succeeded and the timer is set again.
+        // If two clocks agree on that order, that is as likely as a wrong clock.
+        bool later =
+            message.born_time_ms > timer->born_ms && message.store_time_ms > timer->born_ms;
+        return later ? LIKENESS_EITHER : LIKENESS_COPY;
     }
     struct fingerprint print =
         message_fingerprint(machine_identity_rule(recall->broker->machine), &message);
-    return has_content(&recall->timer, &print) &&
-           is_sent_like_a_copy(recall, message.born_time_ms,
-                               host_equals(message.born_host, recall->timer.born_host));
-}
-
-/* A cancellation can be held up until its retry has succeeded and the timer is set again. Two
- * clocks must agree on that order, and a larger gap is more likely a wrong clock. */
-static bool is_set_again(const struct operation_revoke *timer, struct slice bytes)
-{
-    struct message message;
-    size_t size = 0;
-    return timer->by_key && message_decode(bytes, &message, &size) == STATUS_OK &&
-           message.born_time_ms > timer->born_ms && message.store_time_ms > timer->born_ms &&
-           message.store_time_ms - RETRY_BUDGET_MS <= timer->born_ms;
+    return has_content(timer, &print) ? likeness_of(recall, &message) : LIKENESS_OTHER;
 }
 
 static void on_trace_read(struct broker *broker, void *context, enum status status, uint8_t *data,
@@ -320,12 +356,17 @@ static void on_trace_read(struct broker *broker, void *context, enum status stat
         return;
     }
     // Once retention has deleted it, nothing shows that it was another message.
-    bool copy = status != STATUS_OK || is_copy(recall, slice_of(data, size));
-    if (copy && recall->trace_waits && !is_set_again(&recall->timer, slice_of(data, size))) {
+    enum likeness likeness =
+        status == STATUS_OK ? judge(recall, slice_of(data, size)) : LIKENESS_EITHER;
+    if (likeness == LIKENESS_COPY && recall->trace_waits) {
         revoke_at(recall, recall->trace.position);
         return;
     }
-    recall->refused |= copy;
+    if (likeness == LIKENESS_EITHER && recall->trace_waits && !recall->timer.by_key) {
+        refuse_in_doubt(recall);
+    } else if (likeness != LIKENESS_OTHER) {
+        refuse(recall, NO_REASON);
+    }
     recall->passed = recall->trace;
     go_on(recall, STAGE_SEARCH);
 }
@@ -348,7 +389,8 @@ static enum finding examine_trace(struct recall *recall)
     bool withdrawn = !recall->trace_waits &&
                      (trace->due_ms > machine_clock_ms(machine) ||
                       machine_timer_revoked(machine, trace->position, trace->due_ms, &revoke));
-    if (withdrawn || (trace->described && !is_sent_like_a_copy(recall, trace->born_ms, false))) {
+    if (withdrawn || (trace->described && !recall->timer.by_key &&
+                      likeness_of(recall, NULL) == LIKENESS_OTHER)) {
         return FINDING_NONE;
     }
     return is_probe(&recall->timer) ? FINDING_STAYS : FINDING_SUSPECT;
@@ -368,7 +410,9 @@ static bool attempt_search(struct broker *broker, void *context)
             finish(recall, pending);
             return true;
         }
-        recall->refused |= pending == STATUS_OK;
+        if (pending == STATUS_OK) {
+            refuse(recall, NO_REASON);
+        }
     }
     for (unsigned i = 0; more && i < TRACES_PER_STEP; i++) {
         recall->trace = recall->passed;
@@ -381,8 +425,9 @@ static bool attempt_search(struct broker *broker, void *context)
             retry(recall, machine_index_status(broker->machine));
             return true;
         }
-        recall->refused |= finding == FINDING_STAYS;
-        if (finding == FINDING_SUSPECT) {
+        if (finding == FINDING_STAYS) {
+            refuse(recall, NO_REASON);
+        } else if (finding == FINDING_SUSPECT) {
             read_position(broker, recall->trace.position, on_trace_read, recall);
             return true;
         }
@@ -424,7 +469,7 @@ static void on_answer(void *context, const struct command *response)
     int32_t code = response == NULL ? -1 : response->code;
     // A group below feature level 4 abstains: recalls must go on working during an upgrade.
     if (code == status_response_code(STATUS_RECALL_REFUSED)) {
-        recall->refused = true;
+        refuse(recall, response->remark);
     } else if (code != RESPONSE_SUCCESS && code != status_response_code(STATUS_NOT_SUPPORTED)) {
         note_silent(recall, &call->group);
     }
@@ -560,18 +605,22 @@ void recaller_probe(struct broker *broker, const struct operation_revoke *timer,
           &(struct recall){.stage = STAGE_BAN, .timer = *timer, .done = done, .context = context});
 }
 
-void recaller_note_ack(struct broker *broker, const struct operation *operation,
+void recaller_note_ack(struct broker *broker, struct channel *channel,
                        const struct operation_result *result)
 {
-    struct message message;
-    size_t size;
-    int64_t now_ms = (int64_t)clock_wall_ms(broker->ports->clock);
-    if (!result->message.duplicate &&
-        message_decode(operation->delayed.message, &message, &size) == STATUS_OK &&
-        message.born_time_ms > now_ms - PROMPT_ACK_MS &&
-        message.born_time_ms < now_ms + PROMPT_ACK_MS) {
+    bool prompt = broker_now_ms(broker) < machine_clock_ms(broker->machine) + PROMPT_ACK_MS;
+    if (channel != NULL && prompt && !result->message.duplicate) {
         prompt_acks_add(&broker->recaller->acks, result->message.position,
                         result->message.queue_offset);
+        channel->timer_stored_ms = machine_clock_ms(broker->machine);
+    }
+}
+
+void recaller_note_close(struct broker *broker, const struct channel *channel)
+{
+    if (channel->timer_stored_ms != 0 && broker->recaller != NULL &&
+        broker_now_ms(broker) <= channel->timer_stored_ms + (2 * (uint64_t)PROMPT_ACK_MS)) {
+        prompt_acks_break(&broker->recaller->acks, channel->host, channel->timer_stored_ms);
     }
 }
 

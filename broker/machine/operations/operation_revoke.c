@@ -1,7 +1,7 @@
 /* The codec of REVOKE. */
 #include "broker/machine/operation.h"
 
-enum { AT_BY_KEY = 32, AT_PRINT = 33, AT_TOPIC = AT_PRINT + sizeof(struct fingerprint) + 1 };
+enum { AT_BY_KEY = 40, AT_PRINT = 41, AT_TOPIC = AT_PRINT + sizeof(struct fingerprint) + 1 };
 
 void operation_revoke_encode(const struct operation_revoke *revoke, struct buf *body)
 {
@@ -12,6 +12,7 @@ void operation_revoke_encode(const struct operation_revoke *revoke, struct buf *
     buf_put_le64(body, (uint64_t)revoke->born_ms);
     buf_put_le32(body, revoke->born_host.address);
     buf_put_le32(body, revoke->born_host.port);
+    buf_put_le64(body, (uint64_t)revoke->lag_ms);
     buf_put_u8(body, revoke->by_key);
     buf_put(body, &revoke->print, sizeof revoke->print);
     buf_put_u8(body, (uint8_t)revoke->topic.size);
@@ -32,6 +33,7 @@ enum status operation_revoke_decode(struct slice body, struct operation_revoke *
         .due_ms = le64_get(body.data + 8),
         .born_ms = (int64_t)le64_get(body.data + 16),
         .born_host = {.address = le32_get(body.data + 24), .port = le32_get(body.data + 28)},
+        .lag_ms = (int64_t)le64_get(body.data + 32),
         .by_key = body.data[AT_BY_KEY] != 0,
         .topic = slice_of(body.data + AT_TOPIC, topic_size),
         .key = slice_from(body, at_key),

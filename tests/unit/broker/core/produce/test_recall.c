@@ -111,25 +111,29 @@ static void retries_are_told_from_repeats(void **state)
     (void)state;
     enum { BORN = 100000 };
     static const struct {
-        bool copy;
+        enum likeness likeness;
         struct retry_signs signs;
     } cases[] = {
-        {true, {.born_ms = BORN, .acknowledged = true, .same_connection = true}},
-        {true, {.born_ms = BORN + 50}},
-        {false, {.born_ms = BORN + 50, .same_group = true}},
-        {false, {.born_ms = BORN + 400}},
-        {true, {.born_ms = BORN - 50, .acknowledged = true}},
-        {false, {.born_ms = BORN - 50, .acknowledged = true, .same_connection = true}},
-        {true, {.born_ms = BORN - 2000}},
-        {false, {.born_ms = BORN - 2000, .acknowledged = true}},
-        {false, {.born_ms = BORN - 2000, .fired_ms = BORN - 1}},
-        {false, {.born_ms = BORN - 20000}},
-        {true, {.born_ms = BORN - 20000, .window_ms = 60000}},
+        {LIKENESS_COPY, {.born_ms = BORN, .acknowledged = true}},
+        {LIKENESS_COPY, {.born_ms = BORN + 50}},
+        {LIKENESS_OTHER, {.born_ms = BORN + 50, .acknowledged = true}},
+        {LIKENESS_OTHER, {.born_ms = BORN + 50, .same_group = true}},
+        {LIKENESS_OTHER, {.born_ms = BORN + 400}},
+        {LIKENESS_COPY, {.born_ms = BORN - 50}},
+        {LIKENESS_OTHER, {.born_ms = BORN - 50, .acknowledged = true}},
+        {LIKENESS_EITHER, {.born_ms = BORN - 2000}},
+        {LIKENESS_COPY, {.born_ms = BORN - 2000, .same_due_time = true}},
+        {LIKENESS_COPY, {.born_ms = BORN - 3000, .held_ms = 3000}},
+        {LIKENESS_OTHER, {.born_ms = BORN - 2000, .acknowledged = true}},
+        {LIKENESS_EITHER, {.born_ms = BORN - 3000, .acknowledged = true}},
+        {LIKENESS_OTHER, {.born_ms = BORN - 2000, .fired_ms = BORN - 1}},
+        {LIKENESS_OTHER, {.born_ms = BORN - 20000}},
+        {LIKENESS_COPY, {.born_ms = BORN - 20000, .window_ms = 60000}},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct retry_signs signs = cases[i].signs;
         signs.recalled_born_ms = BORN;
-        assert_int_equal(retry_signs_show_copy(&signs), cases[i].copy);
+        assert_int_equal(retry_signs_judge(&signs), cases[i].likeness);
     }
     struct prompt_acks acks = {0};
     for (uint32_t n = 0; n < 90000; n++) {
@@ -137,10 +141,20 @@ static void retries_are_told_from_repeats(void **state)
             prompt_acks_add(&acks, n, n);
         }
     }
-    assert_false(prompt_acks_have(&acks, 1));
+    const struct host host = {.port = 1};
+    const struct host other = {.port = 2};
+    assert_false(prompt_acks_have(&acks, 1, host, BORN));
     for (uint32_t n = 45000; n <= 90000; n++) {
-        assert_int_equal(prompt_acks_have(&acks, n), n % 3 != 0);
+        assert_int_equal(prompt_acks_have(&acks, n, host, BORN), n % 3 != 0);
     }
+    prompt_acks_break(&acks, host, BORN);
+    assert_false(prompt_acks_have(&acks, 89999, host, BORN - 10));
+    assert_true(prompt_acks_have(&acks, 89999, host, BORN - 5000));
+    assert_true(prompt_acks_have(&acks, 89999, other, BORN));
+    for (uint32_t n = 0; n < 5000; n++) {
+        prompt_acks_break(&acks, other, BORN + n);
+    }
+    assert_false(prompt_acks_have(&acks, 89999, host, BORN)); // Its break is forgotten.
     prompt_acks_close(&acks);
 }
 
@@ -335,9 +349,9 @@ static int32_t send_born(struct world *world, const char *name, uint64_t start_m
     return response.code;
 }
 
-static void a_held_up_cancellation_spares_a_timer_that_was_set_again(void **state)
+/* Returns the time. */
+static uint64_t be_alone_at_level_4(struct world *world)
 {
-    struct world *world = *state;
     struct broker *broker = &harness_leader(world->harness)->broker;
     struct buf *entry = NULL;
     assert_int_equal(proposer_begin(&broker->proposer, 32, &entry), STATUS_OK);
@@ -345,13 +359,106 @@ static void a_held_up_cancellation_spares_a_timer_that_was_set_again(void **stat
     proposer_add(&broker->proposer, &(struct waiter){0});
     harness_commit(world->harness);
     harness_leader(world->harness)->settings.nameserver_count = 0;
-    uint64_t start_ms = broker_now_ms(broker);
+    return broker_now_ms(broker);
+}
+
+static void a_held_up_cancellation_spares_a_timer_that_was_set_again(void **state)
+{
+    struct world *world = *state;
+    uint64_t start_ms = be_alone_at_level_4(world);
     assert_int_equal(send_born(world, "UNIQ_KEY", start_ms, 5000), 0); // That clock is ahead.
     assert_int_equal(send_born(world, "TIMER_DEL_UNIQKEY", start_ms, 1000), 0);
     assert_int_equal(send_born(world, "UNIQ_KEY", start_ms, 2000), 0);
     assert_int_equal(send_born(world, "TIMER_DEL_UNIQKEY", start_ms, 500), 604);
     harness_advance(world->harness, 60000);
     assert_int_equal(visible(world), 1);
+}
+
+static void a_cancellation_that_is_held_up_for_long_spares_it_too(void **state)
+{
+    struct world *world = *state;
+    uint64_t start_ms = be_alone_at_level_4(world);
+    harness_advance(world->harness, 20000);
+    assert_int_equal(send_born(world, "UNIQ_KEY", start_ms, 20000), 0);
+    assert_int_equal(send_born(world, "TIMER_DEL_UNIQKEY", start_ms, 0), 604);
+    harness_advance(world->harness, 60000);
+    assert_int_equal(visible(world), 1);
+}
+
+/* Sends an equal timer each time, by a clock that is behind. Returns its handle, to be freed. */
+static char *send_equal(struct harness_pipe *pipe, uint64_t behind_ms)
+{
+    struct command response;
+    struct slice handle;
+    char born[24];
+    snprintf(born, sizeof born, "%" PRIu64, broker_now_ms(&pipe->replica->broker) - behind_ms);
+    harness_send(pipe, 310, 1, 0, slice_text("m"), "a", "P", "b", "T", "c", "TBW102", "d", "4", "e",
+                 "0", "f", "0", "g", born, "h", "0", "i",
+                 "UNIQ_KEY\001U1\002TIMER_DELAY_MS\00130000\002", "j", "0", NULL);
+    harness_commit(pipe->replica->harness);
+    assert_true(harness_receive(pipe, &response));
+    assert_true(command_find(&response, "recallHandle", &handle));
+    return mem_copy_text(handle);
+}
+
+/* Two equal timers, of which the second is recalled. The first stays, and the response says so. */
+static void assert_in_doubt(struct world *world, struct harness_pipe *pipe, uint64_t gap_ms,
+                            uint64_t behind_ms)
+{
+    struct command response;
+    const struct machine *machine = harness_leader(world->harness)->machine;
+    struct machine_counters counters;
+    char *first = send_equal(pipe, behind_ms);
+    harness_advance(world->harness, gap_ms);
+    char *second = send_equal(pipe, behind_ms);
+    harness_send(pipe, 370, 2, 0, slice_of(NULL, 0), "topic", "T", "recallHandle", second, NULL);
+    harness_advance(world->harness, 100);
+    assert_true(harness_receive(pipe, &response));
+    assert_int_equal(response.code, 604);
+    assert_non_null(memmem(response.remark.data, response.remark.size, first, strlen(first)));
+    machine_counters(machine, &counters);
+    assert_int_equal(counters.delayed_waiting, 1);
+    assert_int_equal(recall(pipe, "T", first), 0);
+    assert_int_equal(recall(pipe, "T", second), 0);
+    machine_counters(machine, &counters);
+    assert_int_equal(counters.delayed_waiting, 0);
+    harness_advance(world->harness, 20000);
+    free(first);
+    free(second);
+}
+
+static void an_equal_timer_in_doubt_stays_and_is_named(void **state)
+{
+    struct world *world = *state;
+    struct harness_pipe *to_follower = harness_connect(&world->harness->replicas[1], 5001);
+    (void)be_alone_at_level_4(world);
+    assert_in_doubt(world, world->pipe, 4000, 5000); // A wrong clock holds nothing up.
+    assert_in_doubt(world, to_follower, 2000, 0);    // The leader has not seen the response.
+    assert_in_doubt(world, world->pipe, 3000, 0);    // The network may have dropped it.
+    harness_disconnect(to_follower);
+}
+
+static void a_quick_repeat_is_a_copy_only_if_its_connection_broke(void **state)
+{
+    struct world *world = *state;
+    (void)be_alone_at_level_4(world);
+    for (int breaks = 0; breaks < 2; breaks++) {
+        struct harness_pipe *pipe = harness_connect(harness_leader(world->harness), 5001);
+        free(send_equal(pipe, 5000));
+        if (breaks) {
+            harness_disconnect(pipe);
+        }
+        harness_advance(world->harness, 50);
+        char *second = send_equal(world->pipe, 5000);
+        harness_advance(world->harness, 3000);
+        if (!breaks) {
+            harness_disconnect(pipe);
+        }
+        assert_int_equal(recall(world->pipe, "T", second), 0);
+        free(second);
+        harness_advance(world->harness, 31000);
+        assert_int_equal(visible(world), 1);
+    }
 }
 
 int main(void)
@@ -367,6 +474,9 @@ int main(void)
         TEST(a_duplicate_of_a_delivered_message_is_not_recalled),
         TEST(only_timers_have_a_handle_and_only_if_it_is_switched_on),
         TEST(a_held_up_cancellation_spares_a_timer_that_was_set_again),
+        TEST(a_cancellation_that_is_held_up_for_long_spares_it_too),
+        TEST(an_equal_timer_in_doubt_stays_and_is_named),
+        TEST(a_quick_repeat_is_a_copy_only_if_its_connection_broke),
     };
 #undef TEST
     return cmocka_run_group_tests_name("recall", tests, NULL, NULL);
