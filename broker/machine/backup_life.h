@@ -4,10 +4,6 @@
 
 #include "broker/machine/machine.h"
 
-void apply_backup(struct machine *machine, const struct operation_backup *operation,
-                  struct operation_result *result);
-void apply_refill(struct machine *machine, const struct operation *operation,
-                  struct operation_result *result);
 /* For each operation, before it is applied. */
 void backup_note_operation(struct machine *machine, enum operation_type type);
 

@@ -28,17 +28,6 @@ struct delayed {
 
 /* --- machine_delayed.c: operations -------------------------------------------------------- */
 
-void apply_delayed(struct machine *machine, const struct operation *operation,
-                   struct operation_result *result);
-/* FIRE and FIRE_DUE. */
-void apply_fire(struct machine *machine, const struct operation *operation,
-                struct operation_result *result);
-void apply_recall(struct machine *machine, const struct operation *operation,
-                  struct operation_result *result);
-void apply_revoke(struct machine *machine, const struct operation *operation,
-                  struct operation_result *result);
-/* For FIRE, FIRE_DUE, RECALL, REVOKE and RELOCATE. */
-void delayed_foresee(const struct machine *machine, const struct operation *operation);
 /* Removes a message, if it waits, whether it is recallable or not. */
 void delayed_withdraw(struct machine *machine, uint64_t position);
 void delayed_foresee_withdrawal(const struct machine *machine, uint64_t position);
@@ -50,13 +39,6 @@ void delayed_add(struct machine *machine, struct topic *topic, int32_t queue_id,
                  const struct hidden_message *message, uint64_t due_ms);
 /* A topic goes: so do its messages, visible or not. */
 void delayed_topic_deleted(struct machine *machine, const struct topic *topic);
-
-/* --- delay_parking.c ---------------------------------------------------------------------- */
-
-/* RELOCATE: parks a delayed message from feature level 3 on, and leaves the rest to
- * apply_relocate(). */
-void apply_relocate_or_park(struct machine *machine, const struct operation *operation,
-                            struct operation_result *result);
 
 /* --- delay_resident.c --------------------------------------------------------------------- */
 

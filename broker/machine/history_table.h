@@ -108,13 +108,9 @@ WARN_UNUSED enum status queue_history_read(struct machine *machine, const struct
 
 /* --- history/ ----------------------------------------------------------------------------- */
 
-void apply_history(struct machine *machine, const struct operation *operation,
-                   struct operation_result *result);
-void history_foresee(const struct machine *machine, const struct operation *operation);
 /* A CUT takes the segment in which the queue reached `end`. Returns how many messages are lost. */
 uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, uint64_t segment);
 void segment_usage_cut(struct machine *machine, uint64_t number);
-void segment_usage_foresee(const struct machine *machine, const struct operation *cut);
 enum status history_state_load(struct machine *machine, struct slice key, struct slice value);
 uint64_t history_state_hash(const struct machine *machine);
 

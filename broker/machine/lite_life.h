@@ -7,9 +7,6 @@
 struct lite_state *lite_open(void);
 void lite_close(struct lite_state *lite);
 
-void apply_lite(struct machine *machine, const struct operation *operation,
-                struct operation_result *result);
-void lite_foresee(const struct machine *machine, const struct operation *operation);
 /* Appends a mirrored message to a queue, which begins at offset `first` if it is new. */
 void lite_import(struct machine *machine, struct slice topic, struct slice name,
                  const struct index_entry *entry, int64_t parent_offset, int64_t first);

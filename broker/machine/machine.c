@@ -280,10 +280,7 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
         }
         struct operation_result result = {0};
         backup_note_operation(machine, operation->type);
-        result.status = mirror_gate(machine, operation->type);
-        if (result.status == STATUS_OK) {
-            operation_apply(machine, operation, &result);
-        }
+        operation_apply(machine, operation, &result);
         items_follow(machine, operation, &result);
         if (machine->events.on_result != NULL) {
             machine->events.on_result(machine->events.context, ordinal, operation, &result);
@@ -306,169 +303,30 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
     machine->meta.applied_index = index;
 }
 
-static void delay_operation_apply(struct machine *machine, const struct operation *operation,
-                                  struct operation_result *result)
-{
-    switch (operation->type) {
-    case OPERATION_DELAYED:
-        apply_delayed(machine, operation, result);
-        return;
-    case OPERATION_FIRE:
-    case OPERATION_FIRE_DUE:
-        apply_fire(machine, operation, result);
-        return;
-    case OPERATION_RECALL:
-        apply_recall(machine, operation, result);
-        return;
-    case OPERATION_REVOKE:
-        apply_revoke(machine, operation, result);
-        return;
-    default:
-        UNREACHABLE();
-    }
-}
-
-static void feature_operation_apply(struct machine *machine, const struct operation *operation,
-                                    struct operation_result *result)
-{
-    switch (operation->type) {
-    case OPERATION_BACKUP:
-        apply_backup(machine, &operation->backup, result);
-        return;
-    case OPERATION_REFILL:
-        apply_refill(machine, operation, result);
-        return;
-    default:
-        if (operation_is_review(operation->type)) {
-            apply_review(machine, operation, result);
-            return;
-        }
-        if (operation_is_history(operation->type)) {
-            apply_history(machine, operation, result);
-            return;
-        }
-        (operation_is_mirror(operation->type) ? apply_mirror : apply_lite)(machine, operation,
-                                                                           result);
-    }
-}
-
-static void consumer_operation_apply(struct machine *machine, const struct operation *operation,
-                                     struct operation_result *result)
-{
-    switch (operation->type) {
-    case OPERATION_GROUP_PUT:
-    case OPERATION_GROUP_PUT_POLICY:
-    case OPERATION_GROUP_PUT_ATTRIBUTES:
-        apply_group_put(machine, &operation->group_put, result);
-        return;
-    case OPERATION_GROUP_DELETE:
-        apply_group_delete(machine, operation, result);
-        return;
-    case OPERATION_OFFSETS:
-        apply_offsets(machine, operation, result);
-        return;
-    case OPERATION_OFFSET_SET:
-        apply_offset_set(machine, &operation->offset_set, result);
-        return;
-    case OPERATION_LOCK:
-        apply_lock(machine, &operation->lock, result);
-        return;
-    case OPERATION_POP:
-    case OPERATION_POP_ORDERED:
-        apply_pop(machine, operation, result);
-        return;
-    case OPERATION_ACK:
-        apply_ack(machine, &operation->ack, result);
-        return;
-    case OPERATION_INVISIBLE:
-    case OPERATION_RENEW:
-        apply_invisible(machine, &operation->invisible, result);
-        return;
-    case OPERATION_RELEASE:
-        apply_release(machine, &operation->release, result);
-        return;
-    case OPERATION_DEAD_LETTER:
-        apply_dead_letter(machine, operation, result);
-        return;
-    case OPERATION_MODE_PUT:
-        apply_mode_put(machine, operation, result);
-        return;
-    default:
-        feature_operation_apply(machine, operation, result);
-    }
-}
+#define APPLY(name, number, member, purpose, rules, apply, ...) [number] = (apply),
+static apply_cb *const applies[] = {OPERATION_TABLE(APPLY, APPLY)};
 
 static void operation_apply(struct machine *machine, const struct operation *operation,
                             struct operation_result *result)
 {
-    switch (operation->type) {
-    case OPERATION_MESSAGE:
-        apply_message(machine, operation, result);
-        return;
-    case OPERATION_HALF:
-    case OPERATION_HALF_DELAYED:
-        apply_half(machine, operation, result);
-        return;
-    case OPERATION_END:
-        apply_end(machine, operation, result);
-        return;
-    case OPERATION_CHECKED:
-        apply_checked(machine, &operation->checked, result);
-        return;
-    case OPERATION_EXPIRE:
-        apply_expire(machine, operation, result);
-        return;
-    case OPERATION_SETTLE:
-        apply_settle(machine, operation, result);
-        return;
-
-    case OPERATION_TOPIC_PUT:
-        apply_topic_put(machine, &operation->topic_put, result);
-        return;
-    case OPERATION_TOPIC_DELETE:
-        apply_topic_delete(machine, operation->topic_delete, result);
-        return;
-
-    case OPERATION_USER_PUT:
-        apply_user_put(machine, &operation->user_put, result);
-        return;
-    case OPERATION_ITEM:
-        apply_item(machine, &operation->item, result);
-        return;
-    case OPERATION_FEATURE_LEVEL:
-        apply_feature_level(machine, operation->feature_level);
-        return;
-    case OPERATION_TICK:
-        return; // Its time is all it says.
-    case OPERATION_CUT:
-        apply_cut(machine, &operation->cut, result);
-        return;
-    case OPERATION_CLOCK:
-        apply_clock(machine, &operation->clock);
-        return;
-    case OPERATION_RELOCATE:
-    case OPERATION_RELOCATE_PINNED:
-        apply_relocate_or_park(machine, operation, result);
-        return;
-    case OPERATION_DELAYED:
-    case OPERATION_FIRE:
-    case OPERATION_FIRE_DUE:
-    case OPERATION_RECALL:
-    case OPERATION_REVOKE:
-        delay_operation_apply(machine, operation, result);
-        return;
-    case OPERATION_CLAIM:
-        apply_claim(machine, &operation->claim, result);
-        return;
-    case OPERATION_RESOLVE:
-        apply_resolve(machine, operation, result);
-        return;
-    case OPERATION_PEER:
-        apply_peer(machine, &operation->peer, result);
-        return;
-    default:
-        consumer_operation_apply(machine, operation, result);
+    const struct operation_row *row = operation_row_of(operation->type);
+    result->status = mirror_gate(machine, operation->type);
+    if (result->status == STATUS_OK && row->level > machine->feature_level &&
+        !operation_has(operation->type, TRAIT_LAX)) {
+        result->status = STATUS_NOT_SUPPORTED;
     }
+    if (result->status == STATUS_OK) {
+        applies[operation->type](machine, operation, result);
+    }
+}
+
+/* Its entry's time is all that it says. */
+void apply_tick(struct machine *machine, const struct operation *operation,
+                struct operation_result *result)
+{
+    (void)machine;
+    (void)operation;
+    (void)result;
 }
 
 /* --- Checkpoint --------------------------------------------------------------------------- */

@@ -7,19 +7,20 @@
 #include "broker/machine/queues/late_copies.h"
 #include "broker/machine/queues/window.h"
 
-/* Does the reads of an operation's apply, on the state before its entry. It is repeated until none
- * misses, so it may give up at STATUS_BUSY. It must not stop at a check that an earlier operation
- * of the entry can change. */
-typedef void foresee_cb(const struct machine *machine, const struct operation *operation);
+void foresee_nothing(const struct machine *machine, const struct operation *operation)
+{
+    (void)machine;
+    (void)operation;
+}
 
 /* A message that pins a segment may be waiting too. */
-static void pinned_foresee(const struct machine *machine, const struct operation *operation)
+void pinned_foresee(const struct machine *machine, const struct operation *operation)
 {
     pin_foresee(machine, operation);
     delayed_foresee(machine, operation);
 }
 
-static void revoke_foresee(const struct machine *machine, const struct operation *operation)
+void revoke_foresee(const struct machine *machine, const struct operation *operation)
 {
     late_copies_foresee_ban(machine, &operation->revoke);
     if (operation->revoke.position != 0) {
@@ -27,27 +28,8 @@ static void revoke_foresee(const struct machine *machine, const struct operation
     }
 }
 
-static foresee_cb *const foresees[UINT8_MAX + 1] = {
-    [OPERATION_FIRE] = delayed_foresee,         [OPERATION_FIRE_DUE] = delayed_foresee,
-    [OPERATION_RECALL] = delayed_foresee,       [OPERATION_REVOKE] = revoke_foresee,
-    [OPERATION_RELOCATE] = delayed_foresee,     [OPERATION_POP] = popped_foresee,
-    [OPERATION_POP_ORDERED] = popped_foresee,   [OPERATION_ACK] = popped_foresee,
-    [OPERATION_INVISIBLE] = popped_foresee,     [OPERATION_RENEW] = popped_foresee,
-    [OPERATION_RELEASE] = popped_foresee,       [OPERATION_DEAD_LETTER] = popped_foresee,
-    [OPERATION_LITE_MESSAGE] = lite_foresee,    [OPERATION_LITE_POP] = lite_foresee,
-    [OPERATION_LITE_SETTLE] = lite_foresee,     [OPERATION_LITE_SEEK] = lite_foresee,
-    [OPERATION_LITE_SWEEP] = lite_foresee,      [OPERATION_RELOCATE_PINNED] = pinned_foresee,
-    [OPERATION_IMPORT] = import_foresee,        [OPERATION_CARRY] = carry_foresee,
-    [OPERATION_CUT] = segment_usage_foresee,    [OPERATION_PACK] = history_foresee,
-    [OPERATION_RUN_SWEEP] = history_foresee,    [OPERATION_END] = contradiction_foresee,
-    [OPERATION_CLAIM] = contradiction_foresee,  [OPERATION_LIST] = contradiction_foresee,
-    [OPERATION_RESEND] = contradiction_foresee, [OPERATION_DISMISS] = contradiction_foresee,
-};
-
-static bool returns_pops(enum operation_type type)
-{
-    return type == OPERATION_MODE_PUT || type == OPERATION_GROUP_DELETE || type == OPERATION_ITEM;
-}
+#define FORESEE(name, number, member, purpose, rules, apply, foresee, ...) [number] = (foresee),
+static foresee_cb *const foresees[] = {OPERATION_TABLE(FORESEE, FORESEE)};
 
 /* An ITEM that may delete a consumer group is turned into that deletion. */
 static void returns_foresee(const struct machine *machine, struct operation *operation,
@@ -67,7 +49,7 @@ static void returns_foresee(const struct machine *machine, struct operation *ope
 
 static bool reads_paged_rows(enum operation_type type)
 {
-    return foresees[type] != NULL || returns_pops(type);
+    return foresees[type] != foresee_nothing || operation_has(type, TRAIT_RETURNS_POPS);
 }
 
 static void messages_foresee(const struct machine *machine, struct slice rest, bool topics_change)
@@ -94,16 +76,8 @@ static void arrivals_foresee(const struct machine *machine, struct entry_reader 
     while (entry_reader_next(&reader, operation) == STATUS_OK) {
         enum operation_type type = operation->type;
         topics_change |= type == OPERATION_TOPIC_PUT || type == OPERATION_ITEM;
-        if (type == OPERATION_MESSAGE) {
-            messages_foresee(machine, operation->body, topics_change);
-        } else if (type == OPERATION_DELAYED) {
-            messages_foresee(machine, operation->delayed.message, topics_change);
-        } else if (type == OPERATION_DEAD_LETTER) {
-            messages_foresee(machine, operation->dead_letter.message, topics_change);
-        } else if (operation_is_lite(type)) {
-            messages_foresee(machine, operation->lite.message, topics_change);
-        } else if (type == OPERATION_IMPORT) {
-            messages_foresee(machine, operation->mirror.data, topics_change);
+        if (operation_has(type, TRAIT_ARRIVES)) {
+            messages_foresee(machine, operation_rest(operation), topics_change);
         }
         while (type == OPERATION_CARRY &&
                mirror_record_next(&operation->mirror.data, &record) == STATUS_OK) {
@@ -129,7 +103,7 @@ enum status machine_foresee(struct machine *machine, struct slice payload,
     }
     uint32_t ended = 0; // No more deliveries than these have ended before an operation.
     while (entry_reader_find_if(&reader, reads_paged_rows, &operation)) {
-        if (returns_pops(operation.type)) {
+        if (operation_has(operation.type, TRAIT_RETURNS_POPS)) {
             returns_foresee(machine, &operation, ended);
         } else {
             foresees[operation.type](machine, &operation);

@@ -15,7 +15,7 @@
 #include "broker/machine/items/item_table.h"
 #include "broker/machine/machine.h"
 #include "broker/machine/mirror.h"
-#include "broker/machine/operations/operation_fields.h"
+#include "broker/machine/operation_handlers.h"
 #include "broker/machine/paged_life.h"
 #include "broker/machine/pop_table.h"
 #include "broker/machine/queues/index_page.h"
@@ -274,8 +274,6 @@ uint64_t machine_item_hash(enum key_family family, struct slice key, struct slic
 
 /* --- machine_message.c -------------------------------------------------------------------- */
 
-void apply_message(struct machine *machine, const struct operation *operation,
-                   struct operation_result *result);
 /* Tags, keys and names of a message; keys are hashed for the topic. */
 void message_terms_read(struct slice properties, uint64_t topic_hash, struct message_terms *terms);
 /* Make a message visible: by the operation at `position`, at whose place it is read from now on.
@@ -291,10 +289,9 @@ enum status message_queue_find(struct machine *machine, struct slice topic, int3
 
 /* --- machine_topic_change.c --------------------------------------------------------------- */
 
-void apply_topic_put(struct machine *machine, const struct operation_topic_put *put,
-                     struct operation_result *result);
-void apply_topic_delete(struct machine *machine, struct slice name,
-                        struct operation_result *result);
+void topic_change(struct machine *machine, const struct operation_topic_put *put,
+                  struct operation_result *result);
+void topic_remove(struct machine *machine, struct slice name, struct operation_result *result);
 
 /* --- machine_topic.c ---------------------------------------------------------------------- */
 
@@ -386,21 +383,14 @@ void queue_indexes_close(struct machine *machine);
 
 /* --- machine_group.c ---------------------------------------------------------------------- */
 
-void apply_group_put(struct machine *machine, const struct operation_group_put *put,
-                     struct operation_result *result);
-void apply_group_delete(struct machine *machine, const struct operation *operation,
-                        struct operation_result *result);
+void group_change(struct machine *machine, const struct operation_group_put *put,
+                  struct operation_result *result);
 enum status group_load(struct machine *machine, struct slice key, struct slice value);
 void groups_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t groups_hash(const struct machine *machine);
 void groups_close(struct machine *machine);
 
 /* --- machine_offset.c --------------------------------------------------------------------- */
-
-void apply_offsets(struct machine *machine, const struct operation *operation,
-                   struct operation_result *result);
-void apply_offset_set(struct machine *machine, const struct operation_offset_set *set,
-                      struct operation_result *result);
 
 /* Set the offset of a group that pops: it may go anywhere, and nobody need take note.
  * Errors: STATUS_LIMIT. */
@@ -431,16 +421,6 @@ void offsets_close(struct machine *machine);
 
 /* --- machine_transaction.c ---------------------------------------------------------------- */
 
-void apply_half(struct machine *machine, const struct operation *operation,
-                struct operation_result *result);
-void apply_end(struct machine *machine, const struct operation *operation,
-               struct operation_result *result);
-void apply_checked(struct machine *machine, const struct operation_checked *checked,
-                   struct operation_result *result);
-void apply_expire(struct machine *machine, const struct operation *operation,
-                  struct operation_result *result);
-void apply_settle(struct machine *machine, const struct operation *operation,
-                  struct operation_result *result);
 /* Outcomes that are too many or too old. */
 void transactions_forget(struct machine *machine);
 /* A topic goes, comes (again), or gains readable queues. */
@@ -453,11 +433,6 @@ enum status transaction_commit(struct machine *machine, struct transaction *tran
                                uint64_t position);
 
 /* --- machine_claim.c ---------------------------------------------------------------------- */
-
-void apply_claim(struct machine *machine, const struct operation_claim *claim,
-                 struct operation_result *result);
-void apply_resolve(struct machine *machine, const struct operation *operation,
-                   struct operation_result *result);
 
 /* Ends the open twins of a transaction that another group delivers. Results as CLAIM. */
 enum status twins_give_way(struct machine *machine, const struct operation_claim *claim);
@@ -492,8 +467,6 @@ void history_close(struct machine *machine);
 
 /* --- machine_peer.c ----------------------------------------------------------------------- */
 
-void apply_peer(struct machine *machine, const struct operation_peer *operation,
-                struct operation_result *result);
 enum status peer_load(struct machine *machine, struct slice key, struct slice value);
 void peers_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t peers_hash(const struct machine *machine);
@@ -533,8 +506,6 @@ uint64_t transactions_hash(const struct machine *machine);
 
 /* --- machine_lock.c ----------------------------------------------------------------------- */
 
-void apply_lock(struct machine *machine, const struct operation_lock *operation,
-                struct operation_result *result);
 /* Drop what ran out long ago. */
 void locks_forget(struct machine *machine);
 void locks_delete_topic(struct machine *machine, struct slice topic);
@@ -546,8 +517,6 @@ void locks_close(struct machine *machine);
 
 /* --- machine_mode.c ----------------------------------------------------------------------- */
 
-void apply_mode_put(struct machine *machine, const struct operation *operation,
-                    struct operation_result *result);
 void modes_delete_topic(struct machine *machine, struct slice topic);
 /* return_popped: those who pull from now on get what was popped and not acknowledged. */
 void modes_delete_group(struct machine *machine, struct slice group, bool return_popped);
@@ -557,8 +526,8 @@ uint64_t modes_hash(const struct machine *machine);
 void modes_close(struct machine *machine);
 
 /* machine_user.c */
-void apply_user_put(struct machine *machine, const struct operation_user_put *put,
-                    struct operation_result *result);
+void user_change(struct machine *machine, const struct operation_user_put *put,
+                 struct operation_result *result);
 enum status user_load(struct machine *machine, struct slice key, struct slice value);
 void users_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t users_hash(const struct machine *machine);
@@ -612,14 +581,10 @@ uint64_t early_deletion_hash(const struct machine *machine);
 
 /* --- machine_clock_steps.c ---------------------------------------------------------------- */
 
-void apply_clock(struct machine *machine, const struct operation_clock *clock);
 enum status clock_steps_load(struct machine *machine, struct slice key, struct slice value);
 uint64_t clock_steps_hash(const struct machine *machine);
-void apply_cut(struct machine *machine, const struct operation_cut *cut,
-               struct operation_result *result);
 
 /* machine_feature.c */
-void apply_feature_level(struct machine *machine, uint32_t level);
 /* Errors: as kv_get(); STATUS_REFUSED  this build does not support the stored level. */
 WARN_UNUSED enum status feature_level_load(struct machine *machine);
 void feature_level_checkpoint(const struct machine *machine, struct kv_batch *batch);

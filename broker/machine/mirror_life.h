@@ -7,11 +7,6 @@
 /* machine_gate() for an operation of this type. */
 enum status mirror_gate(const struct machine *machine, enum operation_type type);
 
-/* MIRROR, IMPORT and CARRY. */
-void apply_mirror(struct machine *machine, const struct operation *operation,
-                  struct operation_result *result);
-void import_foresee(const struct machine *machine, const struct operation *operation);
-void carry_foresee(const struct machine *machine, const struct operation *operation);
 void mirror_delete_topic(struct machine *machine, struct slice topic);
 
 /* These cover the resident rows. */

@@ -52,7 +52,4 @@ struct operation_refill {
     struct slice messages; /* Stored messages with IMPORTED_STORE_PORT; may be empty. */
 };
 
-void entry_put_backup(struct buf *entry, const struct operation_backup *backup);
-void entry_put_refill(struct buf *entry, const struct operation_refill *refill);
-
 #endif

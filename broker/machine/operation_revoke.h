@@ -1,8 +1,6 @@
 /* REVOKE, feature level 4: rejects late copies of a recalled timer, and removes one that waits
  * (decision 0086). Pure; any thread.
  *
- * Body: u64 position, u64 due_ms, i64 born_ms, u32 address, u32 port, i64 lag_ms, u8 by_key, the
- * fingerprint, u8 size of the topic, topic, key.
  * Result: message.position is where this group first heard of the recall. STATUS_NOT_FOUND: no such
  * message waits, and nothing has changed. */
 #ifndef BROKER_MACHINE_OPERATION_REVOKE_H
@@ -21,10 +19,5 @@ struct operation_revoke {
     struct slice topic; /* 1 to 255 bytes. */
     struct slice key;   /* 1 to KEY_SIZE_MAX bytes. */
 };
-
-void operation_revoke_encode(const struct operation_revoke *revoke, struct buf *body);
-/* Borrows from the body. Errors: STATUS_MALFORMED. */
-WARN_UNUSED enum status operation_revoke_decode(struct slice body, struct operation_revoke *revoke);
-void entry_put_revoke(struct buf *entry, const struct operation_revoke *revoke);
 
 #endif

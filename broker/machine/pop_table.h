@@ -8,18 +8,6 @@ struct mirror_record;
 
 /* --- machine_pop.c ------------------------------------------------------------------------ */
 
-void apply_pop(struct machine *machine, const struct operation *operation,
-               struct operation_result *result);
-void apply_ack(struct machine *machine, const struct operation_ack *ack,
-               struct operation_result *result);
-void apply_dead_letter(struct machine *machine, const struct operation *operation,
-                       struct operation_result *result);
-void apply_release(struct machine *machine, const struct operation_release *release,
-                   struct operation_result *result);
-void apply_invisible(struct machine *machine, const struct operation_invisible *invisible,
-                     struct operation_result *result);
-/* For the operations above. */
-void popped_foresee(const struct machine *machine, const struct operation *operation);
 /* For MODE_PUT and GROUP_DELETE, after up to `ended` deliveries have ended in the same entry. */
 void popped_foresee_return(const struct machine *machine, const struct operation *operation,
                            uint32_t ended);

@@ -49,8 +49,6 @@ void half_name(struct machine *machine, struct transaction *transaction,
 void twin_supersede(struct machine *machine, struct transaction *transaction);
 /* A commit has been made without the present rule, or all so far have. */
 void note_stale_commit(struct machine *machine);
-void apply_identify(struct machine *machine, const struct operation_review *review,
-                    struct operation_result *result);
 
 /* --- claim_grants.c ----------------------------------------------------------------------- */
 
@@ -87,16 +85,9 @@ void end_forgotten(struct machine *machine, const struct operation_end *end,
 void outcome_leaves(struct machine *machine, const struct transaction *transaction);
 /* An open one ends as a duplicate that nobody can prove, and is listed. */
 void transaction_yield(struct machine *machine, struct transaction *transaction);
-/* LIST, RESEND and DISMISS. */
-void apply_contradiction(struct machine *machine, const struct operation *operation,
-                         struct operation_result *result);
-/* Those, END and CLAIM. */
-void contradiction_foresee(const struct machine *machine, const struct operation *operation);
 
 /* --- review_state.c ----------------------------------------------------------------------- */
 
-void apply_review(struct machine *machine, const struct operation *operation,
-                  struct operation_result *result);
 void review_end_entry(struct machine *machine);
 enum status review_load(struct machine *machine, struct slice key, struct slice value);
 void review_checkpoint(const struct machine *machine, struct kv_batch *batch);

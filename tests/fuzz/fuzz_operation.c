@@ -4,162 +4,11 @@
  * decode as a whole (the input is cut at the text "|entry|"): one straight on, one that is closed
  * and loaded from its checkpoint between any two; they must agree. */
 #include "broker/machine/machine.h"
-#include "broker/machine/operations/operation_fields.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>
 
 static const char separator[] = "|entry|";
-
-static void encode_for_consumers(const struct operation *operation, struct buf *entry)
-{
-    switch (operation->type) {
-    case OPERATION_POP_ORDERED:
-    case OPERATION_POP:
-        entry_put_pop(entry, &operation->pop);
-        return;
-    case OPERATION_ACK:
-        entry_put_ack(entry, &operation->ack);
-        return;
-    case OPERATION_RELEASE:
-        entry_put_release(entry, &operation->release);
-        return;
-    case OPERATION_RENEW:
-    case OPERATION_INVISIBLE:
-        entry_put_invisible(entry, &operation->invisible);
-        return;
-    case OPERATION_MODE_PUT:
-        entry_put_mode_put(entry, &operation->mode_put);
-        return;
-    case OPERATION_OFFSETS:
-        entry_put_offsets(entry, &operation->offsets);
-        return;
-    case OPERATION_OFFSET_SET:
-        entry_put_offset_set(entry, &operation->offset_set);
-        return;
-    case OPERATION_DEAD_LETTER:
-        entry_put_dead_letter(entry, &operation->dead_letter);
-        return;
-    default:
-        entry_put_lite(entry, operation->type, &operation->lite);
-    }
-}
-
-static void encode_for_claims(const struct operation *operation, struct buf *entry)
-{
-    switch (operation->type) {
-    case OPERATION_CLAIM:
-        entry_put_claim(entry, &operation->claim);
-        return;
-    case OPERATION_PEER:
-        entry_put_peer(entry, &operation->peer);
-        return;
-    case OPERATION_RESOLVE:
-        entry_put_resolve(entry, &operation->resolve);
-        return;
-    default:
-        encode_for_consumers(operation, entry);
-    }
-}
-
-static void encode_for_retention(const struct operation *operation, struct buf *entry)
-{
-    switch (operation->type) {
-    case OPERATION_TICK:
-        entry_put_tick(entry);
-        return;
-    case OPERATION_CUT:
-        entry_put_cut(entry, &operation->cut);
-        return;
-    case OPERATION_BACKUP:
-        entry_put_backup(entry, &operation->backup);
-        return;
-    case OPERATION_REFILL:
-        entry_put_refill(entry, &operation->refill);
-        return;
-    case OPERATION_CLOCK:
-        entry_put_clock(entry, &operation->clock);
-        return;
-    case OPERATION_RELOCATE:
-    case OPERATION_RELOCATE_PINNED:
-        entry_put_relocate(entry, &operation->relocate);
-        return;
-    default:
-        encode_for_claims(operation, entry);
-    }
-}
-
-static void encode(const struct operation *operation, struct buf *entry)
-{
-    size_t begin;
-    switch (operation->type) {
-    case OPERATION_MESSAGE:
-    case OPERATION_HALF:
-    case OPERATION_DELAYED:
-    case OPERATION_HALF_DELAYED:
-        begin = entry_operation_begin(entry, operation->type);
-        buf_put_slice(entry, operation->body);
-        entry_operation_end(entry, begin);
-        return;
-    case OPERATION_END:
-        entry_put_end(entry, &operation->end);
-        return;
-    case OPERATION_CHECKED:
-        entry_put_checked(entry, &operation->checked);
-        return;
-    case OPERATION_EXPIRE:
-        entry_put_expire(entry, &operation->expire);
-        return;
-    case OPERATION_SETTLE:
-        entry_put_settle(entry, &operation->settle);
-        return;
-    case OPERATION_TOPIC_PUT:
-        entry_put_topic_put(entry, &operation->topic_put);
-        return;
-    case OPERATION_TOPIC_DELETE:
-        entry_put_topic_delete(entry, operation->topic_delete);
-        return;
-    case OPERATION_GROUP_PUT:
-    case OPERATION_GROUP_PUT_POLICY:
-    case OPERATION_GROUP_PUT_ATTRIBUTES:
-        entry_put_group_put(entry, &operation->group_put);
-        return;
-    case OPERATION_GROUP_DELETE:
-        entry_put_group_delete(entry, &operation->group_delete);
-        return;
-    case OPERATION_ITEM:
-        entry_put_item(entry, &operation->item);
-        return;
-    case OPERATION_USER_PUT:
-        entry_put_user(entry, &operation->user_put);
-        return;
-    case OPERATION_FEATURE_LEVEL:
-        entry_put_feature_level(entry, operation->feature_level);
-        return;
-    case OPERATION_LOCK:
-        entry_put_lock(entry, &operation->lock);
-        return;
-    case OPERATION_FIRE:
-        entry_put_fire(entry, &operation->fire);
-        return;
-    case OPERATION_FIRE_DUE:
-        entry_put_fire_due(entry, &operation->fire_due);
-        return;
-    case OPERATION_RECALL:
-        entry_put_recall(entry, &operation->recall);
-        return;
-    case OPERATION_REVOKE:
-        entry_put_revoke(entry, &operation->revoke);
-        return;
-    default:
-        if (operation_is_review(operation->type)) {
-            entry_put_review(entry, operation->type, operation->review.position,
-                             operation->review.data);
-            return;
-        }
-        encode_for_retention(operation, entry);
-    }
-}
 
 /* Append the entry encoded anew; false if it does not decode to its end. */
 static bool encode_anew(struct slice payload, struct buf *out)
@@ -172,7 +21,7 @@ static bool encode_anew(struct slice payload, struct buf *out)
     }
     entry_begin(out);
     while ((status = entry_reader_next(&reader, &operation)) == STATUS_OK) {
-        encode(&operation, out);
+        entry_put(out, operation.type, &operation.messages);
     }
     entry_finish(out, reader.time_ms);
     return status == STATUS_NOT_FOUND;

@@ -28,7 +28,7 @@ enum status lite_propose(struct broker *broker, enum operation_type type,
     if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
         return STATUS_NOT_SUPPORTED;
     }
-    if (!operation_lite_valid(type, lite)) {
+    if (!operation_body_valid(type, lite)) {
         return STATUS_INVALID_ARGUMENT;
     }
     enum status status = proposer_begin(&broker->proposer, operation_lite_size(lite), &entry);

@@ -220,7 +220,7 @@ static void locate_by_time(const struct machine *machine, struct mirror_record *
     const struct operation_lite seek = {.topic = record->topic, .names = record->lite};
     struct lite_queue queue;
     record->offset = 0;
-    if (!operation_lite_valid(OPERATION_LITE_SEEK, &seek) ||
+    if (!operation_body_valid(OPERATION_LITE_SEEK, &seek) ||
         lite_queue_read(machine, place, &queue) != STATUS_OK) {
         return;
     }

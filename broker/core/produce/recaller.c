@@ -482,7 +482,7 @@ static void on_holders(void *context, const struct twin_holder_list *list)
     struct recall *recall = context;
     const struct broker_ports *ports = recall->broker->ports;
     struct buf body = {0};
-    operation_revoke_encode(&recall->timer, &body);
+    operation_body_encode(OPERATION_REVOKE, &recall->timer, &body);
     recall->silent.size = 0;
     if (!list->complete) {
         (void)name_set(&recall->silent, slice_text("a nameserver"));
@@ -637,7 +637,8 @@ enum status process_revoke(struct broker *broker, struct request *request)
     struct slice target = {0};
     command_find(request->command, "target", &target);
     if (!slice_equals(target, name_slice(&broker->group->name)) ||
-        operation_revoke_decode(request->command->body, &wanted.timer) != STATUS_OK ||
+        operation_body_decode(OPERATION_REVOKE, request->command->body, &wanted.timer) !=
+            STATUS_OK ||
         wanted.timer.position != 0 || !name_set(&wanted.topic, wanted.timer.topic)) {
         return request_fail(request, STATUS_INVALID_ARGUMENT, "this is no recall for %s",
                             broker->group->name.text);

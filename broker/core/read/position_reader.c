@@ -219,15 +219,13 @@ static bool is_message(const struct position_reader *reader)
            size <= MESSAGE_SIZE_MAX;
 }
 
-/* Size of the operation whose header was peeked at, header and all; 0 if it is none of those that
- * make a message visible. */
+/* Size of the operation whose header was peeked at, header and all; 0 if it cannot be one that
+ * makes a message visible. */
 static size_t operation_size(const struct position_reader *reader)
 {
     uint32_t body = le32_get(reader->peek);
-    uint8_t type = reader->peek[4];
-    bool refers = type == OPERATION_END || type == OPERATION_SETTLE || type == OPERATION_EXPIRE ||
-                  type == OPERATION_FIRE || type == OPERATION_FIRE_DUE || type == OPERATION_RESOLVE;
-    return refers && body <= OPERATION_READ_MAX - PEEK_SIZE ? PEEK_SIZE + (size_t)body : 0;
+    bool known = operation_row_of(reader->peek[4]) != NULL;
+    return known && body <= OPERATION_READ_MAX - PEEK_SIZE ? PEEK_SIZE + (size_t)body : 0;
 }
 
 /* The message that the operation at this place made visible; 0 if it did not. */
@@ -235,25 +233,8 @@ static uint64_t shown_position_of(const struct position_reader *reader)
 {
     struct operation operation;
     struct slice bytes = slice_of(reader->peek, reader->read.size);
-    if (operation_decode(bytes, &operation) != STATUS_OK) {
-        return 0;
-    }
-    switch (operation.type) {
-    case OPERATION_END:
-        return operation.end.half_position;
-    case OPERATION_RESOLVE:
-        return operation.resolve.half_position;
-    case OPERATION_SETTLE:
-        return operation.settle.half_position;
-    case OPERATION_EXPIRE:
-        return operation.expire.half_position;
-    case OPERATION_FIRE:
-        return operation.fire.position;
-    case OPERATION_FIRE_DUE:
-        return operation.fire_due.message.size == 0 ? operation.fire_due.position : 0;
-    default:
-        return 0;
-    }
+    return operation_decode(bytes, &operation) == STATUS_OK ? operation_shown_position(&operation)
+                                                            : 0;
 }
 
 static void on_peeked(struct position_read *read, enum status status)

@@ -1,20 +1,12 @@
 #include "broker/core/replication/forwarded_results.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/replication/operation_authors.h"
+#include "broker/machine/feature.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-
-enum result_kind {
-    RESULT_NONE = 0,
-    RESULT_MESSAGE = 1,
-    RESULT_TRANSACTION = 2,
-    RESULT_LOCK = 3,
-    RESULT_POP = 4
-};
 
 /* A batch of another replica on the leader, until all its operations have results. */
 struct forwarded_batch {
@@ -40,39 +32,12 @@ void forwarded_batch_encode(int32_t opaque, struct slice entry, struct buf *out)
     command_encode(&request, out);
 }
 
-static enum result_kind kind_of(enum operation_type type)
-{
-    switch (type) {
-    case OPERATION_MESSAGE:
-    case OPERATION_LITE_MESSAGE:
-    case OPERATION_HALF:
-    case OPERATION_DELAYED:
-    case OPERATION_HALF_DELAYED:
-        return RESULT_MESSAGE;
-    case OPERATION_END:
-    case OPERATION_SETTLE:
-    case OPERATION_EXPIRE:
-        return RESULT_TRANSACTION;
-    case OPERATION_LOCK:
-        return RESULT_LOCK;
-    case OPERATION_POP:
-    case OPERATION_POP_ORDERED:
-    case OPERATION_LITE_POP:
-    case OPERATION_LITE_SYNC:
-    case OPERATION_RENEW:
-    case OPERATION_INVISIBLE:
-        return RESULT_POP;
-    default:
-        return RESULT_NONE;
-    }
-}
-
 void forwarded_result_encode(enum operation_type type, const struct operation_result *result,
                              uint8_t to[FORWARDED_RESULT_SIZE])
 {
     memset(to, 0, FORWARDED_RESULT_SIZE);
     le32_put(to, (uint32_t)result->status);
-    to[4] = (uint8_t)kind_of(type);
+    to[4] = (uint8_t)operation_row_of(type)->result;
     if (to[4] == RESULT_MESSAGE) {
         to[5] = result->message.duplicate;
         le64_put(to + 8, (uint64_t)result->message.queue_offset);
@@ -138,20 +103,15 @@ static enum status count_operations(struct slice payload, uint32_t *count)
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-static bool brings_messages(enum operation_type type)
-{
-    return type == OPERATION_MESSAGE || type == OPERATION_HALF || type == OPERATION_DELAYED ||
-           type == OPERATION_HALF_DELAYED || type == OPERATION_DEAD_LETTER ||
-           type == OPERATION_LITE_MESSAGE;
-}
-
 /* A deposed leader of an earlier release forwards its own decisions, too. */
-static enum status judge_forwarded(enum operation_type type, enum status accepts)
+static enum status judge_forwarded(const struct broker *broker, enum operation_type type,
+                                   enum status accepts)
 {
-    if (operation_author(type) == AUTHOR_LEADER) {
+    const struct operation_row *row = operation_row_of(type);
+    if (row->author == AUTHOR_LEADER || row->level > machine_feature_level(broker->machine)) {
         return STATUS_NOT_LEADER;
     }
-    return brings_messages(type) ? accepts : STATUS_OK;
+    return operation_has(type, TRAIT_STORES) ? accepts : STATUS_OK;
 }
 
 enum status proposer_process_forwarded(struct broker *broker, struct request *request)
@@ -188,8 +148,8 @@ enum status proposer_process_forwarded(struct broker *broker, struct request *re
     for (uint32_t i = 0; i < count; i++) {
         status = entry_reader_next(&reader, &operation);
         ASSERT(status == STATUS_OK);
-        const struct operation_result refused = {.status =
-                                                     judge_forwarded(operation.type, accepts)};
+        const struct operation_result refused = {
+            .status = judge_forwarded(broker, operation.type, accepts)};
         if (refused.status != STATUS_OK) {
             forwarded_result_encode(operation.type, &refused,
                                     batch->results + (size_t)i * FORWARDED_RESULT_SIZE);

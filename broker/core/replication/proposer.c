@@ -2,7 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/replication/forwarded_results.h"
-#include "broker/core/replication/operation_authors.h"
+#include "broker/machine/feature.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>
@@ -113,13 +113,16 @@ void proposer_add(struct proposer *proposer, const struct waiter *waiter)
         batch->waiters =
             mem_realloc(batch->waiters, batch->waiter_capacity * sizeof batch->waiters[0]);
     }
-    enum operation_author author =
-        operation_author(entry_type_after(&batch->entry, batch->counted));
+    const struct operation_row *row =
+        operation_row_of(entry_type_after(&batch->entry, batch->counted));
+    // A member of an earlier release could never read this log again.
+    ASSERT(row->level == FEATURE_LEVEL_1 ||
+           row->level <= machine_feature_level(proposer->broker->machine));
     struct waiter *added = &batch->waiters[batch->waiter_count++];
     *added = *waiter;
     // The controller decides by itself, also when a report prompts it.
     bool asked = proposer->requester != NULL && proposer->broker->controller == NULL;
-    added->of_leader = author == AUTHOR_LEADER || (author == AUTHOR_EITHER && !asked);
+    added->of_leader = row->author == AUTHOR_LEADER || (row->author == AUTHOR_EITHER && !asked);
     batch->of_leader_count += added->of_leader;
     proposer->ready_size += batch->entry.size - batch->counted;
     batch->counted = batch->entry.size;

@@ -18,8 +18,7 @@ void backup_note_operation(struct machine *machine, enum operation_type type)
 {
     struct machine_backup *backup = &machine->backup;
     // An idle group logs these too, and would go on uploading the records of its own uploads.
-    bool idle = type == OPERATION_BACKUP || type == OPERATION_TICK || type == OPERATION_PEER;
-    if (backup->lineage != 0 && !idle) {
+    if (backup->lineage != 0 && !operation_has(type, TRAIT_IDLE)) {
         backup->changed_ms = has_changes(backup) ? backup->changed_ms : machine->meta.clock_ms;
         backup->changed_index = machine->entry_index;
     }
@@ -140,10 +139,10 @@ static enum status act(struct machine *machine, const struct operation_backup *o
     UNREACHABLE();
 }
 
-void apply_backup(struct machine *machine, const struct operation_backup *operation,
+void apply_backup(struct machine *machine, const struct operation *operation,
                   struct operation_result *result)
 {
-    result->status = act(machine, operation);
+    result->status = act(machine, &operation->backup);
     machine->dirty_size += BACKUP_BODY_SIZE;
 }
 

@@ -43,8 +43,8 @@ static void group_put(struct machine *machine, struct group *group,
     groups_changed(machine);
 }
 
-void apply_group_put(struct machine *machine, const struct operation_group_put *put,
-                     struct operation_result *result)
+void group_change(struct machine *machine, const struct operation_group_put *put,
+                  struct operation_result *result)
 {
     struct group *group = group_find(machine, put->config.name);
     struct operation_group_put whole = *put;
@@ -61,6 +61,12 @@ void apply_group_put(struct machine *machine, const struct operation_group_put *
         group_put(machine, group, &whole, result);
     }
     buf_close(&attributes);
+}
+
+void apply_group_put(struct machine *machine, const struct operation *operation,
+                     struct operation_result *result)
+{
+    group_change(machine, &operation->group_put, result);
 }
 
 void apply_group_delete(struct machine *machine, const struct operation *operation,

@@ -177,26 +177,27 @@ static void extend(struct machine *machine, const struct operation_lock *operati
     }
 }
 
-void apply_lock(struct machine *machine, const struct operation_lock *operation,
+void apply_lock(struct machine *machine, const struct operation *operation,
                 struct operation_result *result)
 {
+    const struct operation_lock *given = &operation->lock;
     struct name name;
     result->status = STATUS_OK;
-    if (operation->action == LOCK_EXTEND) {
-        extend(machine, operation);
+    if (given->action == LOCK_EXTEND) {
+        extend(machine, given);
         return;
     }
-    if (operation->group.size == 0 || !name_set(&name, operation->group)) {
+    if (given->group.size == 0 || !name_set(&name, given->group)) {
         result->status = STATUS_GROUP_INVALID;
         return;
     }
-    if (operation->client.size == 0 || !name_set(&name, operation->client)) {
+    if (given->client.size == 0 || !name_set(&name, given->client)) {
         result->status = STATUS_INVALID_ARGUMENT;
         return;
     }
-    for (uint32_t i = 0; i < operation->count; i++) {
-        bool done = operation->action == LOCK_TAKE ? take(machine, operation, i)
-                                                   : release(machine, operation, i);
+    for (uint32_t i = 0; i < given->count; i++) {
+        bool done =
+            given->action == LOCK_TAKE ? take(machine, given, i) : release(machine, given, i);
         result->locked |= (uint64_t)done << i;
     }
 }

@@ -126,9 +126,10 @@ static enum status commit_apply(struct machine *machine, const struct offset_com
     return STATUS_OK;
 }
 
-void apply_offset_set(struct machine *machine, const struct operation_offset_set *set,
+void apply_offset_set(struct machine *machine, const struct operation *operation,
                       struct operation_result *result)
 {
+    const struct operation_offset_set *set = &operation->offset_set;
     const struct offset_commit *commit = &set->commit;
     result->status = commit_apply(machine, commit, true);
     struct offset_row *row = row_find(machine, commit->group, commit->topic);

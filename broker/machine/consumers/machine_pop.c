@@ -205,9 +205,10 @@ static struct popped *delivered_find(const struct machine *machine, struct slice
 }
 
 /* Deliveries of many messages share an operation: one that is stale does not harm the others. */
-void apply_ack(struct machine *machine, const struct operation_ack *ack,
+void apply_ack(struct machine *machine, const struct operation *operation,
                struct operation_result *result)
 {
+    const struct operation_ack *ack = &operation->ack;
     result->status = ack->count == 0 ? STATUS_OK : STATUS_NOT_FOUND;
     for (uint32_t i = 0; i < ack->count; i++) {
         const struct delivery *delivery = &ack->deliveries[i];
@@ -224,9 +225,10 @@ void apply_ack(struct machine *machine, const struct operation_ack *ack,
     }
 }
 
-void apply_invisible(struct machine *machine, const struct operation_invisible *invisible,
+void apply_invisible(struct machine *machine, const struct operation *operation,
                      struct operation_result *result)
 {
+    const struct operation_invisible *invisible = &operation->invisible;
     struct popped copy;
     struct popped *popped =
         delivered_find(machine, invisible->group, invisible->topic, &invisible->delivery, &copy);
@@ -243,9 +245,10 @@ void apply_invisible(struct machine *machine, const struct operation_invisible *
     result->pop_ms = popped->pop_ms;
 }
 
-void apply_release(struct machine *machine, const struct operation_release *release,
+void apply_release(struct machine *machine, const struct operation *operation,
                    struct operation_result *result)
 {
+    const struct operation_release *release = &operation->release;
     const struct operation_invisible *invisible = &release->invisible;
     struct popped copy;
     struct popped *popped =

@@ -45,6 +45,7 @@ static enum status park(struct machine *machine, const struct operation_relocate
     return STATUS_OK;
 }
 
+/* Parks a delayed message from feature level 3 on, and leaves the rest to apply_relocate(). */
 void apply_relocate_or_park(struct machine *machine, const struct operation *operation,
                             struct operation_result *result)
 {

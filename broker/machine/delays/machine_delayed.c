@@ -292,9 +292,7 @@ void apply_revoke(struct machine *machine, const struct operation *operation,
 {
     const struct operation_revoke *revoke = &operation->revoke;
     const struct operation_recall recall = {revoke->position, revoke->topic, revoke->key};
-    if (machine->feature_level < FEATURE_LEVEL_4) {
-        result->status = STATUS_NOT_SUPPORTED;
-    } else if (revoke->position == 0) {
+    if (revoke->position == 0) {
         result->status = STATUS_OK;
     } else if (mirror_phase_is_passive(machine->mirror.phase)) {
         result->status = STATUS_MIRRORING; // The source would still fire it.

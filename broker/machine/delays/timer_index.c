@@ -119,7 +119,7 @@ bool machine_timer_revoked(const struct machine *machine, uint64_t position, uin
         if (paged_get(machine, key_slice(&key), &value) != STATUS_OK) {
             continue;
         }
-        if (operation_revoke_decode(value, out) == STATUS_OK) {
+        if (operation_body_decode(OPERATION_REVOKE, value, out) == STATUS_OK) {
             return true;
         }
         (void)paged_contradiction(machine);

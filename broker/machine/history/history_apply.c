@@ -44,7 +44,7 @@ static void close_pack(struct machine *machine, bool keep_parts)
     state->part_bytes = 0;
 }
 
-static enum status apply_begin(struct machine *machine, struct operation_result *result)
+static enum status begin_pack(struct machine *machine, struct operation_result *result)
 {
     struct history_state *state = machine->packs;
     if (state->pack_count >= PACKS_MAX) {
@@ -62,7 +62,7 @@ static bool is_open(const struct machine *machine, uint64_t id)
     return machine->packs->pack_open && machine->packs->pack_last == id;
 }
 
-static enum status apply_part(struct machine *machine, const struct operation_history *part)
+static enum status add_part(struct machine *machine, const struct operation_history *part)
 {
     struct history_state *state = machine->packs;
     if (!is_open(machine, part->id) || part->number != state->part_count) {
@@ -169,7 +169,7 @@ static bool pack_check(const struct operation_history *operation, struct pack *p
     return end == pack->blocks_size;
 }
 
-static enum status apply_pack(struct machine *machine, const struct operation_history *operation)
+static enum status record_pack(struct machine *machine, const struct operation_history *operation)
 {
     struct held_pack held = {.changed_ms = machine->meta.clock_ms};
     struct slice runs;
@@ -197,7 +197,7 @@ static enum status apply_pack(struct machine *machine, const struct operation_hi
     return STATUS_OK;
 }
 
-static enum status apply_forget(struct machine *machine, uint64_t id)
+static enum status forget_pack(struct machine *machine, uint64_t id)
 {
     const struct held_pack *held = machine_pack_find(machine, id);
     if (held == NULL || held->live_runs > 0) {
@@ -209,7 +209,7 @@ static enum status apply_forget(struct machine *machine, uint64_t id)
 
 /* --- Deletion ----------------------------------------------------------------------------- */
 
-static enum status apply_discard(struct machine *machine, const struct operation_history *discard,
+static enum status discard_front(struct machine *machine, const struct operation_history *discard,
                                  struct operation_result *result)
 {
     struct topic *topic = topic_by_id(machine, discard->id);
@@ -245,7 +245,7 @@ static struct key swept_key(struct slice data, size_t at)
                         (int64_t)le64_get(data.data + at + 12));
 }
 
-static enum status apply_sweep(struct machine *machine, struct slice data)
+static enum status sweep_runs(struct machine *machine, struct slice data)
 {
     if (data.size % SWEEP_ITEM_SIZE != 0) {
         return STATUS_MALFORMED;
@@ -261,26 +261,41 @@ static enum status apply_sweep(struct machine *machine, struct slice data)
     return STATUS_OK;
 }
 
-void apply_history(struct machine *machine, const struct operation *operation,
+void apply_pack_begin(struct machine *machine, const struct operation *operation,
+                      struct operation_result *result)
+{
+    (void)operation;
+    result->status = begin_pack(machine, result);
+}
+
+void apply_pack_part(struct machine *machine, const struct operation *operation,
+                     struct operation_result *result)
+{
+    result->status = add_part(machine, &operation->history);
+}
+
+void apply_pack(struct machine *machine, const struct operation *operation,
+                struct operation_result *result)
+{
+    result->status = record_pack(machine, &operation->history);
+}
+
+void apply_discard(struct machine *machine, const struct operation *operation,
                    struct operation_result *result)
 {
-    const struct operation_history *history = &operation->history;
-    if (machine->feature_level < FEATURE_LEVEL_3) {
-        result->status = STATUS_NOT_SUPPORTED;
-    } else if (operation->type == OPERATION_PACK_BEGIN) {
-        result->status = apply_begin(machine, result);
-    } else if (operation->type == OPERATION_PACK_PART) {
-        result->status = apply_part(machine, history);
-    } else if (operation->type == OPERATION_PACK) {
-        result->status = apply_pack(machine, history);
-    } else if (operation->type == OPERATION_DISCARD) {
-        result->status = apply_discard(machine, history, result);
-    } else if (operation->type == OPERATION_RUN_SWEEP) {
-        result->status = apply_sweep(machine, history->data);
-    } else {
-        ASSERT(operation->type == OPERATION_PACK_FORGET);
-        result->status = apply_forget(machine, history->id);
-    }
+    result->status = discard_front(machine, &operation->history, result);
+}
+
+void apply_run_sweep(struct machine *machine, const struct operation *operation,
+                     struct operation_result *result)
+{
+    result->status = sweep_runs(machine, operation->history.data);
+}
+
+void apply_pack_forget(struct machine *machine, const struct operation *operation,
+                       struct operation_result *result)
+{
+    result->status = forget_pack(machine, operation->history.id);
 }
 
 void history_foresee(const struct machine *machine, const struct operation *operation)

@@ -87,7 +87,7 @@ uint32_t lite_cursor_choose(const struct lite_cursor *cursor, const struct lite_
     return mask;
 }
 
-enum status apply_lite_pop(struct machine *machine, const struct operation *operation)
+static enum status cursor_pop(struct machine *machine, const struct operation *operation)
 {
     const struct operation_lite *pop = &operation->lite;
     const struct lite_subscription *subscription = lite_subscription_find(
@@ -132,7 +132,7 @@ static void acknowledge(struct lite_cursor *cursor, uint32_t slot, bool consumed
     }
 }
 
-enum status apply_lite_settle(struct machine *machine, const struct operation *operation)
+static enum status cursor_settle(struct machine *machine, const struct operation *operation)
 {
     const struct operation_lite *settle = &operation->lite;
     const struct lite_place place = {settle->topic, settle->names};
@@ -167,7 +167,7 @@ enum status apply_lite_settle(struct machine *machine, const struct operation *o
     return STATUS_OK;
 }
 
-enum status apply_lite_seek(struct machine *machine, const struct operation *operation)
+static enum status cursor_seek(struct machine *machine, const struct operation *operation)
 {
     const struct operation_lite *seek = &operation->lite;
     const struct lite_place place = {seek->topic, seek->names};
@@ -183,4 +183,23 @@ enum status apply_lite_seek(struct machine *machine, const struct operation *ope
     write_for(machine, operation, &cursor);
     lite_wake(machine, place, seek->group);
     return STATUS_OK;
+}
+
+void apply_lite_pop(struct machine *machine, const struct operation *operation,
+                    struct operation_result *result)
+{
+    result->status = cursor_pop(machine, operation);
+    result->pop_ms = machine->meta.clock_ms;
+}
+
+void apply_lite_settle(struct machine *machine, const struct operation *operation,
+                       struct operation_result *result)
+{
+    result->status = cursor_settle(machine, operation);
+}
+
+void apply_lite_seek(struct machine *machine, const struct operation *operation,
+                     struct operation_result *result)
+{
+    result->status = cursor_seek(machine, operation);
 }

@@ -60,21 +60,10 @@ uint64_t lite_spaces_hash(const struct machine *machine);
 /* Applies the operation's message as MESSAGE does, if it is exactly one. */
 void lite_store(struct machine *machine, const struct operation *operation,
                 struct operation_result *result);
-void apply_lite_message(struct machine *machine, const struct operation *operation,
-                        struct operation_result *result);
-enum status apply_lite_sweep(struct machine *machine, const struct operation_lite *sweep);
 void lite_sweep_foresee(const struct machine *machine, struct lite_place place);
-
-/* --- lite_cursor.c ------------------------------------------------------------------------ */
-
-enum status apply_lite_pop(struct machine *machine, const struct operation *operation);
-enum status apply_lite_settle(struct machine *machine, const struct operation *operation);
-enum status apply_lite_seek(struct machine *machine, const struct operation *operation);
 
 /* --- lite_subscription.c ------------------------------------------------------------------ */
 
-void apply_lite_sync(struct machine *machine, const struct operation_lite *sync,
-                     struct operation_result *result);
 /* Make the queue's subscriptions ready: those of one group, or with an empty name all. */
 void lite_wake(struct machine *machine, struct lite_place place, struct slice group);
 /* Remove the clients of a topic or a group; the other name is empty. */

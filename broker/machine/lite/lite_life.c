@@ -23,39 +23,6 @@ void lite_close(struct lite_state *lite)
     free(lite);
 }
 
-void apply_lite(struct machine *machine, const struct operation *operation,
-                struct operation_result *result)
-{
-    const struct operation_lite *lite = &operation->lite;
-    if (machine->feature_level < FEATURE_LEVEL_3) {
-        result->status = STATUS_NOT_SUPPORTED;
-        return;
-    }
-    switch (operation->type) {
-    case OPERATION_LITE_MESSAGE:
-        apply_lite_message(machine, operation, result);
-        return;
-    case OPERATION_LITE_SYNC:
-        apply_lite_sync(machine, lite, result);
-        return;
-    case OPERATION_LITE_POP:
-        result->status = apply_lite_pop(machine, operation);
-        result->pop_ms = machine->meta.clock_ms;
-        return;
-    case OPERATION_LITE_SETTLE:
-        result->status = apply_lite_settle(machine, operation);
-        return;
-    case OPERATION_LITE_SEEK:
-        result->status = apply_lite_seek(machine, operation);
-        return;
-    case OPERATION_LITE_SWEEP:
-        result->status = apply_lite_sweep(machine, lite);
-        return;
-    default:
-        UNREACHABLE();
-    }
-}
-
 void lite_foresee(const struct machine *machine, const struct operation *operation)
 {
     const struct operation_lite *lite = &operation->lite;

@@ -195,7 +195,7 @@ static bool delete_cursors(struct machine *machine, struct lite_place place)
     return true;
 }
 
-enum status apply_lite_sweep(struct machine *machine, const struct operation_lite *sweep)
+static enum status queue_sweep(struct machine *machine, const struct operation_lite *sweep)
 {
     const struct lite_place place = {sweep->topic, sweep->names};
     struct lite_queue queue;
@@ -221,4 +221,10 @@ enum status apply_lite_sweep(struct machine *machine, const struct operation_lit
     paged_delete(machine, key_slice(&key));
     lite_space_count(machine, place.topic, -1, 0);
     return STATUS_OK;
+}
+
+void apply_lite_sweep(struct machine *machine, const struct operation *operation,
+                      struct operation_result *result)
+{
+    result->status = queue_sweep(machine, &operation->lite);
 }

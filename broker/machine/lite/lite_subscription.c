@@ -417,9 +417,10 @@ static enum status check_quotas(const struct machine *machine, const struct oper
     return added > 0 && full ? STATUS_LITE_SUBSCRIPTION_QUOTA : STATUS_OK;
 }
 
-void apply_lite_sync(struct machine *machine, const struct operation_lite *sync,
+void apply_lite_sync(struct machine *machine, const struct operation *operation,
                      struct operation_result *result)
 {
+    const struct operation_lite *sync = &operation->lite;
     const struct group *group = lite_group_find(machine, sync->group);
     bool adds = sync->action == LITE_SYNC_ADD || sync->action == LITE_SYNC_REPLACE;
     result->status = group == NULL                              ? STATUS_GROUP_UNKNOWN

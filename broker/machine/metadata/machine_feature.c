@@ -15,8 +15,11 @@ uint32_t machine_feature_level(const struct machine *machine)
     return machine->feature_level;
 }
 
-void apply_feature_level(struct machine *machine, uint32_t level)
+void apply_feature_level(struct machine *machine, const struct operation *operation,
+                         struct operation_result *result)
 {
+    uint32_t level = operation->feature_level;
+    (void)result;
     if (level >= FEATURE_LEVEL_3 && machine->feature_level < FEATURE_LEVEL_3) {
         history_begin(machine);
         topics_mark_ignored_retention(machine);

@@ -164,13 +164,13 @@ static enum status take_topic(struct machine *machine, struct slice name, struct
         return STATUS_TOPIC_INVALID;
     }
     if (value.size == 0) {
-        apply_topic_delete(machine, name, &result);
+        topic_remove(machine, name, &result);
         return STATUS_OK;
     }
     if (topic_row_decode(value, &row) != STATUS_OK || !slice_equals(row.config.name, name)) {
         return STATUS_MALFORMED;
     }
-    apply_topic_put(machine, &(struct operation_topic_put){.config = row.config}, &result);
+    topic_change(machine, &(struct operation_topic_put){.config = row.config}, &result);
     return result.status;
 }
 
@@ -186,7 +186,7 @@ static enum status take_consumer_group(struct machine *machine, struct slice nam
     if (group_row_decode(value, &put.config) != STATUS_OK || !slice_equals(put.config.name, name)) {
         return STATUS_MALFORMED;
     }
-    apply_group_put(machine, &put, &result);
+    group_change(machine, &put, &result);
     return result.status;
 }
 
@@ -199,9 +199,9 @@ static enum status take_user(struct machine *machine, struct slice name, struct 
     }
     // A new revision would fail an edit that is under way, to no purpose.
     if (user == NULL || !slice_equals(user->record, value)) {
-        apply_user_put(machine,
-                       &(struct operation_user_put){name, user == NULL ? 0 : user->revision, value},
-                       &result);
+        user_change(machine,
+                    &(struct operation_user_put){name, user == NULL ? 0 : user->revision, value},
+                    &result);
     }
     return result.status;
 }
@@ -283,7 +283,7 @@ static void end_life(struct machine *machine, struct slice key, uint64_t stamp, 
         stamp = item->stamp;
     }
     if (kind == ITEM_TOPIC) {
-        apply_topic_delete(machine, name, &(struct operation_result){0});
+        topic_remove(machine, name, &(struct operation_result){0});
     } else {
         delete_consumer_group(machine, name, whole);
     }
@@ -327,9 +327,10 @@ static enum status replace(struct machine *machine, struct operation_item put,
                                                            : STATUS_BUSY;
 }
 
-void apply_item(struct machine *machine, const struct operation_item *put,
+void apply_item(struct machine *machine, const struct operation *operation,
                 struct operation_result *result)
 {
+    const struct operation_item *put = &operation->item;
     uint32_t level =
         put->mode > ITEM_DROP || item_needs_level_4(put->key) ? FEATURE_LEVEL_4 : FEATURE_LEVEL_3;
     struct item *item = machine_item_find(machine, put->key);

@@ -4,8 +4,6 @@
 
 #include "broker/machine/machine.h"
 
-void apply_item(struct machine *machine, const struct operation_item *put,
-                struct operation_result *result);
 /* The feature level is about to reach 3: gives an item to every topic, consumer group and user. */
 void items_begin(struct machine *machine);
 /* Call after each operation: stamps the topic, consumer group or user that it changed. */

@@ -3,8 +3,8 @@
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/mirror_life.h"
 
-void apply_topic_put(struct machine *machine, const struct operation_topic_put *put,
-                     struct operation_result *result)
+void topic_change(struct machine *machine, const struct operation_topic_put *put,
+                  struct operation_result *result)
 {
     const struct topic *before = topic_find(machine, put->config.name);
     bool existed = before != NULL;
@@ -16,7 +16,13 @@ void apply_topic_put(struct machine *machine, const struct operation_topic_put *
     }
 }
 
-void apply_topic_delete(struct machine *machine, struct slice name, struct operation_result *result)
+void apply_topic_put(struct machine *machine, const struct operation *operation,
+                     struct operation_result *result)
+{
+    topic_change(machine, &operation->topic_put, result);
+}
+
+void topic_remove(struct machine *machine, struct slice name, struct operation_result *result)
 {
     struct topic *topic = topic_find(machine, name);
     if (topic == NULL) {
@@ -34,4 +40,10 @@ void apply_topic_delete(struct machine *machine, struct slice name, struct opera
     mirror_delete_topic(machine, name);
     topic_delete_end(machine, topic);
     result->status = STATUS_OK;
+}
+
+void apply_topic_delete(struct machine *machine, const struct operation *operation,
+                        struct operation_result *result)
+{
+    topic_remove(machine, operation->topic_delete, result);
 }

@@ -29,8 +29,8 @@ static struct stored_user *add(struct machine *machine, struct slice name, uint6
     return user;
 }
 
-void apply_user_put(struct machine *machine, const struct operation_user_put *put,
-                    struct operation_result *result)
+void user_change(struct machine *machine, const struct operation_user_put *put,
+                 struct operation_result *result)
 {
     struct stored_user *user = find(machine, put->name);
     if (put->revision != (user == NULL ? 0 : user->revision)) {
@@ -54,6 +54,12 @@ void apply_user_put(struct machine *machine, const struct operation_user_put *pu
     }
     machine->dirty_size += put->name.size + put->record.size;
     machine->users_version++;
+}
+
+void apply_user_put(struct machine *machine, const struct operation *operation,
+                    struct operation_result *result)
+{
+    user_change(machine, &operation->user_put, result);
 }
 
 enum status user_load(struct machine *machine, struct slice key, struct slice value)

@@ -25,7 +25,7 @@ static struct operation *seek_of(const struct machine *machine, const struct ope
                                         .topic = record->topic,
                                         .names = record->lite,
                                         .group = record->group};
-    if (!operation_lite_valid(OPERATION_LITE_SEEK, &lite)) {
+    if (!operation_body_valid(OPERATION_LITE_SEEK, &lite)) {
         return NULL;
     }
     struct operation *seek = mem_alloc(sizeof *seek);
@@ -43,7 +43,7 @@ static enum status carry_lite_offset(struct machine *machine, const struct opera
     struct operation_result result = {.status = STATUS_INVALID_ARGUMENT};
     struct operation *seek = seek_of(machine, carry, record);
     if (seek != NULL) {
-        apply_lite(machine, seek, &result);
+        apply_lite_seek(machine, seek, &result);
     }
     free(seek);
     return result.status;

@@ -68,7 +68,7 @@ static bool lite_queues_of(const struct message *message, struct operation_lite 
     } else if (!properties_find(message->properties, PROPERTY_MULTI_DISPATCH, &lite->names)) {
         return false;
     }
-    return operation_lite_valid(OPERATION_LITE_MESSAGE, lite);
+    return operation_body_valid(OPERATION_LITE_MESSAGE, lite);
 }
 
 /* The next offset that Apache has noted in a message; -1 if there is none. */

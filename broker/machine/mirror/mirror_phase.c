@@ -25,43 +25,10 @@ enum status machine_gate(const struct machine *machine)
     return machine->mirror.fence == FENCE_NONE ? STATUS_OK : STATUS_FENCED;
 }
 
-/* A new type is rejected until it is listed here. */
-static bool passes_gate(enum operation_type type)
-{
-    switch (type) {
-    case OPERATION_TOPIC_PUT:
-    case OPERATION_TOPIC_DELETE:
-    case OPERATION_GROUP_PUT:
-    case OPERATION_GROUP_PUT_POLICY:
-    case OPERATION_GROUP_PUT_ATTRIBUTES:
-    case OPERATION_GROUP_DELETE:
-    case OPERATION_MODE_PUT:
-    case OPERATION_USER_PUT:
-    case OPERATION_ITEM:
-    case OPERATION_TICK:
-    case OPERATION_CLOCK:
-    case OPERATION_FEATURE_LEVEL:
-    case OPERATION_CUT:
-    case OPERATION_RELOCATE:
-    case OPERATION_LITE_SWEEP:
-    case OPERATION_PEER:
-    case OPERATION_BACKUP:
-    case OPERATION_CLAIM:  // The transactions of other groups must not wait for a mirror.
-    case OPERATION_REVOKE: // Nor their recalls. It removes no message here.
-    case OPERATION_RULE:
-    case OPERATION_IDENTIFY:
-    case OPERATION_LIST:
-    case OPERATION_DISMISS:
-        return true;
-    default:
-        return operation_is_mirror(type) || operation_is_history(type);
-    }
-}
-
 enum status mirror_gate(const struct machine *machine, enum operation_type type)
 {
     enum status status = machine_gate(machine);
-    return status == STATUS_OK || passes_gate(type) ? STATUS_OK : status;
+    return status == STATUS_OK || operation_row_of(type)->gate == GATE_PASSES ? STATUS_OK : status;
 }
 
 uint64_t mirror_version_floor(const struct mirror *mirror)
@@ -302,9 +269,7 @@ void apply_mirror(struct machine *machine, const struct operation *operation,
                   struct operation_result *result)
 {
     const struct operation_mirror *given = &operation->mirror;
-    if (machine->feature_level < FEATURE_LEVEL_3) {
-        result->status = STATUS_NOT_SUPPORTED;
-    } else if (given->action == MIRROR_START) {
+    if (given->action == MIRROR_START) {
         result->status = start(machine, given);
     } else if (given->action == MIRROR_FENCE) {
         result->status = fence(machine, given->to);

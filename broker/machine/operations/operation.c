@@ -1,8 +1,7 @@
 /* The entry: its header, and one operation after another. */
 #include "broker/machine/operation.h"
 
-#include "broker/machine/operations/operation_decode.h"
-#include "broker/machine/operations/operation_fields.h"
+#include "broker/machine/operations/layout.h"
 
 enum {
     ENTRY_AT_TIME = 0,
@@ -20,34 +19,11 @@ void entry_begin(struct buf *entry)
     memset(buf_extend(entry, ENTRY_HEADER_SIZE), 0, ENTRY_HEADER_SIZE);
 }
 
-/* The newest version of a type, which is what we write; we read all. */
-static uint8_t version_of(enum operation_type type)
-{
-    switch (type) {
-    case OPERATION_HALF:
-    case OPERATION_HALF_DELAYED:
-    case OPERATION_OFFSETS:
-    case OPERATION_GROUP_DELETE:
-    case OPERATION_RECALL:
-    case OPERATION_POP:
-    case OPERATION_MODE_PUT:
-        return VERSION_SECOND;
-    default:
-        return VERSION_FIRST;
-    }
-}
-
-static uint8_t version_max(enum operation_type type)
-{
-    return type == OPERATION_MESSAGE || type == OPERATION_DELAYED || type == OPERATION_LITE_MESSAGE
-               ? VERSION_SECOND
-               : version_of(type);
-}
-
 void entry_operation_set_version(struct buf *entry, size_t begin, uint8_t version)
 {
     uint8_t *header = entry->data + begin;
-    ASSERT(version >= VERSION_FIRST && version <= version_max(header[OPERATION_AT_TYPE]));
+    ASSERT(version >= VERSION_FIRST &&
+           version <= operation_row_of(header[OPERATION_AT_TYPE])->version_max);
     header[OPERATION_AT_VERSION] = version;
 }
 
@@ -58,7 +34,7 @@ size_t entry_operation_begin(struct buf *entry, enum operation_type type)
     uint8_t *header = buf_extend(entry, OPERATION_HEADER_SIZE);
     memset(header, 0, OPERATION_HEADER_SIZE);
     header[OPERATION_AT_TYPE] = (uint8_t)type;
-    header[OPERATION_AT_VERSION] = version_of(type);
+    header[OPERATION_AT_VERSION] = operation_row_of(type)->version;
     return begin;
 }
 
@@ -68,6 +44,32 @@ void entry_operation_end(struct buf *entry, size_t begin)
     ASSERT(size <= ENTRY_SIZE_MAX);
     le32_put(entry->data + begin + OPERATION_AT_SIZE, (uint32_t)size);
     le32_put(entry->data + ENTRY_AT_COUNT, entry_count(entry) + 1);
+}
+
+bool operation_body_valid(enum operation_type type, const void *body)
+{
+    const struct layout *layout = operation_row_of(type)->layout;
+    return layout_fits(layout, body) && layout->valid(type, body);
+}
+
+void operation_body_encode(enum operation_type type, const void *body, struct buf *out)
+{
+    ASSERT(operation_body_valid(type, body));
+    layout_encode(operation_row_of(type)->layout, body, out);
+}
+
+enum status operation_body_decode(enum operation_type type, struct slice bytes, void *body)
+{
+    const struct layout *layout = operation_row_of(type)->layout;
+    return layout_decode(layout, bytes, body) && layout->valid(type, body) ? STATUS_OK
+                                                                           : STATUS_MALFORMED;
+}
+
+void entry_put(struct buf *entry, enum operation_type type, const void *body)
+{
+    size_t begin = entry_operation_begin(entry, type);
+    operation_body_encode(type, body, entry);
+    entry_operation_end(entry, begin);
 }
 
 uint32_t entry_count(const struct buf *entry)
@@ -165,7 +167,37 @@ bool entry_reader_find_if(struct entry_reader *reader, bool (*wanted)(enum opera
 enum status operation_decode(struct slice bytes, struct operation *operation)
 {
     enum status status = header_decode(bytes, operation);
-    return status == STATUS_OK ? operation_body_decode(operation) : status;
+    return status == STATUS_OK
+               ? operation_body_decode(operation->type, operation->body, &operation->messages)
+               : status;
+}
+
+static const void *member_of(const struct operation *operation, const struct field *field)
+{
+    return (const uint8_t *)operation + offsetof(struct operation, messages) + field->at;
+}
+
+struct slice operation_rest(const struct operation *operation)
+{
+    const struct layout *layout = operation_row_of(operation->type)->layout;
+    for (const struct field *field = layout->fields; field->kind != FIELD_END; field++) {
+        if (layout->form == FORM_PACKED && field->kind == FIELD_TEXT && field->width == 0) {
+            return *(const struct slice *)member_of(operation, field);
+        }
+    }
+    return slice_of(NULL, 0);
+}
+
+uint64_t operation_shown_position(const struct operation *operation)
+{
+    const struct layout *layout = operation_row_of(operation->type)->layout;
+    for (const struct field *field = layout->fields; field->kind != FIELD_END; field++) {
+        if (field->shown &&
+            operation_rest(operation).size == 0) { // Else it has the message itself.
+            return *(const uint64_t *)member_of(operation, field);
+        }
+    }
+    return 0;
 }
 
 static enum status header_decode(struct slice bytes, struct operation *operation)
@@ -176,10 +208,9 @@ static enum status header_decode(struct slice bytes, struct operation *operation
     size_t size = le32_get(bytes.data + OPERATION_AT_SIZE);
     uint8_t type = bytes.data[OPERATION_AT_TYPE];
     uint8_t version = bytes.data[OPERATION_AT_VERSION];
-    if (size > bytes.size - OPERATION_HEADER_SIZE || type < OPERATION_MESSAGE ||
-        type > OPERATION_LAST || version < VERSION_FIRST ||
-        version > version_max((enum operation_type)type) ||
-        le16_get(bytes.data + OPERATION_AT_ZERO) != 0) {
+    const struct operation_row *row = operation_row_of(type);
+    if (size > bytes.size - OPERATION_HEADER_SIZE || row == NULL || version < VERSION_FIRST ||
+        version > row->version_max || le16_get(bytes.data + OPERATION_AT_ZERO) != 0) {
         return STATUS_MALFORMED;
     }
     operation->type = (enum operation_type)type;

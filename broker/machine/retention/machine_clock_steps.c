@@ -51,8 +51,11 @@ static void add_step(struct clock_steps *steps, struct clock_step step)
     steps->steps[steps->count++] = step;
 }
 
-void apply_clock(struct machine *machine, const struct operation_clock *clock)
+void apply_clock(struct machine *machine, const struct operation *operation,
+                 struct operation_result *result)
 {
+    const struct operation_clock *clock = &operation->clock;
+    (void)result;
     struct clock_steps *steps = &machine->clock_steps;
     uint64_t now_ms = machine->meta.clock_ms;
     steps->unconfirmed = clock->unconfirmed;

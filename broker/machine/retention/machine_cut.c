@@ -103,9 +103,10 @@ struct early_deletion machine_early_deletion(const struct machine *machine)
     return machine->early_deletion;
 }
 
-void apply_cut(struct machine *machine, const struct operation_cut *cut,
+void apply_cut(struct machine *machine, const struct operation *operation,
                struct operation_result *result)
 {
+    const struct operation_cut *cut = &operation->cut;
     struct meta_row *meta = &machine->meta;
     struct machine_cut plan = machine_cut_plan(machine, cut->position);
     if (plan.position > meta->cut_position) {

@@ -145,9 +145,10 @@ enum status twins_give_way(struct machine *machine, const struct operation_claim
     return status;
 }
 
-void apply_claim(struct machine *machine, const struct operation_claim *claim,
+void apply_claim(struct machine *machine, const struct operation *operation,
                  struct operation_result *result)
 {
+    const struct operation_claim *claim = &operation->claim;
     result->status = twins_give_way(machine, claim);
     if (result->status != STATUS_EXISTS && claim->variant.rule != RULE_NONE &&
         machine->feature_level >= FEATURE_LEVEL_4) {

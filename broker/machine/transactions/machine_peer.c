@@ -62,17 +62,18 @@ static void add_mark(struct stored_peer *peer, struct peer_mark mark)
     peer->marks[peer->mark_count++] = mark;
 }
 
-void apply_peer(struct machine *machine, const struct operation_peer *operation,
+void apply_peer(struct machine *machine, const struct operation *operation,
                 struct operation_result *result)
 {
-    struct stored_peer *peer = find(machine, operation->name);
+    const struct operation_peer *given = &operation->peer;
+    struct stored_peer *peer = find(machine, given->name);
     struct name name;
-    bool fits = name_set(&name, operation->name);
+    bool fits = name_set(&name, given->name);
     ASSERT(fits);
     result->status = STATUS_OK;
-    if (operation->kind == PEER_FORGOTTEN) {
+    if (given->kind == PEER_FORGOTTEN) {
         if (peer != NULL) {
-            struct key key = key_peer(operation->name);
+            struct key key = key_peer(given->name);
             kv_batch_delete(machine->deletes, key_slice(&key));
             map_remove(&machine->peers, &peer->node);
             free(peer);
@@ -86,12 +87,12 @@ void apply_peer(struct machine *machine, const struct operation_peer *operation,
     }
     peer = peer != NULL ? peer : add(machine, &name);
     // Another program under its name does not undo what a raftmq group may have committed.
-    peer->kind = peer->kind == PEER_RAFTMQ ? PEER_RAFTMQ : operation->kind;
-    if (operation->complete && peer->mark_count == 0) {
+    peer->kind = peer->kind == PEER_RAFTMQ ? PEER_RAFTMQ : given->kind;
+    if (given->complete && peer->mark_count == 0) {
         add_mark(peer, (struct peer_mark){0, 0}); // It can vouch for earlier half messages, too.
     }
-    if (operation->clock_ms > 0) {
-        add_mark(peer, (struct peer_mark){machine->meta.half_offset_next, operation->clock_ms});
+    if (given->clock_ms > 0) {
+        add_mark(peer, (struct peer_mark){machine->meta.half_offset_next, given->clock_ms});
     }
     peer->dirty = true;
     machine->dirty_size += ROW_SIZE_MAX;

@@ -372,9 +372,10 @@ enum status transaction_commit(struct machine *machine, struct transaction *tran
     return STATUS_OK;
 }
 
-void apply_checked(struct machine *machine, const struct operation_checked *checked,
+void apply_checked(struct machine *machine, const struct operation *operation,
                    struct operation_result *result)
 {
+    const struct operation_checked *checked = &operation->checked;
     uint64_t due_ms = check_due_ms(machine, checked->next_check_ms);
     for (uint32_t i = 0; i < checked->count; i++) {
         struct transaction *transaction = find(machine, checked->half_positions[i]);

@@ -3,37 +3,25 @@
 
 enum { NUMBERS_SIZE = 7 * 8 };
 
-static void apply_rule(struct machine *machine, struct slice names, struct operation_result *result)
+void apply_rule(struct machine *machine, const struct operation *operation,
+                struct operation_result *result)
 {
     struct identity_rule rule;
-    if (identity_rule_parse(names, &rule)) {
+    if (identity_rule_parse(operation->review.data, &rule)) {
         machine->review.next_rule = rule;
     } else {
         result->status = STATUS_INVALID_ARGUMENT;
     }
 }
 
-static void apply_yield(struct machine *machine, uint64_t position)
+void apply_yield(struct machine *machine, const struct operation *operation,
+                 struct operation_result *result)
 {
-    struct transaction *claim = transaction_index_find_position(&machine->transactions, position);
+    (void)result;
+    struct transaction *claim =
+        transaction_index_find_position(&machine->transactions, operation->review.position);
     if (claim != NULL && claim->claim == CLAIM_OPEN) {
         transaction_yield(machine, claim);
-    }
-}
-
-void apply_review(struct machine *machine, const struct operation *operation,
-                  struct operation_result *result)
-{
-    if (machine->feature_level < FEATURE_LEVEL_4) {
-        result->status = STATUS_NOT_SUPPORTED;
-    } else if (operation->type == OPERATION_RULE) {
-        apply_rule(machine, operation->review.data, result);
-    } else if (operation->type == OPERATION_IDENTIFY) {
-        apply_identify(machine, &operation->review, result);
-    } else if (operation->type == OPERATION_YIELD) {
-        apply_yield(machine, operation->review.position);
-    } else {
-        apply_contradiction(machine, operation, result);
     }
 }
 

@@ -64,9 +64,10 @@ bool machine_claim_awaits_variant(const struct machine *machine, const struct tr
     return machine_variant_is_stale(machine, claim) || has_stale_rival(machine, claim, false);
 }
 
-void apply_identify(struct machine *machine, const struct operation_review *review,
+void apply_identify(struct machine *machine, const struct operation *operation,
                     struct operation_result *result)
 {
+    const struct operation_review *review = &operation->review;
     struct transaction *stale =
         transaction_index_find_position(&machine->transactions, review->position);
     const struct variant variant = variant_decode(review->data.data);

@@ -2,6 +2,7 @@
 
 #include "broker/core/history/history_walk.h"
 #include "broker/machine/history.h"
+#include "broker/machine/operation_handlers.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/message.h"
@@ -125,15 +126,9 @@ static void note_changes(const struct machine *machine, const struct operation *
     }
 }
 
-void __real_apply_history(struct machine *machine, const struct operation *operation,
-                          struct operation_result *result);
-void __wrap_apply_history(struct machine *machine, const struct operation *operation,
-                          struct operation_result *result);
-
-void __wrap_apply_history(struct machine *machine, const struct operation *operation,
-                          struct operation_result *result)
+static void note_applied(const struct machine *machine, const struct operation *operation,
+                         const struct operation_result *result)
 {
-    __real_apply_history(machine, operation, result);
     if (entry.noting && result->status == STATUS_MALFORMED) {
         sim_violation("history", "operation %d is malformed", (int)operation->type);
     }
@@ -144,6 +139,21 @@ void __wrap_apply_history(struct machine *machine, const struct operation *opera
         note(NULL, (struct change){CHANGE_END});
     }
 }
+
+#define WRAP(apply)                                                                                \
+    apply_cb __real_##apply, __wrap_##apply;                                                       \
+    void __wrap_##apply(struct machine *machine, const struct operation *operation,                \
+                        struct operation_result *result)                                           \
+    {                                                                                              \
+        __real_##apply(machine, operation, result);                                                \
+        note_applied(machine, operation, result);                                                  \
+    }
+WRAP(apply_pack_begin)
+WRAP(apply_pack_part)
+WRAP(apply_pack)
+WRAP(apply_discard)
+WRAP(apply_run_sweep)
+WRAP(apply_pack_forget)
 
 bool ledger_history_begin(struct slice payload)
 {

@@ -1,6 +1,5 @@
 /* Delayed messages as the log alone decides them: looked up one by one, where the machine keeps a
  * schedule. */
-#include "broker/machine/operations/operation_fields.h"
 #include "common/base/crc32c.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"

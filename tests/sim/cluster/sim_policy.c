@@ -26,8 +26,8 @@ enum status __real_history_propose(struct broker *broker, enum operation_type ty
 enum status __wrap_history_propose(struct broker *broker, enum operation_type type,
                                    const struct operation_history *operation,
                                    const struct waiter *waiter);
-void __real_entry_put_cut(struct buf *entry, const struct operation_cut *cut);
-void __wrap_entry_put_cut(struct buf *entry, const struct operation_cut *cut);
+void __real_entry_put(struct buf *entry, enum operation_type type, const void *body);
+void __wrap_entry_put(struct buf *entry, enum operation_type type, const void *body);
 void __real_entry_finish(struct buf *entry, uint64_t time_ms);
 void __wrap_entry_finish(struct buf *entry, uint64_t time_ms);
 
@@ -257,7 +257,7 @@ static bool majority_was_full(void)
     return full > voters / 2;
 }
 
-void __wrap_entry_put_cut(struct buf *entry, const struct operation_cut *cut)
+static void check_cut(const struct operation_cut *cut)
 {
     if (deciding == NULL) {
         sim_violation(PROMISE, "something other than retention proposes a CUT");
@@ -281,5 +281,12 @@ void __wrap_entry_put_cut(struct buf *entry, const struct operation_cut *cut)
     }
     check_frees(cut);
     deciding = NULL;
-    __real_entry_put_cut(entry, cut);
+}
+
+void __wrap_entry_put(struct buf *entry, enum operation_type type, const void *body)
+{
+    if (type == OPERATION_CUT) {
+        check_cut(body);
+    }
+    __real_entry_put(entry, type, body);
 }

@@ -409,7 +409,8 @@ static enum status decode_raw(uint8_t type, uint8_t version, const char *body, s
     struct buf entry = {0};
     uint32_t count;
     entry_begin(&entry);
-    size_t begin = entry_operation_begin(&entry, (enum operation_type)type);
+    size_t begin = entry_operation_begin(&entry, OPERATION_TICK);
+    entry.data[begin + 4] = type;
     entry.data[begin + 5] = version;
     buf_put(&entry, body, size);
     entry_operation_end(&entry, begin);
