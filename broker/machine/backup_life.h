@@ -8,7 +8,7 @@
 void backup_note_operation(struct machine *machine, enum operation_type type);
 
 enum status backup_load(struct machine *machine, struct slice key, struct slice value);
-void backup_checkpoint(const struct machine *machine, struct kv_batch *batch);
+void backup_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t backup_hash(const struct machine *machine);
 
 #endif

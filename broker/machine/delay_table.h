@@ -38,7 +38,7 @@ bool delayed_has_room(const struct machine *machine);
 void delayed_add(struct machine *machine, struct topic *topic, int32_t queue_id,
                  const struct hidden_message *message, uint64_t due_ms);
 /* A topic goes: so do its messages, visible or not. */
-void delayed_topic_deleted(struct machine *machine, const struct topic *topic);
+void delayed_topic_deleted(struct machine *machine, struct topic *topic);
 
 /* --- delay_resident.c --------------------------------------------------------------------- */
 

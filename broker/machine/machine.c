@@ -6,8 +6,6 @@
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
 #include "broker/machine/mirror_life.h"
-#include "broker/machine/paged/expiring.h"
-#include "broker/machine/segments/segment_tally.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -70,29 +68,7 @@ void machine_close(struct machine *machine)
     if (machine == NULL) {
         return;
     }
-    transactions_close(machine);
-    history_close(machine);
-    peers_close(machine);
-    grants_close(machine);
-    delayed_close(machine);
-    delay_topics_close(machine->delay_topics);
-    uniques_close(machine);
-    expiring_close(machine);
-    popped_close(machine);
-    modes_close(machine);
-    users_close(machine);
-    item_table_close(&machine->items);
-    topics_close(machine);
-    queue_indexes_close(machine);
-    groups_close(machine);
-    offsets_close(machine);
-    locks_close(machine);
-    keys_close(machine);
-    relocations_close(machine);
-    segments_close(machine);
-    lite_close(machine->lite);
-    mirror_close(machine);
-    history_state_close(machine->packs);
+    STATE_RAISE(close, machine);
     paged_close(machine->paged);
     kv_batch_free(machine->deletes);
     free(machine->batch);
@@ -115,64 +91,6 @@ void machine_counters(const struct machine *machine, struct machine_counters *co
 }
 
 /* --- Loading ------------------------------------------------------------------------------ */
-
-static enum status tally_load(struct machine *machine, struct slice key, struct slice value)
-{
-    enum tally_kind kind;
-    uint64_t id;
-    if (!key_tally_parse(key, &kind, &id)) {
-        return STATUS_CORRUPT;
-    }
-    switch (kind) {
-    case TALLY_DELAY_TOPIC:
-        return delay_topic_load(machine, id, value);
-    case TALLY_SEGMENT:
-        return segment_tally_load(machine, id, value);
-    case TALLY_POPPED:
-        return pop_spill_load(machine, key, value);
-    }
-    return STATUS_CORRUPT;
-}
-
-static enum status head_load(struct machine *machine, struct slice key, struct slice value)
-{
-    return key.size == 1 ? timer_index_load(machine, value) : expiring_load(machine, key, value);
-}
-
-/* The families in the order in which they refer to each other. */
-static const struct {
-    enum key_family family;
-    const char *what;
-    enum status (*load)(struct machine *machine, struct slice key, struct slice value);
-} families[] = {
-    {KEY_SEGMENT, "a segment of the log", segment_load},
-    {KEY_RELOCATION, "a relocated message", relocation_load},
-    {KEY_CLOCK_STEPS, "steps of the clock", clock_steps_load},
-    {KEY_EARLY_DELETION, "a count of early deletions", early_deletion_load},
-    {KEY_USER, "a user", user_load},
-    {KEY_TOPIC, "a topic", topic_load},
-    {KEY_QUEUE, "a queue", queue_load},
-    {KEY_PACK_STATE, "a record of packs", history_state_load},
-    {KEY_GROUP, "a consumer group", group_load},
-    {KEY_OFFSETS, "consumer offsets", offsets_load},
-    {KEY_LOCK, "a queue lock", lock_load},
-    {KEY_MODE, "a request mode", mode_load},
-    {KEY_POPPED, "a popped message", popped_load},
-    {KEY_PRODUCER_GROUP, "a producer group", producer_group_load},
-    {KEY_TRANSACTION, "a transaction", transaction_load},
-    {KEY_OUTCOMES, "transaction outcomes", outcomes_load},
-    {KEY_HISTORY, "the commit history", history_load},
-    {KEY_PEER, "another broker group", peer_load},
-    {KEY_REVIEW, "an identity rule or a granted claim", review_load},
-    {KEY_DELAYED, "a delayed message", delayed_load},
-    {KEY_TALLY, "a count of paged rows", tally_load},
-    {KEY_UNIQUES, "a deduplication window", uniques_load},
-    {KEY_EXPIRING_HEAD, "a table of windows or recalls", head_load},
-    {KEY_ITEM, "an item", item_load},
-    {KEY_LITE_RESIDENT, "a lite subscription or count", lite_load},
-    {KEY_MIRROR, "the state of a mirror", mirror_load},
-    {KEY_BACKUP, "the state of a backup", backup_load},
-};
 
 static enum status load_failed(enum status status, const char *what, char **error)
 {
@@ -200,20 +118,10 @@ static enum status load(struct machine *machine, char **error)
     if (status != STATUS_OK) {
         return load_failed(status, "a head", error);
     }
-    for (size_t i = 0; i < sizeof families / sizeof families[0]; i++) {
-        struct key from = key_family_first(families[i].family);
-        struct key to = key_family_end(families[i].family);
-        struct kv_iterator *iterator = kv_iterate(machine->kv, key_slice(&from), key_slice(&to));
-        struct slice key;
-        struct slice value;
-        while (status == STATUS_OK && kv_iterator_next(iterator, &key, &value)) {
-            status = families[i].load(machine, key, value);
-        }
-        enum status closed = kv_iterator_close(iterator);
-        status = status == STATUS_OK ? closed : status;
-        if (status != STATUS_OK) {
-            return load_failed(status, families[i].what, error);
-        }
+    const char *what = NULL;
+    status = state_kinds_load(machine, &what);
+    if (status != STATUS_OK) {
+        return load_failed(status, what, error);
     }
     item_table_sort(&machine->items);
     status = outcomes_check(machine);
@@ -291,13 +199,7 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
               (unsigned long long)index);
     }
     queues_report_grown(machine);
-    transactions_forget(machine);
-    locks_forget(machine);
-    uniques_forget(machine);
-    expiring_forget(machine);
-    relocations_forget(machine);
-    delayed_page_some(machine);
-    review_end_entry(machine);
+    STATE_RAISE(entry_ended, machine);
     segments_leave(machine);
     paged_apply_end(machine->paged);
     machine->meta.applied_index = index;
@@ -348,35 +250,8 @@ struct kv_batch *machine_checkpoint_begin(struct machine *machine)
     machine->checkpointing = true;
     struct kv_batch *batch = machine->deletes;
     machine->deletes = kv_batch_new();
-    topics_checkpoint(machine, batch);
-    queues_checkpoint(machine, batch);
-    index_pages_freeze(machine, batch);
-    queue_indexes_freeze(machine);
-    groups_checkpoint(machine, batch);
-    offsets_checkpoint(machine, batch);
-    locks_checkpoint(machine, batch);
-    modes_checkpoint(machine, batch);
-    users_checkpoint(machine, batch);
-    items_checkpoint(machine, batch);
-    lite_checkpoint(machine, batch);
-    topic_histories_checkpoint(machine, batch);
-    mirror_checkpoint(machine, batch);
-    backup_checkpoint(machine, batch);
-    popped_checkpoint(machine, batch);
-    pop_spills_checkpoint(machine, batch);
-    transactions_checkpoint(machine, batch);
-    history_checkpoint(machine, batch);
-    peers_checkpoint(machine, batch);
-    review_checkpoint(machine, batch);
-    delayed_checkpoint(machine, batch);
-    delay_topics_checkpoint(machine, batch);
-    segment_tallies_checkpoint(machine, batch);
-    uniques_checkpoint(machine, batch);
-    expiring_checkpoint(machine, batch);
-    timer_index_checkpoint(machine, batch);
+    STATE_RAISE(checkpoint, machine, batch);
     paged_checkpoint(machine->paged, batch);
-    keys_freeze(machine, batch);
-    segments_checkpoint(machine, batch);
     feature_level_checkpoint(machine, batch);
     struct buf value = {0};
     meta_row_encode(&machine->meta, &value);
@@ -421,15 +296,8 @@ uint64_t machine_memory_hash(struct machine *machine)
     struct key key = key_meta();
     uint64_t hash = machine_item_hash(KEY_META, key_slice(&key), buf_slice(&value));
     buf_close(&value);
-    hash += topics_hash(machine) + groups_hash(machine) + offsets_hash(machine) +
-            locks_hash(machine) + transactions_hash(machine) + delayed_hash(machine) +
-            uniques_hash(machine) + modes_hash(machine) + popped_hash(machine);
-    hash += users_hash(machine) + items_hash(machine) + lite_hash(machine);
-    hash += history_hash(machine) + peers_hash(machine) + history_state_hash(machine);
-    hash += review_hash(machine);
-    hash += delay_topics_hash(machine) + segment_tallies_hash(machine);
-    hash += expiring_hash(machine) + timer_index_hash(machine);
-    hash += clock_steps_hash(machine) + mirror_hash(machine) + backup_hash(machine);
-    hash += machine->feature_level - FEATURE_LEVEL_1;
-    return hash + keys_hash(machine) + relocations_hash(machine) + early_deletion_hash(machine);
+    for (size_t kind = 0; kind < STATE_KIND_COUNT; kind++) {
+        hash += state_kinds[kind]->hash.run(machine);
+    }
+    return hash + machine->feature_level - FEATURE_LEVEL_1;
 }

@@ -1,8 +1,7 @@
 /* The machine from within: what its modules share. Private to broker/machine.
  *
- * machine.c applies entries and makes checkpoints; each other module owns one kind of state, with
- * the same verbs: apply_x for an operation, x_load for a row of the store, x_checkpoint for the
- * changed rows, x_hash for the content, x_close. */
+ * machine.c applies entries and makes checkpoints. Each other module owns a part of one kind of
+ * state, and state_kinds.c says which of its functions answers which event. */
 #ifndef BROKER_MACHINE_MACHINE_INTERNAL_H
 #define BROKER_MACHINE_MACHINE_INTERNAL_H
 
@@ -25,6 +24,7 @@
 #include "broker/machine/state/keys.h"
 #include "broker/machine/state/rows.h"
 #include "broker/machine/state/transaction_index.h"
+#include "broker/machine/state_kind.h"
 #include "broker/machine/store_access.h"
 
 /* Expired half messages are copied here, by reference, for whoever looks after them. */
@@ -304,7 +304,7 @@ void topic_delete_end(struct machine *machine, struct topic *topic);
 struct topic *topic_find(const struct machine *machine, struct slice name);
 /* Borrows from the topic. */
 struct topic_spec topic_current_spec(const struct topic *topic);
-/* The caller calls transactions_topic_created() next. */
+/* The caller raises topic_grown next. */
 struct topic *topic_create(struct machine *machine, const struct topic_spec *config);
 /* NULL if there is none. */
 struct topic *topic_by_id(const struct machine *machine, uint64_t id);
@@ -411,9 +411,9 @@ uint64_t offset_row_unread(const struct offset_row *row, const struct queue *que
 /* NULL if the group has no offsets there. */
 const struct offset_row *offset_row_find(const struct machine *machine, struct slice group,
                                          struct slice topic);
-/* Forget all offsets in a topic, or all of a group; how many rows. */
-size_t offsets_delete_topic(struct machine *machine, struct slice topic);
-size_t offsets_delete_group(struct machine *machine, struct slice group);
+/* Forget all offsets in a topic, or all of a group. */
+void offsets_delete_topic(struct machine *machine, struct topic *deleted);
+void offsets_delete_group(struct machine *machine, struct slice group);
 enum status offsets_load(struct machine *machine, struct slice key, struct slice value);
 void offsets_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t offsets_hash(const struct machine *machine);
@@ -424,7 +424,7 @@ void offsets_close(struct machine *machine);
 /* Outcomes that are too many or too old. */
 void transactions_forget(struct machine *machine);
 /* A topic goes, comes (again), or gains readable queues. */
-void transactions_topic_deleted(struct machine *machine, const struct topic *topic);
+void transactions_topic_deleted(struct machine *machine, struct topic *topic);
 void transactions_topic_created(struct machine *machine, struct topic *topic);
 
 /* Commit an open transaction by the operation at `position`.
@@ -508,8 +508,8 @@ uint64_t transactions_hash(const struct machine *machine);
 
 /* Drop what ran out long ago. */
 void locks_forget(struct machine *machine);
-void locks_delete_topic(struct machine *machine, struct slice topic);
-void locks_delete_group(struct machine *machine, struct slice group);
+void locks_delete_topic(struct machine *machine, struct topic *deleted);
+void locks_delete_group(struct machine *machine, const struct operation *deletion);
 enum status lock_load(struct machine *machine, struct slice key, struct slice value);
 void locks_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t locks_hash(const struct machine *machine);
@@ -517,9 +517,9 @@ void locks_close(struct machine *machine);
 
 /* --- machine_mode.c ----------------------------------------------------------------------- */
 
-void modes_delete_topic(struct machine *machine, struct slice topic);
-/* return_popped: those who pull from now on get what was popped and not acknowledged. */
-void modes_delete_group(struct machine *machine, struct slice group, bool return_popped);
+void modes_delete_topic(struct machine *machine, struct topic *deleted);
+/* From the second version on, those who pull get what was popped and not acknowledged. */
+void modes_delete_group(struct machine *machine, const struct operation *deletion);
 enum status mode_load(struct machine *machine, struct slice key, struct slice value);
 void modes_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t modes_hash(const struct machine *machine);

@@ -7,7 +7,7 @@
 /* machine_gate() for an operation of this type. */
 enum status mirror_gate(const struct machine *machine, enum operation_type type);
 
-void mirror_delete_topic(struct machine *machine, struct slice topic);
+void mirror_delete_topic(struct machine *machine, struct topic *deleted);
 
 /* These cover the resident rows. */
 enum status mirror_load(struct machine *machine, struct slice key, struct slice value);

@@ -90,7 +90,7 @@ void transaction_yield(struct machine *machine, struct transaction *transaction)
 
 void review_end_entry(struct machine *machine);
 enum status review_load(struct machine *machine, struct slice key, struct slice value);
-void review_checkpoint(const struct machine *machine, struct kv_batch *batch);
+void review_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t review_hash(const struct machine *machine);
 
 #endif

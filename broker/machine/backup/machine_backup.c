@@ -214,7 +214,7 @@ enum status backup_load(struct machine *machine, struct slice key, struct slice 
     return STATUS_OK;
 }
 
-void backup_checkpoint(const struct machine *machine, struct kv_batch *batch)
+void backup_checkpoint(struct machine *machine, struct kv_batch *batch)
 {
     struct buf row = {0};
     struct key key = key_family_first(KEY_BACKUP);

@@ -73,7 +73,7 @@ void apply_refill(struct machine *machine, const struct operation *operation,
     }
     if (refill->offset > queue->offset_next) {
         queue_begin_at(machine, queue, refill->offset);
-        popped_cut(machine, queue, refill->offset);
+        STATE_RAISE(front_deleted, machine, queue, refill->offset);
     }
     for (struct slice rest = refill->messages; rest.size > 0; result->message.count++) {
         rest = slice_from(rest, append(machine, operation, queue, rest));

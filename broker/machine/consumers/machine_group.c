@@ -75,21 +75,19 @@ void apply_group_delete(struct machine *machine, const struct operation *operati
     const struct operation_group_delete *del = &operation->group_delete;
     struct group *group = group_find(machine, del->name);
     // Offsets may be there without the group: clients that only pull never need one.
-    size_t offsets = 0;
+    size_t offsets = machine->offsets.count;
     if (del->clean_offsets) {
-        offsets = offsets_delete_group(machine, del->name);
-        popped_delete_group(machine, del->name); // What lies below an offset means nothing without.
+        STATE_RAISE(progress_deleted, machine, del->name);
     }
     if (group == NULL) {
-        bool read = offsets > 0 || (del->clean_offsets && readers_include(machine, del->name));
+        bool read = machine->offsets.count < offsets ||
+                    (del->clean_offsets && readers_include(machine, del->name));
         result->status = read ? STATUS_OK : STATUS_GROUP_UNKNOWN;
         return;
     }
     struct key key = key_group(group->id);
     kv_batch_delete(machine->deletes, key_slice(&key));
-    locks_delete_group(machine, del->name);
-    lite_delete_group(machine, del->name);
-    modes_delete_group(machine, del->name, operation->version >= VERSION_SECOND);
+    STATE_RAISE(group_deleted, machine, operation);
     map_remove(&machine->groups, &group->node);
     group_free(group);
     groups_changed(machine);

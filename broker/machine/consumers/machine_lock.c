@@ -213,8 +213,9 @@ void locks_forget(struct machine *machine)
     }
 }
 
-void locks_delete_topic(struct machine *machine, struct slice topic)
+void locks_delete_topic(struct machine *machine, struct topic *deleted)
 {
+    struct slice topic = name_slice(&deleted->name);
     MAP_FOREACH(node, &machine->locks)
     {
         struct lock *lock = CONTAINER_OF(node, struct lock, node);
@@ -224,8 +225,9 @@ void locks_delete_topic(struct machine *machine, struct slice topic)
     }
 }
 
-void locks_delete_group(struct machine *machine, struct slice group)
+void locks_delete_group(struct machine *machine, const struct operation *deletion)
 {
+    struct slice group = deletion->group_delete.name;
     MAP_FOREACH(node, &machine->locks)
     {
         struct lock *lock = CONTAINER_OF(node, struct lock, node);

@@ -89,8 +89,9 @@ void apply_mode_put(struct machine *machine, const struct operation *operation,
     }
 }
 
-void modes_delete_topic(struct machine *machine, struct slice topic)
+void modes_delete_topic(struct machine *machine, struct topic *deleted)
 {
+    struct slice topic = name_slice(&deleted->name);
     MAP_FOREACH(node, &machine->modes)
     {
         struct mode *mode = CONTAINER_OF(node, struct mode, node);
@@ -100,8 +101,10 @@ void modes_delete_topic(struct machine *machine, struct slice topic)
     }
 }
 
-void modes_delete_group(struct machine *machine, struct slice group, bool return_popped)
+void modes_delete_group(struct machine *machine, const struct operation *deletion)
 {
+    struct slice group = deletion->group_delete.name;
+    bool return_popped = deletion->version >= VERSION_SECOND;
     MAP_FOREACH(node, &machine->modes)
     {
         struct mode *mode = CONTAINER_OF(node, struct mode, node);

@@ -113,7 +113,7 @@ static enum status commit_apply(struct machine *machine, const struct offset_com
         return STATUS_LIMIT;
     }
     if (commit->reset) {
-        popped_reset(machine, commit->group, commit->topic, commit->queue_id);
+        STATE_RAISE(offset_reset, machine, commit->group, commit->topic, commit->queue_id);
     }
     int64_t before = row_at(row, commit->queue_id);
     int64_t after = offset_after(held(before) || before <= end ? before : OFFSET_NONE, commit);
@@ -144,7 +144,7 @@ void apply_offset_set(struct machine *machine, const struct operation *operation
         result->status = STATUS_STALE; // Later commits may have overtaken it.
         return;
     }
-    popped_reset(machine, commit->group, commit->topic, commit->queue_id);
+    STATE_RAISE(offset_reset, machine, commit->group, commit->topic, commit->queue_id);
     row_set(machine, row, commit->queue_id, commit->offset);
     queue_report(machine, &topic_find(machine, commit->topic)->queues[commit->queue_id]);
 }
@@ -175,32 +175,27 @@ void offsets_lower_to_ends(struct machine *machine)
     }
 }
 
-size_t offsets_delete_topic(struct machine *machine, struct slice topic)
+void offsets_delete_topic(struct machine *machine, struct topic *deleted)
 {
-    size_t count = 0;
+    struct slice topic = name_slice(&deleted->name);
     MAP_FOREACH(node, &machine->offsets)
     {
         struct offset_row *row = CONTAINER_OF(node, struct offset_row, node);
         if (slice_equals(row->topic, topic)) {
             row_delete(machine, row);
-            count++;
         }
     }
-    return count;
 }
 
-size_t offsets_delete_group(struct machine *machine, struct slice group)
+void offsets_delete_group(struct machine *machine, struct slice group)
 {
-    size_t count = 0;
     MAP_FOREACH(node, &machine->offsets)
     {
         struct offset_row *row = CONTAINER_OF(node, struct offset_row, node);
         if (slice_equals(row->group, group)) {
             row_delete(machine, row);
-            count++;
         }
     }
-    return count;
 }
 
 static struct offset_row *row_find(const struct machine *machine, struct slice group,

@@ -115,7 +115,7 @@ static void delayed_remove(struct machine *machine, const struct waiting *delaye
     }
 }
 
-void delayed_topic_deleted(struct machine *machine, const struct topic *topic)
+void delayed_topic_deleted(struct machine *machine, struct topic *topic)
 {
     resident_topic_deleted(machine, topic);
     delay_topic_deleted(machine, topic);

@@ -229,7 +229,7 @@ static enum status discard_front(struct machine *machine, const struct operation
         if (queue != NULL && offset > queue->offset_first && offset <= queue->offset_next) {
             result->discarded += (uint64_t)(offset - queue->offset_first);
             queue_cut(machine, queue, offset);
-            popped_cut(machine, queue, offset);
+            STATE_RAISE(front_deleted, machine, queue, offset);
             queue_report(machine, queue); // An ordered pop may have waited behind one of them.
         }
     }

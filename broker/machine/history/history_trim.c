@@ -38,7 +38,7 @@ uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, u
     }
     if (packed == queue->offset_first) {
         queue_cut(machine, queue, end);
-        popped_cut(machine, queue, end);
+        STATE_RAISE(front_deleted, machine, queue, end);
         return lost;
     }
     if (lost > 0) {

@@ -12,8 +12,9 @@ struct lite_state *lite_open(void)
     return lite;
 }
 
-void lite_close(struct lite_state *lite)
+void lite_close(struct machine *machine)
 {
+    struct lite_state *lite = machine->lite;
     lite_subscriptions_close(lite);
     MAP_FOREACH(node, &lite->spaces)
     {
@@ -42,8 +43,9 @@ void lite_foresee(const struct machine *machine, const struct operation *operati
     (void)status; // The scope has noted a miss.
 }
 
-void lite_delete_topic(struct machine *machine, struct slice topic)
+void lite_delete_topic(struct machine *machine, struct topic *deleted)
 {
+    struct slice topic = name_slice(&deleted->name);
     const struct lite_space *space = lite_space_find(machine, topic);
     if (space != NULL) {
         lite_rows_delete(machine, topic);
@@ -52,8 +54,9 @@ void lite_delete_topic(struct machine *machine, struct slice topic)
     lite_clients_delete(machine, topic, slice_text(""));
 }
 
-void lite_delete_group(struct machine *machine, struct slice group)
+void lite_delete_group(struct machine *machine, const struct operation *deletion)
 {
+    struct slice group = deletion->group_delete.name;
     lite_clients_delete(machine, slice_text(""), group);
 }
 

@@ -194,40 +194,57 @@ static uint64_t visible_count(const struct step *step, const struct topic *topic
     return count;
 }
 
-static void count_hidden(const struct step *step, const struct topic *topic)
+void transactions_remain(const struct machine *machine, struct remains_scan *scan,
+                         const struct topic *topic)
 {
-    struct remains *found = &step->scan->found;
+    struct remains *found = &scan->found;
     if (topic == NULL) {
-        const struct machine_counters *counters = &step->machine->meta.counters;
-        const struct claim_counts claims = machine_claim_counts(step->machine);
-        found->delayed = counters->delayed_waiting;
-        found->pending = counters->pending - claims.pending;
-        found->expired = counters->expired - claims.halted;
-        found->claims = claims.pending + claims.halted +
-                        machine_contradiction_counts(step->machine).undelivered;
+        const struct claim_counts claims = machine_claim_counts(machine);
+        found->pending += machine->meta.counters.pending - claims.pending;
+        found->expired += machine->meta.counters.expired - claims.halted;
+        found->claims += claims.pending + claims.halted;
         return;
     }
-    for (uint32_t id = (uint32_t)step->scan->first_queue; id < topic->queue_count; id++) {
+    for (uint32_t id = (uint32_t)scan->first_queue; id < topic->queue_count; id++) {
         const struct queue_waits *waits = &topic->waits[id];
-        found->delayed += waits->delayed;
         found->pending += waits->pending;
         found->expired += waits->expired;
         found->claims += waits->claims;
-        note_queue(step->scan, id,
-                   waits->delayed | waits->pending | waits->expired | waits->claims);
+        note_queue(scan, id, waits->pending | waits->expired | waits->claims);
+    }
+}
+
+/* They outlast a topic. */
+void contradictions_remain(const struct machine *machine, struct remains_scan *scan,
+                           const struct topic *topic)
+{
+    scan->found.claims += topic == NULL ? machine_contradiction_counts(machine).undelivered : 0;
+}
+
+void delays_remain(const struct machine *machine, struct remains_scan *scan,
+                   const struct topic *topic)
+{
+    if (topic == NULL) {
+        scan->found.delayed += machine->meta.counters.delayed_waiting;
+        return;
+    }
+    for (uint32_t id = (uint32_t)scan->first_queue; id < topic->queue_count; id++) {
+        scan->found.delayed += topic->waits[id].delayed;
+        note_queue(scan, id, topic->waits[id].delayed);
     }
 }
 
 /* Lite queues keep no sum of what their groups have read, so all that they retain counts. */
-static void count_lite(const struct step *step, const struct topic *topic)
+void lite_remains(const struct machine *machine, struct remains_scan *scan,
+                  const struct topic *topic)
 {
-    MAP_FOREACH(node, lite_spaces(step->machine))
+    MAP_FOREACH(node, lite_spaces(machine))
     {
         const struct lite_space *space = CONTAINER_OF(node, struct lite_space, node);
-        const struct topic *parent = topic_find(step->machine, name_slice(&space->topic));
-        bool counted = parent != NULL && !is_consumed(step->scan, parent);
-        if ((topic == NULL || topic == parent) && !counted && step->scan->first_queue == 0) {
-            step->scan->found.unconsumed += space->entries;
+        const struct topic *parent = topic_find(machine, name_slice(&space->topic));
+        bool counted = parent != NULL && !is_consumed(scan, parent);
+        if ((topic == NULL || topic == parent) && !counted && scan->first_queue == 0) {
+            scan->found.unconsumed += space->entries;
         }
     }
 }
@@ -246,8 +263,7 @@ static void begin(const struct step *step, const struct topic *topic)
 static void finish(const struct step *step, const struct topic *topic)
 {
     struct remains_scan *scan = step->scan;
-    count_hidden(step, topic);
-    count_lite(step, topic);
+    STATE_RAISE(remains, step->machine, scan, topic);
     uint64_t visible = visible_count(step, topic);
     // A machine that has replaced another may be behind it.
     scan->found.arrived =

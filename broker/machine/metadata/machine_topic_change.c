@@ -1,7 +1,5 @@
 /* TOPIC_PUT and TOPIC_DELETE, which reach every part of the state that refers to a topic. */
-#include "broker/machine/lite_life.h"
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/mirror_life.h"
 
 void topic_change(struct machine *machine, const struct operation_topic_put *put,
                   struct operation_result *result)
@@ -12,7 +10,7 @@ void topic_change(struct machine *machine, const struct operation_topic_put *put
                  put->config.read_queue_count > before->read_queue_count;
     result->status = existed && put->create_only ? STATUS_OK : topic_put(machine, &put->config);
     if (result->status == STATUS_OK && (!existed || grows)) {
-        transactions_topic_created(machine, topic_find(machine, put->config.name));
+        STATE_RAISE(topic_grown, machine, topic_find(machine, put->config.name));
     }
 }
 
@@ -30,14 +28,7 @@ void topic_remove(struct machine *machine, struct slice name, struct operation_r
         return;
     }
     topic_delete_begin(machine, topic);
-    transactions_topic_deleted(machine, topic);
-    delayed_topic_deleted(machine, topic);
-    offsets_delete_topic(machine, name);
-    locks_delete_topic(machine, name);
-    popped_delete_topic(machine, topic);
-    modes_delete_topic(machine, name);
-    lite_delete_topic(machine, name);
-    mirror_delete_topic(machine, name);
+    STATE_RAISE(topic_deleted, machine, topic);
     topic_delete_end(machine, topic);
     result->status = STATUS_OK;
 }

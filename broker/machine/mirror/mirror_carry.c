@@ -37,8 +37,8 @@ static struct operation *seek_of(const struct machine *machine, const struct ope
     return seek;
 }
 
-static enum status carry_lite_offset(struct machine *machine, const struct operation *carry,
-                                     const struct mirror_record *record)
+enum status carry_lite_offset(struct machine *machine, const struct operation *carry,
+                              const struct mirror_record *record)
 {
     struct operation_result result = {.status = STATUS_INVALID_ARGUMENT};
     struct operation *seek = seek_of(machine, carry, record);
@@ -65,15 +65,30 @@ static enum status find_topic(const struct machine *machine, const struct mirror
     return record->offset >= 0 && record->offset < OFFSET_MAX ? STATUS_OK : STATUS_INVALID_ARGUMENT;
 }
 
-static enum status carry_place(struct machine *machine, const struct mirror_record *record)
+enum status carry_offset(struct machine *machine, const struct operation *carry,
+                         const struct mirror_record *record)
 {
+    struct topic *topic;
+    enum status status = find_topic(machine, record, &topic);
+    (void)carry;
+    return status == STATUS_OK
+               ? offset_move(machine, record->group, topic, record->queue_id, record->offset)
+               : status;
+}
+
+enum status carry_pop(struct machine *machine, const struct operation *carry,
+                      const struct mirror_record *record)
+{
+    (void)carry;
+    if (record->kind == MIRROR_POPS_CLEAR) {
+        popped_drop_all(machine);
+        machine->mirror.pops = 0;
+        return STATUS_OK;
+    }
     struct topic *topic;
     enum status status = find_topic(machine, record, &topic);
     if (status != STATUS_OK) {
         return status;
-    }
-    if (record->kind == MIRROR_OFFSET) {
-        return offset_move(machine, record->group, topic, record->queue_id, record->offset);
     }
     status = popped_carry(machine, topic, record);
     machine->mirror.pops = machine->popped_count;
@@ -203,8 +218,8 @@ static enum status carry_delay(struct machine *machine, const struct mirror_reco
     return STATUS_OK;
 }
 
-static enum status carry_message(struct machine *machine, const struct operation *carry,
-                                 const struct mirror_record *record)
+enum status carry_message(struct machine *machine, const struct operation *carry,
+                          const struct mirror_record *record)
 {
     struct carried carried;
     struct cargo cargo;
@@ -229,22 +244,21 @@ static enum status carry_message(struct machine *machine, const struct operation
 
 /* --- The operation ------------------------------------------------------------------------ */
 
-static enum status carry_record(struct machine *machine, const struct operation *carry,
-                                const struct mirror_record *record)
+static enum state_kind_id owner_of(const struct mirror_record *record)
 {
     switch (record->kind) {
     case MIRROR_OFFSET:
-        return record->lite.size > 0 ? carry_lite_offset(machine, carry, record)
-                                     : carry_place(machine, record);
+        return record->lite.size > 0 ? STATE_LITE : STATE_OFFSETS;
     case MIRROR_POP:
-        return carry_place(machine, record);
     case MIRROR_POPS_CLEAR:
-        popped_drop_all(machine);
-        machine->mirror.pops = 0;
-        return STATUS_OK;
-    default:
-        return carry_message(machine, carry, record);
+        return STATE_POPS;
+    case MIRROR_HALF:
+        return STATE_TRANSACTIONS;
+    case MIRROR_DELAY:
+    case MIRROR_WITHDRAW: // Or a half message, which has the same answer.
+        return STATE_DELAYS;
     }
+    UNREACHABLE();
 }
 
 static bool all_decode(struct slice records)
@@ -265,7 +279,7 @@ void apply_carry(struct machine *machine, const struct operation *operation,
     result->status = all_decode(rest) ? STATUS_OK : STATUS_MALFORMED;
     for (uint32_t i = 0;
          result->status == STATUS_OK && mirror_record_next(&rest, &record) == STATUS_OK; i++) {
-        enum status status = carry_record(machine, operation, &record);
+        enum status status = state_kinds[owner_of(&record)]->carry.run(machine, operation, &record);
         if (status != STATUS_OK && result->carry.rejected++ == 0) {
             result->carry.first = i;
             result->carry.why = status;

@@ -113,7 +113,7 @@ static void jump(struct machine *machine, struct queue *queue, int64_t offset, b
         machine->mirror.dropped_messages += (uint64_t)(queue->offset_next - queue->offset_first);
     }
     queue_begin_at(machine, queue, offset);
-    popped_cut(machine, queue, offset);
+    STATE_RAISE(front_deleted, machine, queue, offset);
 }
 
 void apply_import(struct machine *machine, const struct operation *operation,

@@ -44,8 +44,7 @@ uint64_t mirror_version_floor(const struct mirror *mirror)
 /* The offsets and pops may be ahead of the messages, if the source was lost. */
 static void begin_serving(struct machine *machine)
 {
-    offsets_lower_to_ends(machine);
-    popped_drop_unreached(machine);
+    STATE_RAISE(promoted, machine);
     machine->mirror.switched_ms = machine->meta.clock_ms;
     machine->mirror.carried_half_end = (uint64_t)machine->meta.half_offset_next;
 }

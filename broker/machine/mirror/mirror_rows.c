@@ -241,8 +241,9 @@ enum status mirrored_queues_next(struct paged_walk *walk, struct mirrored_queue 
     return queue_decode(walk->machine, value, out);
 }
 
-void mirror_delete_topic(struct machine *machine, struct slice topic)
+void mirror_delete_topic(struct machine *machine, struct topic *deleted)
 {
+    struct slice topic = name_slice(&deleted->name);
     if (machine->mirror.phase != MIRROR_NONE && machine->mirror.phase != MIRROR_FINISHED) {
         struct key from = key_of_topic(topic, 0);
         struct key to = key_of_topic(topic, 1);

@@ -122,7 +122,7 @@ void apply_cut(struct machine *machine, const struct operation *operation,
     }
     uint64_t log_first = meta->log_first;
     segments_drop(machine, expired_drop(machine, plan.log_first));
-    records_cut(machine, log_first);
+    STATE_RAISE(log_trimmed, machine, log_first);
     result->status = STATUS_OK;
     result->cut = machine_cut_done(machine);
 }

@@ -450,7 +450,7 @@ static struct topic *expired_topic_get(struct machine *machine)
                                           .write_queue_count = 1,
                                           .perm = EXPIRED_TOPIC_PERM,
                                       });
-        transactions_topic_created(machine, topic);
+        STATE_RAISE(topic_grown, machine, topic);
     }
     topic_queues_grow(machine, topic, 1);
     return topic;
@@ -553,7 +553,7 @@ static void rescue_delayed_commits(struct machine *machine, const struct topic *
     }
 }
 
-void transactions_topic_deleted(struct machine *machine, const struct topic *topic)
+void transactions_topic_deleted(struct machine *machine, struct topic *topic)
 {
     rescue_delayed_commits(machine, topic);
     struct transaction *transaction = NULL;

@@ -77,7 +77,7 @@ enum status review_load(struct machine *machine, struct slice key, struct slice 
     return STATUS_OK;
 }
 
-void review_checkpoint(const struct machine *machine, struct kv_batch *batch)
+void review_checkpoint(struct machine *machine, struct kv_batch *batch)
 {
     const struct key key = key_family_first(KEY_REVIEW);
     struct buf row = row_of(machine);
