@@ -21,7 +21,8 @@ static void an_unsupported_level_does_not_decode(void **state)
     (void)state;
     struct entry_reader reader;
     struct operation operation;
-    entry_put_feature_level(&driver.entry, FEATURE_LEVEL_SUPPORTED + 1);
+    entry_put_feature_level(&driver.entry, FEATURE_LEVEL_SUPPORTED);
+    driver.entry.data[driver.entry.size - 1]++;
     assert_int_equal(entry_reader_init(&reader, buf_slice(&driver.entry)), STATUS_OK);
     assert_int_equal(entry_reader_next(&reader, &operation), STATUS_MALFORMED);
 }

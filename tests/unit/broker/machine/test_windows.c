@@ -42,6 +42,8 @@ static int close_driver(void **state)
     return 0;
 }
 
+static uint8_t version = VERSION_FIRST;
+
 static void put(const char *key, const char *more, int64_t born_ms)
 {
     char properties[256];
@@ -51,6 +53,7 @@ static void put(const char *key, const char *more, int64_t born_ms)
                                     .properties = slice_text(properties),
                                     .born_time_ms = born_ms};
     size_t begin = entry_operation_begin(&driver.entry, OPERATION_MESSAGE);
+    entry_operation_set_version(&driver.entry, begin, version);
     message_encode(&message, &driver.entry);
     entry_operation_end(&driver.entry, begin);
 }
@@ -136,8 +139,12 @@ static void an_object_of_level_3_can_be_refilled(void **state)
     assert_int_equal(offset_of(JAVA_KEY, "n\0010"), 0);
     assert_int_equal(offset_of(JAVA_KEY, "n\0011"), 0); // Old logs replay as they did.
     raise_level(FEATURE_LEVEL_4);
+    put(JAVA_KEY, "", 0);
+    assert_int_equal(driver_apply(&driver).status, STATUS_OVERLOADED);
+    version = VERSION_SECOND; // The broker has compared it.
     assert_int_equal(offset_of(JAVA_KEY, "n\0012"), 1);
     assert_int_equal(offset_of(JAVA_KEY, "n\0012"), 1);
+    version = VERSION_FIRST;
 }
 
 /* Several messages in an entry, through restarts and many generations. */
