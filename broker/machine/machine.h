@@ -126,6 +126,7 @@ struct transaction_notes {
     uint64_t sent_ms;        /* By its producer's clock, but no later than it was stored. */
     uint64_t provisional_ms; /* A check-back said "rollback", which is not final before; or 0. */
     bool denied_late;        /* That rollback came more than a grace after the half message. */
+    bool yielded;            /* Its claim gave way without proof. */
     bool confirmed;          /* Its sender decided it. */
     bool contested;          /* Another group claimed it before it was stored here. */
     bool disputed;           /* It has a contradiction (which may also come later). */

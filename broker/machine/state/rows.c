@@ -386,6 +386,7 @@ enum {
     NOTE_CONTESTED = 2,
     NOTE_DISPUTED = 4,
     NOTE_DENIED_LATE = 8,
+    NOTE_YIELDED = 16,
 };
 
 static void put_extension(const struct transaction_row *row, size_t begin, struct buf *out)
@@ -394,7 +395,8 @@ static void put_extension(const struct transaction_row *row, size_t begin, struc
     uint8_t flags =
         (uint8_t)((notes->confirmed ? NOTE_CONFIRMED : 0) |
                   (notes->contested ? NOTE_CONTESTED : 0) | (notes->disputed ? NOTE_DISPUTED : 0) |
-                  (notes->denied_late ? NOTE_DENIED_LATE : 0));
+                  (notes->denied_late ? NOTE_DENIED_LATE : 0) |
+                  (notes->yielded ? NOTE_YIELDED : 0));
     if ((row->variant.rule | notes->sent_ms | notes->provisional_ms | flags) != 0) {
         out->data[begin + TRANSACTION_AT_STATE] |= STATE_EXTENDED;
         variant_encode(&row->variant, buf_extend(out, VARIANT_SIZE));
@@ -414,12 +416,13 @@ static void take_extension(struct cursor *cursor, struct transaction_row *row)
     row->notes.contested = (flags & NOTE_CONTESTED) != 0;
     row->notes.disputed = (flags & NOTE_DISPUTED) != 0;
     row->notes.denied_late = (flags & NOTE_DENIED_LATE) != 0;
+    row->notes.yielded = (flags & NOTE_YIELDED) != 0;
     if (variant != NULL) {
         row->variant = variant_decode(variant);
         cursor->failed |= memcmp(row->variant.digest.bytes, variant + 4, MESSAGE_DIGEST_SIZE) != 0;
     }
-    cursor->failed |= flags >= 2 * NOTE_DENIED_LATE || (row->variant.rule | row->notes.sent_ms |
-                                                        row->notes.provisional_ms | flags) == 0;
+    cursor->failed |= flags >= 2 * NOTE_YIELDED || (row->variant.rule | row->notes.sent_ms |
+                                                    row->notes.provisional_ms | flags) == 0;
 }
 
 size_t outcome_row_size(struct slice rows)

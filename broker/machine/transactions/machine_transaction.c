@@ -114,11 +114,12 @@ static bool is_resent(const struct operation *operation, const struct transactio
            first->claim == CLAIM_LOST;
 }
 
-/* Its message went with its topic, so it cannot stand for one that is sent to the next of that
- * name. Claims still find its commit in the history. */
+/* Its message went with its topic, or it gave way to one that may have. So it cannot stand for one
+ * that is sent to the next topic of that name. Claims still find a commit in the history. */
 static bool is_of_deleted_topic(const struct machine *machine, const struct transaction *first)
 {
-    return machine->feature_level >= FEATURE_LEVEL_4 && first->topic == NULL && !is_open(first);
+    return machine->feature_level >= FEATURE_LEVEL_4 && !is_open(first) &&
+           (first->topic == NULL || first->notes.yielded);
 }
 
 /* Whoever gave up on a half may use its message object for another one, with the same id: what

@@ -21,6 +21,7 @@ void apply_yield(struct machine *machine, const struct operation *operation,
     struct transaction *claim =
         transaction_index_find_position(&machine->transactions, operation->review.position);
     if (claim != NULL && claim->claim == CLAIM_OPEN) {
+        claim->notes.yielded = true;
         transaction_yield(machine, claim);
     }
 }

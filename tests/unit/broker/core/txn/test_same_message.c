@@ -284,9 +284,27 @@ static void a_twin_in_a_topic_that_stays_deleted_proves_nothing(void **state)
     assert_shown("\"unproven\"");
 }
 
+static void a_replay_is_no_retry_of_what_gave_way_without_proof(void **state)
+{
+    (void)state;
+    store(&twins.own, ANN);
+    store(&twins.other, ANN);
+    commit(&twins.other);
+    delete_topic(&twins.other);
+    delete_topic(&twins.own);
+    put_topic(&twins.own, 4);
+    assert_int_equal(commit_by_check(), 0);
+    assert_int_equal(settle("dismiss", false), 0);
+    harness_reopen(twins.own.pipe->replica);
+    store(&twins.own, ANN);
+    commit(&twins.own);
+    assert_int_equal(visible(&twins.own), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        UPGRADED(a_replay_is_no_retry_of_what_gave_way_without_proof),
         UPGRADED(a_twin_in_a_topic_that_stays_deleted_proves_nothing),
         UPGRADED(a_replay_fills_a_topic_that_was_created_again),
         UPGRADED(a_twin_in_a_deleted_topic_proves_nothing),
