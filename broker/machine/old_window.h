@@ -11,5 +11,7 @@ bool machine_old_window_lasts(const struct machine *machine);
  * repeat. *first is then the result for a repeat. */
 bool machine_old_window_doubts(const struct machine *machine, const struct message *message,
                                struct operation_result *first);
+/* Is that so of any of these stored messages? */
+bool machine_old_window_doubts_any(const struct machine *machine, struct slice messages);
 
 #endif

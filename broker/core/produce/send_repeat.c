@@ -11,11 +11,13 @@ enum phase { PHASE_STARTING, PHASE_READING, PHASE_READ };
 
 struct held_send {
     struct waiter waiter;
-    struct buf operation;
+    struct buf operation; /* Repeats are taken out of it. */
     size_t messages_at;
-    size_t compared; /* The messages before this offset are repeats. */
+    size_t compared; /* The messages before this offset are new. */
     enum phase phase;
-    enum status status; /* STATUS_NOT_FOUND: a message is new. */
+    enum status status;
+    bool first_repeats; /* Then the response is that of the earlier message. */
+    struct operation_result first;
 };
 
 static size_t message_at(const struct buf *bytes, size_t at, struct message *message)
@@ -34,7 +36,22 @@ static bool is_in_doubt(const struct broker *broker, const struct buf *bytes, si
     return machine_old_window_doubts(broker->machine, &message, first);
 }
 
-static enum status propose(struct broker *broker, const struct held_send *held)
+static void release(struct broker *broker, struct held_send *held,
+                    const struct operation *operation, const struct operation_result *result)
+{
+    bool repeat = result->status == STATUS_OK && held->first_repeats;
+    held->waiter.done(broker, &held->waiter, operation, repeat ? &held->first : result);
+    buf_close(&held->operation);
+    free(held);
+}
+
+static void on_applied(struct broker *broker, const struct waiter *waiter,
+                       const struct operation *operation, const struct operation_result *result)
+{
+    release(broker, waiter->context, operation, result);
+}
+
+static enum status propose(struct broker *broker, struct held_send *held)
 {
     struct buf *entry;
     enum status status = broker->stopping
@@ -45,27 +62,24 @@ static enum status propose(struct broker *broker, const struct held_send *held)
     }
     size_t begin = entry->size;
     buf_put_slice(entry, buf_slice(&held->operation));
+    buf_close(&held->operation);
     entry_operation_set_version(entry, begin, VERSION_SECOND);
     entry_operation_end(entry, begin);
-    proposer_add(&broker->proposer, &held->waiter);
+    proposer_add(&broker->proposer,
+                 &(struct waiter){.done = on_applied, .to = held->waiter.to, .context = held});
     return STATUS_PENDING;
 }
 
 static void finish(struct broker *broker, struct held_send *held)
 {
     struct operation_result result = {.status = held->status};
-    // The first message may have been recalled during the read.
-    if (held->status == STATUS_NOT_FOUND ||
-        (held->status == STATUS_OK &&
-         !is_in_doubt(broker, &held->operation, held->messages_at, &result))) {
+    broker->store_reads.held -= held->operation.size;
+    if (result.status == STATUS_OK && held->operation.size > held->messages_at) {
         result.status = propose(broker, held);
     }
     if (result.status != STATUS_PENDING) {
-        held->waiter.done(broker, &held->waiter, NULL, &result);
+        release(broker, held, NULL, &result);
     }
-    broker->store_reads.held -= held->operation.size;
-    buf_close(&held->operation);
-    free(held);
 }
 
 static bool repeats(const struct broker *broker, const struct message *message, struct slice stored)
@@ -87,10 +101,25 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
                     size_t size)
 {
     struct held_send *held = context;
+    struct buf *bytes = &held->operation;
     struct message message;
-    held->compared += message_at(&held->operation, held->compared, &message);
-    bool differs = status == STATUS_OK && !repeats(broker, &message, slice_of(data, size));
-    held->status = differs ? STATUS_NOT_FOUND : status;
+    struct operation_result first;
+    size_t own = message_at(bytes, held->compared, &message);
+    // The first message may have been recalled during the read.
+    if (status == STATUS_OK && repeats(broker, &message, slice_of(data, size)) &&
+        is_in_doubt(broker, bytes, held->compared, &first)) {
+        if (held->compared == held->messages_at && !held->first_repeats) {
+            held->first_repeats = true;
+            held->first = first;
+        }
+        bytes->size -= own;
+        broker->store_reads.held -= own;
+        memmove(bytes->data + held->compared, bytes->data + held->compared + own,
+                bytes->size - held->compared);
+    } else {
+        held->compared += own;
+    }
+    held->status = status == STATUS_NOT_FOUND ? STATUS_OK : status;
     if (held->phase == PHASE_READING) {
         compare(broker, held);
     } else {
@@ -104,8 +133,8 @@ static void compare(struct broker *broker, struct held_send *held)
     while (held->status == STATUS_OK && held->compared < held->operation.size) {
         struct operation_result first;
         if (!is_in_doubt(broker, &held->operation, held->compared, &first)) {
-            held->status = STATUS_NOT_FOUND;
-            break;
+            held->compared += message_at(&held->operation, held->compared, &(struct message){0});
+            continue;
         }
         held->phase = PHASE_STARTING;
         read_position(broker, first.message.position, on_read, held);
@@ -120,10 +149,9 @@ static void compare(struct broker *broker, struct held_send *held)
 void send_propose_unless_repeat(struct broker *broker, const struct open_send *send,
                                 const struct waiter *waiter)
 {
-    struct operation_result first;
-    if (!machine_old_window_lasts(broker->machine) || send->type == OPERATION_HALF ||
-        send->type == OPERATION_HALF_DELAYED ||
-        !is_in_doubt(broker, send->entry, send->messages_at, &first)) {
+    if (send->type == OPERATION_HALF || send->type == OPERATION_HALF_DELAYED ||
+        !machine_old_window_doubts_any(broker->machine,
+                                       slice_from(buf_slice(send->entry), send->messages_at))) {
         entry_operation_end(send->entry, send->begin);
         proposer_add(&broker->proposer, waiter);
         return;

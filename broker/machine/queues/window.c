@@ -150,15 +150,25 @@ bool machine_old_window_doubts(const struct machine *machine, const struct messa
     return true;
 }
 
-bool window_needs_comparison(const struct machine *machine, const struct operation *operation,
-                             struct slice bytes)
+bool machine_old_window_doubts_any(const struct machine *machine, struct slice messages)
 {
     struct operation_result first;
     struct message message;
-    size_t size;
-    return machine_old_window_lasts(machine) && operation->version < VERSION_SECOND &&
-           message_decode(bytes, &message, &size) == STATUS_OK &&
-           machine_old_window_doubts(machine, &message, &first);
+    size_t size = 0;
+    for (; machine_old_window_lasts(machine) &&
+           message_decode(messages, &message, &size) == STATUS_OK;
+         messages = slice_from(messages, size)) {
+        if (machine_old_window_doubts(machine, &message, &first)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool window_needs_comparison(const struct machine *machine, const struct operation *operation,
+                             struct slice messages)
+{
+    return operation->version < VERSION_SECOND && machine_old_window_doubts_any(machine, messages);
 }
 
 static enum key_author author_of(const struct machine *machine, const struct topic *topic,

@@ -31,9 +31,9 @@ void window_withdraw(struct machine *machine, uint64_t topic_id, uint64_t positi
 void window_foresee(const struct machine *machine, const struct topic *topic,
                     const struct message *message);
 
-/* Was this send, which begins with these bytes, proposed without the comparison that old_window.h
+/* Was this send of these messages proposed without the comparison that old_window.h
  * asks for? It is then rejected, and the producer's next attempt is compared. */
 bool window_needs_comparison(const struct machine *machine, const struct operation *operation,
-                             struct slice bytes);
+                             struct slice messages);
 
 #endif

@@ -83,13 +83,15 @@ static int64_t offset_of_batch(const char bodies[2])
     return offset;
 }
 
-static void a_batch_repeats_only_as_a_whole(void **state)
+static void a_batch_stores_only_its_new_messages(void **state)
 {
     (void)state;
     assert_int_equal(offset_of_batch("ab"), 0);
     harness_raise_level(harness);
     assert_int_equal(offset_of_batch("ab"), 0);
-    assert_int_equal(offset_of_batch("ac"), 2);
+    assert_int_equal(offset_of_batch("ac"), 0);
+    assert_int_equal(offset_of_batch("db"), 3);
+    assert_int_equal(offset_of(SEND, "", slice_text("next")), 4);
 }
 
 static void a_retry_that_the_new_level_overtakes_is_not_stored(void **state)
@@ -118,7 +120,7 @@ int main(void)
         TEST(a_retry_is_told_from_a_refilled_object),
         TEST(a_retried_timer_fires_once),
         TEST(a_retry_that_the_new_level_overtakes_is_not_stored),
-        TEST(a_batch_repeats_only_as_a_whole),
+        TEST(a_batch_stores_only_its_new_messages),
     };
 #undef TEST
     return cmocka_run_group_tests_name("send_repeat", tests, NULL, NULL);
