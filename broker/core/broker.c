@@ -132,6 +132,7 @@ void broker_close(struct broker *broker)
     broker->reviewer = NULL;
     remains_requests_free(broker);
     recaller_free(broker);
+    buf_close(&broker->unanswered.spans);
     twin_holders_free(broker->twin_holders);
     broker->twin_holders = NULL;
     publication_free(broker->publication);
@@ -184,14 +185,14 @@ void broker_channel_close(struct broker *broker, struct channel *channel)
     uint64_t id = channel->id;
     channel->transport = NULL;
     quota_on_channel_closed(channel);
-    recaller_note_close(broker, channel);
+    unanswered_on_closed(broker, channel);
     client_calls_drop(&broker->client_calls, channel);
     pulls_drop_channel(&broker->pulls, channel);
     pops_drop_channel(&broker->pops, channel);
     LIST_FOREACH(at, &channel->remotes)
     {
         struct channel *remote = CONTAINER_OF(at, struct channel, behind);
-        recaller_note_close(broker, remote);
+        unanswered_on_closed(broker, remote);
         pulls_drop_channel(&broker->pulls, remote);
         pops_drop_channel(&broker->pops, remote);
     }
@@ -312,6 +313,7 @@ void broker_on_state(struct broker *broker, const struct replica_state *state)
         timekeeper_on_leading(broker);
         catch_up_on_leading(broker);
         queue_locks_extend(broker);
+        unanswered_on_leading(broker);
         system_topics_propose(broker);
         queue_drains_on_leading(broker);
         withdrawals_on_leading(broker);
@@ -397,6 +399,7 @@ void broker_turn_end(struct broker *broker)
     claimer_turn(broker);
     settle_waits_turn(broker);
     key_searches_turn(&broker->key_searches);
+    unanswered_turn(broker);
     recaller_turn(broker);
     pulls_turn(&broker->pulls);
     pops_turn(&broker->pops);

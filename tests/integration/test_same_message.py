@@ -312,9 +312,11 @@ class UpgradeAndOutage(Producing):
                 kept.invoke(SEND, {**send_fields(self.topic, 0, {"UNIQ_KEY": KEY, **HOUR}),
                                    "g": str(born := now() + 900)}, b"tick")
                 self.recall(A, self.send(A, b"tick", born + 1, **HOUR))
-            self.assertEqual((self.waiting(A), self.waiting(B)), (0, 2))
-            self.send(B, b"either", born, **HOUR)
-            remark = self.recall(A, self.send(A, b"either", born + 14000, **HOUR), REFUSED).remark
+                self.assertEqual((self.waiting(A), self.waiting(B)), (0, 2))
+                kept.invoke(SEND, {**send_fields(self.topic, 0, {"UNIQ_KEY": KEY, **HOUR}),
+                                   "g": str(born)}, b"either")
+                sent = self.send(A, b"either", born + 14000, **HOUR)
+                remark = self.recall(A, sent, REFUSED).remark
             self.assertEqual((self.waiting(A), self.waiting(B)), (0, 3))
             self.recall(B, {"recallHandle": remark.split()[-1]})
             self.assertEqual(self.waiting(B), 2)

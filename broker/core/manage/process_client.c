@@ -224,6 +224,7 @@ enum status process_unregister(struct broker *broker, struct request *request)
     struct slice consumer = {0};
     if (command_find(request->command, "producerGroup", &producer) && producer.size > 0) {
         channels_leave(&broker->channels, channel, MEMBER_PRODUCER, producer, NULL, NULL);
+        channel->timer_ms = 0; // A producer that shuts down retries nothing.
     }
     if (command_find(request->command, "consumerGroup", &consumer) && consumer.size > 0) {
         channels_leave(&broker->channels, channel, MEMBER_CONSUMER, consumer,

@@ -3,7 +3,6 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/manage/processors.h"
-#include "broker/core/produce/recaller.h"
 #include "common/remoting/extension.h"
 
 #include <inttypes.h>
@@ -135,7 +134,7 @@ enum status process_channel_closed(struct broker *broker, struct request *reques
     if (remote != NULL) {
         pulls_drop_channel(&broker->pulls, remote);
         pops_drop_channel(&broker->pops, remote);
-        recaller_note_close(broker, remote);
+        unanswered_on_closed(broker, remote);
         channels_drop(&broker->channels, remote, consumer_notices_members, broker);
     }
     return STATUS_PENDING;

@@ -25,7 +25,7 @@ enum {
     REVOKE_SIZE_ABOUT = 128,
 };
 
-enum stage { STAGE_IDENTIFY, STAGE_BAN, STAGE_SEARCH, STAGE_ASK };
+enum stage { STAGE_IDENTIFY, STAGE_BAN, STAGE_SEARCH, STAGE_JUDGE, STAGE_ASK };
 
 struct recall {
     struct list link; /* In no list while it waits for a callback. */
@@ -43,6 +43,7 @@ struct recall {
     struct timer_trace passed; /* The search is done up to here, */
     struct timer_trace trace;  /* and examines this one. */
     bool trace_waits;
+    struct message traced; /* Once it has been read: its times and host, and no slice. */
     size_t unanswered;
     struct name silent; /* A group that has not confirmed. */
     uint8_t key[];
@@ -54,7 +55,6 @@ struct recaller {
     struct list to_ask;
     size_t count;
     size_t asking;
-    struct prompt_acks acks;
 };
 
 struct peer_call {
@@ -111,12 +111,13 @@ static void refuse_in_doubt(struct recall *recall)
 static void finish(struct recall *recall, enum status status)
 {
     struct buf *remark = &recall->refusal;
-    if (remark->size > 0) {
-        status = STATUS_RECALL_REFUSED;
-    } else if (recall->silent.size > 0) {
+    if (recall->silent.size > 0) { // First, because only a repeat removes that group's copies.
+        buf_clear(remark);
         buf_printf(remark,
                    "%s has not responded, so a copy may still be delivered; repeat the request",
                    recall->silent.text);
+    } else if (remark->size > 0) {
+        status = STATUS_RECALL_REFUSED;
     }
     recall->broker->recaller->count--;
     recall->done(recall->broker, recall->context, status, buf_text(remark));
@@ -155,7 +156,7 @@ static void on_revoked(struct broker *broker, const struct waiter *waiter,
 {
     struct recall *recall = waiter->context;
     if (result->status == STATUS_NOT_FOUND) { // It has just fired, or another recall was faster.
-        recall->stage = recall->stage == STAGE_BAN ? STAGE_IDENTIFY : recall->stage;
+        recall->stage = recall->stage == STAGE_BAN ? STAGE_IDENTIFY : STAGE_SEARCH;
         retry(recall, result->status);
     } else if (result->status != STATUS_OK) {
         finish(recall, result->status);
@@ -276,26 +277,20 @@ static bool attempt_identify(struct broker *broker, void *context)
     return true;
 }
 
-/* Of the traced message, if it is equal. Without `message`, only LIKENESS_OTHER is final. */
-static enum likeness likeness_of(const struct recall *recall, const struct message *message)
+/* Of the traced message, if it is equal. */
+static struct retry_signs signs_of(const struct recall *recall, int64_t born_ms)
 {
     const struct timer_trace *trace = &recall->trace;
     const struct topic *topic = machine_topic_find(recall->broker->machine, recall->timer.topic);
-    struct retry_signs signs = {
-        .born_ms = trace->born_ms,
+    return (struct retry_signs){
+        .born_ms = born_ms,
         .recalled_born_ms = recall->timer.born_ms,
         .fired_ms = recall->trace_waits ? 0 : trace->due_ms,
         .window_ms = topic == NULL ? 0 : (uint64_t)topic->unique_window_s * 1000,
         .same_due_time = trace->due_ms == recall->timer.due_ms,
         .same_group = !recall->for_peer,
+        .answer = ANSWER_FAILED, // The worst case.
     };
-    if (message != NULL) {
-        signs.born_ms = message->born_time_ms;
-        signs.held_ms = (int64_t)((uint64_t)lag_of(message) - (uint64_t)recall->timer.lag_ms);
-        signs.acknowledged = prompt_acks_have(&recall->broker->recaller->acks, trace->position,
-                                              message->born_host, (uint64_t)message->store_time_ms);
-    }
-    return retry_signs_judge(&signs);
 }
 
 /* Where the key names the message, the recall has the digest of that name. */
@@ -327,37 +322,8 @@ static bool may_be_copy(const struct recall *recall)
            has_content(timer, &print);
 }
 
-static enum likeness judge(const struct recall *recall, struct slice bytes)
+static void act_on(struct recall *recall, enum likeness likeness)
 {
-    const struct operation_revoke *timer = &recall->timer;
-    struct message message;
-    if (!decode_named(recall, bytes, &message)) {
-        return LIKENESS_OTHER;
-    }
-    if (timer->by_key) {
-        // A cancellation can be held up until its retry has succeeded and the timer is set again.
-        // If two clocks agree on that order, that is as likely as a wrong clock.
-        bool later =
-            message.born_time_ms > timer->born_ms && message.store_time_ms > timer->born_ms;
-        return later ? LIKENESS_EITHER : LIKENESS_COPY;
-    }
-    struct fingerprint print =
-        message_fingerprint(machine_identity_rule(recall->broker->machine), &message);
-    return has_content(timer, &print) ? likeness_of(recall, &message) : LIKENESS_OTHER;
-}
-
-static void on_trace_read(struct broker *broker, void *context, enum status status, uint8_t *data,
-                          size_t size)
-{
-    struct recall *recall = context;
-    (void)broker;
-    if (status != STATUS_OK && (recall->trace_waits || status != STATUS_NOT_FOUND)) {
-        retry(recall, status);
-        return;
-    }
-    // Once retention has deleted it, nothing shows that it was another message.
-    enum likeness likeness =
-        status == STATUS_OK ? judge(recall, slice_of(data, size)) : LIKENESS_EITHER;
     if (likeness == LIKENESS_COPY && recall->trace_waits) {
         revoke_at(recall, recall->trace.position);
         return;
@@ -369,6 +335,61 @@ static void on_trace_read(struct broker *broker, void *context, enum status stat
     }
     recall->passed = recall->trace;
     go_on(recall, STAGE_SEARCH);
+}
+
+static bool attempt_judge(struct broker *broker, void *context)
+{
+    struct recall *recall = context;
+    const struct message *traced = &recall->traced;
+    uint64_t stored_ms = (uint64_t)traced->store_time_ms;
+    struct retry_signs signs = signs_of(recall, traced->born_time_ms);
+    signs.held_ms = (int64_t)((uint64_t)lag_of(traced) - (uint64_t)recall->timer.lag_ms);
+    signs.answer =
+        recall->trace.described && stored_ms > machine_mirror(broker->machine)->switched_ms
+            ? machine_timer_answer(broker->machine, stored_ms, traced->born_host)
+            : ANSWER_UNRECORDED;
+    if (store_missed(broker)) {
+        return false;
+    }
+    if (machine_index_status(broker->machine) != STATUS_OK) {
+        retry(recall, machine_index_status(broker->machine));
+    } else {
+        act_on(recall, retry_signs_judge(&signs));
+    }
+    return true;
+}
+
+static void on_trace_read(struct broker *broker, void *context, enum status status, uint8_t *data,
+                          size_t size)
+{
+    struct recall *recall = context;
+    const struct operation_revoke *timer = &recall->timer;
+    struct message message;
+    if (status != STATUS_OK && (recall->trace_waits || status != STATUS_NOT_FOUND)) {
+        retry(recall, status);
+    } else if (status != STATUS_OK) {
+        act_on(recall,
+               LIKENESS_EITHER); // Retention has deleted what would show that it is another.
+    } else if (!decode_named(recall, slice_of(data, size), &message)) {
+        act_on(recall, LIKENESS_OTHER);
+    } else if (timer->by_key) {
+        // A cancellation can be held up until its retry has succeeded and the timer is set again.
+        // If two clocks agree on that order, that is as likely as a wrong clock.
+        bool later =
+            message.born_time_ms > timer->born_ms && message.store_time_ms > timer->born_ms;
+        act_on(recall, later ? LIKENESS_EITHER : LIKENESS_COPY);
+    } else {
+        const struct fingerprint print =
+            message_fingerprint(machine_identity_rule(broker->machine), &message);
+        recall->traced = (struct message){.born_time_ms = message.born_time_ms,
+                                          .born_host = message.born_host,
+                                          .store_time_ms = message.store_time_ms};
+        if (has_content(timer, &print)) {
+            go_on(recall, STAGE_JUDGE);
+        } else {
+            act_on(recall, LIKENESS_OTHER);
+        }
+    }
 }
 
 enum finding { FINDING_NONE, FINDING_SUSPECT, FINDING_STAYS };
@@ -389,8 +410,9 @@ static enum finding examine_trace(struct recall *recall)
     bool withdrawn = !recall->trace_waits &&
                      (trace->due_ms > machine_clock_ms(machine) ||
                       machine_timer_revoked(machine, trace->position, trace->due_ms, &revoke));
+    const struct retry_signs signs = signs_of(recall, trace->born_ms);
     if (withdrawn || (trace->described && !recall->timer.by_key &&
-                      likeness_of(recall, NULL) == LIKENESS_OTHER)) {
+                      retry_signs_judge(&signs) == LIKENESS_OTHER)) {
         return FINDING_NONE;
     }
     return is_probe(&recall->timer) ? FINDING_STAYS : FINDING_SUSPECT;
@@ -517,6 +539,8 @@ static void step(struct broker *broker, struct recall *recall)
         store_attempt(broker, attempt_identify, recall, 0, sizeof *recall);
     } else if (recall->stage == STAGE_BAN) {
         ban(recall);
+    } else if (recall->stage == STAGE_JUDGE) {
+        store_attempt(broker, attempt_judge, recall, 0, sizeof *recall);
     } else if (recall->stage == STAGE_ASK) {
         broker->recaller->asking++;
         twin_holders_find(broker->twin_holders, &recall->topic, on_holders, recall);
@@ -567,7 +591,6 @@ void recaller_free(struct broker *broker)
         recaller_tick(broker);
         recaller_turn(broker);
         ASSERT(broker->recaller->count == 0);
-        prompt_acks_close(&broker->recaller->acks);
         free(broker->recaller);
         broker->recaller = NULL;
     }
@@ -603,25 +626,6 @@ void recaller_probe(struct broker *broker, const struct operation_revoke *timer,
     ASSERT(is_probe(timer) && timer->position == 0);
     start(broker,
           &(struct recall){.stage = STAGE_BAN, .timer = *timer, .done = done, .context = context});
-}
-
-void recaller_note_ack(struct broker *broker, struct channel *channel,
-                       const struct operation_result *result)
-{
-    bool prompt = broker_now_ms(broker) < machine_clock_ms(broker->machine) + PROMPT_ACK_MS;
-    if (channel != NULL && prompt && !result->message.duplicate) {
-        prompt_acks_add(&broker->recaller->acks, result->message.position,
-                        result->message.queue_offset);
-        channel->timer_stored_ms = machine_clock_ms(broker->machine);
-    }
-}
-
-void recaller_note_close(struct broker *broker, const struct channel *channel)
-{
-    if (channel->timer_stored_ms != 0 && broker->recaller != NULL &&
-        broker_now_ms(broker) <= channel->timer_stored_ms + (2 * (uint64_t)PROMPT_ACK_MS)) {
-        prompt_acks_break(&broker->recaller->acks, channel->host, channel->timer_stored_ms);
-    }
 }
 
 static void answer_peer(struct broker *broker, void *context, enum status status,

@@ -33,12 +33,6 @@ void recaller_start(struct broker *broker, const struct operation_revoke *timer,
 void recaller_probe(struct broker *broker, const struct operation_revoke *timer, recaller_cb *done,
                     void *context);
 
-/* This replica acknowledges a DELAYED operation. The channel is NULL if it has closed. */
-void recaller_note_ack(struct broker *broker, struct channel *channel,
-                       const struct operation_result *result);
-/* The connection is closing, perhaps with such a response in it. */
-void recaller_note_close(struct broker *broker, const struct channel *channel);
-
 /* RAFTMQ_REVOKE, node-only: another group's recall. */
 enum status process_revoke(struct broker *broker, struct request *request);
 

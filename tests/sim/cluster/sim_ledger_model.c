@@ -125,6 +125,12 @@ static void apply_message(struct ledger_group *group, const struct operation *op
 {
     struct message message;
     size_t size;
+    for (struct slice rest = operation->body; message_decode(rest, &message, &size) == STATUS_OK;
+         rest = slice_from(rest, size)) {
+        if (ledger_lacks_comparison(group, operation, &message)) {
+            return;
+        }
+    }
     for (struct slice rest = operation->body; rest.size > 0; rest = slice_from(rest, size)) {
         if (message_decode(rest, &message, &size) != STATUS_OK) {
             sim_violation("log", "a message at %" PRIu64 " of %s cannot be decoded", position,
@@ -132,10 +138,6 @@ static void apply_message(struct ledger_group *group, const struct operation *op
         }
         if (!ledger_queue_exists(group, message.topic, message.queue_id)) {
             return; // Refused as a whole: the simulator's batches go to one queue.
-        }
-        if (rest.data == operation->body.data &&
-            ledger_lacks_comparison(group, operation, &message)) {
-            return;
         }
         if (ledger_recognises(group, &message, position)) {
             position += size;
@@ -190,7 +192,8 @@ static void apply_half(struct ledger_group *group, const struct operation *opera
     };
     ledger_half_name(group, &message, &named);
     struct ledger_half *first = ledger_same_half(group, &named, named.variant.rule);
-    named.replayed = first != NULL && first->topic_gone && group->feature_level >= FEATURE_LEVEL_4;
+    named.replayed = first != NULL && (first->topic_gone || first->yielded) &&
+                     group->feature_level >= FEATURE_LEVEL_4;
     if (first != NULL && !named.replayed &&
         (first->state != LEDGER_ROLLED_BACK || first->duplicate)) {
         ledger_counts()->half_duplicates++; // The first one stands.
@@ -532,6 +535,7 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
         }
         return;
     case OPERATION_BACKUP:
+    case OPERATION_UNANSWERED:
         return; // It changes nothing that clients see.
     case OPERATION_CLOCK:
         ledger_lite_step(group, operation->clock.step_ms);
@@ -549,7 +553,8 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
             sim_violation("log", "the ledger has no model of operation %d", (int)operation->type);
         }
         if (ledger_lite_apply(group, operation, position)) {
-            const struct operation message = {.body = operation->lite.message};
+            const struct operation message = {.version = operation->version,
+                                              .body = operation->lite.message};
             apply_message(group, &message,
                           position + OPERATION_HEADER +
                               (uint64_t)(message.body.data - operation->body.data));

@@ -114,20 +114,22 @@ static void retries_are_told_from_repeats(void **state)
         enum likeness likeness;
         struct retry_signs signs;
     } cases[] = {
-        {LIKENESS_COPY, {.born_ms = BORN, .acknowledged = true}},
-        {LIKENESS_COPY, {.born_ms = BORN + 50}},
-        {LIKENESS_OTHER, {.born_ms = BORN + 50, .acknowledged = true}},
-        {LIKENESS_OTHER, {.born_ms = BORN + 50, .same_group = true}},
-        {LIKENESS_OTHER, {.born_ms = BORN + 400}},
-        {LIKENESS_COPY, {.born_ms = BORN - 50}},
-        {LIKENESS_OTHER, {.born_ms = BORN - 50, .acknowledged = true}},
-        {LIKENESS_EITHER, {.born_ms = BORN - 2000}},
-        {LIKENESS_COPY, {.born_ms = BORN - 2000, .same_due_time = true}},
+        {LIKENESS_COPY, {.born_ms = BORN}},
+        {LIKENESS_COPY, {.born_ms = BORN + 50, .answer = ANSWER_FAILED}},
+        {LIKENESS_OTHER, {.born_ms = BORN + 50}},
+        {LIKENESS_OTHER, {.born_ms = BORN + 50, .answer = ANSWER_FAILED, .same_group = true}},
+        {LIKENESS_OTHER, {.born_ms = BORN + 400, .answer = ANSWER_FAILED}},
+        {LIKENESS_OTHER, {.born_ms = BORN - 50}},
+        {LIKENESS_EITHER, {.born_ms = BORN - 50, .answer = ANSWER_UNSURE}},
+        {LIKENESS_COPY, {.born_ms = BORN - 50, .answer = ANSWER_UNRECORDED}},
+        {LIKENESS_EITHER, {.born_ms = BORN - 2000, .answer = ANSWER_UNRECORDED}},
+        {LIKENESS_COPY, {.born_ms = BORN - 9000, .answer = ANSWER_FAILED}},
         {LIKENESS_COPY, {.born_ms = BORN - 3000, .held_ms = 3000}},
-        {LIKENESS_OTHER, {.born_ms = BORN - 2000, .acknowledged = true}},
-        {LIKENESS_EITHER, {.born_ms = BORN - 3000, .acknowledged = true}},
-        {LIKENESS_OTHER, {.born_ms = BORN - 2000, .fired_ms = BORN - 1}},
-        {LIKENESS_OTHER, {.born_ms = BORN - 20000}},
+        {LIKENESS_EITHER, {.born_ms = BORN - 500, .held_ms = 1200, .same_due_time = true}},
+        {LIKENESS_OTHER, {.born_ms = BORN - 2000, .held_ms = 1200}},
+        {LIKENESS_EITHER, {.born_ms = BORN - 3000, .same_due_time = true}},
+        {LIKENESS_OTHER, {.born_ms = BORN - 2000, .answer = ANSWER_FAILED, .fired_ms = BORN - 1}},
+        {LIKENESS_OTHER, {.born_ms = BORN - 20000, .answer = ANSWER_FAILED}},
         {LIKENESS_COPY, {.born_ms = BORN - 20000, .window_ms = 60000}},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -135,27 +137,6 @@ static void retries_are_told_from_repeats(void **state)
         signs.recalled_born_ms = BORN;
         assert_int_equal(retry_signs_judge(&signs), cases[i].likeness);
     }
-    struct prompt_acks acks = {0};
-    for (uint32_t n = 0; n < 90000; n++) {
-        if (n % 3 != 0) {
-            prompt_acks_add(&acks, n, n);
-        }
-    }
-    const struct host host = {.port = 1};
-    const struct host other = {.port = 2};
-    assert_false(prompt_acks_have(&acks, 1, host, BORN));
-    for (uint32_t n = 45000; n <= 90000; n++) {
-        assert_int_equal(prompt_acks_have(&acks, n, host, BORN), n % 3 != 0);
-    }
-    prompt_acks_break(&acks, host, BORN);
-    assert_false(prompt_acks_have(&acks, 89999, host, BORN - 10));
-    assert_true(prompt_acks_have(&acks, 89999, host, BORN - 5000));
-    assert_true(prompt_acks_have(&acks, 89999, other, BORN));
-    for (uint32_t n = 0; n < 5000; n++) {
-        prompt_acks_break(&acks, other, BORN + n);
-    }
-    assert_false(prompt_acks_have(&acks, 89999, host, BORN)); // Its break is forgotten.
-    prompt_acks_close(&acks);
 }
 
 static void rubbish_is_no_handle(void **state)
@@ -433,8 +414,8 @@ static void an_equal_timer_in_doubt_stays_and_is_named(void **state)
     struct harness_pipe *to_follower = harness_connect(&world->harness->replicas[1], 5001);
     (void)be_alone_at_level_4(world);
     assert_in_doubt(world, world->pipe, 4000, 5000); // A wrong clock holds nothing up.
-    assert_in_doubt(world, to_follower, 2000, 0);    // The leader has not seen the response.
-    assert_in_doubt(world, world->pipe, 3000, 0);    // The network may have dropped it.
+    assert_in_doubt(world, to_follower, 3000, 0);
+    assert_in_doubt(world, world->pipe, 3000, 0); // The network may have dropped it.
     harness_disconnect(to_follower);
 }
 
@@ -442,8 +423,9 @@ static void a_quick_repeat_is_a_copy_only_if_its_connection_broke(void **state)
 {
     struct world *world = *state;
     (void)be_alone_at_level_4(world);
-    for (int breaks = 0; breaks < 2; breaks++) {
-        struct harness_pipe *pipe = harness_connect(harness_leader(world->harness), 5001);
+    for (int round = 0; round < 4; round++) {
+        bool breaks = round % 2 == 1;
+        struct harness_pipe *pipe = harness_connect(&world->harness->replicas[round / 2], 5001);
         free(send_equal(pipe, 5000));
         if (breaks) {
             harness_disconnect(pipe);
@@ -454,6 +436,32 @@ static void a_quick_repeat_is_a_copy_only_if_its_connection_broke(void **state)
         if (!breaks) {
             harness_disconnect(pipe);
         }
+        assert_int_equal(recall(world->pipe, "T", second), 0);
+        free(second);
+        harness_advance(world->harness, 31000);
+        assert_int_equal(visible(world), 1 + (round / 2));
+    }
+}
+
+static void an_election_makes_copies_only_of_what_was_in_flight(void **state)
+{
+    struct world *world = *state;
+    struct broker *broker = &harness_leader(world->harness)->broker;
+    const struct replica_state leading = broker->state;
+    struct replica_state following = leading;
+    following.role = REPLICA_FOLLOWER;
+    (void)be_alone_at_level_4(world);
+    for (int in_flight = 0; in_flight < 2; in_flight++) {
+        free(send_equal(world->pipe, 0));
+        if (!in_flight) {
+            harness_advance(world->harness, 1500);
+            send_with(world, "other", "UNIQ_KEY\001U2\002");
+        }
+        broker_on_state(broker, &following);
+        broker_on_state(broker, &leading);
+        harness_advance(world->harness, in_flight ? 4000 : 100);
+        char *second = send_equal(world->pipe, 0);
+        harness_reopen(harness_leader(world->harness));
         assert_int_equal(recall(world->pipe, "T", second), 0);
         free(second);
         harness_advance(world->harness, 31000);
@@ -476,6 +484,7 @@ int main(void)
         TEST(a_held_up_cancellation_spares_a_timer_that_was_set_again),
         TEST(a_cancellation_that_is_held_up_for_long_spares_it_too),
         TEST(an_equal_timer_in_doubt_stays_and_is_named),
+        TEST(an_election_makes_copies_only_of_what_was_in_flight),
         TEST(a_quick_repeat_is_a_copy_only_if_its_connection_broke),
     };
 #undef TEST
