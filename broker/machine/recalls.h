@@ -26,8 +26,9 @@ static inline bool timers_share_slot(uint64_t a_ms, uint64_t b_ms)
 struct timer_trace {
     uint64_t due_ms;
     uint64_t position;
-    bool described; /* With the next three; not for a commit, or below feature level 4. */
+    bool described; /* With the next four; not for a commit, or below feature level 4. */
     int64_t born_ms;
+    uint64_t stored_ms; /* Once it has fired, its message has a later store time. */
     struct message_digest digest;
     uint32_t rule_id; /* That made the digest. */
 };

@@ -142,6 +142,7 @@ class SameMessage(Producing):
         for body, gap in ((b"later", 400), (b"earlier", -20000), (b"twin", 20), (b"twin 2", -20)):
             born = now()
             self.send(B, body, born + gap, **timer)
+            self.send(B, body, UNIQ_KEY="after the closed connection is logged", **HOUR)
             self.recall(A, self.send(A, body, born, **timer))
         wait_for("the first", lambda: self.bodies(A))
         self.recall(A, self.send(A, b"fired", TIMER_DELAY_SEC="3"))
@@ -314,8 +315,9 @@ class UpgradeAndOutage(Producing):
                 self.recall(A, self.send(A, b"tick", born + 1, **HOUR))
                 self.assertEqual((self.waiting(A), self.waiting(B)), (0, 2))
                 kept.invoke(SEND, {**send_fields(self.topic, 0, {"UNIQ_KEY": KEY, **HOUR}),
-                                   "g": str(born)}, b"either")
-                sent = self.send(A, b"either", born + 14000, **HOUR)
+                                   "g": str(born := now())}, b"either")
+                wait_for("a client's timeout", lambda: now() > born + 3000)
+                sent = self.send(A, b"either", **HOUR)
                 remark = self.recall(A, sent, REFUSED).remark
             self.assertEqual((self.waiting(A), self.waiting(B)), (0, 3))
             self.recall(B, {"recallHandle": remark.split()[-1]})

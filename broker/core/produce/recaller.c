@@ -340,8 +340,10 @@ static void act_on(struct recall *recall, enum likeness likeness)
 static bool attempt_judge(struct broker *broker, void *context)
 {
     struct recall *recall = context;
-    const struct message *traced = &recall->traced;
-    uint64_t stored_ms = (uint64_t)traced->store_time_ms;
+    struct message *traced = &recall->traced;
+    uint64_t stored_ms =
+        recall->trace.described ? recall->trace.stored_ms : (uint64_t)traced->store_time_ms;
+    traced->store_time_ms = (int64_t)stored_ms;
     struct retry_signs signs = signs_of(recall, traced->born_time_ms);
     signs.held_ms = (int64_t)((uint64_t)lag_of(traced) - (uint64_t)recall->timer.lag_ms);
     signs.answer =

@@ -20,6 +20,12 @@ static uint64_t now_of(const struct broker *broker)
     return log_clock_guess_ms(&broker->log_clock);
 }
 
+/* Connections also close while the store is being replaced. */
+static bool can_log(const struct broker *broker)
+{
+    return broker->machine != NULL && machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
+}
+
 static void enqueue(struct broker *broker, const struct operation_unanswered *span)
 {
     struct buf *spans = &broker->unanswered.spans;
@@ -39,8 +45,9 @@ static void note(struct broker *broker, struct host host, uint64_t at_ms, uint64
         .host = {.address = host.address, .port = host.port},
         .failed = failed,
     };
-    if (machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+    if (!broker->stopping && can_log(broker)) {
         enqueue(broker, &span);
+        broker->ports->turn_again(broker->ports->context); // A recall may be on its way.
     }
 }
 
@@ -101,8 +108,7 @@ void unanswered_turn(struct broker *broker)
     struct buf *spans = &broker->unanswered.spans;
     struct operation_unanswered *span = NULL;
     struct buf *entry = NULL;
-    while (spans->size > 0 && broker->state.leader_id != 0 &&
-           machine_feature_level(broker->machine) >= FEATURE_LEVEL_4 &&
+    while (spans->size > 0 && broker->state.leader_id != 0 && can_log(broker) &&
            proposer_begin(&broker->proposer, 2 * sizeof *span, &entry) == STATUS_OK) {
         spans->size -= sizeof *span;
         span = memcpy(mem_alloc(sizeof *span), spans->data + spans->size, sizeof *span);

@@ -10,7 +10,8 @@
 enum {
     PARTITION_MS = 1 << 26, /* 19 hours. */
     ID_OF_REVOKED = 0,      /* No topic has it. */
-    TRACE_SIZE = 8 + 4 + MESSAGE_DIGEST_SIZE,
+    AT_STORED = 8 + 4 + MESSAGE_DIGEST_SIZE,
+    TRACE_SIZE = AT_STORED + 8,
     INDEXED_PER_ENTRY = LIMITS_PICK(1024, 2),
     READ_AHEAD = LIMITS_PICK(256, 2),
 };
@@ -49,6 +50,7 @@ void timer_index_add(struct machine *machine, const struct topic *topic,
     le64_put(value, (uint64_t)message->born_time_ms);
     le32_put(value + 8, rule->id);
     memcpy(value + 12, &digest, sizeof digest);
+    le64_put(value + AT_STORED, machine->meta.clock_ms);
     paged_add(machine, key_slice(&key), slice_of(value, sizeof value));
 }
 
@@ -75,6 +77,7 @@ static bool trace_decode(const struct machine *machine, struct slice key, struct
                                   .described = value.size > 0};
     if (trace->described) {
         trace->born_ms = (int64_t)le64_get(value.data);
+        trace->stored_ms = le64_get(value.data + AT_STORED);
         trace->rule_id = le32_get(value.data + 8);
         memcpy(&trace->digest, value.data + 12, sizeof trace->digest);
     }
