@@ -226,17 +226,18 @@ enum status kv_open_rocksdb(const char *path, size_t cache_size, struct kv **out
         rocks_close(&rocks->kv);
         return STATUS_CORRUPT;
     }
-    if (lacks_space_to_open(rocks)) {
+    struct info_log_place place;
+    bool full = lacks_space_to_open(rocks);
+    bool placed = !full && info_log_place_open(&place, path);
+    if (full || (!placed && (errno == ENOSPC || errno == EDQUOT))) {
         *error = mem_copy_text(slice_text("less than 1 MiB is free"));
         rocks_close(&rocks->kv);
         return STATUS_DISK_FULL;
     }
     char *failure = NULL;
-    struct info_log_place place;
-    bool placed = info_log_place_open(&place, path);
     if (placed) {
         rocksdb_options_set_db_log_dir(rocks->options, place.path);
-        rocksdb_options_set_max_log_file_size(rocks->options, 0); // It cannot make another file.
+        rocksdb_options_set_max_log_file_size(rocks->options, place.max_file_size);
     }
     rocks->db = once_open(&rocks->once, rocks->options, path, false, &failure);
     if (placed) {

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -25,6 +26,15 @@ __attribute__((visibility("default"))) ssize_t write(int fd, const void *data, s
         return -1;
     }
     return syscall(SYS_write, fd, data, size);
+}
+
+static bool lacks_shm;
+
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
+int statvfs(const char *path, struct statvfs *out)
+{
+    *out = (struct statvfs){.f_bavail = 1 << 20, .f_frsize = 4096};
+    return lacks_shm && strcmp(path, "/dev/shm") == 0 ? -1 : 0;
 }
 
 /* NULL if the disk is full. */
@@ -57,6 +67,7 @@ static void a_new_and_a_used_store_report_it_and_open_later(void **state)
     const struct slice keys[] = {slice_text("key"), slice_of(once, sizeof once)};
     char text[128];
     long writes = 0;
+    memcpy(disk + sizeof disk - sizeof "XXXXXX", "XXXXXX", sizeof "XXXXXX");
     assert_non_null(mkdtemp(disk));
     for (bool filled = true; filled; writes++) {
         filled = false;
@@ -83,10 +94,17 @@ static void a_new_and_a_used_store_report_it_and_open_later(void **state)
     assert_int_equal(system(text), 0);
 }
 
+static void also_without_shared_memory(void **state)
+{
+    lacks_shm = true;
+    a_new_and_a_used_store_report_it_and_open_later(state);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_and_a_used_store_report_it_and_open_later),
+        cmocka_unit_test(also_without_shared_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
