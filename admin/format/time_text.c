@@ -235,3 +235,19 @@ enum cli_exit cli_time(struct cli *cli, const char *name, const char *text, enum
         text == NULL ? NULL : time_read(text, side, (int64_t)clock_wall_ms(clock_system()), ms);
     return error == NULL ? CLI_OK : cli_fail(cli, CLI_USAGE, "--%s \"%s\": %s", name, text, error);
 }
+
+enum cli_exit cli_time_or_number(struct cli *cli, const char *name, const char *text,
+                                 enum time_side side, int64_t *ms)
+{
+    int64_t number = -1;
+    if (text == NULL || !decimal_parse(slice_text(text), &number) || number < 0 ||
+        time_read(text, side, (int64_t)clock_wall_ms(clock_system()), ms) == NULL) {
+        return cli_time(cli, name, text, side, ms);
+    }
+    fprintf(cli->err,
+            "raftmq: warning: --%s %s is taken as milliseconds since 1970; a duration needs its "
+            "unit, as in 15m\n",
+            name, text);
+    *ms = number;
+    return CLI_OK;
+}

@@ -30,4 +30,9 @@ const char *time_read(const char *text, enum time_side side, int64_t now_ms, int
 WARN_UNUSED enum cli_exit cli_time(struct cli *cli, const char *name, const char *text,
                                    enum time_side side, int64_t *ms);
 
+/* cli_time() for the options of release 0.2, which took any number as milliseconds since the epoch.
+ * An implausible one gets a warning. */
+WARN_UNUSED enum cli_exit cli_time_or_number(struct cli *cli, const char *name, const char *text,
+                                             enum time_side side, int64_t *ms);
+
 #endif

@@ -41,6 +41,10 @@ class Requests(unittest.TestCase):
                 self.cluster.cli("offset", "reset", "-g", group, "-T", "T", "--time", str(when))
                 self.assertEqual(call(connection, QUERY_OFFSET, consumerGroup=group, topic="T",
                                       queueId=0).fields["offset"], "3")
+            for when, offset in ("3600", "0"), ("20231114221320", "3"):
+                self.cluster.cli("offset", "reset", "-g", group, "-T", "T", "--time", when)
+                self.assertEqual(call(connection, QUERY_OFFSET, consumerGroup=group, topic="T",
+                                      queueId=0).fields["offset"], offset)
 
     def test_long_lists_are_taken_with_the_rights_to_each_name(self):
         cluster = self.cluster
