@@ -7,6 +7,7 @@
 #include "broker/core/channel/request_bounds.h"
 #include "broker/core/cluster/peer_news.h"
 #include "broker/core/cluster/processors.h"
+#include "broker/core/cluster/user_inquiry.h"
 #include "broker/core/config/permission.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/history/history_service.h"
@@ -308,6 +309,24 @@ static bool is_served_to_local_users(const struct broker *broker, int32_t code)
     return code == REQUEST_RAFTMQ_CLUSTER_CHANGE || (reads && catch_up_is_survivor(broker));
 }
 
+/* For an operator's request that a replica serves without a leader. A change by a replicated user
+ * waits for other copies of that user, and so does a denial: its secret or rights may be newer. */
+static enum status check_operator(struct broker *broker, const struct processor *processor,
+                                  struct request *request, bool repeat)
+{
+    struct slice name = {0};
+    command_find(request->command, FIELD_ACCESS_KEY, &name);
+    bool doubted =
+        (processor->actions & ACL_UPDATE) != 0 && machine_user_find(broker->machine, name) != NULL;
+    enum status status =
+        access_check(broker, request, processor->actions, processor->resource, repeat || doubted);
+    if (status == STATUS_OK && doubted) {
+        return user_inquiry_begin(broker, request, true) ? STATUS_PENDING : STATUS_BUSY;
+    }
+    return status == STATUS_DENIED && user_inquiry_begin(broker, request, false) ? STATUS_PENDING
+                                                                                 : status;
+}
+
 /* The checks that every request passes before its processor sees it. */
 static enum status admit(struct broker *broker, const struct processor *processor,
                          struct request *request, bool repeat)
@@ -324,7 +343,11 @@ static enum status admit(struct broker *broker, const struct processor *processo
         return catch_up_hold(broker, request);
     }
     if (status == STATUS_OK) {
-        status = access_check(broker, request, processor->actions, processor->resource, repeat);
+        bool inquires = processor->place == PLACE_HERE && processor->resource == ON_CLUSTER &&
+                        !local_only && user_inquiry_applies(broker, request);
+        status = inquires ? check_operator(broker, processor, request, repeat)
+                          : access_check(broker, request, processor->actions, processor->resource,
+                                         repeat);
     }
     if (status == STATUS_DENIED && behind && processor->resource != ON_NODE &&
         command_find(request->command, FIELD_ACCESS_KEY, &(struct slice){0})) {

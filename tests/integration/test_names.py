@@ -177,18 +177,33 @@ class Outages(SixNodes):
         self.run_cli("group delete Script")
         self.run_cli("group describe Script", 3)
 
+    def may_repair(self, user):
+        """On node 4, which has no leader. Neither request changes anything."""
+        with Signed(self.cluster.address(4, C), user) as connection:
+            recovers = call(connection, "RAFTMQ_RECOVER", lastIndex=0, expect=None)
+            drains = call(connection, "RAFTMQ_DRAIN", on="false", expect=None)
+        self.assertEqual("no longer ends" in recovers.remark, drains.code == 0)
+        return drains.code == 0
+
     def test_other_groups_tell_while_the_record_is_down(self):
         self.fill("Refunds")
         self.run_cli(f"user create leaver --file {self.cluster.credentials('leaver')}")
         self.run_cli("acl grant leaver Pub Topic:*")
         self.run_cli("acl grant leaver Update Cluster:*")
+        self.run_cli(f"user create stayer --file {self.cluster.credentials('stayer')}")
+        self.run_cli("acl grant stayer Update Cluster:*")
+        self.run_cli(f"user create joiner --file {self.cluster.credentials('joiner')}")
         self.take_away()
-        self.defer("topic delete Refunds", "user delete leaver")
+        self.defer("topic delete Refunds", "user delete leaver",
+                   "acl grant joiner Update Cluster:*")
         self.start([4])
         with wait_for("its port", lambda: Signed(self.cluster.address(4, C), "leaver")) as leaver:
             self.assertIn("has not caught up", call(leaver, "RAFTMQ_CLUSTER_CHANGE", dryRun="true",
                                                     action="rebalance", expect=None).remark)
+        self.assertFalse(self.may_repair("leaver"))
+        self.assertTrue(self.may_repair("joiner"))
         self.kill(MAJORITY)
+        self.assertTrue(self.may_repair("stayer"))
         self.start(AWAY)
         self.assertEqual([self.bodies("Refunds", node) for node in AWAY], [[], [], []])
         self.assertEqual(self.at_c(sending("Refunds"), user="leaver").code, NO_PERMISSION)

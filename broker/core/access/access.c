@@ -28,6 +28,7 @@ struct access {
     struct map decoded;
     struct arena arena;
     uint64_t users_version;
+    const struct stored_user *supposed; /* See access_suppose_user(). */
     /* What access_evict_revoked() has seen. */
     uint64_t checked_version;
     bool plain_changed;
@@ -84,8 +85,10 @@ static const struct acl_user *find_replicated(const struct broker *broker, struc
     if (node != NULL) {
         return CONTAINER_OF(node, struct acl_user, node);
     }
-    const struct stored_user *stored = machine_user_find(broker->machine, name);
-    if (stored == NULL) {
+    bool supposed = access->supposed != NULL && slice_equals(access->supposed->node.key, name);
+    const struct stored_user *stored =
+        supposed ? access->supposed : machine_user_find(broker->machine, name);
+    if (stored == NULL || (supposed && stored->record.size == 0)) {
         return NULL;
     }
     struct acl_user *user = arena_alloc(&access->arena, sizeof *user);
@@ -96,6 +99,18 @@ static const struct acl_user *find_replicated(const struct broker *broker, struc
     json_decref(record);
     map_put(&access->decoded, &user->node, arena_copy(&access->arena, name));
     return user;
+}
+
+void access_suppose_user(struct access *access, const struct stored_user *user)
+{
+    ASSERT((user == NULL) != (access->supposed == NULL));
+    access->supposed = user;
+    forget_decoded(access);
+}
+
+bool access_supposes_user(const struct access *access)
+{
+    return access->supposed != NULL;
 }
 
 const struct acl_user *access_find_user(const struct broker *broker, struct slice name)

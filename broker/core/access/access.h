@@ -11,12 +11,18 @@
 struct acl_user;
 struct plain_acl;
 struct settings;
+struct stored_user;
 
 struct access *access_new(const struct settings *settings);
 void access_free(struct access *access);
 
 /* Replace the rules of plain_acl.yml. Borrows acl, which may be NULL. */
 void access_set_plain_acl(struct access *access, const struct plain_acl *acl);
+
+/* Until a call with NULL, this record replaces the replicated user named by its node.key. An empty
+ * record deletes the user. Borrows it. */
+void access_suppose_user(struct access *access, const struct stored_user *user);
+bool access_supposes_user(const struct access *access);
 
 /* Check a request against its rule, set its channel's principal, and write the audit line unless
  * the request is a `repeat`. Errors, with a remark: STATUS_DENIED; STATUS_MALFORMED if the body

@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
 #include "broker/core/cluster/peer_news.h"
+#include "broker/core/cluster/user_inquiry.h"
 #include "broker/core/dispatch.h"
 #include "broker/core/replication/relay.h"
 #include "broker/machine/feature.h"
@@ -39,6 +40,7 @@ void catch_up_init(struct catch_up *catch_up)
 {
     *catch_up = (struct catch_up){0};
     list_init(&catch_up->held);
+    list_init(&catch_up->inquiries);
 }
 
 void catch_up_begin(struct broker *broker)
@@ -200,6 +202,7 @@ void catch_up_turn(struct broker *broker)
         uint64_t waited_ms = now_ms(broker) - catch_up->leader_since_ms;
         catch_up->behind = !(broker_leads(broker) ? leader_step : follower_step)(broker, waited_ms);
     }
+    user_inquiries_turn(broker);
     LIST_FOREACH(at, &catch_up->held)
     {
         struct held *held = CONTAINER_OF(at, struct held, link);

@@ -13,7 +13,8 @@
 /* Times are monotonic. */
 struct catch_up {
     bool behind;
-    bool record_taken; /* The record has had no further item, since this replica fell behind. */
+    bool record_taken;     /* The record has had no further item, since this replica fell behind. */
+    struct list inquiries; /* Of user_inquiry.h. */
     /* private from here */
     bool enabled;
     uint64_t changed_index; /* No later entry has changed a user or deleted a name. */

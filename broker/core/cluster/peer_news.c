@@ -1,9 +1,10 @@
-/* The response is a sync_response and items, as from the record. */
+/* The response is a sync_response and items, as from the record; for one user, only its item. */
 #include "broker/core/cluster/peer_news.h"
 
 #include "broker/core/cluster/item_exchange.h"
 #include "broker/core/cluster/record_keys.h"
 #include "broker/core/cluster/sync_wire.h"
+#include "broker/core/cluster/user_inquiry.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/extension.h"
 
@@ -37,13 +38,22 @@ enum status process_news(struct broker *broker, struct request *request)
     int32_t number = 0;
     int64_t record_id = 0;
     int64_t after = 0;
-    if (command_i32(request->command, "number", true, &number) != STATUS_OK ||
+    struct slice user = {0};
+    bool all = !command_find(request->command, "user", &user);
+    if (command_i32(request->command, "number", all, &number) != STATUS_OK ||
         command_i64(request->command, "recordId", true, &record_id) != STATUS_OK ||
-        command_i64(request->command, "after", true, &after) != STATUS_OK) {
+        command_i64(request->command, "after", all, &after) != STATUS_OK) {
         return STATUS_FIELD_MISSING;
     }
     if (broker->topology == NULL || broker->topology->id != (uint64_t)record_id) {
         return request_fail(request, STATUS_REFUSED, "this node has another cluster record");
+    }
+    if (!all) {
+        if (!name_set(&(struct name){0}, user)) {
+            return STATUS_INVALID_ARGUMENT;
+        }
+        user_inquiry_respond(broker, user, &request->body);
+        return STATUS_OK;
     }
     struct sync_response words = {.taken = (uint64_t)after, .clock_ms = broker_now_ms(broker)};
     struct buf items = {0};

@@ -180,6 +180,7 @@ static bool metadata_serves(int32_t code)
     case REQUEST_RAFTMQ_CHANNEL_CLOSED:
     case REQUEST_RAFTMQ_PROPOSE:
     case REQUEST_RAFTMQ_SPARE:
+    case REQUEST_RAFTMQ_NEWS:
     case REQUEST_RAFTMQ_GATEWAY_HELLO:
         return true;
     default:
