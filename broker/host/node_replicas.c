@@ -66,8 +66,8 @@ struct node_replicas {
     uv_mutex_t lock; /* For changes of `slots` and their hosts, and for other threads' reads. */
     struct list slots;
     struct removal removal;
-    /* As in struct departure, by the group's place in the topology. */
-    unsigned drained[TOPOLOGY_GROUPS_MAX];
+    /* For departure_of(), by the group's place in the topology. */
+    unsigned impending[TOPOLOGY_GROUPS_MAX];
     uint64_t revision;
     bool booted;
     char overflow[PROBLEM_SIZE];
@@ -158,21 +158,21 @@ static void tell_ended_groups(const struct node_replicas *replicas, const struct
     }
 }
 
-static void note_drained(struct node_replicas *replicas, const struct topology *topology)
+static void note_impending(struct node_replicas *replicas, const struct topology *topology)
 {
     const struct topology *before = replicas->view == NULL ? NULL : replicas->view->topology;
-    unsigned drained[TOPOLOGY_GROUPS_MAX] = {0};
+    uint64_t self = replicas->options.settings->node_id;
+    unsigned impending[TOPOLOGY_GROUPS_MAX] = {0};
     for (size_t i = 0; before != NULL && topology != NULL && i < topology->group_count; i++) {
         const struct topology_group *group = &topology->groups[i];
         const struct topology_group *was = topology_group_named(before, name_slice(&group->name));
-        if (group->state != GROUP_RETIRED || was == NULL) {
-            continue;
+        if (was != NULL && replica_plan_deletes(group, self)) {
+            impending[i] = replica_plan_deletes(was, self)
+                               ? replicas->impending[was - before->groups]
+                               : departure_impending(before, was, self);
         }
-        drained[i] = was->state == GROUP_RETIRED
-                         ? replicas->drained[was - before->groups]
-                         : departure_drained(was, replicas->options.settings->node_id);
     }
-    memcpy(replicas->drained, drained, sizeof drained);
+    memcpy(replicas->impending, impending, sizeof impending);
 }
 
 void node_replicas_aim(struct node_replicas *replicas, struct topology *topology)
@@ -185,7 +185,7 @@ void node_replicas_aim(struct node_replicas *replicas, struct topology *topology
     if (replicas->view == NULL) {
         tell_ended_groups(replicas, view);
     }
-    note_drained(replicas, view->topology);
+    note_impending(replicas, view->topology);
     budget_descriptors(replicas, view->plan.hosted);
     node_board_post(replicas->options.board, view);
     node_board_follow(replicas->options.board, &replicas->view);
@@ -458,19 +458,25 @@ static void remove_next(struct node_replicas *replicas, uint64_t now)
         }
         if (node_replicas_host(replicas, name_slice(&group->name)) != NULL) {
             waits = true;
-        } else if (!group_has_directory(settings, &group->name)) {
             continue;
-        } else if (group->state == GROUP_RETIRED ||
-                   (now < removal->confirmed_until_ms && !removal->kept[i])) {
+        }
+        if (!group_has_directory(settings, &group->name)) {
+            continue;
+        }
+        struct departure departure =
+            departure_of(topology, group, settings->node_id, replicas->impending[i]);
+        bool cleared = is_cleared_for_move(topology, group->number, settings->node_id);
+        // The record notes an unknown departure once it is upgraded, but a move cannot wait.
+        bool confirmed = now < removal->confirmed_until_ms && !removal->kept[i] &&
+                         (departure.proof != DEPARTURE_UNKNOWN || cleared);
+        if (group->state == GROUP_RETIRED || confirmed) {
             removal->recorded = *group;
-            removal->departure =
-                (struct departure){replicas->drained[i], departure_latest_ms(topology, group)};
+            removal->departure = departure;
             start_removal(replicas, &group->name);
             return;
-        } else {
-            kept = group->name.text;
-            waits |= is_cleared_for_move(topology, group->number, settings->node_id);
         }
+        kept = group->name.text;
+        waits |= cleared;
     }
     if (kept != NULL && !removal->doubts) {
         log_info(replicas->options.log, "keeping a former replica",
@@ -504,6 +510,11 @@ bool node_replicas_tick(struct node_replicas *replicas, uint64_t now)
 uint64_t node_replicas_revision(const struct node_replicas *replicas)
 {
     return replicas->revision;
+}
+
+bool node_replicas_keeps(const struct node_replicas *replicas)
+{
+    return replicas->removal.doubts;
 }
 
 const char *node_replicas_problem(struct node_replicas *replicas)

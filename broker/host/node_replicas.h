@@ -44,6 +44,8 @@ void node_replicas_confirm(struct node_replicas *replicas, struct slice keep, ui
 
 /* The newest revision whose stops and confirmed deletions are complete; 0: none. */
 uint64_t node_replicas_revision(const struct node_replicas *replicas);
+/* Is a former replica's data still there at that revision, for want of the record's word? */
+bool node_replicas_keeps(const struct node_replicas *replicas);
 /* Why a replica does not run or is not deleted; empty if all is well. Valid until the next call. */
 const char *node_replicas_problem(struct node_replicas *replicas);
 

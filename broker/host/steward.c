@@ -285,6 +285,9 @@ static void send_report(struct steward *steward, struct host to)
     command_add(&request, "problem", slice_text(problem_of(steward)));
     command_add_i64(&request, "recordId", topology == NULL ? 0 : (int64_t)topology->id, &numbers);
     command_add_i64(&request, "revision", (int64_t)steward->reports.revision, &numbers);
+    if (node_replicas_keeps(steward->replicas)) {
+        command_add(&request, "keeps", slice_text("true"));
+    }
     if (loss_mark_exists(settings, MARK_LOST_ENTRIES)) {
         command_add(&request, "lostEntries", slice_text("true"));
     }

@@ -47,6 +47,9 @@ struct topology *topology_copy(const struct topology *source)
         memcpy(copy->operations, source->operations, sizeof copy->operations);
         copy->move_count = source->move_count;
         memcpy(copy->moves, source->moves, source->move_count * sizeof copy->moves[0]);
+        copy->departure_count = source->departure_count;
+        memcpy(copy->departures, source->departures,
+               source->departure_count * sizeof copy->departures[0]);
     }
     return copy;
 }
@@ -85,6 +88,17 @@ struct topology_operation *topology_operation(const struct topology *topology, u
     for (size_t i = 0; i < topology->operation_count; i++) {
         if (topology->operations[i].id == id) {
             return unconst(&topology->operations[i]);
+        }
+    }
+    return NULL;
+}
+
+struct topology_departure *topology_departure(const struct topology *topology, int32_t group,
+                                              uint64_t node)
+{
+    for (size_t i = 0; i < topology->departure_count; i++) {
+        if (topology->departures[i].group == group && topology->departures[i].node == node) {
+            return unconst(&topology->departures[i]);
         }
     }
     return NULL;

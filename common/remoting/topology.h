@@ -20,6 +20,7 @@ enum {
     TOPOLOGY_GROUPS_MAX = 512, /* With the metadata group and the retired ones. */
     TOPOLOGY_OPERATIONS_MAX = 32,
     TOPOLOGY_MOVES_MAX = 1024,
+    TOPOLOGY_DEPARTURES_MAX = 1024,
     TOPOLOGY_TEXT_MAX = 1024 * 1024, /* Bytes of JSON. */
     RACK_SIZE = 64,
     FAILURE_SIZE = 256,
@@ -73,6 +74,7 @@ struct topology_group {
     /* Those of them that an operation chose. The others run it because they are configured to. */
     struct node_set placed;
     struct node_set left;   /* Nodes that must stop it and delete its data. */
+    struct node_set freed;  /* Nodes whose departure has ended. It permits no second deletion. */
     uint8_t leader;         /* The preferred one; 0: none. */
     struct lineage lineage; /* As last adopted; zero: none was reported. */
 };
@@ -121,6 +123,14 @@ struct topology_move {
     uint64_t revision; /* Of the topology in which the phase began. */
 };
 
+/* How far a group's log had got when a node left it. It lasts until the node's data is gone. */
+struct topology_departure {
+    int32_t group; /* Its number. */
+    uint8_t node;
+    uint64_t term; /* 0: the group was retired, and its replicas stopped in any term. */
+    uint64_t time_ms;
+};
+
 struct topology {
     uint64_t id;       /* Random; tells the records of two clusters apart. */
     uint64_t revision; /* From 1; rises with every change, and into the epoch of a recovery. */
@@ -134,6 +144,8 @@ struct topology {
     struct topology_operation operations[TOPOLOGY_OPERATIONS_MAX]; /* Oldest first. */
     size_t move_count;
     struct topology_move moves[TOPOLOGY_MOVES_MAX]; /* In the order in which they start. */
+    size_t departure_count;
+    struct topology_departure departures[TOPOLOGY_DEPARTURES_MAX]; /* Oldest first. */
 };
 
 /* The caller frees the result. A NULL source gives an empty topology. */
@@ -144,6 +156,8 @@ struct topology *topology_copy(const struct topology *source);
 struct topology_group *topology_group_named(const struct topology *topology, struct slice name);
 struct topology_group *topology_group_numbered(const struct topology *topology, int32_t number);
 struct topology_operation *topology_operation(const struct topology *topology, uint32_t id);
+struct topology_departure *topology_departure(const struct topology *topology, int32_t group,
+                                              uint64_t node);
 
 /* Inserts a group in its place. NULL if the table is full or the name or number is taken. */
 struct topology_group *topology_add_group(struct topology *topology, struct slice name,

@@ -85,6 +85,9 @@ static void put_group(struct json_writer *json, const struct topology_group *gro
     put_set(json, "replicas", &group->replicas);
     put_set(json, "placed", &group->placed);
     put_set(json, "left", &group->left);
+    if (node_set_count(&group->freed) > 0) {
+        put_set(json, "freed", &group->freed);
+    }
     json_member_int(json, "preferredLeader", group->leader);
     if (group->lineage.change != 0 || group->lineage.epoch != 0) {
         char id[24];
@@ -129,6 +132,22 @@ void topology_put_move(struct json_writer *json, const struct topology *topology
     json_end(json, '}');
 }
 
+static void put_departures(struct json_writer *json, const struct topology *topology)
+{
+    json_key(json, "departures");
+    json_begin(json, '[');
+    for (size_t i = 0; i < topology->departure_count; i++) {
+        const struct topology_departure *departure = &topology->departures[i];
+        json_begin(json, '{');
+        json_member_int(json, "number", departure->group);
+        json_member_int(json, "node", departure->node);
+        json_member_int(json, "term", (int64_t)departure->term);
+        json_member_int(json, "time", (int64_t)departure->time_ms);
+        json_end(json, '}');
+    }
+    json_end(json, ']');
+}
+
 void topology_encode(const struct topology *topology, struct buf *out)
 {
     char id[24];
@@ -166,6 +185,9 @@ void topology_encode(const struct topology *topology, struct buf *out)
         topology_put_move(&json, topology, &topology->moves[i]);
     }
     json_end(&json, ']');
+    if (topology->departure_count > 0) {
+        put_departures(&json, topology);
+    }
     json_end(&json, '}');
 }
 
@@ -260,6 +282,7 @@ static void get_group(struct reader *reader, const json_t *object)
     get_set(reader, json_object_get(object, "replicas"), &group->replicas);
     get_set(reader, json_object_get(object, "placed"), &group->placed);
     get_set(reader, json_object_get(object, "left"), &group->left);
+    get_set(reader, json_object_get(object, "freed"), &group->freed);
     group->leader = known_node(reader, json_get_i64(object, "preferredLeader", -1));
     if (json_object_get(object, "lineage") != NULL) {
         group->lineage.id = get_count(reader, object, "lineage");
@@ -313,6 +336,17 @@ static void get_move(struct reader *reader, const json_t *object)
         (move->operation == 0 || topology_operation(topology, move->operation) != NULL);
 }
 
+static void get_departure(struct reader *reader, const json_t *object)
+{
+    struct topology *topology = reader->topology;
+    topology->departures[topology->departure_count++] = (struct topology_departure){
+        .group = (int32_t)get_number(reader, object, "number", METADATA_NUMBER, UINT16_MAX),
+        .node = (uint8_t)get_number(reader, object, "node", 1, NODE_ID_MAX),
+        .term = get_count(reader, object, "term"),
+        .time_ms = get_count(reader, object, "time"),
+    };
+}
+
 static void get_all(struct reader *reader, const json_t *array, size_t max,
                     void (*get)(struct reader *reader, const json_t *object))
 {
@@ -341,6 +375,10 @@ enum status topology_decode(struct slice text, struct topology *topology)
     get_all(&reader, json_object_get(root, "groups"), TOPOLOGY_GROUPS_MAX, get_group);
     get_all(&reader, json_object_get(root, "operations"), TOPOLOGY_OPERATIONS_MAX, get_operation);
     get_all(&reader, json_object_get(root, "moves"), TOPOLOGY_MOVES_MAX, get_move);
+    const json_t *departures = json_object_get(root, "departures");
+    if (departures != NULL) {
+        get_all(&reader, departures, TOPOLOGY_DEPARTURES_MAX, get_departure);
+    }
     body_close(&body);
     return reader.valid && topology_group_numbered(topology, METADATA_NUMBER) != NULL
                ? STATUS_OK

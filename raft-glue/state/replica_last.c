@@ -4,7 +4,8 @@
 
 enum { CACHE_SIZE = 1024 * 1024 };
 
-static enum status read_membership(const struct replica_storage *storage, uint64_t id, bool *sole)
+static enum status read_membership(const struct replica_storage *storage, uint64_t id,
+                                   struct replica_last *last)
 {
     uint64_t at = 0;
     struct slice change = replica_storage_change(storage, UINT64_MAX, &at);
@@ -12,7 +13,9 @@ static enum status read_membership(const struct replica_storage *storage, uint64
         return STATUS_CORRUPT;
     }
     struct raft_configuration members = configuration_decode(change);
-    *sole = configuration_lone_voter(&members, id);
+    const struct raft_server *self = configuration_find(&members, id);
+    last->votes = self != NULL && self->role == RAFT_VOTER;
+    last->sole = configuration_lone_voter(&members, id);
     raft_configuration_close(&members);
     return STATUS_OK;
 }
@@ -59,7 +62,8 @@ enum status replica_last_read(const struct directory *directory, uint64_t group,
         status = replica_base_open(&storage.base_file, directory, &storage.base);
     }
     if (status == STATUS_OK && segment_log_last_index(storage.log) > 0) {
-        status = read_membership(&storage, id, &last->sole);
+        last->term = segment_log_term(storage.log, segment_log_last_index(storage.log));
+        status = read_membership(&storage, id, last);
         status = status == STATUS_OK ? read_command(storage.log, &last->command) : status;
     }
     replica_storage_close(&storage);

@@ -5,7 +5,9 @@
 #include "raft-glue/state/replica_storage.h"
 
 struct replica_last {
-    bool sole;          /* Its last membership has no other voter. */
+    bool votes;         /* By its last membership, */
+    bool sole;          /* which has no other voter. */
+    uint64_t term;      /* Of its last entry. */
     struct buf command; /* The payload of its last command; empty if it has none. */
 };
 

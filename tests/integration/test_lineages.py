@@ -11,6 +11,7 @@ from operations import call, end, send_half
 from record import RecordCluster
 from remoting import RemotingError, read_queue, send_fields
 from secured import Signed
+from tier import long_only
 from written_cluster import WrittenCluster
 
 A, B, C = "broker-a", "broker-b", "broker-c"
@@ -307,13 +308,11 @@ class Volumes(unittest.TestCase):
             for node in 4, 5:
                 site.join(node)
             site.change("broker-group", "move", A, "--from", 3, "--to", 4)
-            site.stop(4)
-            shutil.copytree(site.root(4) / A, former := Path(site.directory, "former"))
-            site.start(4)
+            wait_for("the deletion", lambda: not (site.root(3) / A).exists())
+            site.kill(4)
             site.change("broker-group", "move", A, "--from", 4, "--to", 5)
-            wait_for("the deletion", lambda: not (site.root(4) / A).exists())
             wait_for("the metadata group", lambda: site.has_replicas([1, 2, 5]), 60)
-            for node in 1, 2, 4, 5:
+            for node in 1, 2, 5:
                 site.stop(node)
 
             own = site.root(4).rename(Path(site.directory, "unmounted"))
@@ -326,7 +325,7 @@ class Volumes(unittest.TestCase):
 
             # While no other copy is known to be left, a former member keeps its own.
             site.root(4).unlink()
-            former.rename(own.rename(site.root(4)) / A)
+            shutil.copy(site.root(5) / "topology.json", own.rename(site.root(4)))
             site.start(4)
             wait_for("the doubt", lambda: "keeping a former replica" in site.log(4))
             self.assertTrue((site.root(4) / A).exists())
@@ -336,6 +335,35 @@ class Volumes(unittest.TestCase):
             self.assertFalse((site.root(4) / QUARANTINE).exists())
             site.wait_well()
             self.assertEqual(site.missing(), 0)
+
+    @long_only
+    def test_old_images_of_a_majority_serve_a_group_that_has_moved_away(self):
+        with Site(groups=1) as site:
+            site.begin()
+            site.stop(2)
+            site.stop(3)
+            for node in 2, 3:
+                shutil.copytree(site.root(node), f"{site.root(node)}-copy")
+                site.start(node)
+            site.wait_well()
+            for node in 4, 5:
+                site.join(node)
+                site.change("broker-group", "move", A, "--from", node - 2, "--to", node)
+            wait_for("the metadata group", lambda: site.has_replicas([1, 4, 5]), 60)
+            wait_for("the deletions", lambda: not any(
+                (site.root(node) / A).exists() for node in (2, 3)))
+            for node in 2, 3, 1, 4, 5:
+                site.kill(node)
+            for node in 2, 3:
+                shutil.rmtree(site.root(node))
+                Path(f"{site.root(node)}-copy").rename(site.root(node))
+                site.start(node)
+            wait_for("a send that only the images have", lambda: site.offer(2))
+            for node in 1, 4, 5:
+                site.start(node)
+            for node in 2, 3:
+                wait_for("its end", lambda node=node: not (site.root(node) / A).exists(), 60)
+                self.assertTrue((site.root(node) / QUARANTINE / f"{A}.1").exists())
 
 
 class RecoveredRecord(unittest.TestCase):

@@ -242,6 +242,7 @@ static bool read_sighting(const struct command *command, struct node_sighting *s
         return false;
     }
     sighting->revision = (uint64_t)revision;
+    sighting->keeps = command_find(command, "keeps", &(struct slice){0});
     snprintf(sighting->rack, sizeof sighting->rack, "%.*s", SLICE_ARGS(rack));
     snprintf(sighting->problem, sizeof sighting->problem, "%.*s", SLICE_ARGS(problem));
     return true;

@@ -56,6 +56,10 @@ static void set_state(struct driving *driving, struct topology_group *group, enu
     state_check(group_states, group->state, state);
     group->state = state;
     if (state == GROUP_RETIRED) {
+        NODE_SET_FOREACH(id, &group->replicas)
+        {
+            driver_depart(driving, group, id, NULL);
+        }
         group->replicas = group->placed = group->left = (struct node_set){0};
     }
     driving->changed = true;
@@ -317,6 +321,7 @@ bool driver_step(struct topology *topology, struct sightings *sightings, uint64_
     struct driving driving = {topology, sightings, waits, clock_ms, topology->revision + 1, false};
     ASSERT(topology->group_count > 0 && topology->groups[0].number == METADATA_NUMBER);
     waits->count = 0;
+    driver_end_departures(&driving);
     driver_adopt(&driving);
     driver_place_metadata(&driving);
     driver_advance_moves(&driving);
@@ -331,6 +336,7 @@ bool driver_step(struct topology *topology, struct sightings *sightings, uint64_
             start_group(&driving, &topology->groups[i], 0);
         }
     }
+    driver_note_departures(&driving);
     if (driving.changed) {
         topology->revision++;
         placement_balance_leaders(topology);

@@ -105,6 +105,7 @@ static void adopt_members(struct driving *driving, struct topology_group *group,
     {
         if (!node_set_has(&members, id)) {
             node_set_put(&group->placed, id, false);
+            driver_depart(driving, group, id, report);
         }
     }
     NODE_SET_FOREACH(id, &members)

@@ -22,6 +22,16 @@ void driver_adopt(struct driving *driving);
 /* Gives the metadata group a move if it needs one. */
 void driver_place_metadata(struct driving *driving);
 
+/* driver_departures.c */
+/* Notes that the node has left the group as of this report; NULL: the group is retired now. An
+ * earlier departure stands. */
+void driver_depart(struct driving *driving, const struct topology_group *group, unsigned node,
+                   const struct group_report *report);
+/* First in a step: ends those of nodes that have carried out the topology. */
+void driver_end_departures(struct driving *driving);
+/* Last in a step: gives one to each node in a group's `left`, and takes it from each member. */
+void driver_note_departures(struct driving *driving);
+
 /* driver_moves.c */
 void driver_advance_moves(struct driving *driving);
 /* The group's move that has begun; NULL if there is none. */

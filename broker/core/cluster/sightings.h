@@ -12,7 +12,8 @@ enum {
 
 struct node_sighting {
     uint64_t seen_ms;  /* 0: never. */
-    uint64_t revision; /* Of the topology that it has carried out. */
+    uint64_t revision; /* Of the topology that it has carried out, */
+    bool keeps;        /* except that it still has a former replica. */
     struct host client_host;
     struct host raft_host;
     char rack[RACK_SIZE];

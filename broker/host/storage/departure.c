@@ -1,38 +1,46 @@
 #include "broker/host/storage/departure.h"
 
-/* The source of a move writes until the move ends, by another log's clock. */
-enum { SKEW_MS = 60000 };
-
-unsigned departure_drained(const struct topology_group *group, uint64_t node)
+unsigned departure_impending(const struct topology *topology, const struct topology_group *group,
+                             uint64_t node)
 {
-    bool takes_sends = group->state == GROUP_ACTIVE || group->state == GROUP_CLOSING;
-    return !takes_sends && node_set_has(&group->replicas, node) ? node_set_count(&group->replicas)
-                                                                : 0;
+    bool leaves = group->state != GROUP_ACTIVE && group->state != GROUP_CLOSING;
+    for (size_t i = 0; i < topology->move_count; i++) {
+        const struct topology_move *move = &topology->moves[i];
+        leaves |= move->group == group->number && move->phase >= MOVE_HANDING &&
+                  node == (move->phase == MOVE_REVERTING ? move->to : move->from);
+    }
+    return leaves && node_set_has(&group->replicas, node) ? node_set_count(&group->replicas) : 0;
 }
 
-uint64_t departure_latest_ms(const struct topology *topology, const struct topology_group *group)
+struct departure departure_of(const struct topology *topology, const struct topology_group *group,
+                              uint64_t node, unsigned impending)
 {
-    bool retired = group->state == GROUP_RETIRED;
-    bool open = group->number == METADATA_NUMBER; // It moves without an operation.
-    uint64_t latest_ms = 0;
-    for (size_t i = 0; i < topology->operation_count; i++) {
-        const struct topology_operation *operation = &topology->operations[i];
-        bool of_nodes = operation->kind == KIND_DECOMMISSION || operation->kind == KIND_REBALANCE;
-        if (!retired || (!of_nodes && operation->subject == group->number)) {
-            open |=
-                operation->state == OPERATION_RUNNING || operation->state == OPERATION_CANCELING;
-            latest_ms = operation->ended_ms > latest_ms ? operation->ended_ms : latest_ms;
-        }
+    const struct topology_departure *recorded = topology_departure(topology, group->number, node);
+    if (node_set_has(&group->freed, node)) {
+        return (struct departure){.proof = DEPARTURE_USED};
     }
-    if (retired) {
-        return latest_ms;
+    // The replicas of a retired group write until they hear of it, but take no messages.
+    if (impending > 0 && (recorded == NULL || recorded->term == 0)) {
+        return (struct departure){.proof = DEPARTURE_SEEN, .alone = impending == 1};
     }
-    return open || latest_ms == 0 ? UINT64_MAX : latest_ms + SKEW_MS;
+    if (recorded == NULL) {
+        return (struct departure){.proof = DEPARTURE_UNKNOWN};
+    }
+    return (struct departure){
+        .proof = DEPARTURE_RECORDED, .term = recorded->term, .time_ms = recorded->time_ms};
 }
 
-bool departure_covers(const struct departure *departure, bool sole, uint64_t written_ms)
+bool departure_covers(const struct departure *departure, const struct departed_log *log)
 {
+    // Its voters have what it has. A removed node that resyncs gets such a log at any time.
+    if (log->guest) {
+        return true;
+    }
     // A replica that really moved has logged its successor as a voter.
-    return sole ? departure->drained == 1
-                : departure->drained > 0 || written_ms <= departure->latest_ms;
+    if (log->sole && !departure->alone) {
+        return false;
+    }
+    return departure->proof == DEPARTURE_SEEN ||
+           (departure->proof == DEPARTURE_RECORDED && log->time_ms <= departure->time_ms &&
+            (departure->term == 0 || log->term <= departure->term));
 }

@@ -6,16 +6,35 @@
 
 #include "common/remoting/topology.h"
 
-struct departure {
-    unsigned drained;   /* departure_drained() of the last topology before a retirement; else 0. */
-    uint64_t latest_ms; /* departure_latest_ms() */
+enum departure_proof {
+    DEPARTURE_UNKNOWN,  /* A record of release 0.3 notes none. */
+    DEPARTURE_USED,     /* The node has deleted its copy before, so this is another one. */
+    DEPARTURE_RECORDED, /* The log must end by `term` and `time_ms`. */
+    DEPARTURE_SEEN,     /* This process ran the replica until it left. */
 };
 
-/* The number of the group's replicas, if the node has one and they take no sends; else 0. */
-unsigned departure_drained(const struct topology_group *group, uint64_t node);
-/* The log time by which the group's former replicas had left it; UINT64_MAX if that is open. */
-uint64_t departure_latest_ms(const struct topology *topology, const struct topology_group *group);
-/* By its own log, the replica is the `sole` voter or not, and last wrote at `written_ms`. */
-bool departure_covers(const struct departure *departure, bool sole, uint64_t written_ms);
+struct departure {
+    enum departure_proof proof;
+    bool alone;    /* Seen: it was the group's only replica. */
+    uint64_t term; /* As in struct topology_departure, as is the time. */
+    uint64_t time_ms;
+};
+
+/* How the log of a former replica ends. */
+struct departed_log {
+    bool sole; /* It names no other voter. */
+    uint64_t term;
+    uint64_t time_ms;
+    bool guest; /* It does not name this node as a voter. */
+};
+
+/* The number of the group's replicas, if the node has one that is about to leave: the group is
+ * drained, or a move is at its end. Else 0. */
+unsigned departure_impending(const struct topology *topology, const struct topology_group *group,
+                             uint64_t node);
+/* `impending` is from the last topology that this process had before the node left; else 0. */
+struct departure departure_of(const struct topology *topology, const struct topology_group *group,
+                              uint64_t node, unsigned impending);
+bool departure_covers(const struct departure *departure, const struct departed_log *log);
 
 #endif

@@ -94,7 +94,8 @@ static bool log_is_spare(const struct settings *settings, const struct name *gro
         status = entry_reader_init(&entry, buf_slice(&last.command));
     }
     buf_close(&last.command);
-    return status == STATUS_OK && departure_covers(departure, last.sole, entry.time_ms);
+    const struct departed_log log = {last.sole, last.term, entry.time_ms, !last.votes};
+    return status == STATUS_OK && departure_covers(departure, &log);
 }
 
 bool group_directory_is_spare(const struct settings *settings, const struct topology_group *group,

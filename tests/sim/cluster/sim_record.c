@@ -2,6 +2,7 @@
 
 #include "broker/core/cluster/controller_internal.h"
 #include "broker/core/cluster/planner.h"
+#include "broker/host/storage/group_removal.h"
 #include "broker/machine/items.h"
 #include "raft-glue/replica_host.h"
 #include "tests/sim/cluster/sim_ledger.h"
@@ -248,6 +249,9 @@ static bool node_agrees(const struct topology *topology, size_t node)
     enum node_state state = topology->nodes[node + 1].state;
     if (state != NODE_REMOVED && (state != NODE_ACTIVE || sim_node_buried(node))) {
         return differs("node %zu is %s", node + 1, node_state_name(state));
+    }
+    if (sim_host_store_find(sim_node_host(node), "/data/" QUARANTINE) != NULL) {
+        return differs("node %zu has quarantined a replica", node + 1);
     }
     if (!sim_node_buried(node) && sim_node_revision(node) != topology->revision) {
         return differs("node %zu has carried out revision %" PRIu64 " of %" PRIu64, node + 1,

@@ -1,6 +1,7 @@
 /* Whom the record, a replica and its peers believe. Sets of nodes are written as digits. */
 #include "tests/support/test.h"
 
+#include "broker/core/cluster/driver.h"
 #include "broker/core/cluster/succession.h"
 #include "broker/host/rules/supersession.h"
 #include "broker/host/storage/departure.h"
@@ -138,30 +139,95 @@ static void peers_exchange_data_only_within_a_lineage_and_epoch(void **state)
     }
 }
 
+static struct departed_log shared(uint64_t term, uint64_t time_ms)
+{
+    return (struct departed_log){.term = term, .time_ms = time_ms};
+}
+
+static struct departed_log sole(uint64_t term, uint64_t time_ms)
+{
+    return (struct departed_log){.sole = true, .term = term, .time_ms = time_ms};
+}
+
+/* Whether node 1 deletes such a log of the record's only broker group. */
+static bool deletes(const struct topology *record, unsigned impending, struct departed_log log)
+{
+    struct departure departure = departure_of(record, &record->groups[1], 1, impending);
+    return departure_covers(&departure, &log);
+}
+
 static void a_log_that_went_on_after_its_departure_is_kept(void **state)
 {
     (void)state;
     struct topology *record = topology_copy(NULL);
-    struct topology_group group = {.state = GROUP_CLOSING, .replicas = nodes(123)};
-    record->operation_count = 2;
-    record->operations[0] = (struct topology_operation){
-        .kind = KIND_RETIRE_GROUP, .state = OPERATION_DONE, .ended_ms = DAY(1)};
-    record->operations[1] = (struct topology_operation){.kind = KIND_REBALANCE};
-    assert_int_equal(departure_latest_ms(record, &group), UINT64_MAX);
-    record->operations[1].state = OPERATION_DONE;
-    record->operations[1].ended_ms = DAY(3);
-    struct departure moved = {departure_drained(&group, 1), departure_latest_ms(record, &group)};
-    assert_true(departure_covers(&moved, false, DAY(3) + 1000));
-    assert_false(departure_covers(&moved, false, DAY(4)));
-    assert_false(departure_covers(&moved, true, DAY(0)));
-    group.state = GROUP_RETIRED;
-    struct departure retired = {0, departure_latest_ms(record, &group)};
-    assert_true(departure_covers(&retired, false, DAY(0)));
-    assert_false(departure_covers(&retired, false, DAY(2)));
-    group.state = GROUP_UNLISTED;
-    retired.drained = departure_drained(&group, 1);
-    assert_true(departure_covers(&retired, false, DAY(2)));
-    assert_false(departure_covers(&retired, true, DAY(2)));
+    topology_add_group(record, slice_text(METADATA_GROUP), METADATA_NUMBER);
+    struct topology_group *group = topology_add_group(record, slice_text("a"), 0);
+    *group = (struct topology_group){.state = GROUP_ACTIVE, .replicas = nodes(1234)};
+    record->moves[record->move_count++] =
+        (struct topology_move){.from = 1, .to = 4, .phase = MOVE_COPYING};
+    assert_int_equal(departure_impending(record, group, 1), 0);
+    record->moves[0].phase = MOVE_REMOVING;
+    assert_int_equal(departure_impending(record, group, 1), 4);
+    assert_int_equal(departure_impending(record, group, 4), 0);
+    assert_true(deletes(record, 4, shared(7, DAY(3))));
+    assert_false(deletes(record, 0, shared(7, DAY(3))));
+
+    record->departures[record->departure_count++] = (struct topology_departure){0, 1, 7, DAY(3)};
+    assert_true(deletes(record, 0, shared(7, DAY(3))));
+    assert_false(deletes(record, 4, shared(7, DAY(3) + 1)));
+    assert_false(deletes(record, 0, shared(8, DAY(2))));
+    assert_false(deletes(record, 0, sole(1, DAY(0))));
+
+    record->departures[0].term = 0;
+    assert_true(deletes(record, 0, shared(9, DAY(3))));
+    assert_false(deletes(record, 0, shared(9, DAY(4))));
+    assert_true(deletes(record, 3, shared(9, DAY(4))));
+    assert_false(deletes(record, 3, sole(9, DAY(4))));
+    assert_true(deletes(record, 1, sole(9, DAY(4))));
+
+    group->freed = nodes(1);
+    assert_false(deletes(record, 3, shared(1, DAY(0))));
+    assert_true(deletes(record, 0, (struct departed_log){.time_ms = DAY(9), .guest = true}));
+    free(record);
+}
+
+static void a_departure_lasts_until_its_node_has_deleted_its_copy(void **state)
+{
+    (void)state;
+    struct topology *record = topology_copy(NULL);
+    struct sightings *sightings = mem_zalloc(sizeof *sightings);
+    struct waits waits;
+    topology_add_group(record, slice_text(METADATA_GROUP), METADATA_NUMBER);
+    struct topology_group *group = topology_add_group(record, slice_text("a"), 0);
+    group->state = GROUP_ACTIVE;
+    group->replicas = nodes(234);
+    group->left = nodes(1);
+    struct group_sighting *leader = sightings_open_group(sightings, &group->name, 0);
+    leader->seen_ms = 1;
+    leader->report = (struct group_report){.term = 7, .voters = nodes(234), .clock_ms = DAY(3)};
+    sightings_advance(sightings, 2);
+    assert_true(driver_step(record, sightings, DAY(9), &waits));
+
+    struct topology *copy = topology_copy(record);
+    assert_true(deletes(copy, 0, shared(7, DAY(3))));
+    free(copy);
+
+    leader->report.clock_ms = DAY(5);
+    sightings->nodes[1] = (struct node_sighting){.revision = record->revision, .keeps = true};
+    assert_false(driver_step(record, sightings, DAY(9), &waits));
+    assert_true(deletes(record, 0, shared(7, DAY(3))));
+    assert_false(deletes(record, 0, shared(7, DAY(4))));
+
+    sightings->nodes[1].keeps = false;
+    assert_true(driver_step(record, sightings, DAY(9), &waits));
+    assert_int_equal(record->departure_count, 0);
+    assert_false(deletes(record, 0, shared(1, DAY(0))));
+
+    leader->report.voters = nodes(1234);
+    assert_true(driver_step(record, sightings, DAY(9), &waits));
+    assert_false(node_set_has(&group->freed, 1));
+    sightings_close(sightings);
+    free(sightings);
     free(record);
 }
 
@@ -172,6 +238,7 @@ int main(void)
         cmocka_unit_test(a_topology_that_may_be_behind_supersedes_nothing),
         cmocka_unit_test(a_recovered_record_learns_the_moves_and_groups_that_it_lost),
         cmocka_unit_test(a_log_that_went_on_after_its_departure_is_kept),
+        cmocka_unit_test(a_departure_lasts_until_its_node_has_deleted_its_copy),
         cmocka_unit_test(peers_exchange_data_only_within_a_lineage_and_epoch),
     };
     return cmocka_run_group_tests_name("lineage_rules", tests, NULL, NULL);
