@@ -201,6 +201,9 @@ void replica_host_require_level(struct replica_host *host, uint32_t level);
 
 /* The id of the group's lineage has become known: reject servers of any other. */
 void replica_host_set_lineage(struct replica_host *host, uint64_t id);
+/* Until it closes, a sole member rejects all peers, and its view shows an abstaining follower. A
+ * peer with data supersedes it. The caller must ignore on_state and propose nothing. */
+void replica_host_fence(struct replica_host *host);
 
 struct replica_member_view {
     uint64_t id;

@@ -33,6 +33,7 @@ struct replica_host {
     bool damage_seen; /* Repair cannot help. */
     bool damage_told;
     bool stuck_told;
+    bool fenced;
     bool superseded; /* As in the view, */
     bool outdated;   /* as is this. */
     bool removed;

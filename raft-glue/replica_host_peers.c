@@ -129,6 +129,11 @@ void replica_host_set_lineage(struct replica_host *host, uint64_t id)
     host->options.lineage_id = id;
 }
 
+void replica_host_fence(struct replica_host *host)
+{
+    host->fenced = true;
+}
+
 static struct hello_lineage own_lineage(void *context, uint64_t receiver)
 {
     const struct replica_host *host = context;
@@ -171,7 +176,9 @@ static enum hello_answer judge_lineage(struct replica_host *host, const struct h
         host->superseded |= is_outgrown(host, hello);
         host->outdated |= epoch_of(hello->lineage.term) > epoch_of(own.term);
     }
-    return host->superseded ? HELLO_NOT_READY : hello_judge_lineage(hello, own);
+    // Only a replica that has data opens a link.
+    host->superseded |= host->fenced && hello->kind == HELLO_LINK;
+    return host->superseded || host->fenced ? HELLO_NOT_READY : hello_judge_lineage(hello, own);
 }
 
 static enum hello_answer judge_hello(void *context, const struct hello *hello)

@@ -111,6 +111,10 @@ void replica_host_glance(const struct replica_host *host, struct replica_view *v
                    (segment_log_unwritten(segments) > 0 && room_of(segments) != REPLICA_ROOM_NONE),
     };
     view->change_index = replica_change_index(host->replica, &view->change_pending);
+    if (host->fenced) {
+        view->state = (struct replica_state){.role = REPLICA_FOLLOWER, .term = view->state.term};
+        view->abstaining = true;
+    }
 }
 
 void replica_host_view(const struct replica_host *host, struct replica_view *view)

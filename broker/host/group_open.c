@@ -28,7 +28,9 @@ static void drop(void *context, void *proposal, enum status why)
 static void on_state(void *context, const struct replica_state *state)
 {
     struct group_host *host = context;
-    broker_on_state(&host->broker, state);
+    if (!host->lineage.fenced) {
+        broker_on_state(&host->broker, state);
+    }
 }
 
 static void on_damaged(void *context, bool stuck)

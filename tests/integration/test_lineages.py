@@ -2,6 +2,7 @@
 
 import re
 import shutil
+import signal
 import time
 import unittest
 from pathlib import Path
@@ -78,13 +79,22 @@ class Site(WrittenCluster):
         return copy
 
     def restore(self, backup, nodes):
+        """By the steps of release 0.3."""
         for node in nodes:
             self.stop(node)
             shutil.rmtree(self.root(node) / A)
-        (backup.rename(self.root(1) / A) / "recovering").mkdir()
+        backup.rename(self.root(1) / A)
+        for number in self.founders:
+            self._end(f"nameserver-{number}", signal.SIGTERM)
+            self.start_nameserver(number)
         for node in nodes:
             self.start(node)
+        wait_for("its replica", lambda: re.search(
+            "only member and leads it|has a leader", self.cli(
+                "broker-group", "unsafe-recover", A, "--yes-lose-data", expect=None)))
         wait_for("the restored group", lambda: self.offer(1))
+        for node in nodes[1:]:
+            self.change("broker-group", "move", A, "--to", node)
         self.wait_well()
 
     def replace_host(self, node):

@@ -82,7 +82,7 @@ static void follow_id(struct group_host *host, uint64_t now)
     }
 }
 
-static bool is_superseded(const struct group_host *host)
+static enum lineage_verdict judge(const struct group_host *host)
 {
     const struct lineage *recorded = &host->data.recorded;
     struct replica_view view;
@@ -96,7 +96,7 @@ static bool is_superseded(const struct group_host *host)
     if (view.superseded || !host->data.members_recorded ||
         memcmp(recorded, &host->lineage.obeyed, sizeof *recorded) == 0 ||
         memcmp(recorded, &standing.lineage, sizeof *recorded) == 0) {
-        return view.superseded;
+        return view.superseded ? VERDICT_SUPERSEDED : VERDICT_SOUND;
     }
     replica_host_view(host->replica, &view);
     for (size_t i = 0; i < view.member_count; i++) {
@@ -105,14 +105,33 @@ static bool is_superseded(const struct group_host *host)
         standing.sole &=
             view.members[i].id == standing.node || view.members[i].role == REPLICA_MEMBER_STRANGER;
     }
-    return replica_is_superseded(&standing, record_own_group(&host->broker));
+    return replica_verdict(&standing, record_own_group(&host->broker));
+}
+
+static void fence(struct group_host *host)
+{
+    struct replica_view view;
+    log_error(&host->log, "fenced: this data is from a time when the group had one replica",
+              "directory=%s; start the other members; if it is a backup that you are restoring, "
+              "run `raftmq broker-group unsafe-recover`",
+              host->directory);
+    host->lineage.fenced = true;
+    replica_host_fence(host->replica);
+    replica_host_glance(host->replica, &view);
+    broker_on_state(&host->broker, &view.state);
+    ASSERT(!broker_leads(&host->broker));
 }
 
 void group_lineage_check(struct group_host *host)
 {
-    if (is_superseded(host)) {
+    enum lineage_verdict verdict = judge(host);
+    if (verdict == VERDICT_SUPERSEDED) {
         host->lineage.obeyed = host->data.recorded;
         recovery_escalate(&host->recovery, RECOVERY_SUPERSEDED);
+    } else if (verdict == VERDICT_FENCED && !host->lineage.fenced) {
+        fence(host);
+    } else if (verdict == VERDICT_SOUND && host->lineage.fenced) {
+        recovery_escalate(&host->recovery, RECOVERY_REOPEN);
     }
 }
 

@@ -1,5 +1,5 @@
 /* A running replica and its lineage: the leader gives the group its id, each replica notes that in
- * its directory, and one whose data is superseded closes. Loop thread only. */
+ * its directory, and one whose data is superseded closes or is fenced. Loop thread only. */
 #ifndef BROKER_HOST_RECOVERY_GROUP_LINEAGE_H
 #define BROKER_HOST_RECOVERY_GROUP_LINEAGE_H
 
@@ -17,6 +17,7 @@ struct group_lineage {
     /* The recorded one that last caused a quarantine. If the resync brings the same data again, the
      * topology is behind, and another round would only fill the disk. */
     struct lineage obeyed;
+    bool fenced; /* VERDICT_FENCED, until the replica opens again. */
     bool proposing;
     bool storing;
     uv_work_t work;

@@ -23,3 +23,13 @@ bool replica_is_superseded(const struct replica_standing *replica,
     bool left_behind = replica->voter && !listed && own.id == 0 && known.id != 0;
     return (replica->sole || left_behind) && own.change < known.change;
 }
+
+enum lineage_verdict replica_verdict(const struct replica_standing *replica,
+                                     const struct topology_group *recorded)
+{
+    if (!replica_is_superseded(replica, recorded)) {
+        return VERDICT_SOUND;
+    }
+    bool listed = node_set_has(&recorded->replicas, replica->node);
+    return replica->sole && listed && !replica->outdated ? VERDICT_FENCED : VERDICT_SUPERSEDED;
+}

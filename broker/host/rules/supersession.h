@@ -16,4 +16,15 @@ struct replica_standing {
 bool replica_is_superseded(const struct replica_standing *replica,
                            const struct topology_group *recorded);
 
+enum lineage_verdict {
+    VERDICT_SOUND,
+    /* Superseded, but it may be a backup whose other members were emptied. It serves nobody, until
+     * an operator recovers the group from it or a member with data calls. */
+    VERDICT_FENCED,
+    VERDICT_SUPERSEDED,
+};
+
+enum lineage_verdict replica_verdict(const struct replica_standing *replica,
+                                     const struct topology_group *recorded);
+
 #endif
