@@ -9,36 +9,29 @@
 
 enum { HOUR_MS = 60 * 60 * 1000 };
 
-/* Never a path, an address or a security setting: Update on the cluster must not reach the host. */
-static const char *const names[LIVE_KEYS] = {
-    [LIVE_PERMISSION] = "brokerPermission",
-    [LIVE_RESERVED_HOURS] = "fileReservedTime",
-    [LIVE_RESERVED_MS] = "fileReservedTimeMs",
-    [LIVE_LOG_SIZE_MAX] = "logSizeMax",
-    [LIVE_FORCED] = "cleanFileForciblyEnable",
-    [LIVE_FORCED_RATIO] = "diskSpaceCleanForciblyRatio",
-    [LIVE_TRANSACTION_TIMEOUT] = "transactionTimeOut",
-    [LIVE_CHECK_INTERVAL] = "transactionCheckInterval",
-    [LIVE_CHECK_MAX] = "transactionCheckMax",
-    [LIVE_TRANSACTION_AGE_MAX] = "transactionAgeMax",
-    [LIVE_AUTO_CREATE_TOPIC] = "autoCreateTopicEnable",
-    [LIVE_AUTO_CREATE_GROUP] = "autoCreateSubscriptionGroup",
-    [LIVE_LOG_LEVEL] = "logLevel",
-    [LIVE_ROUTE_PERMISSION] = "routePermission",
-    [LIVE_LOCAL_RESERVED_MS] = "localReservedTimeMs",
-    [LIVE_ROLLBACK_GRACE] = "transactionRollbackGrace",
-    [LIVE_TRACING_PROPERTIES] = "tracingProperties",
-};
+#define ROW_OF_KEY(id, level, reload, name, ...) {name, level},
+#define ROW(id, level, reload, type, member, ...) ROW_OF_KEY(id, level, reload, __VA_ARGS__)
+static const struct {
+    const char *name;
+    uint32_t level;
+} rows[LIVE_KEYS] = {
+    SETTINGS_TABLE(SETTINGS_IGNORE, SETTINGS_IGNORE, SETTINGS_IGNORE, ROW, ROW_OF_KEY)};
+static_assert(LIVE_KEYS <= 32, "live_settings_read() returns a bit for each");
 
 const char *live_key_name(enum live_key key)
 {
-    return names[key];
+    return rows[key].name;
+}
+
+uint32_t live_key_level(enum live_key key)
+{
+    return rows[key].level;
 }
 
 enum live_key live_key_find(struct slice name)
 {
     enum live_key key = 0;
-    while (key < LIVE_KEYS && !slice_equals_text(name, names[key])) {
+    while (key < LIVE_KEYS && !slice_equals_text(name, rows[key].name)) {
         key++;
     }
     return key;
@@ -55,7 +48,7 @@ const char *live_source_name(enum live_source source)
 
 static const struct config_key *declaration(const struct settings *node, enum live_key key)
 {
-    const struct config_key *declared = config_key_find(node->config, slice_text(names[key]));
+    const struct config_key *declared = config_key_find(node->config, slice_text(rows[key].name));
     ASSERT(declared != NULL);
     return declared;
 }
@@ -117,7 +110,7 @@ struct item_key live_item_key(enum live_key key, enum live_source source)
 {
     ASSERT(source != LIVE_FROM_NODE);
     return item_key(source == LIVE_FROM_GROUP ? ITEM_GROUP_SETTING : ITEM_SETTING,
-                    slice_text(names[key]));
+                    slice_text(rows[key].name));
 }
 
 /* The group's value wins a tie. A value that only a later release allows counts as absent. */
@@ -222,8 +215,7 @@ uint64_t live_retention_ms(const struct live_settings *live)
         return live->node->retention_ms;
     }
     uint64_t ms = (uint64_t)live->values[LIVE_RESERVED_MS].number;
-    return ms != 0 ? ms
-                   : number_or(live, LIVE_RESERVED_HOURS, live->node->reserved_hours) * HOUR_MS;
+    return ms != 0 ? ms : live_reserved_hours(live) * HOUR_MS;
 }
 
 uint32_t live_disk_ratio_forced(const struct live_settings *live)
@@ -236,50 +228,10 @@ uint32_t live_disk_ratio_forced(const struct live_settings *live)
                                of_node != 0 ? of_node : live->node->disk_ratio);
 }
 
-int32_t live_permission(const struct live_settings *live)
-{
-    return (int32_t)number_or(live, LIVE_PERMISSION, (uint64_t)live->node->permission);
-}
-
 int32_t live_route_permission(const struct live_settings *live)
 {
     return live_permission(live) & (int32_t)number_or(live, LIVE_ROUTE_PERMISSION,
                                                       (uint64_t)~live->node->route_withheld & 7);
-}
-
-uint64_t live_local_retention_ms(const struct live_settings *live)
-{
-    return number_or(live, LIVE_LOCAL_RESERVED_MS, live->node->local_retention_ms);
-}
-
-uint64_t live_log_size_max(const struct live_settings *live)
-{
-    return number_or(live, LIVE_LOG_SIZE_MAX, live->node->log_size_max);
-}
-
-uint64_t live_transaction_timeout_ms(const struct live_settings *live)
-{
-    return number_or(live, LIVE_TRANSACTION_TIMEOUT, live->node->transaction_timeout_ms);
-}
-
-uint64_t live_transaction_check_interval_ms(const struct live_settings *live)
-{
-    return number_or(live, LIVE_CHECK_INTERVAL, live->node->transaction_check_interval_ms);
-}
-
-uint32_t live_transaction_check_max(const struct live_settings *live)
-{
-    return (uint32_t)number_or(live, LIVE_CHECK_MAX, live->node->transaction_check_max);
-}
-
-uint64_t live_transaction_age_max_ms(const struct live_settings *live)
-{
-    return number_or(live, LIVE_TRANSACTION_AGE_MAX, live->node->transaction_age_max_ms);
-}
-
-uint64_t live_transaction_rollback_grace_ms(const struct live_settings *live)
-{
-    return number_or(live, LIVE_ROLLBACK_GRACE, live->node->transaction_rollback_grace_ms);
 }
 
 struct slice live_tracing_properties(const struct live_settings *live)
@@ -288,16 +240,6 @@ struct slice live_tracing_properties(const struct live_settings *live)
     return live_is_set(live, LIVE_TRACING_PROPERTIES)
                ? slice_text(live->values[LIVE_TRACING_PROPERTIES].text)
                : slice_of(of_node->names, of_node->size);
-}
-
-bool live_auto_create_topic(const struct live_settings *live)
-{
-    return number_or(live, LIVE_AUTO_CREATE_TOPIC, live->node->auto_create_topic) != 0;
-}
-
-bool live_auto_create_group(const struct live_settings *live)
-{
-    return number_or(live, LIVE_AUTO_CREATE_GROUP, live->node->auto_create_group) != 0;
 }
 
 enum log_level live_log_level(const struct live_settings *live)

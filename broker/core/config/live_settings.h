@@ -9,26 +9,11 @@
 #include "broker/core/config/settings.h"
 #include "broker/machine/items.h"
 
+#define LIVE_ID(id, ...) LIVE_##id,
 enum live_key {
-    LIVE_PERMISSION,
-    LIVE_RESERVED_HOURS,
-    LIVE_RESERVED_MS,
-    LIVE_LOG_SIZE_MAX,
-    LIVE_FORCED,
-    LIVE_FORCED_RATIO,
-    LIVE_TRANSACTION_TIMEOUT,
-    LIVE_CHECK_INTERVAL,
-    LIVE_CHECK_MAX,
-    LIVE_TRANSACTION_AGE_MAX,
-    LIVE_AUTO_CREATE_TOPIC,
-    LIVE_AUTO_CREATE_GROUP,
-    LIVE_LOG_LEVEL,
-    LIVE_ROUTE_PERMISSION,
-    LIVE_LOCAL_RESERVED_MS,
-    LIVE_ROLLBACK_GRACE, /* From here on feature level 4. */
-    LIVE_TRACING_PROPERTIES,
-    LIVE_KEYS,
+    SETTINGS_TABLE(SETTINGS_IGNORE, SETTINGS_IGNORE, SETTINGS_IGNORE, LIVE_ID, LIVE_ID) LIVE_KEYS
 };
+#undef LIVE_ID
 
 enum live_source { LIVE_FROM_NODE, LIVE_FROM_CLUSTER, LIVE_FROM_GROUP };
 
@@ -48,6 +33,8 @@ struct live_settings {
 };
 
 const char *live_key_name(enum live_key key);
+/* The feature level from which it can be changed. */
+uint32_t live_key_level(enum live_key key);
 /* LIVE_KEYS if that key cannot change at run time, or does not exist. */
 enum live_key live_key_find(struct slice name);
 const char *live_source_name(enum live_source source);
@@ -69,28 +56,27 @@ void live_settings_print(const struct live_settings *live, struct buf *out);
 /* The same as a JSON array of objects with key, value, source and changeable. */
 void live_settings_list(const struct live_settings *live, struct buf *out);
 
-/* The effective values, with the meaning and unit of the same fields in struct settings. */
-int32_t live_permission(const struct live_settings *live);
-/* brokerPermission as routePermission limits it. */
-int32_t live_route_permission(const struct live_settings *live);
-uint64_t live_retention_ms(const struct live_settings *live);
-uint64_t live_local_retention_ms(const struct live_settings *live);
-uint64_t live_log_size_max(const struct live_settings *live);
-uint32_t live_disk_ratio_forced(const struct live_settings *live);
-uint64_t live_transaction_timeout_ms(const struct live_settings *live);
-uint64_t live_transaction_check_interval_ms(const struct live_settings *live);
-uint32_t live_transaction_check_max(const struct live_settings *live);
-uint64_t live_transaction_age_max_ms(const struct live_settings *live);
-uint64_t live_transaction_rollback_grace_ms(const struct live_settings *live);
-/* The names of an identity rule. Borrowed. */
-struct slice live_tracing_properties(const struct live_settings *live);
-bool live_auto_create_topic(const struct live_settings *live);
-bool live_auto_create_group(const struct live_settings *live);
-enum log_level live_log_level(const struct live_settings *live);
-
 static inline bool live_is_set(const struct live_settings *live, enum live_key key)
 {
     return live->values[key].source != LIVE_FROM_NODE;
 }
+
+/* The effective values, with the meaning and unit of the same members of struct settings. */
+#define LIVE_READER(id, level, reload, type, member, ...)                                          \
+    static inline type live_##member(const struct live_settings *live)                             \
+    {                                                                                              \
+        return live_is_set(live, LIVE_##id) ? (type)live->values[LIVE_##id].number                 \
+                                            : live->node->member;                                  \
+    }
+SETTINGS_TABLE(SETTINGS_IGNORE, SETTINGS_IGNORE, SETTINGS_IGNORE, LIVE_READER, SETTINGS_IGNORE)
+#undef LIVE_READER
+
+/* brokerPermission as routePermission limits it. */
+int32_t live_route_permission(const struct live_settings *live);
+uint64_t live_retention_ms(const struct live_settings *live);
+uint32_t live_disk_ratio_forced(const struct live_settings *live);
+/* The names of an identity rule. Borrowed. */
+struct slice live_tracing_properties(const struct live_settings *live);
+enum log_level live_log_level(const struct live_settings *live);
 
 #endif

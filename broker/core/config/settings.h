@@ -6,6 +6,7 @@
 #define BROKER_CORE_CONFIG_SETTINGS_H
 
 #include "broker/core/config/delay_levels.h"
+#include "broker/core/config/settings_table.h"
 #include "broker/machine/identity.h"
 #include "common/archive/archive.h"
 #include "common/base/buf.h"
@@ -91,13 +92,12 @@ struct dev_faults {
 struct settings {
     struct config *config; /* Owned: the values as texts. */
     struct name cluster;
-    uint64_t node_id;
     struct name store_path;
     enum settings_style style;
     struct security_settings security;
     struct archive_settings archive;
-    struct dev_faults dev_faults; /* No key: main() sets it. */
-    int32_t permission;           /* brokerPermission */
+    struct dev_faults dev_faults; /* No key: main() sets it, */
+    uint64_t memory_size;         /* and the host's bytes of memory; 0: not known. */
     int32_t route_withheld;       /* The bits that routePermission lacks. */
     size_t nameserver_count;
     size_t foreign_nameserver_count; /* They follow the others. */
@@ -114,56 +114,21 @@ struct settings {
     int32_t metadata_offset; /* Of the metadata group's ports; 0: the cluster has no record. */
     char rack[RACK_SIZE];
 
-    uint32_t message_body_max;       /* maxMessageSize, bytes */
-    bool auto_create_topic;          /* autoCreateTopicEnable */
-    bool auto_create_group;          /* autoCreateSubscriptionGroup */
-    int32_t default_queue_count;     /* defaultTopicQueueNums */
-    bool reject_transactions;        /* rejectTransactionMessage */
-    uint64_t transaction_timeout_ms; /* transactionTimeOut: first check not before */
-    uint64_t transaction_check_interval_ms;
-    uint32_t lock_lease_ms; /* Of orderly consumers' queue locks. */
-    uint32_t transaction_check_max;
-    uint64_t transaction_age_max_ms; /* Then EXPIRED, whether asked about or not. */
-    uint64_t transaction_rollback_grace_ms;
+#define SETTING_ONCE
+#define SETTING_RELOADS _Atomic
+#define SETTING_MEMBER(type, member, ...) type member;
+#define SETTING_LIVE_MEMBER(id, level, reload, type, member, ...) SETTING_##reload type member;
+    SETTINGS_TABLE(SETTINGS_IGNORE, SETTINGS_IGNORE, SETTING_MEMBER, SETTING_LIVE_MEMBER,
+                   SETTINGS_IGNORE)
+
+    /* Derived from their keys. */
     struct identity_rule tracing_properties;
     struct delay_levels delay_levels; /* messageDelayLevel */
-    bool timers_enabled;              /* timerWheelEnable */
     uint64_t timer_delay_max_ms;      /* timerMaxDelaySec */
-    bool recall_enabled;              /* recallMessageEnable */
-    uint64_t channel_expiry_ms;       /* channelExpiredTimeout: no heartbeat */
-    uint64_t register_period_ms;      /* registerNameServerPeriod */
-    bool long_polling;
-    uint32_t pull_messages_max;
-    uint32_t pull_bytes_max;
-    bool slave_read;          /* slaveReadEnable: readers that lag are sent to followers. */
-    uint32_t lag_ratio;       /* accessMessageInMemoryMaxRatio: percent of memory_size */
-    uint64_t lag_size;        /* slaveReadLagSize, bytes; 0: by the ratio */
-    uint64_t memory_size;     /* Of this machine, bytes. No key: main() sets it; 0: not known. */
-    uint64_t hold_ms;         /* How long a request waits for a leader. */
-    uint32_t connections_max; /* Per group. */
-    uint32_t inflight_max;    /* Operations per group waiting for their outcome. */
-    uint32_t held_pulls_max;  /* Per group. */
-    uint32_t election_timeout_ms; /* Of broker groups; a replica has its own in group_settings. */
-    uint64_t checkpoint_interval_ms;
-    uint64_t balance_delay_ms;     /* 0: leadership stays where it is. */
-    uint64_t copy_rate;            /* Bytes a second; 0: no limit. */
-    uint64_t disk_reserve_size;    /* Bytes kept free: below, messages are refused. */
     _Atomic uint64_t retention_ms; /* fileReservedTime, or fileReservedTimeMs; 0: no limit by age */
-    _Atomic uint64_t
-        local_retention_ms;        /* With an archive; 0: the log has no age limit of its own. */
-    uint64_t history_cache_size;   /* Bytes per group. */
-    _Atomic uint64_t log_size_max; /* Bytes of messages kept per group; 0: no limit by size. */
     _Atomic uint32_t
         disk_ratio_forced; /* Percent of the disk used at which the oldest go; 0: never. */
-    /* The keys behind those, for when a run-time setting replaces only one of a pair. */
-    _Atomic uint64_t reserved_hours; /* fileReservedTime */
-    _Atomic uint32_t disk_ratio;     /* diskSpaceCleanForciblyRatio */
-    uint32_t feature_level_max;
-    uint32_t disk_stall_ms;
-    int64_t scrub_rate; /* MB/s of each group's log; -1: a pass a day; 0: no scrub. */
-    struct name region; /* regionId */
-    bool trace_on;      /* traceOn: sent with answers, clients trace by it */
-    bool trace_topic;   /* traceTopicEnable */
+    struct name region;    /* regionId */
     _Atomic enum log_level log_level;
 };
 

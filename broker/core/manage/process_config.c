@@ -45,10 +45,11 @@ static enum status take_value(const struct broker *broker, struct request *reque
         live_value_describe(broker->settings, key, &text);
         status = request_fail(request, STATUS_INVALID_ARGUMENT, "bad value for %s; allowed: %s",
                               live_key_name(key), buf_text(&text));
-    } else if (key >= LIVE_ROLLBACK_GRACE &&
-               machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+    } else if (live_key_level(key) > FEATURE_LEVEL_3 &&
+               machine_feature_level(broker->machine) < live_key_level(key)) {
         status = request_fail(request, STATUS_NO_PERMISSION,
-                              "%s needs feature level 4: upgrade all nodes", live_key_name(key));
+                              "%s needs feature level %u: upgrade all nodes", live_key_name(key),
+                              live_key_level(key));
     } else if (key == LIVE_LOCAL_RESERVED_MS && value->number != 0 &&
                !broker->settings->archive.enabled) {
         status = request_fail(request, STATUS_INVALID_ARGUMENT,
