@@ -132,7 +132,7 @@ void broker_close(struct broker *broker)
     broker->reviewer = NULL;
     remains_requests_free(broker);
     recaller_free(broker);
-    buf_close(&broker->unanswered.spans);
+    buf_close(&broker->receipts.held);
     twin_holders_free(broker->twin_holders);
     broker->twin_holders = NULL;
     publication_free(broker->publication);
@@ -185,14 +185,12 @@ void broker_channel_close(struct broker *broker, struct channel *channel)
     uint64_t id = channel->id;
     channel->transport = NULL;
     quota_on_channel_closed(channel);
-    unanswered_on_closed(broker, channel);
     client_calls_drop(&broker->client_calls, channel);
     pulls_drop_channel(&broker->pulls, channel);
     pops_drop_channel(&broker->pops, channel);
     LIST_FOREACH(at, &channel->remotes)
     {
         struct channel *remote = CONTAINER_OF(at, struct channel, behind);
-        unanswered_on_closed(broker, remote);
         pulls_drop_channel(&broker->pulls, remote);
         pops_drop_channel(&broker->pops, remote);
     }
@@ -313,7 +311,6 @@ void broker_on_state(struct broker *broker, const struct replica_state *state)
         timekeeper_on_leading(broker);
         catch_up_on_leading(broker);
         queue_locks_extend(broker);
-        unanswered_on_leading(broker);
         system_topics_propose(broker);
         queue_drains_on_leading(broker);
         withdrawals_on_leading(broker);
@@ -399,7 +396,6 @@ void broker_turn_end(struct broker *broker)
     claimer_turn(broker);
     settle_waits_turn(broker);
     key_searches_turn(&broker->key_searches);
-    unanswered_turn(broker);
     recaller_turn(broker);
     pulls_turn(&broker->pulls);
     pops_turn(&broker->pops);
@@ -470,6 +466,7 @@ void broker_tick(struct broker *broker)
     if (!waits) {
         scheduler_tick(&broker->scheduler);
     }
+    receipts_tick(broker);
     recaller_tick(broker);
     pop_sweeper_tick(broker);
     queue_drains_tick(broker);

@@ -23,9 +23,9 @@
 #include "broker/core/metadata/retention.h"
 #include "broker/core/metadata/route_replies.h"
 #include "broker/core/metadata/topic_changes.h"
+#include "broker/core/produce/receipts.h"
 #include "broker/core/produce/scheduler.h"
 #include "broker/core/produce/send_scratch.h"
-#include "broker/core/produce/unanswered.h"
 #include "broker/core/read/cold_reads.h"
 #include "broker/core/read/key_searches.h"
 #include "broker/core/read/store_reads.h"
@@ -190,7 +190,7 @@ struct broker {
     struct reviewer *reviewer;
     struct twin_holders *twin_holders;
     struct recaller *recaller;
-    struct unanswered unanswered;
+    struct receipts receipts;
     struct publication *publication;
     struct record_sync *record_sync;
     struct controller *controller; /* NULL in a broker group. */

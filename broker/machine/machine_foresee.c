@@ -4,7 +4,6 @@
 #include "broker/machine/lite_life.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/mirror_life.h"
-#include "broker/machine/paged/expiring.h"
 #include "broker/machine/queues/late_copies.h"
 #include "broker/machine/queues/window.h"
 
@@ -99,7 +98,7 @@ enum status machine_foresee(struct machine *machine, struct slice payload,
     struct index_scope scope = {.rows = *fetch};
     struct index_scope *outer = machine_index_scope(machine, &scope);
     timer_index_foresee(machine);
-    if (machine->expiring.count > (expiring_until_ms(machine, TABLE_UNANSWERED) > 0)) {
+    if (machine->expiring.count > 0) {
         arrivals_foresee(machine, reader, &operation);
     }
     uint32_t ended = 0; // No more deliveries than these have ended before an operation.

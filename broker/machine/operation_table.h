@@ -368,15 +368,16 @@ struct operation_item {
     struct slice value; /* Empty: delete. */
 };
 
-/* Producers may have missed the responses for the timers that were stored in a span of the log's
- * time, and retried them. A recall then takes an equal timer for a copy (decision 0086). */
-enum { UNANSWERED_SPAN_MAX_MS = 4000 };
-struct operation_unanswered {
-    uint64_t from_ms;
-    uint32_t span_ms;
-    uint64_t keep_ms; /* The longest delay of a timer. */
-    struct host host; /* Of their connection; zero: any. */
-    bool failed;      /* Otherwise the responses may just as well have arrived. */
+/* Receipts: the responses for these timers went out on connections that stayed open. A recall takes
+ * an equal timer without one for a retry's copy (decision 0086). */
+enum { RECEIPTS_MAX = 512 };
+struct operation_receipts {
+    uint32_t count;
+    struct receipt {
+        uint64_t position;
+        uint64_t due_ms; /* Within hours. */
+        bool slow;       /* A producer with a short timeout may have given up before. */
+    } timers[RECEIPTS_MAX];
 };
 
 /* OWN(NAME, number, member, purpose,
@@ -608,12 +609,10 @@ struct operation_unanswered {
         LE(revoke.born_ms, 8), LE(revoke.born_host.address, 4), LE(revoke.born_host.port, 4),      \
         LE(revoke.lag_ms, 8), LE(revoke.by_key, 1), BYTES(revoke.print),                           \
         SIZED(revoke.topic, 1, 1, UINT8_MAX), REST(revoke.key, 1, KEY_SIZE_MAX))                   \
-    OWN(UNANSWERED, 77, unanswered, "Responses for some timers may not have arrived.",             \
-        (4, 1, 1, CLIENT, PASSES, NONE, IDLE), apply_unanswered, foresee_nothing, any_body,        \
-        PACKED, LE_RANGE(unanswered.from_ms, 8, 0, INT64_MAX),                                     \
-        LE_RANGE(unanswered.span_ms, 4, 0, UNANSWERED_SPAN_MAX_MS),                                \
-        LE_RANGE(unanswered.keep_ms, 8, 0, DELAY_MAX_MS), LE(unanswered.host.address, 4),          \
-        LE(unanswered.host.port, 4), LE(unanswered.failed, 1))                                     \
+    OWN(RECEIPTS, 77, receipts, "The responses for some timers have gone out.",                    \
+        (4, 1, 1, CLIENT, PASSES, NONE, 0), apply_receipts, foresee_nothing, any_body,             \
+        MAP, LIST(receipts.timers, receipts.count, INT(receipts.timers[0].position),               \
+             RANGE(receipts.timers[0].due_ms, 0, INT64_MAX), INT(receipts.timers[0].slow)))        \
     SHARED(RULE, 80, review, "Changes the identity rule.",                                         \
         (4, 1, 1, LEADER, PASSES, NONE, 0), apply_rule, foresee_nothing, any_body,                 \
         PACKED, LE(review.position, 8), REST(review.data, 0, IDENTITY_NAMES_MAX))                  \

@@ -14,7 +14,6 @@ enum {
     COPY_LATE_MAX_MS = 24 * 3600 * 1000,
     /* Apache's timerPrecisionMs: closer due times count as equal. */
     TIMER_SLOT_MS = 1000,
-    UNANSWERED_BUCKET_MS = 250,
 };
 
 static inline bool timers_share_slot(uint64_t a_ms, uint64_t b_ms)
@@ -55,13 +54,12 @@ enum status machine_timer_pending(const struct machine *machine, const struct to
 /* What became of the response for a timer. */
 enum timer_answer {
     ANSWER_GIVEN, /* Promptly, on a connection that stayed open. */
-    ANSWER_UNSURE,
-    ANSWER_FAILED,
+    ANSWER_SLOW,
+    ANSWER_FAILED,     /* It has no receipt, or none yet. */
     ANSWER_UNRECORDED, /* The timer is from before feature level 4, or from a mirror's source. */
 };
-/* By its store time and born host. It is never ANSWER_UNRECORDED. */
-enum timer_answer machine_timer_answer(const struct machine *machine, uint64_t stored_ms,
-                                       struct host host);
+enum timer_answer machine_timer_answer(const struct machine *machine,
+                                       const struct timer_trace *trace);
 
 /* Is a library known to make the keys that begin like this one? */
 bool machine_key_process_known(const struct machine *machine, struct slice key);

@@ -142,7 +142,6 @@ class SameMessage(Producing):
         for body, gap in ((b"later", 400), (b"earlier", -20000), (b"twin", 20), (b"twin 2", -20)):
             born = now()
             self.send(B, body, born + gap, **timer)
-            self.send(B, body, UNIQ_KEY="after the closed connection is logged", **HOUR)
             self.recall(A, self.send(A, body, born, **timer))
         wait_for("the first", lambda: self.bodies(A))
         self.recall(A, self.send(A, b"fired", TIMER_DELAY_SEC="3"))

@@ -82,7 +82,6 @@ struct channel {
     struct overdraft overdraft;
     enum channel_place place;
     uint64_t failed_logins;
-    uint64_t timer_ms;      /* Log time of its last timer, whose response may be under way; or 0. */
     size_t promised;        /* Bytes of responses that are being prepared; see response_room.h. */
     bool stalled;           /* Of a remote one: its replica says that the client does not read. */
     struct list in_stalled; /* In the relay's list of those that the leader was told of. */

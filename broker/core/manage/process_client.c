@@ -224,11 +224,13 @@ enum status process_unregister(struct broker *broker, struct request *request)
     struct slice consumer = {0};
     if (command_find(request->command, "producerGroup", &producer) && producer.size > 0) {
         channels_leave(&broker->channels, channel, MEMBER_PRODUCER, producer, NULL, NULL);
-        channel->timer_ms = 0; // A producer that shuts down retries nothing.
     }
     if (command_find(request->command, "consumerGroup", &consumer) && consumer.size > 0) {
         channels_leave(&broker->channels, channel, MEMBER_CONSUMER, consumer,
                        consumer_notices_members, broker);
+    }
+    if (producer.size > 0 && channel->membership_count <= 1) { // Java's inner producer stays.
+        receipts_on_leaving(broker, channel->id);
     }
     if (list_empty(&channel->memberships)) {
         buf_clear(&channel->heartbeat);

@@ -134,7 +134,6 @@ enum status process_channel_closed(struct broker *broker, struct request *reques
     if (remote != NULL) {
         pulls_drop_channel(&broker->pulls, remote);
         pops_drop_channel(&broker->pops, remote);
-        unanswered_on_closed(broker, remote);
         channels_drop(&broker->channels, remote, consumer_notices_members, broker);
     }
     return STATUS_PENDING;

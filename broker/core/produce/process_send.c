@@ -400,8 +400,7 @@ static void put_prefix(const struct broker *broker, const struct send *send, str
 }
 
 /* What the answer needs and apply does not know. */
-static struct stored_context *context_new(struct broker *broker, const struct send *send,
-                                          struct host host)
+static struct stored_context *context_new(struct broker *broker, const struct send *send)
 {
     struct slice id = send->transaction_id;
     struct stored_context *context = send_scratch_take(&broker->send_scratch, id.size);
@@ -411,8 +410,8 @@ static struct stored_context *context_new(struct broker *broker, const struct se
     if (send->delay.out_ms > 0 && !send->half && !topic_is_retry(send->header.topic)) {
         (void)recall_handle_begin(send->header.topic, name_slice(&broker->group->name),
                                   send->delay.out_ms, send->unique_key, &context->recall);
-        context->born_host = host;
-        context->sent_ms = log_clock_guess_ms(&broker->log_clock);
+        context->due_ms = send->delay.out_ms;
+        context->sent_ms = clock_monotonic_ms(broker->ports->clock);
     }
     context->transaction_id_size = id.size;
     memcpy(context->transaction_id, id.data, id.size);
@@ -478,7 +477,7 @@ static enum status append_single(struct broker *broker, struct request *request,
     broker->counters.bytes_in += size;
     struct waiter waiter = {.done = on_stored, .to = request->to};
     if (!request->to.oneway) {
-        waiter.context = context_new(broker, &send, message.born_host);
+        waiter.context = context_new(broker, &send);
         waiter = send.half ? publication_guard(broker, send.header.topic, waiter) : waiter;
     }
     waiter = quota_watch_send(broker, request, &usage, waiter);
@@ -611,9 +610,10 @@ static void on_stored(struct broker *broker, const struct waiter *waiter,
 {
     const struct stored_context *context = waiter->context;
     (void)operation;
-    if (context != NULL && context->recall.size > 0) {
-        unanswered_on_result(broker, channels_find(&broker->channels, waiter->to.channel_id),
-                             context->born_host, context->sent_ms, result->status);
+    if (result->status == STATUS_OK && context != NULL && context->recall.size > 0 &&
+        !result->message.duplicate) {
+        receipts_add(broker, waiter->to.channel_id, result->message.position, context->due_ms,
+                     context->sent_ms);
     }
     if (result->status == STATUS_OK && result->message.duplicate && !waiter->to.oneway &&
         context->recall.size > 0) {

@@ -20,12 +20,13 @@ enum {
     RECALLS_MAX = 32768,
     ASKING_MAX = 128,    /* Claims share the connections to other groups. */
     RETRY_FOR_MS = 2000, /* Below a producer's usual timeout. */
+    RECEIPT_WAIT_MS = RECEIPT_HOLD_MS + 900,
     TRACES_PER_STEP = 256,
     STEPS_PER_TURN = 256,
     REVOKE_SIZE_ABOUT = 128,
 };
 
-enum stage { STAGE_IDENTIFY, STAGE_BAN, STAGE_SEARCH, STAGE_JUDGE, STAGE_ASK };
+enum stage { STAGE_IDENTIFY, STAGE_BAN, STAGE_SEARCH, STAGE_ASK };
 
 struct recall {
     struct list link; /* In no list while it waits for a callback. */
@@ -43,7 +44,7 @@ struct recall {
     struct timer_trace passed; /* The search is done up to here, */
     struct timer_trace trace;  /* and examines this one. */
     bool trace_waits;
-    struct message traced; /* Once it has been read: its times and host, and no slice. */
+    enum timer_answer answer; /* Of that one. */
     size_t unanswered;
     struct name silent; /* A group that has not confirmed. */
     uint8_t key[];
@@ -278,19 +279,30 @@ static bool attempt_identify(struct broker *broker, void *context)
 }
 
 /* Of the traced message, if it is equal. */
-static struct retry_signs signs_of(const struct recall *recall, int64_t born_ms)
+static enum likeness likeness_of(const struct recall *recall, int64_t born_ms, uint64_t stored_ms)
 {
     const struct timer_trace *trace = &recall->trace;
     const struct topic *topic = machine_topic_find(recall->broker->machine, recall->timer.topic);
-    return (struct retry_signs){
+    return retry_signs_judge(&(struct retry_signs){
         .born_ms = born_ms,
         .recalled_born_ms = recall->timer.born_ms,
+        .held_ms = (int64_t)(stored_ms - (uint64_t)born_ms - (uint64_t)recall->timer.lag_ms),
         .fired_ms = recall->trace_waits ? 0 : trace->due_ms,
         .window_ms = topic == NULL ? 0 : (uint64_t)topic->unique_window_s * 1000,
         .same_due_time = trace->due_ms == recall->timer.due_ms,
         .same_group = !recall->for_peer,
-        .answer = ANSWER_FAILED, // The worst case.
-    };
+        .answer = recall->answer,
+    });
+}
+
+/* A deliberate repeat was acknowledged before the recalled timer was sent. */
+static bool may_get_receipt(const struct recall *recall)
+{
+    uint64_t recalled_ms = (uint64_t)recall->timer.born_ms + (uint64_t)recall->timer.lag_ms;
+    uint64_t later_ms =
+        recall->trace.stored_ms > recalled_ms ? recall->trace.stored_ms : recalled_ms;
+    return recall->answer == ANSWER_FAILED && recall->trace.born_ms != recall->timer.born_ms &&
+           broker_now_ms(recall->broker) < later_ms + RECEIPT_WAIT_MS;
 }
 
 /* Where the key names the message, the recall has the digest of that name. */
@@ -337,30 +349,6 @@ static void act_on(struct recall *recall, enum likeness likeness)
     go_on(recall, STAGE_SEARCH);
 }
 
-static bool attempt_judge(struct broker *broker, void *context)
-{
-    struct recall *recall = context;
-    struct message *traced = &recall->traced;
-    uint64_t stored_ms =
-        recall->trace.described ? recall->trace.stored_ms : (uint64_t)traced->store_time_ms;
-    traced->store_time_ms = (int64_t)stored_ms;
-    struct retry_signs signs = signs_of(recall, traced->born_time_ms);
-    signs.held_ms = (int64_t)((uint64_t)lag_of(traced) - (uint64_t)recall->timer.lag_ms);
-    signs.answer =
-        recall->trace.described && stored_ms > machine_mirror(broker->machine)->switched_ms
-            ? machine_timer_answer(broker->machine, stored_ms, traced->born_host)
-            : ANSWER_UNRECORDED;
-    if (store_missed(broker)) {
-        return false;
-    }
-    if (machine_index_status(broker->machine) != STATUS_OK) {
-        retry(recall, machine_index_status(broker->machine));
-    } else {
-        act_on(recall, retry_signs_judge(&signs));
-    }
-    return true;
-}
-
 static void on_trace_read(struct broker *broker, void *context, enum status status, uint8_t *data,
                           size_t size)
 {
@@ -383,18 +371,15 @@ static void on_trace_read(struct broker *broker, void *context, enum status stat
     } else {
         const struct fingerprint print =
             message_fingerprint(machine_identity_rule(broker->machine), &message);
-        recall->traced = (struct message){.born_time_ms = message.born_time_ms,
-                                          .born_host = message.born_host,
-                                          .store_time_ms = message.store_time_ms};
-        if (has_content(timer, &print)) {
-            go_on(recall, STAGE_JUDGE);
-        } else {
-            act_on(recall, LIKENESS_OTHER);
-        }
+        uint64_t stored_ms =
+            recall->trace.described ? recall->trace.stored_ms : (uint64_t)message.store_time_ms;
+        act_on(recall, has_content(timer, &print)
+                           ? likeness_of(recall, message.born_time_ms, stored_ms)
+                           : LIKENESS_OTHER);
     }
 }
 
-enum finding { FINDING_NONE, FINDING_SUSPECT, FINDING_STAYS };
+enum finding { FINDING_NONE, FINDING_EARLY, FINDING_SUSPECT, FINDING_STAYS };
 
 static enum finding examine_trace(struct recall *recall)
 {
@@ -412,10 +397,16 @@ static enum finding examine_trace(struct recall *recall)
     bool withdrawn = !recall->trace_waits &&
                      (trace->due_ms > machine_clock_ms(machine) ||
                       machine_timer_revoked(machine, trace->position, trace->due_ms, &revoke));
-    const struct retry_signs signs = signs_of(recall, trace->born_ms);
-    if (withdrawn || (trace->described && !recall->timer.by_key &&
-                      retry_signs_judge(&signs) == LIKENESS_OTHER)) {
+    if (withdrawn || recall->timer.by_key) {
+        return withdrawn ? FINDING_NONE : FINDING_SUSPECT;
+    }
+    recall->answer = machine_timer_answer(machine, trace);
+    if (trace->described &&
+        likeness_of(recall, trace->born_ms, trace->stored_ms) == LIKENESS_OTHER) {
         return FINDING_NONE;
+    }
+    if (may_get_receipt(recall)) {
+        return FINDING_EARLY;
     }
     return is_probe(&recall->timer) ? FINDING_STAYS : FINDING_SUSPECT;
 }
@@ -447,6 +438,10 @@ static bool attempt_search(struct broker *broker, void *context)
         }
         if (machine_index_status(broker->machine) != STATUS_OK) {
             retry(recall, machine_index_status(broker->machine));
+            return true;
+        }
+        if (finding == FINDING_EARLY) {
+            retry(recall, STATUS_OVERLOADED);
             return true;
         }
         if (finding == FINDING_STAYS) {
@@ -541,8 +536,6 @@ static void step(struct broker *broker, struct recall *recall)
         store_attempt(broker, attempt_identify, recall, 0, sizeof *recall);
     } else if (recall->stage == STAGE_BAN) {
         ban(recall);
-    } else if (recall->stage == STAGE_JUDGE) {
-        store_attempt(broker, attempt_judge, recall, 0, sizeof *recall);
     } else if (recall->stage == STAGE_ASK) {
         broker->recaller->asking++;
         twin_holders_find(broker->twin_holders, &recall->topic, on_holders, recall);

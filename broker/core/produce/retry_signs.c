@@ -27,7 +27,7 @@ enum likeness retry_signs_judge(const struct retry_signs *signs)
         return LIKENESS_COPY;
     }
     if (earlier_ms > RETRY_BUDGET_MS) {
-        return LIKENESS_OTHER;
+        return signs->answer == ANSWER_FAILED ? LIKENESS_EITHER : LIKENESS_OTHER;
     }
     if (signs->answer == ANSWER_FAILED || signs->held_ms >= TIMEOUT_USUAL_MS) {
         return LIKENESS_COPY;

@@ -23,8 +23,8 @@ struct stored_context {
     uint32_t *sizes; /* Of each stored message of a batch; NULL for a single one. */
     uint32_t count;
     struct buf recall;          /* Of a timer: its handle as begun; else empty. */
-    struct host born_host;      /* Of a timer too: its connection, */
-    uint64_t sent_ms;           /* and the log's time when it came. */
+    uint64_t due_ms;            /* Of a timer too, */
+    uint64_t sent_ms;           /* and the monotonic time of its request. */
     size_t transaction_id_size; /* 0 for a batch. */
     char transaction_id[];
 };

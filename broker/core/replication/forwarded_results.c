@@ -156,9 +156,6 @@ enum status proposer_process_forwarded(struct broker *broker, struct request *re
             batch->left--;
             continue;
         }
-        if (operation.type == OPERATION_DELAYED) {
-            request->channel->timer_ms = broker_now_ms(broker);
-        }
         size_t begin = entry_operation_begin(entry, operation.type);
         entry_operation_set_version(entry, begin, operation.version);
         buf_put_slice(entry, operation.body);

@@ -10,6 +10,7 @@
 enum {
     PARTITION_MS = 1 << 26, /* 19 hours. */
     ID_OF_REVOKED = 0,      /* No topic has it. */
+    HASH_OF_RECEIPTS = 1,   /* Under that id. */
     AT_STORED = 8 + 4 + MESSAGE_DIGEST_SIZE,
     TRACE_SIZE = AT_STORED + 8,
     INDEXED_PER_ENTRY = LIMITS_PICK(1024, 2),
@@ -128,6 +129,35 @@ bool machine_timer_revoked(const struct machine *machine, uint64_t position, uin
         (void)paged_contradiction(machine);
     }
     return false;
+}
+
+void apply_receipts(struct machine *machine, const struct operation *operation,
+                    struct operation_result *result)
+{
+    (void)result;
+    for (uint32_t i = 0; i < operation->receipts.count; i++) {
+        const struct receipt *receipt = &operation->receipts.timers[i];
+        struct key key = key_of(receipt->due_ms / PARTITION_MS, ID_OF_REVOKED, HASH_OF_RECEIPTS, 0,
+                                receipt->position);
+        paged_put(machine, key_slice(&key), slice_text(receipt->slow ? "s" : ""));
+    }
+}
+
+enum timer_answer machine_timer_answer(const struct machine *machine,
+                                       const struct timer_trace *trace)
+{
+    if (!trace->described || trace->stored_ms <= machine->mirror.switched_ms) {
+        return ANSWER_UNRECORDED;
+    }
+    uint64_t upper = (trace->due_ms + PARTITION_MS / 2) / PARTITION_MS;
+    for (uint64_t at = upper > 0 ? upper - 1 : 0; at <= upper; at++) {
+        struct key key = key_of(at, ID_OF_REVOKED, HASH_OF_RECEIPTS, 0, trace->position);
+        struct slice value;
+        if (paged_get(machine, key_slice(&key), &value) == STATUS_OK) {
+            return value.size == 0 ? ANSWER_GIVEN : ANSWER_SLOW;
+        }
+    }
+    return ANSWER_FAILED;
 }
 
 /* --- Timers of earlier feature levels ----------------------------------------------------- */

@@ -535,7 +535,7 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
         }
         return;
     case OPERATION_BACKUP:
-    case OPERATION_UNANSWERED:
+    case OPERATION_RECEIPTS:
         return; // It changes nothing that clients see.
     case OPERATION_CLOCK:
         ledger_lite_step(group, operation->clock.step_ms);

@@ -120,7 +120,7 @@ static void retries_are_told_from_repeats(void **state)
         {LIKENESS_OTHER, {.born_ms = BORN + 50, .answer = ANSWER_FAILED, .same_group = true}},
         {LIKENESS_OTHER, {.born_ms = BORN + 400, .answer = ANSWER_FAILED}},
         {LIKENESS_OTHER, {.born_ms = BORN - 50}},
-        {LIKENESS_EITHER, {.born_ms = BORN - 50, .answer = ANSWER_UNSURE}},
+        {LIKENESS_EITHER, {.born_ms = BORN - 50, .answer = ANSWER_SLOW}},
         {LIKENESS_COPY, {.born_ms = BORN - 50, .answer = ANSWER_UNRECORDED}},
         {LIKENESS_EITHER, {.born_ms = BORN - 2000, .answer = ANSWER_UNRECORDED}},
         {LIKENESS_COPY, {.born_ms = BORN - 9000, .answer = ANSWER_FAILED}},
@@ -129,7 +129,8 @@ static void retries_are_told_from_repeats(void **state)
         {LIKENESS_OTHER, {.born_ms = BORN - 2000, .held_ms = 1200}},
         {LIKENESS_EITHER, {.born_ms = BORN - 3000, .same_due_time = true}},
         {LIKENESS_OTHER, {.born_ms = BORN - 2000, .answer = ANSWER_FAILED, .fired_ms = BORN - 1}},
-        {LIKENESS_OTHER, {.born_ms = BORN - 20000, .answer = ANSWER_FAILED}},
+        {LIKENESS_OTHER, {.born_ms = BORN - 20000}},
+        {LIKENESS_EITHER, {.born_ms = BORN - 20000, .answer = ANSWER_FAILED}},
         {LIKENESS_COPY, {.born_ms = BORN - 20000, .window_ms = 60000}},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -392,6 +393,7 @@ static void assert_in_doubt(struct world *world, struct harness_pipe *pipe, uint
     char *first = send_equal(pipe, behind_ms);
     harness_advance(world->harness, gap_ms);
     char *second = send_equal(pipe, behind_ms);
+    harness_advance(world->harness, 500);
     harness_send(pipe, 370, 2, 0, slice_of(NULL, 0), "topic", "T", "recallHandle", second, NULL);
     harness_advance(world->harness, 100);
     assert_true(harness_receive(pipe, &response));
@@ -443,7 +445,7 @@ static void a_quick_repeat_is_a_copy_only_if_its_connection_broke(void **state)
     }
 }
 
-static void an_election_makes_copies_only_of_what_was_in_flight(void **state)
+static void a_change_of_leader_makes_no_copy_of_a_repeat(void **state)
 {
     struct world *world = *state;
     struct broker *broker = &harness_leader(world->harness)->broker;
@@ -451,22 +453,42 @@ static void an_election_makes_copies_only_of_what_was_in_flight(void **state)
     struct replica_state following = leading;
     following.role = REPLICA_FOLLOWER;
     (void)be_alone_at_level_4(world);
-    for (int in_flight = 0; in_flight < 2; in_flight++) {
-        free(send_equal(world->pipe, 0));
-        if (!in_flight) {
-            harness_advance(world->harness, 1500);
-            send_with(world, "other", "UNIQ_KEY\001U2\002");
-        }
-        broker_on_state(broker, &following);
-        broker_on_state(broker, &leading);
-        harness_advance(world->harness, in_flight ? 4000 : 100);
-        char *second = send_equal(world->pipe, 0);
-        harness_reopen(harness_leader(world->harness));
-        assert_int_equal(recall(world->pipe, "T", second), 0);
-        free(second);
-        harness_advance(world->harness, 31000);
-        assert_int_equal(visible(world), 1);
-    }
+    free(send_equal(world->pipe, 0));
+    broker_on_state(broker, &following);
+    broker_on_state(broker, &leading);
+    harness_advance(world->harness, 50);
+    char *second = send_equal(world->pipe, 0);
+    struct command response;
+    harness_send(world->pipe, 370, 2, 0, slice_of(NULL, 0), "topic", "T", "recallHandle", second,
+                 NULL);
+    harness_advance(world->harness, 500); // The recall is here before the receipt.
+    assert_true(harness_receive(world->pipe, &response));
+    assert_int_equal(response.code, 0);
+    harness_reopen(harness_leader(world->harness));
+    assert_int_equal(recall(world->pipe, "T", second), 0);
+    free(second);
+    harness_advance(world->harness, 31000);
+    assert_int_equal(visible(world), 1);
+}
+
+static void a_timer_that_was_never_acknowledged_is_a_copy(void **state)
+{
+    struct world *world = *state;
+    char born[24];
+    struct harness_pipe *pipe = harness_connect(harness_leader(world->harness), 5001);
+    snprintf(born, sizeof born, "%" PRIu64, be_alone_at_level_4(world));
+    harness_send(pipe, 310, 1, 0, slice_text("m"), "a", "P", "b", "T", "c", "TBW102", "d", "4", "e",
+                 "0", "f", "0", "g", born, "h", "0", "i",
+                 "UNIQ_KEY\001U1\002TIMER_DELAY_MS\00130000\002", "j", "0", NULL);
+    harness_turn(world->harness);
+    world->harness->now_ms += 1800; // A slow disk.
+    harness_disconnect(pipe);
+    char *second = send_equal(world->pipe, 0);
+    harness_advance(world->harness, 2000);
+    assert_int_equal(recall(world->pipe, "T", second), 0);
+    free(second);
+    harness_advance(world->harness, 31000);
+    assert_int_equal(visible(world), 0);
 }
 
 int main(void)
@@ -484,7 +506,8 @@ int main(void)
         TEST(a_held_up_cancellation_spares_a_timer_that_was_set_again),
         TEST(a_cancellation_that_is_held_up_for_long_spares_it_too),
         TEST(an_equal_timer_in_doubt_stays_and_is_named),
-        TEST(an_election_makes_copies_only_of_what_was_in_flight),
+        TEST(a_change_of_leader_makes_no_copy_of_a_repeat),
+        TEST(a_timer_that_was_never_acknowledged_is_a_copy),
         TEST(a_quick_repeat_is_a_copy_only_if_its_connection_broke),
     };
 #undef TEST

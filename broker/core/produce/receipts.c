@@ -1,0 +1,106 @@
+#include "broker/core/produce/receipts.h"
+
+#include "broker/core/broker.h"
+#include "broker/machine/feature.h"
+
+#include <stdlib.h>
+
+enum {
+    HELD_MAX = 262144,
+    SLOW_MS = 250,  /* An application may set a timeout as short as this, */
+    LATE_MS = 2500, /* and no stock client waits much longer. */
+    RECEIPT_SIZE_ABOUT = 20,
+};
+
+struct held {
+    struct receipt receipt;
+    uint64_t channel_id; /* Which must still be open; 0: it need not. */
+    uint64_t ripe_ms;    /* Monotonic. */
+};
+
+static struct held *held_of(const struct broker *broker, size_t *count)
+{
+    *count = broker->receipts.held.size / sizeof(struct held);
+    return (struct held *)broker->receipts.held.data;
+}
+
+static void hold(struct broker *broker, const struct held *held)
+{
+    if (!broker->stopping && broker->receipts.held.size < HELD_MAX * sizeof *held) {
+        buf_put(&broker->receipts.held, held, sizeof *held);
+    }
+}
+
+void receipts_add(struct broker *broker, uint64_t channel_id, uint64_t position, uint64_t due_ms,
+                  uint64_t sent_ms)
+{
+    uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
+    const struct receipt receipt = {position, due_ms, now_ms - sent_ms >= SLOW_MS};
+    if (now_ms - sent_ms < LATE_MS) {
+        hold(broker, &(struct held){receipt, channel_id, now_ms + RECEIPT_HOLD_MS});
+    }
+}
+
+void receipts_on_leaving(struct broker *broker, uint64_t channel_id)
+{
+    size_t count = 0;
+    struct held *held = held_of(broker, &count);
+    for (size_t i = 0; i < count; i++) {
+        held[i].channel_id = held[i].channel_id == channel_id ? 0 : held[i].channel_id;
+    }
+}
+
+static void on_logged(struct broker *broker, const struct waiter *waiter,
+                      const struct operation *operation, const struct operation_result *result)
+{
+    struct operation_receipts *receipts = waiter->context;
+    (void)operation;
+    for (uint32_t i = 0; result->status != STATUS_OK && i < receipts->count; i++) {
+        hold(broker, &(struct held){.receipt = receipts->timers[i]});
+    }
+    free(receipts);
+}
+
+/* Returns how many it has dealt with. A node that is about to stop does not wait. */
+static size_t propose(struct broker *broker, const struct held *held, size_t count)
+{
+    uint64_t now_ms = broker->draining ? UINT64_MAX : clock_monotonic_ms(broker->ports->clock);
+    struct buf *entry = NULL;
+    size_t taken = 0;
+    if (count == 0 || held->ripe_ms > now_ms) {
+        return 0;
+    }
+    struct operation_receipts *receipts = mem_alloc(sizeof *receipts);
+    receipts->count = 0;
+    for (; taken < count && held[taken].ripe_ms <= now_ms && receipts->count < RECEIPTS_MAX;
+         taken++) {
+        if (held[taken].channel_id == 0 ||
+            channels_find(&broker->channels, held[taken].channel_id) != NULL) {
+            receipts->timers[receipts->count++] = held[taken].receipt;
+        }
+    }
+    bool wanted = receipts->count > 0 && machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
+    if (!wanted || proposer_begin(&broker->proposer, (size_t)receipts->count * RECEIPT_SIZE_ABOUT,
+                                  &entry) != STATUS_OK) {
+        free(receipts);
+        return wanted ? 0 : taken;
+    }
+    entry_put_receipts(entry, receipts);
+    proposer_add(&broker->proposer, &(struct waiter){.done = on_logged, .context = receipts});
+    return taken;
+}
+
+void receipts_tick(struct broker *broker)
+{
+    size_t count = 0;
+    size_t done = 0;
+    struct held *held = held_of(broker, &count);
+    for (size_t taken = 1; taken > 0 && done < count; done += taken) {
+        taken = propose(broker, held + done, count - done);
+    }
+    if (done > 0) {
+        memmove(held, held + done, (count - done) * sizeof *held);
+        broker->receipts.held.size -= done * sizeof *held;
+    }
+    broker->tick_stepped |= count > done;
+}
