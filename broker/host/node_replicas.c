@@ -433,17 +433,6 @@ void node_replicas_confirm(struct node_replicas *replicas, struct slice keep, ui
     }
 }
 
-/* The move goes on once the node reports the revision, and needs an empty directory. */
-static bool is_cleared_for_move(const struct topology *topology, int32_t group, uint64_t node)
-{
-    bool cleared = false;
-    for (size_t i = 0; i < topology->move_count; i++) {
-        const struct topology_move *move = &topology->moves[i];
-        cleared |= move->group == group && move->to == node && move->phase == MOVE_CLEARING;
-    }
-    return cleared;
-}
-
 static void remove_next(struct node_replicas *replicas, uint64_t now)
 {
     const struct settings *settings = replicas->options.settings;
@@ -465,18 +454,18 @@ static void remove_next(struct node_replicas *replicas, uint64_t now)
         }
         struct departure departure =
             departure_of(topology, group, settings->node_id, replicas->impending[i]);
-        bool cleared = is_cleared_for_move(topology, group->number, settings->node_id);
-        // The record notes an unknown departure once it is upgraded, but a move cannot wait.
-        bool confirmed = now < removal->confirmed_until_ms && !removal->kept[i] &&
-                         (departure.proof != DEPARTURE_UNKNOWN || cleared);
-        if (group->state == GROUP_RETIRED || confirmed) {
+        bool confirmed = now < removal->confirmed_until_ms && !removal->kept[i];
+        // A topology that has passed through release 0.3 may lack what the record's has.
+        bool noted = departure.proof != DEPARTURE_UNKNOWN && departure.proof != DEPARTURE_INFERRED;
+        if (confirmed || (noted && group->state == GROUP_RETIRED)) {
             removal->recorded = *group;
             removal->departure = departure;
             start_removal(replicas, &group->name);
             return;
         }
         kept = group->name.text;
-        waits |= cleared;
+        // A move goes on once the node reports the revision, and needs an empty directory.
+        waits |= departure_makes_way(topology, group->number, settings->node_id);
     }
     if (kept != NULL && !removal->doubts) {
         log_info(replicas->options.log, "keeping a former replica",

@@ -40,6 +40,9 @@ struct reports {
     bool unanswered;   /* None was accepted since the last one was sent. */
     bool upload;       /* The next one carries the topology. */
     bool warned;
+    /* The stored topology is the record's own text. Release 0.3 drops members that it does not
+     * know, and keeps the revision. */
+    bool firsthand;
     bool carries_former;          /* The last one did. */
     char rejection[PROBLEM_SIZE]; /* The remark of the last error response. */
 };
@@ -172,6 +175,7 @@ static bool offer(struct steward *steward, struct slice text, enum offer_source 
     uint64_t revision = topology->revision;
     switch (topology_offer_judge(steward->settings, stored(steward), topology, source)) {
     case OFFER_TAKE:
+        steward->reports.firsthand = source == OFFER_BY_RECORD;
         adopt(steward, topology);
         topology = NULL;
         break;
@@ -185,6 +189,8 @@ static bool offer(struct steward *steward, struct slice text, enum offer_source 
         }
         break;
     case OFFER_STALE:
+        steward->reports.firsthand |=
+            source == OFFER_BY_RECORD && revision == stored(steward)->revision;
         break;
     }
     free(topology);
@@ -285,6 +291,9 @@ static void send_report(struct steward *steward, struct host to)
     command_add(&request, "problem", slice_text(problem_of(steward)));
     command_add_i64(&request, "recordId", topology == NULL ? 0 : (int64_t)topology->id, &numbers);
     command_add_i64(&request, "revision", (int64_t)steward->reports.revision, &numbers);
+    if (!steward->reports.firsthand) {
+        command_add(&request, "secondhand", slice_text("true"));
+    }
     if (node_replicas_keeps(steward->replicas)) {
         command_add(&request, "keeps", slice_text("true"));
     }

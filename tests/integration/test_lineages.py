@@ -346,8 +346,7 @@ class Volumes(unittest.TestCase):
             site.wait_well()
             self.assertEqual(site.missing(), 0)
 
-    @long_only
-    def test_old_images_of_a_majority_serve_a_group_that_has_moved_away(self):
+    def images_of_a_majority_return(self, leave):
         with Site(groups=1) as site:
             site.begin()
             site.stop(2)
@@ -356,12 +355,7 @@ class Volumes(unittest.TestCase):
                 shutil.copytree(site.root(node), f"{site.root(node)}-copy")
                 site.start(node)
             site.wait_well()
-            for node in 4, 5:
-                site.join(node)
-                site.change("broker-group", "move", A, "--from", node - 2, "--to", node)
-            wait_for("the metadata group", lambda: site.has_replicas([1, 4, 5]), 60)
-            wait_for("the deletions", lambda: not any(
-                (site.root(node) / A).exists() for node in (2, 3)))
+            leave(site)
             for node in 2, 3, 1, 4, 5:
                 site.kill(node)
             for node in 2, 3:
@@ -372,8 +366,32 @@ class Volumes(unittest.TestCase):
             for node in 1, 4, 5:
                 site.start(node)
             for node in 2, 3:
-                wait_for("its end", lambda node=node: not (site.root(node) / A).exists(), 60)
-                self.assertTrue((site.root(node) / QUARANTINE / f"{A}.1").exists())
+                wait_for("its end", (site.root(node) / QUARANTINE / f"{A}.1").exists, 60)
+            wait_for("the real members", lambda: site.has_replicas([1, 4, 5]), 60)
+            self.assertEqual(site.missing(), 1)
+
+    @long_only
+    def test_old_images_of_a_majority_serve_a_group_that_has_moved_away(self):
+        def leave(site):
+            for node in 4, 5:
+                site.join(node)
+                site.change("broker-group", "move", A, "--from", node - 2, "--to", node)
+            wait_for("the metadata group", lambda: site.has_replicas([1, 4, 5]), 60)
+            wait_for("the deletions", lambda: not any(
+                (site.root(node) / A).exists() for node in (2, 3)))
+        self.images_of_a_majority_return(leave)
+
+    @long_only
+    def test_old_images_of_a_majority_serve_a_group_that_has_removed_them(self):
+        def leave(site):
+            for node in 4, 5:
+                site.join(node)
+                site.change("broker-group", "move", A, "--to", node)
+            wait_for("five replicas", lambda: site.has_replicas([1, 2, 3, 4, 5]), 60)
+            for node in 2, 3:
+                site.cli("node", "remove", node)
+            wait_for("three replicas", lambda: site.has_replicas([1, 4, 5]), 60)
+        self.images_of_a_majority_return(leave)
 
 
 class RecoveredRecord(unittest.TestCase):

@@ -363,7 +363,9 @@ enum status controller_node_report(struct controller *controller, struct request
             return take_upload(controller, request);
         }
         request_add_text(request, "upload", slice_text("true"));
-    } else if (topology != NULL && sighting.revision < topology->revision) {
+    } else if (topology != NULL &&
+               (sighting.revision < topology->revision ||
+                command_find(request->command, "secondhand", &(struct slice){0}))) {
         struct item_key key = item_key(ITEM_TOPOLOGY, (struct slice){0});
         buf_put_slice(&request->body,
                       machine_item_find(controller->broker->machine, item_key_slice(&key))->value);

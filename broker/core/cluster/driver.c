@@ -336,7 +336,7 @@ bool driver_step(struct topology *topology, struct sightings *sightings, uint64_
             start_group(&driving, &topology->groups[i], 0);
         }
     }
-    driver_note_departures(&driving);
+    driver_revoke_departures(&driving);
     if (driving.changed) {
         topology->revision++;
         placement_balance_leaders(topology);

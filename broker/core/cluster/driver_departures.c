@@ -1,7 +1,6 @@
 /* A departure permits a node to delete one directory, whose log ends no later than the group's did
  * when the node left. Whatever appears there afterwards is an old image. */
 #include "broker/core/cluster/driver_internal.h"
-#include "broker/core/cluster/succession.h"
 
 static void drop(struct driving *driving, size_t at)
 {
@@ -52,12 +51,11 @@ void driver_end_departures(struct driving *driving)
     }
 }
 
-void driver_note_departures(struct driving *driving)
+void driver_revoke_departures(struct driving *driving)
 {
     struct topology *topology = driving->topology;
     for (size_t i = 0; i < topology->group_count; i++) {
         struct topology_group *group = &topology->groups[i];
-        const struct group_sighting *sighting = sightings_group_up(driving->sightings, group);
         NODE_SET_FOREACH(id, &group->replicas)
         {
             const struct topology_departure *over = topology_departure(topology, group->number, id);
@@ -66,12 +64,6 @@ void driver_note_departures(struct driving *driving)
             }
             driving->changed |= node_set_has(&group->freed, id);
             node_set_put(&group->freed, id, false);
-        }
-        NODE_SET_FOREACH(id, &group->left)
-        {
-            if (succession_spares(driving->sightings, group, id) && !sighting->report.changing) {
-                driver_depart(driving, group, id, &sighting->report);
-            }
         }
     }
 }

@@ -29,8 +29,8 @@ void driver_depart(struct driving *driving, const struct topology_group *group, 
                    const struct group_report *report);
 /* First in a step: ends those of nodes that have carried out the topology. */
 void driver_end_departures(struct driving *driving);
-/* Last in a step: gives one to each node in a group's `left`, and takes it from each member. */
-void driver_note_departures(struct driving *driving);
+/* Last in a step: a node that is a member again has none. */
+void driver_revoke_departures(struct driving *driving);
 
 /* driver_moves.c */
 void driver_advance_moves(struct driving *driving);

@@ -210,6 +210,7 @@ static enum outcome release(struct moving *moving, unsigned id)
     node_set_put(&moving->group->replicas, id, false);
     node_set_put(&moving->group->placed, id, false);
     node_set_put(&moving->group->left, id, true);
+    driver_depart(moving->driving, moving->group, id, report);
     return ENDED;
 }
 

@@ -13,8 +13,11 @@ enum succession succession_of(const struct topology_group *group, const struct g
     struct lineage reported = report_lineage(report);
     // A leader has applied the whole log, so one without an id is not of a lineage that has one.
     bool related = known.id == 0 || known.id == reported.id;
-    bool outgrown = node_set_count(&report->voters) == 1 && reported.change != 0 &&
-                    reported.change < known.change;
+    // A leader has every committed change of membership. Without one, it leads old disk images.
+    struct node_set members = report_members(report);
+    bool outgrown =
+        reported.change != 0 && reported.change < known.change &&
+        (node_set_count(&report->voters) == 1 || !node_set_equals(&members, &group->replicas));
     if (related && reported.epoch == known.epoch && !outgrown) {
         return SUCCESSION_SAME;
     }

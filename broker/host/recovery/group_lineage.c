@@ -92,9 +92,10 @@ static enum lineage_verdict judge(const struct group_host *host)
         .lineage = {host->lineage.id, epoch_of(view.state.term), view.change_index},
         .sole = view.change_index != 0,
         .outdated = view.outdated,
+        .obeyed = memcmp(recorded, &host->lineage.obeyed, sizeof *recorded) == 0,
+        .leader = view.state.leader_id,
     };
     if (view.superseded || !host->data.members_recorded ||
-        memcmp(recorded, &host->lineage.obeyed, sizeof *recorded) == 0 ||
         memcmp(recorded, &standing.lineage, sizeof *recorded) == 0) {
         return view.superseded ? VERDICT_SUPERSEDED : VERDICT_SOUND;
     }
@@ -105,7 +106,11 @@ static enum lineage_verdict judge(const struct group_host *host)
         standing.sole &=
             view.members[i].id == standing.node || view.members[i].role == REPLICA_MEMBER_STRANGER;
     }
-    return replica_verdict(&standing, record_own_group(&host->broker));
+    const struct topology_group *group = record_own_group(&host->broker);
+    const struct topology_departure *departure =
+        topology_departure(host->broker.topology, group->number, standing.node);
+    standing.outlived = departure != NULL && machine_clock_ms(host->machine) > departure->time_ms;
+    return replica_verdict(&standing, group);
 }
 
 static void fence(struct group_host *host)

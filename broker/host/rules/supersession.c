@@ -1,5 +1,16 @@
 #include "broker/host/rules/supersession.h"
 
+/* The log lacks the change that removed its node, and goes on nevertheless. */
+static bool has_forked(const struct replica_standing *replica,
+                       const struct topology_group *recorded)
+{
+    struct lineage own = replica->lineage;
+    bool led = replica->leader != 0 && !node_set_has(&recorded->replicas, replica->leader);
+    return replica->voter && !node_set_has(&recorded->replicas, replica->node) &&
+           own.epoch == recorded->lineage.epoch && own.change < recorded->lineage.change &&
+           (led || replica->outlived);
+}
+
 bool replica_is_superseded(const struct replica_standing *replica,
                            const struct topology_group *recorded)
 {
@@ -7,7 +18,10 @@ bool replica_is_superseded(const struct replica_standing *replica,
     struct lineage known = recorded->lineage;
     bool listed = node_set_has(&recorded->replicas, replica->node);
     bool related = !lineage_ids_differ(own.id, known.id);
-    if (node_set_count(&recorded->replicas) == (listed ? 1 : 0) ||
+    if (related && has_forked(replica, recorded)) {
+        return true;
+    }
+    if (replica->obeyed || node_set_count(&recorded->replicas) == (listed ? 1 : 0) ||
         own.epoch > (related ? known.epoch : lineage_since(known))) {
         return false;
     }

@@ -8,9 +8,12 @@
 struct replica_standing {
     uint64_t node;
     struct lineage lineage;
-    bool voter;    /* By its own log. */
-    bool sole;     /* It is the only member that its log knows. */
-    bool outdated; /* As in struct replica_view. */
+    bool voter;      /* By its own log. */
+    bool sole;       /* It is the only member that its log knows. */
+    bool outdated;   /* As in struct replica_view. */
+    bool outlived;   /* It has applied an entry from after its node's recorded departure. */
+    bool obeyed;     /* This record has caused a quarantine before, so it may be behind. */
+    uint64_t leader; /* 0: none. */
 };
 
 bool replica_is_superseded(const struct replica_standing *replica,
@@ -18,7 +21,7 @@ bool replica_is_superseded(const struct replica_standing *replica,
 
 enum lineage_verdict {
     VERDICT_SOUND,
-    /* Superseded, but it may be a backup whose other members were emptied. It serves nobody, until
+    /* Superseded, but it may be a backup whose other members were emptied. It takes no change until
      * an operator recovers the group from it or a member with data calls. */
     VERDICT_FENCED,
     VERDICT_SUPERSEDED,

@@ -12,6 +12,17 @@ static bool is_second_founding(const struct settings *settings, const struct top
            host_equals(self->raft_host, settings->base.members[0].raft_host);
 }
 
+static bool differ(const struct topology *a, const struct topology *b)
+{
+    struct buf texts[2] = {0};
+    topology_encode(a, &texts[0]);
+    topology_encode(b, &texts[1]);
+    bool same = slice_equals(buf_slice(&texts[0]), buf_slice(&texts[1]));
+    buf_close(&texts[0]);
+    buf_close(&texts[1]);
+    return !same;
+}
+
 enum offer_verdict topology_offer_judge(const struct settings *settings,
                                         const struct topology *stored,
                                         const struct topology *offered, enum offer_source source)
@@ -21,9 +32,12 @@ enum offer_verdict topology_offer_judge(const struct settings *settings,
         return OFFER_TAKE;
     }
     if (stored != NULL) {
-        return offered->id != stored->id              ? OFFER_FOREIGN
-               : offered->revision > stored->revision ? OFFER_TAKE
-                                                      : OFFER_STALE;
+        // The stored one may have passed through release 0.3, which drops what it does not know.
+        bool fuller = source == OFFER_BY_RECORD && offered->revision == stored->revision &&
+                      offered->groups[0].lineage.change != 0 && differ(stored, offered);
+        return offered->id != stored->id                        ? OFFER_FOREIGN
+               : offered->revision > stored->revision || fuller ? OFFER_TAKE
+                                                                : OFFER_STALE;
     }
     // Separately configured groups share nameservers, cluster names and ids, but no Raft address.
     const struct topology_node *self = &offered->nodes[settings->node_id];

@@ -12,6 +12,61 @@ unsigned departure_impending(const struct topology *topology, const struct topol
     return leaves && node_set_has(&group->replicas, node) ? node_set_count(&group->replicas) : 0;
 }
 
+static bool may_have_caused(const struct topology_operation *operation,
+                            const struct topology_group *group, uint64_t node)
+{
+    if (operation->kind == KIND_DECOMMISSION) {
+        return operation->subject == (int32_t)node;
+    }
+    // A canceled addition retires its group.
+    bool takes = operation->kind != KIND_ADD_GROUP || operation->state != OPERATION_DONE;
+    return operation->kind == KIND_REBALANCE || (takes && operation->subject == group->number);
+}
+
+static bool has_noted_departures(const struct topology *topology,
+                                 const struct topology_group *group)
+{
+    bool noted = node_set_count(&group->freed) > 0;
+    for (size_t i = 0; i < topology->departure_count; i++) {
+        noted |= topology->departures[i].group == group->number;
+    }
+    return noted;
+}
+
+bool departure_makes_way(const struct topology *topology, int32_t group, uint64_t node)
+{
+    bool cleared = false;
+    for (size_t i = 0; i < topology->move_count; i++) {
+        const struct topology_move *move = &topology->moves[i];
+        cleared |= move->group == group && move->to == node && move->phase == MOVE_CLEARING;
+    }
+    return cleared;
+}
+
+/* The node cannot have left before the first operation that may have made it leave. */
+static struct departure infer(const struct topology *topology, const struct topology_group *group,
+                              uint64_t node)
+{
+    if (group->number == METADATA_NUMBER) { // It moves without operations, and has no messages.
+        return (struct departure){.proof = DEPARTURE_INFERRED, .time_ms = UINT64_MAX};
+    }
+    bool complete = topology->operation_count > 0 && topology->operations[0].id == 1;
+    if (!complete || departure_makes_way(topology, group->number, node) ||
+        (group->state == GROUP_RETIRED && has_noted_departures(topology, group))) {
+        return (struct departure){.proof = DEPARTURE_UNKNOWN};
+    }
+    for (size_t i = 0; i < topology->operation_count; i++) {
+        const struct topology_operation *operation = &topology->operations[i];
+        bool retires = operation->kind == KIND_RETIRE_GROUP || operation->kind == KIND_ADD_GROUP;
+        if (may_have_caused(operation, group, node)) {
+            return (struct departure){.proof = DEPARTURE_INFERRED,
+                                      .time_ms =
+                                          retires ? operation->ended_ms : operation->began_ms};
+        }
+    }
+    return (struct departure){.proof = DEPARTURE_UNKNOWN};
+}
+
 struct departure departure_of(const struct topology *topology, const struct topology_group *group,
                               uint64_t node, unsigned impending)
 {
@@ -24,7 +79,7 @@ struct departure departure_of(const struct topology *topology, const struct topo
         return (struct departure){.proof = DEPARTURE_SEEN, .alone = impending == 1};
     }
     if (recorded == NULL) {
-        return (struct departure){.proof = DEPARTURE_UNKNOWN};
+        return infer(topology, group, node);
     }
     return (struct departure){
         .proof = DEPARTURE_RECORDED, .term = recorded->term, .time_ms = recorded->time_ms};
@@ -40,7 +95,8 @@ bool departure_covers(const struct departure *departure, const struct departed_l
     if (log->sole && !departure->alone) {
         return false;
     }
+    bool dated = departure->proof == DEPARTURE_RECORDED || departure->proof == DEPARTURE_INFERRED;
     return departure->proof == DEPARTURE_SEEN ||
-           (departure->proof == DEPARTURE_RECORDED && log->time_ms <= departure->time_ms &&
+           (dated && log->time_ms <= departure->time_ms &&
             (departure->term == 0 || log->term <= departure->term));
 }

@@ -7,7 +7,8 @@
 #include "common/remoting/topology.h"
 
 enum departure_proof {
-    DEPARTURE_UNKNOWN,  /* A record of release 0.3 notes none. */
+    DEPARTURE_UNKNOWN,
+    DEPARTURE_INFERRED, /* Release 0.3 notes none, but its operations give a `time_ms`. */
     DEPARTURE_USED,     /* The node has deleted its copy before, so this is another one. */
     DEPARTURE_RECORDED, /* The log must end by `term` and `time_ms`. */
     DEPARTURE_SEEN,     /* This process ran the replica until it left. */
@@ -35,6 +36,8 @@ unsigned departure_impending(const struct topology *topology, const struct topol
 /* `impending` is from the last topology that this process had before the node left; else 0. */
 struct departure departure_of(const struct topology *topology, const struct topology_group *group,
                               uint64_t node, unsigned impending);
+/* Whether a move to the node waits until it has nothing of the group. */
+bool departure_makes_way(const struct topology *topology, int32_t group, uint64_t node);
 bool departure_covers(const struct departure *departure, const struct departed_log *log);
 
 #endif

@@ -102,8 +102,10 @@ bool group_directory_is_spare(const struct settings *settings, const struct topo
                               const struct departure *departure)
 {
     struct directory_owner owner = directory_owner_read(settings, &group->name);
-    return !owner.has_log || (owner.node == settings->node_id && !owner.other_name &&
+    // A replica may stop before it has stored its id. An epoch is a time, and tells as much.
+    bool related = group->lineage.id == 0 || owner.lineage_id == group->lineage.id ||
+                   (owner.lineage_id == 0 && group->lineage.epoch != 0);
+    return !owner.has_log || (owner.node == settings->node_id && !owner.other_name && related &&
                               epoch_of(owner.term) == group->lineage.epoch &&
-                              (group->lineage.id == 0 || owner.lineage_id == group->lineage.id) &&
                               log_is_spare(settings, &group->name, departure));
 }

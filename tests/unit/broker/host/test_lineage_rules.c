@@ -40,6 +40,8 @@ static void the_record_follows_only_a_successor(void **state)
         {{BORN(2), 0, 200}, 23, SUCCESSION_RIVAL},
         {{BORN(2), EPOCH(4), 50}, 1, SUCCESSION_RIVAL},
         {{BORN(0), EPOCH(1), 200}, 23, SUCCESSION_RIVAL},
+        {{BORN(2), EPOCH(4), 50}, 123, SUCCESSION_RIVAL},
+        {{BORN(2), EPOCH(4), 50}, 145, SUCCESSION_SAME},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         const struct group_report report = {.term = epoch_first_term(rows[i].lineage.epoch) + 1000,
@@ -68,6 +70,12 @@ static void a_topology_that_may_be_behind_supersedes_nothing(void **state)
         {{1, {BORN(2), EPOCH(4), 99}, .sole = true}, false},
         {{1, {BORN(6), 0, 1}, .voter = true}, false},
         {{6, {BORN(6), 0, 30}, .voter = true}, false},
+        {{1, {BORN(6), 0, 1}, .sole = true, .obeyed = true}, false},
+        {{2, {BORN(2), EPOCH(4), 50}, .voter = true}, false},
+        {{2, {BORN(2), EPOCH(4), 50}, .voter = true, .leader = 1}, false},
+        {{2, {BORN(2), EPOCH(4), 50}, .voter = true, .leader = 3}, true},
+        {{2, {BORN(2), EPOCH(4), 50}, .voter = true, .outlived = true, .obeyed = true}, true},
+        {{2, {BORN(2), EPOCH(4), 95}, .voter = true, .outlived = true, .leader = 2}, false},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_int_equal(replica_is_superseded(&rows[i].replica, &group), rows[i].superseded);
@@ -191,6 +199,35 @@ static void a_log_that_went_on_after_its_departure_is_kept(void **state)
     free(record);
 }
 
+static void a_departure_under_release_0_3_is_dated_by_its_operations(void **state)
+{
+    (void)state;
+    struct topology *record = topology_copy(NULL);
+    topology_add_group(record, slice_text(METADATA_GROUP), METADATA_NUMBER);
+    struct topology_group *group = topology_add_group(record, slice_text("a"), 0);
+    const struct topology_operation history[] = {
+        {1, KIND_DECOMMISSION, OPERATION_DONE, 7, .began_ms = DAY(1), .ended_ms = DAY(2)},
+        {2, KIND_MOVE, OPERATION_DONE, 0, .began_ms = DAY(3), .ended_ms = DAY(4)},
+        {3, KIND_RETIRE_GROUP, OPERATION_DONE, 0, .began_ms = DAY(5), .ended_ms = DAY(6)},
+    };
+    memcpy(record->operations, history, sizeof history);
+    record->operation_count = 3;
+    group->state = GROUP_RETIRED;
+    assert_true(deletes(record, 0, shared(9, DAY(3))));
+    assert_false(deletes(record, 0, shared(9, DAY(3) + 1)));
+
+    record->operations[1].subject = 1;
+    assert_true(deletes(record, 0, shared(9, DAY(6))));
+    assert_false(deletes(record, 0, shared(9, DAY(6) + 1)));
+
+    record->operations[0].id = 2; // An earlier one is forgotten.
+    assert_false(deletes(record, 0, shared(1, DAY(0))));
+    record->operations[0].id = 1;
+    group->freed = nodes(2); // The record knew who had a replica.
+    assert_false(deletes(record, 0, shared(1, DAY(0))));
+    free(record);
+}
+
 static void a_departure_lasts_until_its_node_has_deleted_its_copy(void **state)
 {
     (void)state;
@@ -200,13 +237,16 @@ static void a_departure_lasts_until_its_node_has_deleted_its_copy(void **state)
     topology_add_group(record, slice_text(METADATA_GROUP), METADATA_NUMBER);
     struct topology_group *group = topology_add_group(record, slice_text("a"), 0);
     group->state = GROUP_ACTIVE;
-    group->replicas = nodes(234);
-    group->left = nodes(1);
+    group->replicas = nodes(1234);
+    group->left = nodes(5); // As release 0.3 left it.
     struct group_sighting *leader = sightings_open_group(sightings, &group->name, 0);
     leader->seen_ms = 1;
     leader->report = (struct group_report){.term = 7, .voters = nodes(234), .clock_ms = DAY(3)};
     sightings_advance(sightings, 2);
     assert_true(driver_step(record, sightings, DAY(9), &waits));
+
+    assert_null(topology_departure(record, 0, 5));
+    group->left = nodes(1);
 
     struct topology *copy = topology_copy(record);
     assert_true(deletes(copy, 0, shared(7, DAY(3))));
@@ -238,6 +278,7 @@ int main(void)
         cmocka_unit_test(a_topology_that_may_be_behind_supersedes_nothing),
         cmocka_unit_test(a_recovered_record_learns_the_moves_and_groups_that_it_lost),
         cmocka_unit_test(a_log_that_went_on_after_its_departure_is_kept),
+        cmocka_unit_test(a_departure_under_release_0_3_is_dated_by_its_operations),
         cmocka_unit_test(a_departure_lasts_until_its_node_has_deleted_its_copy),
         cmocka_unit_test(peers_exchange_data_only_within_a_lineage_and_epoch),
     };
