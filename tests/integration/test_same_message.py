@@ -139,9 +139,14 @@ class SameMessage(Producing):
         self.create()
         timer = {"TIMER_DELAY_SEC": "5"}
         self.send(A, b"fired", TIMER_DELAY_SEC="3")
+        producer = self.enterContext(self.connect(B))  # A closed one may have lost its response.
         for body, gap in ((b"later", 400), (b"earlier", -20000), (b"twin", 20), (b"twin 2", -20)):
             born = now()
-            self.send(B, body, born + gap, **timer)
+            fields = send_fields(self.topic, 0, {"UNIQ_KEY": KEY, **timer})
+            if body.startswith(b"twin"):
+                self.send(B, body, born + gap, **timer)
+            else:
+                producer.invoke(SEND, {**fields, "g": str(born + gap)}, body)
             self.recall(A, self.send(A, body, born, **timer))
         wait_for("the first", lambda: self.bodies(A))
         self.recall(A, self.send(A, b"fired", TIMER_DELAY_SEC="3"))
