@@ -211,7 +211,11 @@ static enum hello_answer judge_hello(void *context, const struct hello *hello)
         update_links(host);
     }
     if (replica_outside(host->replica, hello->sender, hello->change)) {
-        return HELLO_REMOVED;
+        // After a restart the last change counts as pending. Old images of a former majority may
+        // have a leader meanwhile, which would overwrite the log.
+        bool pending = false;
+        replica_change_index(host->replica, &pending);
+        return pending ? HELLO_NOT_READY : HELLO_REMOVED;
     }
     return replica_knows(host->replica, hello->sender) ? HELLO_WELCOME : HELLO_UNKNOWN_SENDER;
 }

@@ -154,8 +154,7 @@ struct slice replica_membership(const struct replica *replica)
 bool replica_outside(const struct replica *replica, uint64_t id, uint64_t its_change_index)
 {
     const struct raft *raft = &replica->raft;
-    return its_change_index != 0 && raft->configuration_uncommitted_index == 0 &&
-           raft->configuration_committed_index > its_change_index &&
+    return its_change_index != 0 && raft->configuration_committed_index > its_change_index &&
            configuration_find(&raft->configuration, id) == NULL;
 }
 

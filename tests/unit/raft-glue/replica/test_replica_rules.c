@@ -691,6 +691,26 @@ static void heartbeats_in_step_leave_at_multiples_of_their_interval(void **state
     fixture_close(&f);
 }
 
+static void a_removed_server_is_outside_while_the_commit_index_is_unknown(void **state)
+{
+    (void)state;
+    struct fixture f;
+    fixture_open(&f, 3, 4);
+    const int changes[][4] = {{RAFT_VOTER, RAFT_VOTER, RAFT_VOTER, RAFT_STANDBY},
+                              {RAFT_VOTER, RAFT_VOTER, -1, RAFT_STANDBY}};
+    for (uint64_t i = 0; i < 2; i++) {
+        struct fixture_entry change = {
+            .term = 1, .type = LOG_FRAME_CHANGE, .payload = fixture_membership(&f, changes[i], 4)};
+        fixture_append(&f, 2, 1, 1 + i, 1, 1, &change, 1);
+    }
+    fixture_write(&f);
+    fixture_restart(&f);
+    assert_true(replica_outside(f.replica, 3, 1));
+    assert_false(replica_outside(f.replica, 3, 2)); // It may yet lead, and undo its removal.
+    assert_false(replica_outside(f.replica, 2, 1));
+    fixture_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -700,6 +720,7 @@ int main(void)
         cmocka_unit_test(r5_a_change_waits_for_an_entry_of_the_leaders_own_term),
         cmocka_unit_test(r6_a_lone_voter_starts_in_a_new_term),
         cmocka_unit_test(r6_a_lone_voter_that_lost_leadership_takes_a_new_term),
+        cmocka_unit_test(a_removed_server_is_outside_while_the_commit_index_is_unknown),
         cmocka_unit_test(r7_a_stale_append_is_answered_without_a_claim),
         cmocka_unit_test(r8_a_vote_result_reaches_only_a_candidate),
         cmocka_unit_test(r9_a_denied_pre_vote_tells_of_a_higher_term),
