@@ -5,6 +5,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
 #include "broker/core/channel/request_bounds.h"
+#include "broker/core/channel/request_table.h"
 #include "broker/core/cluster/peer_news.h"
 #include "broker/core/cluster/processors.h"
 #include "broker/core/cluster/user_inquiry.h"
@@ -42,174 +43,36 @@ static enum status process_authorize(struct broker *broker, struct request *requ
     return STATUS_OK;
 }
 
-/* Ascending by code. */
-static const struct processor processors[] = {
-    {REQUEST_SEND_MESSAGE, PLACE_HERE, ACL_PUB, ON_SEND, process_send},
-    {REQUEST_PULL_MESSAGE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_pull},
-    {REQUEST_QUERY_MESSAGE, PLACE_HERE, ACL_READ, ON_TOPIC, process_query_message},
-    {REQUEST_QUERY_CONSUMER_OFFSET, PLACE_LEADER, ACL_READ, ON_TOPIC_GROUP, process_query_offset},
-    {REQUEST_UPDATE_CONSUMER_OFFSET, PLACE_HERE, ACL_SUB | ACL_UPDATE, ON_TOPIC_GROUP,
-     process_update_offset},
-    {REQUEST_UPDATE_AND_CREATE_TOPIC, PLACE_LEADER, ACL_CREATE, ON_TOPIC, process_put_topic},
-    {REQUEST_UPDATE_AND_CREATE_TOPIC_LIST, PLACE_LEADER, ACL_CREATE, ON_TOPIC_LIST,
-     process_put_topics},
-    {REQUEST_GET_ALL_TOPIC_CONFIG, PLACE_HERE, ACL_GET | ACL_LIST, ON_CLUSTER, process_all_topics},
-    {REQUEST_UPDATE_BROKER_CONFIG, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_update_config},
-    {REQUEST_GET_BROKER_CONFIG, PLACE_HERE, ACL_GET, ON_CLUSTER, process_broker_config},
-    {REQUEST_GET_BROKER_RUNTIME_INFO, PLACE_HERE, ACL_GET, ON_CLUSTER, process_runtime_info},
-    {REQUEST_SEARCH_OFFSET_BY_TIMESTAMP, PLACE_LEADER, ACL_READ, ON_TOPIC, process_search_offset},
-    {REQUEST_GET_MAX_OFFSET, PLACE_LEADER, ACL_READ, ON_TOPIC, process_max_offset},
-    {REQUEST_GET_MIN_OFFSET, PLACE_LEADER, ACL_READ, ON_TOPIC, process_min_offset},
-    {REQUEST_GET_EARLIEST_MSG_STORETIME, PLACE_LEADER, ACL_READ, ON_TOPIC, process_earliest_time},
-    {REQUEST_VIEW_MESSAGE_BY_ID, PLACE_HERE, ACL_READ, ON_STORED, process_view_message},
-    {REQUEST_HEART_BEAT, PLACE_BOTH, ACL_SUB, ON_HEARTBEAT, process_heartbeat},
-    {REQUEST_UNREGISTER_CLIENT, PLACE_BOTH, ACL_SUB, ON_UNREGISTER, process_unregister},
-    {REQUEST_CONSUMER_SEND_MSG_BACK, PLACE_LEADER, ACL_SUB, ON_GROUP_FIELD, process_send_back},
-    {REQUEST_END_TRANSACTION, PLACE_HERE, ACL_PUB, ON_STORED, process_end_transaction},
-    {REQUEST_GET_CONSUMER_LIST_BY_GROUP, PLACE_LEADER, ACL_READ, ON_GROUP, process_consumer_list},
-    {REQUEST_LOCK_BATCH_MQ, PLACE_LEADER, ACL_SUB, ON_LOCKS, process_lock_queues},
-    {REQUEST_UNLOCK_BATCH_MQ, PLACE_LEADER, ACL_SUB, ON_LOCKS, process_unlock_queues},
-    {REQUEST_GET_ALL_CONSUMER_OFFSET, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_all_offsets},
-    {REQUEST_GET_ALL_DELAY_OFFSET, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_delay_offsets},
-    {REQUEST_CHECK_CLIENT_CONFIG, PLACE_HERE, ACL_SUB, ON_CLIENT_CHECK,
-     process_check_client_config},
-    {REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, PLACE_HERE, ACL_CREATE, ON_GROUP_CONFIG,
-     process_put_group},
-    {REQUEST_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, PLACE_HERE, ACL_GET | ACL_LIST, ON_CLUSTER,
-     process_all_groups},
-    {REQUEST_GET_TOPIC_STATS_INFO, PLACE_LEADER, ACL_GET, ON_TOPIC, process_topic_stats},
-    {REQUEST_GET_CONSUMER_CONNECTION_LIST, PLACE_LEADER, ACL_GET, ON_GROUP,
-     process_consumer_connections},
-    {REQUEST_GET_PRODUCER_CONNECTION_LIST, PLACE_LEADER, ACL_GET, ON_CLUSTER,
-     process_producer_connections},
-    {REQUEST_DELETE_SUBSCRIPTIONGROUP, PLACE_HERE, ACL_DELETE, ON_GROUP_NAME, process_delete_group},
-    {REQUEST_GET_CONSUME_STATS, PLACE_LEADER, ACL_GET, ON_CONSUME_STATS, process_consume_stats},
-    {REQUEST_DELETE_TOPIC_IN_BROKER, PLACE_LEADER, ACL_DELETE, ON_TOPIC, process_delete_topic},
-    {REQUEST_INVOKE_BROKER_TO_RESET_OFFSET, PLACE_LEADER, ACL_UPDATE, ON_RESET,
-     process_reset_offset},
-    {REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, PLACE_HERE, ACL_CREATE, ON_GROUP_LIST,
-     process_put_groups},
-    {REQUEST_QUERY_TOPIC_CONSUME_BY_WHO, PLACE_LEADER, ACL_GET, ON_TOPIC, process_topic_consumers},
-    {REQUEST_GET_SYSTEM_TOPIC_LIST_FROM_BROKER, PLACE_HERE, ACL_GET | ACL_LIST, ON_CLUSTER,
-     process_system_topics},
-    {REQUEST_CLEAN_EXPIRED_CONSUMEQUEUE, PLACE_HERE, ACL_UPDATE, ON_CLUSTER, process_housekeeping},
-    {REQUEST_GET_CONSUMER_RUNNING_INFO, PLACE_LEADER, ACL_GET, ON_GROUP, process_running_info},
-    {REQUEST_CONSUME_MESSAGE_DIRECTLY, PLACE_LEADER, ACL_SUB, ON_GROUP, process_consume_directly},
-    {REQUEST_SEND_MESSAGE_V2, PLACE_HERE, ACL_PUB, ON_SEND, process_send},
-    {REQUEST_CLONE_GROUP_OFFSET, PLACE_LEADER, ACL_UPDATE, ON_CLONE, process_clone_offsets},
-    {REQUEST_VIEW_BROKER_STATS_DATA, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_view_rates},
-    {REQUEST_CLEAN_UNUSED_TOPIC, PLACE_HERE, ACL_UPDATE, ON_CLUSTER, process_housekeeping},
-    {REQUEST_GET_BROKER_CONSUME_STATS, PLACE_LEADER, ACL_GET, ON_CLUSTER,
-     process_all_consume_stats},
-    {REQUEST_SEND_BATCH_MESSAGE, PLACE_HERE, ACL_PUB, ON_SEND, process_send},
-    {REQUEST_QUERY_CONSUME_QUEUE, PLACE_LEADER, ACL_GET, ON_TOPIC, process_query_queue},
-    {REQUEST_SEND_REPLY_MESSAGE, PLACE_LEADER, ACL_PUB, ON_SEND, process_send_reply},
-    {REQUEST_SEND_REPLY_MESSAGE_V2, PLACE_LEADER, ACL_PUB, ON_SEND, process_send_reply},
-    {REQUEST_GET_ALL_PRODUCER_INFO, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_all_producers},
-    {REQUEST_DELETE_EXPIRED_COMMITLOG, PLACE_HERE, ACL_UPDATE, ON_CLUSTER, process_housekeeping},
-    {REQUEST_GET_TOPIC_CONFIG, PLACE_LEADER, ACL_PUB | ACL_READ, ON_TOPIC, process_get_topic},
-    {REQUEST_GET_SUBSCRIPTIONGROUP_CONFIG, PLACE_HERE, ACL_READ, ON_GROUP_FIELD, process_get_group},
-    {REQUEST_LITE_PULL_MESSAGE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_pull},
-    {REQUEST_RECALL_MESSAGE, PLACE_LEADER, ACL_PUB, ON_TOPIC, process_recall},
-    {REQUEST_QUERY_ASSIGNMENT, PLACE_LEADER, ACL_SUB, ON_ASSIGNMENT, process_query_assignment},
-    {REQUEST_SET_MESSAGE_REQUEST_MODE, PLACE_HERE, ACL_UPDATE, ON_MODE, process_set_mode},
-    {REQUEST_GET_ALL_MESSAGE_REQUEST_MODE, PLACE_HERE, ACL_GET | ACL_LIST, ON_CLUSTER,
-     process_all_modes},
-    {REQUEST_AUTH_CREATE_USER, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_change_user},
-    {REQUEST_AUTH_UPDATE_USER, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_change_user},
-    {REQUEST_AUTH_DELETE_USER, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_change_user},
-    {REQUEST_AUTH_GET_USER, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_read_users},
-    {REQUEST_AUTH_LIST_USER, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_read_users},
-    {REQUEST_AUTH_CREATE_ACL, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_change_user},
-    {REQUEST_AUTH_UPDATE_ACL, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_change_user},
-    {REQUEST_AUTH_DELETE_ACL, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_change_user},
-    {REQUEST_AUTH_GET_ACL, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_read_users},
-    {REQUEST_AUTH_LIST_ACL, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_read_users},
-    {REQUEST_RAFTMQ_STATUS, PLACE_HERE, ACL_GET, ON_CLUSTER, process_status},
-    {REQUEST_RAFTMQ_TRANSFER, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_transfer},
-    {REQUEST_RAFTMQ_MEMBER, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_member},
-    {REQUEST_RAFTMQ_DRAIN, PLACE_HERE, ACL_UPDATE, ON_CLUSTER, process_drain},
-    {REQUEST_RAFTMQ_RECOVER, PLACE_HERE, ACL_UPDATE, ON_CLUSTER, process_recover},
-    {REQUEST_RAFTMQ_TXN_LIST, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_txn_list},
-    {REQUEST_RAFTMQ_TXN_SHOW, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_txn_show},
-    {REQUEST_RAFTMQ_TXN_SETTLE, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_txn_settle},
-    {REQUEST_RAFTMQ_TXN_LIST_HERE, PLACE_HERE, ACL_GET, ON_CLUSTER, process_txn_list},
-    {REQUEST_RAFTMQ_TXN_FORGET, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_txn_forget},
-    {REQUEST_RAFTMQ_DIAGNOSE, PLACE_HERE, ACL_GET, ON_CLUSTER, process_diagnose},
-    {REQUEST_RAFTMQ_REMAINS, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_remains},
-    {REQUEST_RAFTMQ_AUTHORIZE, PLACE_HERE, ACL_GET, ON_QUESTION, process_authorize},
-    {REQUEST_RAFTMQ_PUT_USER, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_change_user},
-    {REQUEST_RAFTMQ_FORWARD_HELLO, PLACE_HERE, ACL_ALL, ON_NODE, process_forward_hello},
-    {REQUEST_RAFTMQ_CHANNEL_CLOSED, PLACE_HERE, ACL_ALL, ON_NODE, process_channel_closed},
-    {REQUEST_RAFTMQ_PROPOSE, PLACE_HERE, ACL_ALL, ON_NODE, proposer_process_forwarded},
-    {REQUEST_RAFTMQ_SPARE, PLACE_HERE, ACL_ALL, ON_NODE, process_spare},
-    {REQUEST_RAFTMQ_GATEWAY_HELLO, PLACE_HERE, ACL_ALL, ON_NODE, process_gateway_hello},
-    {REQUEST_RAFTMQ_CHANNEL_STALLED, PLACE_HERE, ACL_ALL, ON_NODE, process_channel_stalled},
-    {REQUEST_RAFTMQ_TXN_CLAIM, PLACE_LEADER, ACL_ALL, ON_NODE, process_txn_claim},
-    {REQUEST_RAFTMQ_TXN_CLOCK, PLACE_LEADER, ACL_ALL, ON_NODE, process_txn_clock},
-    {REQUEST_RAFTMQ_TOPOLOGY, PLACE_HERE, ACL_GET, ON_CLUSTER, process_topology},
-    {REQUEST_RAFTMQ_CLUSTER_STATUS, PLACE_HERE, ACL_GET, ON_CLUSTER, process_record},
-    {REQUEST_RAFTMQ_CLUSTER_CHANGE, PLACE_HERE, ACL_UPDATE, ON_CLUSTER, process_record},
-    {REQUEST_RAFTMQ_CLUSTER_SPREAD, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_record},
-    {REQUEST_RAFTMQ_NODE_REPORT, PLACE_HERE, ACL_ALL, ON_NODE, process_record},
-    {REQUEST_RAFTMQ_GROUP_SYNC, PLACE_HERE, ACL_ALL, ON_NODE, process_record},
-    {REQUEST_RAFTMQ_TOPIC_HOLDERS, PLACE_HERE, ACL_ALL, ON_NODE, process_record},
-    {REQUEST_RAFTMQ_HOLDER_NOTICE, PLACE_LEADER, ACL_ALL, ON_NODE, process_holder_notice},
-    {REQUEST_RAFTMQ_SET_QUOTA, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_set_quota},
-    {REQUEST_RAFTMQ_LIST_QUOTAS, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_list_quotas},
-    {REQUEST_RAFTMQ_LIST_DELAYED, PLACE_LEADER, ACL_GET, ON_TOPIC, process_list_delayed},
-    {REQUEST_RAFTMQ_LITE_SYNC, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_lite_sync},
-    {REQUEST_RAFTMQ_LITE_POP, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_lite_pop},
-    {REQUEST_RAFTMQ_LITE_SETTLE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_lite_settle},
-    {REQUEST_RAFTMQ_LITE_LIST, PLACE_LEADER, ACL_GET, ON_TOPIC, process_lite_list},
-    {REQUEST_RAFTMQ_MIRROR_CONTROL, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_mirror_control},
-    {REQUEST_RAFTMQ_MIRROR_STATUS, PLACE_HERE, ACL_GET, ON_CLUSTER, process_mirror_status},
-    {REQUEST_RAFTMQ_MIRROR_SOURCE, PLACE_HERE, ACL_ALL, ON_NODE, process_mirror_source},
-    {REQUEST_RAFTMQ_MIRROR_STEP, PLACE_HERE, ACL_UPDATE, ON_CLUSTER_RAW, process_mirror_step},
-    {REQUEST_RAFTMQ_MIRROR_IMPORT, PLACE_HERE, ACL_UPDATE, ON_CLUSTER_RAW, process_mirror_import},
-    {REQUEST_RAFTMQ_MIRROR_CARRY, PLACE_HERE, ACL_UPDATE, ON_CLUSTER_RAW, process_mirror_carry},
-    {REQUEST_RAFTMQ_MIRROR_QUEUES, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_mirror_queues},
-    {REQUEST_RAFTMQ_MIRROR_CARRIED, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_mirror_carried},
-    {REQUEST_RAFTMQ_MIRROR_REPORT, PLACE_HERE, ACL_UPDATE, ON_CLUSTER, process_mirror_report},
-    {REQUEST_RAFTMQ_MIRROR_FENCE, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER, process_mirror_fence},
-    {REQUEST_RAFTMQ_MIRROR_PENDING, PLACE_LEADER, ACL_GET, ON_CLUSTER_RAW, process_mirror_pending},
-    {REQUEST_RAFTMQ_REFILL, PLACE_LEADER, ACL_UPDATE, ON_CLUSTER_RAW, process_refill},
-    {REQUEST_RAFTMQ_PURGE_TOPIC, PLACE_LEADER, ACL_DELETE, ON_TOPIC, process_purge_topic},
-    {REQUEST_RAFTMQ_TOPIC_USAGE, PLACE_LEADER, ACL_GET, ON_CLUSTER, process_topic_usage},
-    {REQUEST_RAFTMQ_SUMMARY, PLACE_LEADER, ACL_GET | ACL_LIST, ON_CLUSTER, process_summary},
-    {REQUEST_RAFTMQ_GROUP_DETAIL, PLACE_LEADER, ACL_GET, ON_GROUP, process_group_detail},
-    {REQUEST_RAFTMQ_TOPIC_DETAIL, PLACE_LEADER, ACL_GET, ON_TOPIC, process_topic_detail},
-    {REQUEST_RAFTMQ_TIMELINE, PLACE_HERE, ACL_GET, ON_CLUSTER, process_timeline},
-    {REQUEST_RAFTMQ_REVOKE, PLACE_LEADER, ACL_ALL, ON_NODE, process_revoke},
-    {REQUEST_RAFTMQ_NEWS, PLACE_HERE, ACL_ALL, ON_NODE, process_news},
-    {REQUEST_RAFTMQ_CATCH_UP, PLACE_HERE, ACL_ALL, ON_NODE, process_catch_up},
-    {REQUEST_POP_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_pop},
-    {REQUEST_ACK_MESSAGE, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP, process_ack},
-    {REQUEST_PEEK_MESSAGE, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_peek},
-    {REQUEST_CHANGE_MESSAGE_INVISIBLETIME, PLACE_HERE, ACL_SUB, ON_TOPIC_GROUP,
-     process_change_invisible},
-    {REQUEST_NOTIFICATION, PLACE_LEADER, ACL_SUB, ON_TOPIC_GROUP, process_notification},
-    {REQUEST_POLLING_INFO, PLACE_LEADER, ACL_READ, ON_TOPIC_GROUP, process_polling_info},
-    {REQUEST_BATCH_ACK_MESSAGE, PLACE_HERE, ACL_SUB, ON_BATCH_ACK, process_batch_ack},
-};
+#define ROW(name, place, right, resource, changes, traits, handler)                                \
+    {REQUEST_##name, PLACE_##place, (right), ON_##resource, (handler)},
+#define OWN_ROW(name, number, place, right, resource, changes, traits, handler, ...)               \
+    ROW(RAFTMQ_##name, place, right, resource, changes, traits, handler)
+static const struct processor processors[] = {APACHE_REQUEST_TABLE(ROW)
+                                                  EXTENSION_TABLE(OWN_ROW, EXTENSION_SKIP)};
+
+#define INDEX(name, ...) ROW_##name,
+#define OWN_INDEX(name, ...) ROW_RAFTMQ_##name,
+enum { APACHE_REQUEST_TABLE(INDEX) EXTENSION_TABLE(OWN_INDEX, EXTENSION_SKIP) ROW_COUNT };
 
 const struct processor *dispatch_table(size_t *count)
 {
-    *count = sizeof processors / sizeof processors[0];
+    *count = ROW_COUNT;
     return processors;
 }
 
-static int compare_code(const void *key, const void *row)
-{
-    int32_t code = *(const int32_t *)key;
-    int32_t other = ((const struct processor *)row)->code;
-    return (code > other) - (code < other);
-}
+#define CASE(name, ...)                                                                            \
+    case REQUEST_##name:                                                                           \
+        return &processors[ROW_##name];
+#define OWN_CASE(name, ...) CASE(RAFTMQ_##name, __VA_ARGS__)
 
 static const struct processor *processor_find(int32_t code)
 {
-    return bsearch(&code, processors, sizeof processors / sizeof processors[0],
-                   sizeof processors[0], compare_code);
+    switch (code) {
+        APACHE_REQUEST_TABLE(CASE)
+        EXTENSION_TABLE(OWN_CASE, EXTENSION_SKIP)
+    default:
+        return NULL;
+    }
 }
 
 /* A frame from a forwarding replica speaks for one of the clients behind it. */
@@ -304,8 +167,7 @@ static bool is_served_while_behind(const struct processor *processor)
  * takes a change on this replica's word. */
 static bool is_served_to_local_users(const struct broker *broker, int32_t code)
 {
-    bool reads = code == REQUEST_PULL_MESSAGE || code == REQUEST_LITE_PULL_MESSAGE ||
-                 code == REQUEST_QUERY_MESSAGE || code == REQUEST_VIEW_MESSAGE_BY_ID;
+    bool reads = request_has_trait(code, REQ_SALVAGES);
     return code == REQUEST_RAFTMQ_CLUSTER_CHANGE || (reads && catch_up_is_survivor(broker));
 }
 
@@ -373,7 +235,8 @@ static enum status admit(struct broker *broker, const struct processor *processo
     if (status != STATUS_OK) {
         return status;
     }
-    return permission_allows(&broker->live, request->command->code)
+    return permission_allows(&broker->live, request_has_trait(processor->code, REQ_WRITES),
+                             request_has_trait(processor->code, REQ_READS))
                ? record_admits(broker, request)
                : request_fail(request, STATUS_NO_PERMISSION,
                               "brokerPermission=%d does not allow this request",
@@ -483,7 +346,7 @@ void dispatch_request(struct broker *broker, struct channel *channel, const stru
     broker->counters.requests++;
     // A drain need not wait for gRPC clients: they move when the node tells them to.
     broker->traffic.data_requests +=
-        !channel->from_gateway && traffic_is_data_request(command->code);
+        !channel->from_gateway && request_has_trait(command->code, REQ_FOLLOWS_ROUTE);
     store_attempt(broker, attempt, &dispatch, sizeof dispatch, command_copy_size(command));
 }
 

@@ -11,29 +11,14 @@ enum { DENIAL_PERIOD_MS = 1000, DENIALS_PER_PERIOD = 10 };
  * can push another out. A name fits whole, with a prefix such as "User:". */
 enum { WORD_MAX = 32, TEXT_MAX = 128, NAME_TEXT_MAX = 264, DETAIL_MAX = 3 * NAME_TEXT_MAX };
 
+#define OWN_NAME(name, number, ...)                                                                \
+    case number:                                                                                   \
+        return "RAFTMQ_" #name;
+
 static const char *name_of(int32_t code)
 {
     switch (code) {
-    case REQUEST_RAFTMQ_TRANSFER:
-        return "RAFTMQ_TRANSFER";
-    case REQUEST_RAFTMQ_MEMBER:
-        return "RAFTMQ_MEMBER";
-    case REQUEST_RAFTMQ_DRAIN:
-        return "RAFTMQ_DRAIN";
-    case REQUEST_RAFTMQ_RECOVER:
-        return "RAFTMQ_RECOVER";
-    case REQUEST_RAFTMQ_TXN_SETTLE:
-        return "RAFTMQ_TXN_SETTLE";
-    case REQUEST_RAFTMQ_TXN_FORGET:
-        return "RAFTMQ_TXN_FORGET";
-    case REQUEST_RAFTMQ_PUT_USER:
-        return "RAFTMQ_PUT_USER";
-    case REQUEST_RAFTMQ_CLUSTER_CHANGE:
-        return "RAFTMQ_CLUSTER_CHANGE";
-    case REQUEST_RAFTMQ_CLUSTER_SPREAD:
-        return "RAFTMQ_CLUSTER_SPREAD";
-    case REQUEST_RAFTMQ_SET_QUOTA:
-        return "RAFTMQ_SET_QUOTA";
+        EXTENSION_TABLE(OWN_NAME, OWN_NAME)
     default:
         return request_code_target(code) == TO_NONE ? "OTHER" : request_code_name(code);
     }

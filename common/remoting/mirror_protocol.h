@@ -20,6 +20,7 @@
 
 #include "common/base/limits.h"
 #include "common/base/states.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/message.h"
 
 /* The number of the mirror, from SOURCE or STATUS ("id"). */
@@ -27,112 +28,108 @@
 /* On a response to GET_TOPIC_CONFIG: the group is a mirror or was replaced, and is in no route. */
 #define FIELD_UNROUTED "rmqUnrouted"
 
-enum {
-    /* ext action, and:
-     *
-     *   start     Body: the source, as below. ext rate (bytes a second; 0 or absent: no limit).
-     *             STATUS_EXISTS if the group holds messages, half messages or delays.
-     *             Repeated with the same source, it sets the rate. It resumes a stopped mirror.
-     *   source    Body: the source. Replaces its addresses and credentials, not its kind.
-     *   throttle  ext rate.
-     *   cutover   copying -> fencing. Succeeds in the later phases of a cut-over too.
-     *   abort     -> aborting, and from there back to copying; with ext stop=true, to stopped.
-     *   promote   -> done, from any phase before it, without a word to the source.
-     *   finish    done -> finished: the group leaves the source's nameservers, unless they are its
-     *             own, and forgets the credentials.
-     *
-     * The source is a JSON object of at most MIRROR_SOURCE_MAX bytes. The broker reads "kind"
-     * ("apache" or "raftmq"), "nameservers" (host:port, separated by semicolons), "accessKey",
-     * "secretKey", "tls" (boolean) and "tlsTrust" (path of a CA bundle on every node). It keeps
-     * other members for the engine. With "external": true another program sends the engine's
-     * requests, and SOURCE shows phase "none". Response: as STATUS. */
-    REQUEST_RAFTMQ_MIRROR_CONTROL = 7200,
+/* MIRROR_CONTROL:
+ * ext action, and:
+ *
+ *   start     Body: the source, as below. ext rate (bytes a second; 0 or absent: no limit).
+ *             STATUS_EXISTS if the group holds messages, half messages or delays.
+ *             Repeated with the same source, it sets the rate. It resumes a stopped mirror.
+ *   source    Body: the source. Replaces its addresses and credentials, not its kind.
+ *   throttle  ext rate.
+ *   cutover   copying -> fencing. Succeeds in the later phases of a cut-over too.
+ *   abort     -> aborting, and from there back to copying; with ext stop=true, to stopped.
+ *   promote   -> done, from any phase before it, without a word to the source.
+ *   finish    done -> finished: the group leaves the source's nameservers, unless they are its
+ *             own, and forgets the credentials.
+ *
+ * The source is a JSON object of at most MIRROR_SOURCE_MAX bytes. The broker reads "kind"
+ * ("apache" or "raftmq"), "nameservers" (host:port, separated by semicolons), "accessKey",
+ * "secretKey", "tls" (boolean) and "tlsTrust" (path of a CA bundle on every node). It keeps
+ * other members for the engine. With "external": true another program sends the engine's
+ * requests, and SOURCE shows phase "none". Response: as STATUS. */
 
-    /* From the leader; with ext here=true from any replica. Body:
-     *
-     *   {"brokerName", "phase", "id", "phaseMs", "startedMs", "switchedMs", "clockMs", "rate",
-     *    "stop", "promoted", "source": {"kind", "nameservers", "accessKey", "tls"},
-     *    "messages", "bytes", "gaps", "gapMessages", "droppedMessages", "lastStoreMs",
-     *    "carried": {"halves", "delays", "pops"}, "fence": "none" | "fenced" | "replaced",
-     *    "report": the engine's latest or null, "reportAgeMs"}
-     *
-     * In phase "none" it has only brokerName, phase and fence. Times are the log's. */
-    REQUEST_RAFTMQ_MIRROR_STATUS = 7201,
+/* MIRROR_STATUS:
+ * From the leader; with ext here=true from any replica. Body:
+ *
+ *   {"brokerName", "phase", "id", "phaseMs", "startedMs", "switchedMs", "clockMs", "rate",
+ *    "stop", "promoted", "source": {"kind", "nameservers", "accessKey", "tls"},
+ *    "messages", "bytes", "gaps", "gapMessages", "droppedMessages", "lastStoreMs",
+ *    "carried": {"halves", "delays", "pops"}, "fence": "none" | "fenced" | "replaced",
+ *    "report": the engine's latest or null, "reportAgeMs"}
+ *
+ * In phase "none" it has only brokerName, phase and fence. Times are the log's. */
 
-    /* Node-only, never relayed; without a cluster key, only from the replica's own address. The
-     * engine polls it for each broker group of its node. STATUS_NOT_LEADER unless this replica
-     * leads. Body: STATUS's, with the whole "source", and "notes" (text) and "notesRevision". */
-    REQUEST_RAFTMQ_MIRROR_SOURCE = 7202,
+/* MIRROR_SOURCE:
+ * Node-only, never relayed; without a cluster key, only from the replica's own address. The
+ * engine polls it for each broker group of its node. STATUS_NOT_LEADER unless this replica
+ * leads. Body: STATUS's, with the whole "source", and "notes" (text) and "notesRevision". */
 
-    /* FIELD_MIRROR; ext from and to (names of phases; equal to change only the notes). It succeeds
-     * only in phase `from`; after a lost response, read SOURCE. With ext notesRevision, the body
-     * (UTF-8, at most MIRROR_NOTES_MAX) replaces the notes in the same step: STATUS_STALE unless
-     * they have that revision. Going from aborting, `to` must agree with "stop".
-     *
-     * ext displace (host:port, separated by semicolons) names the source's replicas, whose route
-     * the group takes. ext stateVersion is the highest that the source has registered; the group
-     * registers above it. Both are kept until they are stated again. State them early, because a
-     * promotion needs them too. Response: as SOURCE, without the secret. */
-    REQUEST_RAFTMQ_MIRROR_STEP = 7203,
+/* MIRROR_STEP:
+ * FIELD_MIRROR; ext from and to (names of phases; equal to change only the notes). It succeeds
+ * only in phase `from`; after a lost response, read SOURCE. With ext notesRevision, the body
+ * (UTF-8, at most MIRROR_NOTES_MAX) replaces the notes in the same step: STATUS_STALE unless
+ * they have that revision. Going from aborting, `to` must agree with "stop".
+ *
+ * ext displace (host:port, separated by semicolons) names the source's replicas, whose route
+ * the group takes. ext stateVersion is the highest that the source has registered; the group
+ * registers above it. Both are kept until they are stated again. State them early, because a
+ * promotion needs them too. Response: as SOURCE, without the secret. */
 
-    /* FIELD_MIRROR; ext topic, queueId and offset, that of the first message. Body: up to
-     * BATCH_MESSAGES_MAX stored messages with consecutive queue offsets as a pull returned them,
-     * together at most MIRROR_BODY_MAX bytes, or one message of any legal size. Their own topic and
-     * queue must be these. All are stored or none, and only if `offset` is the queue's end:
-     * STATUS_MIRROR_OFFSET otherwise. A queue that never had a message may begin at any offset,
-     * also with an empty body.
-     *
-     * With ext gapFrom equal to the queue's end, `offset` may be higher: the source's retention has
-     * overtaken the copy. Queues are dense, so the queue then begins at `offset`, as the source's
-     * does, and drops what it had. Both amounts are counted.
-     *
-     * A message for a lite topic or LMQ is dispatched there too. Import the queues of a topic that
-     * feeds LMQs in the order of the source's physical offsets, or the LMQs' offsets will differ.
-     * Response, also with STATUS_MIRROR_OFFSET: ext next, the queue's end. */
-    REQUEST_RAFTMQ_MIRROR_IMPORT = 7204,
+/* MIRROR_IMPORT:
+ * FIELD_MIRROR; ext topic, queueId and offset, that of the first message. Body: up to
+ * BATCH_MESSAGES_MAX stored messages with consecutive queue offsets as a pull returned them,
+ * together at most MIRROR_BODY_MAX bytes, or one message of any legal size. Their own topic and
+ * queue must be these. All are stored or none, and only if `offset` is the queue's end:
+ * STATUS_MIRROR_OFFSET otherwise. A queue that never had a message may begin at any offset,
+ * also with an empty body.
+ *
+ * With ext gapFrom equal to the queue's end, `offset` may be higher: the source's retention has
+ * overtaken the copy. Queues are dense, so the queue then begins at `offset`, as the source's
+ * does, and drops what it had. Both amounts are counted.
+ *
+ * A message for a lite topic or LMQ is dispatched there too. Import the queues of a topic that
+ * feeds LMQs in the order of the source's physical offsets, or the LMQs' offsets will differ.
+ * Response, also with STATUS_MIRROR_OFFSET: ext next, the queue's end. */
 
-    /* FIELD_MIRROR. Body: records (struct mirror_record), at most MIRROR_RECORDS_MAX and
-     * MIRROR_BODY_MAX bytes, or one with a message of any legal size. They apply in their order, in
-     * one entry. Response: ext rejected, their number, and if it is not 0, ext firstRejected (an
-     * index) and firstStatus (a number of enum status). Repeating a record is no rejection. */
-    REQUEST_RAFTMQ_MIRROR_CARRY = 7205,
+/* MIRROR_CARRY:
+ * FIELD_MIRROR. Body: records (struct mirror_record), at most MIRROR_RECORDS_MAX and
+ * MIRROR_BODY_MAX bytes, or one with a message of any legal size. They apply in their order, in
+ * one entry. Response: ext rejected, their number, and if it is not 0, ext firstRejected (an
+ * index) and firstStatus (a number of enum status). Repeating a record is no rejection. */
 
-    /* ext topic, optionally. Body: [{"topic", "queueId", "first", "next", "since", "checksum"}] for
-     * each queue that has begun. `checksum` is 16 hex digits: the sum of mirror_checksum() over the
-     * offsets [since, next). Without a topic, a page: ext more=true, and ext after continues. */
-    REQUEST_RAFTMQ_MIRROR_QUEUES = 7206,
+/* MIRROR_QUEUES:
+ * ext topic, optionally. Body: [{"topic", "queueId", "first", "next", "since", "checksum"}] for
+ * each queue that has begun. `checksum` is 16 hex digits: the sum of mirror_checksum() over the
+ * offsets [since, next). Without a topic, a page: ext more=true, and ext after continues. */
 
-    /* The half messages and delays that were carried and not withdrawn, as WITHDRAW records with
-     * time_ms: half messages (0) first, then delays by due time. ext untilMs (inclusive; absent:
-     * all), max, after. Response: ext more, and ext after, which continues. */
-    REQUEST_RAFTMQ_MIRROR_CARRIED = 7207,
+/* MIRROR_CARRIED:
+ * The half messages and delays that were carried and not withdrawn, as WITHDRAW records with
+ * time_ms: half messages (0) first, then delays by due time. ext untilMs (inclusive; absent:
+ * all), max, after. Response: ext more, and ext after, which continues. */
 
-    /* FIELD_MIRROR. Body: a JSON object of at most MIRROR_REPORT_MAX bytes with lag, stalls and
-     * errors. The leader keeps it in memory and shows it in STATUS. */
-    REQUEST_RAFTMQ_MIRROR_REPORT = 7208,
+/* MIRROR_REPORT:
+ * FIELD_MIRROR. Body: a JSON object of at most MIRROR_REPORT_MAX bytes with lag, stalls and
+ * errors. The leader keeps it in memory and shows it in STATUS. */
 
-    /* --- To a raftmq group that is the source --- */
+/* MIRROR_FENCE, to a raftmq group that is the source:
+ * ext state: "fenced" rejects clients' writes, offset commits and pops, and stops check-backs
+ * and delays; pulls go on. Once it has succeeded, the group's queues stand still. "none" undoes
+ * it. "replaced", after the switch, also takes the group out of its nameservers' routes. */
 
-    /* ext state: "fenced" rejects clients' writes, offset commits and pops, and stops check-backs
-     * and delays; pulls go on. Once it has succeeded, the group's queues stand still. "none" undoes
-     * it. "replaced", after the switch, also takes the group out of its nameservers' routes. */
-    REQUEST_RAFTMQ_MIRROR_FENCE = 7209,
-
-    /* What waits in the group, as records that CARRY takes unchanged. Response: ext more; ext
-     * after, which continues; ext recalls, a count that changes when a delay ends before its time.
-     * ext kind:
-     *
-     *   waiting  Open half messages and delays by key, above ext after (absent: 0). Keys are log
-     *            positions, so a later request with the last `after` returns only what is new.
-     *   probe    Body: WITHDRAW records, as CARRIED returns them. For those that changed, the
-     *            response has WITHDRAW, followed by DELAY if a half message's delay has begun. With
-     *            ext more, ext after is the number of records that were probed.
-     *   popped   All unacknowledged deliveries. The first page begins with POPS_CLEAR.
-     *   offsets  All consumer offsets, also those in lite queues. With ext unacknowledged=true, a
-     *            group that pops stands at its lowest unacknowledged message instead, so a standby
-     *            needs no POP records. */
-    REQUEST_RAFTMQ_MIRROR_PENDING = 7210,
-};
+/* MIRROR_PENDING, to a raftmq group that is the source:
+ * What waits in the group, as records that CARRY takes unchanged. Response: ext more; ext
+ * after, which continues; ext recalls, a count that changes when a delay ends before its time.
+ * ext kind:
+ *
+ *   waiting  Open half messages and delays by key, above ext after (absent: 0). Keys are log
+ *            positions, so a later request with the last `after` returns only what is new.
+ *   probe    Body: WITHDRAW records, as CARRIED returns them. For those that changed, the
+ *            response has WITHDRAW, followed by DELAY if a half message's delay has begun. With
+ *            ext more, ext after is the number of records that were probed.
+ *   popped   All unacknowledged deliveries. The first page begins with POPS_CLEAR.
+ *   offsets  All consumer offsets, also those in lite queues. With ext unacknowledged=true, a
+ *            group that pops stands at its lowest unacknowledged message instead, so a standby
+ *            needs no POP records. */
 
 enum {
     MIRROR_SOURCE_MAX = 8 * 1024,

@@ -3,6 +3,7 @@
  *
  * Each step is a byte that picks it and the bytes it takes; names come from small sets, so that
  * steps meet. A third of the steps are raw: any code, any fields, any body. */
+#include "broker/core/dispatch.h"
 #include "common/remoting/properties.h"
 #include "tests/fuzz/broker_world.h"
 #include "tests/fuzz/fuzz.h"
@@ -287,7 +288,11 @@ static void step_raw(struct step *step)
                                     310, 320, 7100, 7112, 7150, 7151, 7152, 26, 28, 201};
     uint8_t code = fuzz_u8(step->input);
     uint8_t how = fuzz_u8(step->input);
-    begin(step, code < 200 ? codes[code % (sizeof codes / sizeof codes[0])] : code);
+    size_t count = 0;
+    const struct processor *served = dispatch_table(&count);
+    begin(step, how >= 128   ? served[code % count].code
+                : code < 200 ? codes[code % (sizeof codes / sizeof codes[0])]
+                             : code);
     struct fuzz_input fields = {fuzz_until(step->input, '\n')};
     while (fuzz_left(&fields) && step->draft.command.field_count < HEADER_FIELDS_MAX) {
         struct fuzz_input pair = {fuzz_until(&fields, '&')};

@@ -12,9 +12,9 @@ from remoting import Connection
 
 ROOT = Path(__file__).resolve().parents[2]
 NO_PERMISSION = 16
-CODES = {name: int(number) for pattern, file in (
-    (r"X\((\w+), (\d+), TO_", "codes.h"), (r"REQUEST_(\w+) = (\d+)", "extension.h"),
-    (r"REQUEST_(\w+) = (\d+)", "mirror_protocol.h"))
+CODES = {prefix + name: int(number) for prefix, pattern, file in (
+    ("", r"X\((\w+), (\d+), TO_", "codes.h"),
+    ("RAFTMQ_", r"(?:SERVED|OTHER)\((\w+), (\d+),", "extension_table.h"))
     for name, number in re.findall(pattern, (ROOT / "common/remoting" / file).read_text())}
 
 

@@ -8,6 +8,7 @@
 #include "common/remoting/names.h"
 #include "common/remoting/response_status.h"
 
+#include "broker/core/channel/request_table.h"
 #include <stdlib.h>
 
 enum { PASSED_ON_MAX = 64, PASSED_FIELD_MAX = 64 * 1024 };
@@ -165,39 +166,14 @@ enum status process_record(struct broker *broker, struct request *request)
 
 /* --- What a group serves ------------------------------------------------------------------ */
 
-static bool metadata_serves(int32_t code)
-{
-    switch (code) {
-    case REQUEST_GET_BROKER_CONFIG:
-    case REQUEST_RAFTMQ_STATUS:
-    case REQUEST_RAFTMQ_TRANSFER:
-    case REQUEST_RAFTMQ_MEMBER:
-    case REQUEST_RAFTMQ_DRAIN:
-    case REQUEST_RAFTMQ_RECOVER:
-    case REQUEST_RAFTMQ_DIAGNOSE:
-    case REQUEST_RAFTMQ_AUTHORIZE:
-    case REQUEST_RAFTMQ_FORWARD_HELLO:
-    case REQUEST_RAFTMQ_CHANNEL_CLOSED:
-    case REQUEST_RAFTMQ_PROPOSE:
-    case REQUEST_RAFTMQ_SPARE:
-    case REQUEST_RAFTMQ_NEWS:
-    case REQUEST_RAFTMQ_GATEWAY_HELLO:
-        return true;
-    default:
-        return code >= REQUEST_RAFTMQ_TOPOLOGY && code <= REQUEST_RAFTMQ_TOPIC_HOLDERS;
-    }
-}
-
 enum status record_admits(const struct broker *broker, struct request *request)
 {
     int32_t code = request->command->code;
-    if (broker->group->metadata && !metadata_serves(code)) {
+    if (broker->group->metadata && !request_has_trait(code, REQ_IN_RECORD)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "this port is the metadata group's, which serves no clients");
     }
-    bool sends = code == REQUEST_SEND_MESSAGE || code == REQUEST_SEND_MESSAGE_V2 ||
-                 code == REQUEST_SEND_BATCH_MESSAGE;
-    if (sends && broker->group_state >= GROUP_DRAINING) {
+    if (broker->group_state >= GROUP_DRAINING && request_has_trait(code, REQ_SENDS)) {
         return request_fail(request, STATUS_NO_PERMISSION,
                             "%s is being retired and takes no more messages",
                             broker->group->name.text);

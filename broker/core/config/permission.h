@@ -4,9 +4,8 @@
 
 #include "broker/core/config/live_settings.h"
 
-/* Whether brokerPermission allows a request. Transaction outcomes, acknowledgements and offsets
- * always pass, so that work in progress can finish. */
-bool permission_allows(const struct live_settings *live, int32_t request_code);
+/* Whether brokerPermission allows a request that writes or reads messages. */
+bool permission_allows(const struct live_settings *live, bool writes, bool reads);
 
 /* A topic's permission as routes show it. */
 int32_t permission_in_route(const struct live_settings *live, int32_t topic_permission);

@@ -1,6 +1,7 @@
 #include "broker/core/mirror/mirror_service.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/channel/request_table.h"
 #include "common/remoting/body_mirror.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -41,69 +42,23 @@ void mirror_turn(struct broker *broker)
 
 /* --- Admission ---------------------------------------------------------------------------- */
 
-static bool changes_messages(int32_t code)
-{
-    switch (code) {
-    case REQUEST_SEND_MESSAGE:
-    case REQUEST_SEND_MESSAGE_V2:
-    case REQUEST_SEND_BATCH_MESSAGE:
-    case REQUEST_SEND_REPLY_MESSAGE:
-    case REQUEST_SEND_REPLY_MESSAGE_V2:
-    case REQUEST_CONSUMER_SEND_MSG_BACK:
-    case REQUEST_END_TRANSACTION:
-    case REQUEST_RECALL_MESSAGE:
-    case REQUEST_UPDATE_CONSUMER_OFFSET:
-    case REQUEST_INVOKE_BROKER_TO_RESET_OFFSET:
-    case REQUEST_CLONE_GROUP_OFFSET:
-    case REQUEST_LOCK_BATCH_MQ:
-    case REQUEST_UNLOCK_BATCH_MQ:
-    case REQUEST_POP_MESSAGE:
-    case REQUEST_ACK_MESSAGE:
-    case REQUEST_BATCH_ACK_MESSAGE:
-    case REQUEST_CHANGE_MESSAGE_INVISIBLETIME:
-    case REQUEST_RAFTMQ_TXN_SETTLE:
-    case REQUEST_RAFTMQ_LITE_SYNC:
-    case REQUEST_RAFTMQ_LITE_POP:
-    case REQUEST_RAFTMQ_LITE_SETTLE:
-        return true;
-    default:
-        return false;
-    }
-}
-
-static bool changes_metadata(int32_t code)
-{
-    switch (code) {
-    case REQUEST_UPDATE_AND_CREATE_TOPIC:
-    case REQUEST_UPDATE_AND_CREATE_TOPIC_LIST:
-    case REQUEST_DELETE_TOPIC_IN_BROKER:
-    case REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP:
-    case REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST:
-    case REQUEST_DELETE_SUBSCRIPTIONGROUP:
-    case REQUEST_SET_MESSAGE_REQUEST_MODE:
-        return true;
-    default:
-        return false;
-    }
-}
-
 enum status mirror_admits(const struct broker *broker, struct request *request)
 {
     const struct mirror *mirror = machine_mirror(broker->machine);
     enum status gate = machine_gate(broker->machine);
-    int32_t code = request->command->code;
+    enum request_changes changes = request_changes(request->command->code);
     int64_t id = 0;
-    if (gate != STATUS_OK && changes_messages(code)) {
+    if (gate != STATUS_OK && changes == CHANGES_MESSAGES) {
         return gate;
     }
-    if (mirror->id == 0 || !(changes_metadata(code) || code == REQUEST_RAFTMQ_PUT_USER)) {
+    if (mirror->id == 0 || (changes != CHANGES_METADATA && changes != CHANGES_USERS)) {
         return STATUS_OK;
     }
     bool follows = mirror_phase_follows(mirror->phase);
     if (command_i64(request->command, FIELD_MIRROR, true, &id) == STATUS_OK) {
         return follows && (uint64_t)id == mirror->id ? STATUS_OK : STATUS_MIRROR_PHASE;
     }
-    return follows && changes_metadata(code)
+    return follows && changes == CHANGES_METADATA
                ? request_fail(request, STATUS_MIRRORING,
                               "%s is a mirror; change its topics and consumer groups at the source",
                               broker->group->name.text)

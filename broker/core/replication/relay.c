@@ -2,6 +2,7 @@
 
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
+#include "broker/core/channel/request_table.h"
 #include "broker/core/channel/response_room.h"
 #include "broker/core/dispatch.h"
 #include "common/remoting/codes.h"
@@ -550,13 +551,6 @@ void relay_on_leading(struct relay *relay)
     }
 }
 
-/* The leader answers when the client did. */
-static bool asks_a_client(int32_t code)
-{
-    return code == REQUEST_GET_CONSUMER_RUNNING_INFO || code == REQUEST_CONSUME_MESSAGE_DIRECTLY ||
-           code == REQUEST_SEND_REPLY_MESSAGE || code == REQUEST_SEND_REPLY_MESSAGE_V2;
-}
-
 void relay_tick(struct relay *relay)
 {
     struct broker *broker = relay->broker;
@@ -572,7 +566,8 @@ void relay_tick(struct relay *relay)
     LIST_FOREACH(at, &relay->sent)
     {
         struct relayed *relayed = CONTAINER_OF(at, struct relayed, link);
-        uint64_t asks_ms = asks_a_client(relayed->to.code) ? CLIENT_CALL_TIMEOUT_MS : 0;
+        uint64_t asks_ms =
+            request_has_trait(relayed->to.code, REQ_ASKS_CLIENT) ? CLIENT_CALL_TIMEOUT_MS : 0;
         if (now - relayed->since_ms > 3 * broker->settings->hold_ms + asks_ms) {
             end(relay, relayed, STATUS_TIMED_OUT);
         }

@@ -47,23 +47,6 @@ void traffic_close(struct traffic *traffic)
     map_close(&traffic->progress);
 }
 
-bool traffic_is_data_request(int32_t code)
-{
-    switch (code) {
-    case REQUEST_SEND_MESSAGE:
-    case REQUEST_SEND_MESSAGE_V2:
-    case REQUEST_SEND_BATCH_MESSAGE:
-    case REQUEST_END_TRANSACTION:
-    case REQUEST_PULL_MESSAGE:
-    case REQUEST_LITE_PULL_MESSAGE:
-    case REQUEST_POP_MESSAGE:
-    case REQUEST_ACK_MESSAGE:
-        return true;
-    default:
-        return false;
-    }
-}
-
 void traffic_note_puts(struct traffic *traffic, uint64_t count, uint64_t since_ms, uint64_t now_ms)
 {
     uint64_t minute = now_ms / MINUTE_MS;

@@ -9,7 +9,7 @@ enum { PUT_BUCKETS = 13 };
 
 /* A zeroed one is valid. */
 struct traffic {
-    uint64_t data_requests; /* See traffic_is_data_request(). */
+    uint64_t data_requests; /* With REQ_FOLLOWS_ROUTE. */
     uint64_t put_max_ms;
     uint64_t get_max_ms;
     uint64_t minute;
@@ -19,9 +19,6 @@ struct traffic {
 };
 
 void traffic_close(struct traffic *traffic);
-
-/* Is this a request that clients send to the master of their route? */
-bool traffic_is_data_request(int32_t code);
 
 /* `count` sends (may be 0) have taken from since_ms until now. */
 void traffic_note_puts(struct traffic *traffic, uint64_t count, uint64_t since_ms, uint64_t now_ms);

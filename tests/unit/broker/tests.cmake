@@ -30,6 +30,8 @@ endforeach()
 raftmq_unit_test(broker/core/txn/checker SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/hostile SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/shares SOURCES ${HARNESS} LINK raftmq_core)
+raftmq_unit_test(broker/core/channel/request_table LINK raftmq_core
+                 SOURCES ${CMAKE_SOURCE_DIR}/tests/support/generated_page.c)
 raftmq_unit_test(broker/core/work SOURCES ${HARNESS} ${WORK_COUNT} LINK raftmq_core)
 target_link_options(test_broker_core_work PRIVATE ${WORK_COUNT_OPTIONS})
 raftmq_unit_test(broker/core/cluster/record_sync SOURCES ${HARNESS} LINK raftmq_core)
