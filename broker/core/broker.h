@@ -10,24 +10,10 @@
 #include "broker/core/channel/channel.h"
 #include "broker/core/channel/client_calls.h"
 #include "broker/core/channel/consumer_notices.h"
-#include "broker/core/cluster/catch_up.h"
-#include "broker/core/cluster/deletions.h"
+#include "broker/core/channel/standing.h"
 #include "broker/core/config/live_settings.h"
 #include "broker/core/config/settings.h"
-#include "broker/core/consume/pop_sweeper.h"
-#include "broker/core/consume/pops.h"
-#include "broker/core/consume/pulls.h"
-#include "broker/core/consume/stale_offsets.h"
-#include "broker/core/manage/process_client.h"
-#include "broker/core/manage/route_waits.h"
 #include "broker/core/metadata/retention.h"
-#include "broker/core/metadata/route_replies.h"
-#include "broker/core/metadata/topic_changes.h"
-#include "broker/core/produce/receipts.h"
-#include "broker/core/produce/scheduler.h"
-#include "broker/core/produce/send_scratch.h"
-#include "broker/core/read/cold_reads.h"
-#include "broker/core/read/key_searches.h"
 #include "broker/core/read/store_reads.h"
 #include "broker/core/replication/balancer.h"
 #include "broker/core/replication/log_clock.h"
@@ -37,10 +23,6 @@
 #include "broker/core/replication/timekeeper.h"
 #include "broker/core/stats/rates.h"
 #include "broker/core/stats/traffic.h"
-#include "broker/core/txn/checker.h"
-#include "broker/core/txn/claimer.h"
-#include "broker/core/txn/commit_search.h"
-#include "broker/core/txn/settle_waits.h"
 #include "broker/machine/machine.h"
 #include "broker/machine/mirror.h"
 #include "common/base/clock.h"
@@ -149,10 +131,17 @@ struct topic_growth {
     uint64_t bytes;
 };
 
+/* As dispatch_request() and dispatch_held(). */
+struct redispatch {
+    void (*request)(struct broker *broker, struct channel *channel, const struct command *command);
+    void (*held)(struct broker *broker, uint64_t channel_id, struct command *copy,
+                 uint64_t since_ms);
+};
+
 struct broker {
+    /* What every service may use. */
     const struct settings *settings;
     struct live_settings live; /* Replaces `settings` for the keys that change at run time. */
-    bool template_due;         /* autoCreateTopicEnable has changed, and TBW102 may be missing. */
     const struct group_settings *group;
     const struct member_settings *self;
     const struct broker_ports *ports;
@@ -166,76 +155,56 @@ struct broker {
     struct replica_state state;
     struct channels channels;
     struct consumer_notices consumer_notices;
+    struct client_calls client_calls;
     struct proposer proposer;
     struct relay *relay;
-    struct access *access;
-    struct quotas *quotas;
     uint64_t leader_connection; /* Number of the newest one. */
-    struct announcer announcer;
     struct spare spare;
-    struct cold_reads cold_reads;
-    struct store_reads store_reads;
-    struct key_searches key_searches;
-    struct pack_cache *pack_cache;
-    struct history_service *history;
-    uint64_t viewed_position; /* Of the message that a search of history is handing out; or 0. */
-    struct pulls pulls;
-    struct pops pops;
-    struct lite_service *lite;
-    struct mirror_service *mirror;
-    struct stale_offsets stale_offsets;
-    struct client_calls client_calls;
-    struct checker checker;
-    struct claimer claimer;
-    struct reviewer *reviewer;
-    struct twin_holders *twin_holders;
-    struct recaller *recaller;
-    struct receipts receipts;
-    struct publication *publication;
-    struct record_sync *record_sync;
-    struct controller *controller; /* NULL in a broker group. */
-    enum group_state group_state;  /* As of the last tick; active without a record. */
-    uint64_t led_since_ms;         /* Monotonic, as the next. */
-    uint64_t readers_look_ms;      /* See untracked_readers.h. */
-    bool readers_finished;
-    bool tick_stepped;      /* The last tick took a step of a job that takes one in each. */
-    unsigned record_node;   /* The metadata group's replica to ask first. */
-    bool record_reached;    /* It has responded to this leader's last report. */
-    bool record_current;    /* And this group has taken all its items. */
-    uint64_t record_level;  /* The feature level that both have; 0: it is of release 0.3. */
-    size_t record_requests; /* Of clients, passed on to it. */
-    struct catch_up catch_up;
-    struct deletions deletions;
-    struct commit_searches commit_searches;
-    struct settle_waits settle_waits;
-    struct scheduler scheduler;
-    enum pop_sweep pop_sweep;
-    struct balancer balancer;
-    struct retention retention;
     struct log_clock log_clock;
     struct timekeeper timekeeper;
     struct rates rates;
     struct traffic traffic;
-    struct route_waits route_waits;
-    struct route_replies route_replies;
     struct day_totals day_totals;
-    uint64_t started_ms; /* Wall clock. */
-    uint64_t expired_ms; /* Monotonic time of the last look for silent clients. */
+    struct broker_counters counters;
+    /* Processes a request again that has waited; see dispatch.h, which is above all services. */
+    const struct redispatch *redispatch;
+
+    /* The services' own state (service.h). */
+    struct access *access;
+    struct read_state *reads;
+    struct quotas *quotas;
+    struct history_service *history;
+    struct metadata_state *metadata;
+    struct txn_state *txn;
+    struct cluster_state *cluster;
+    struct produce_state *produce;
+    struct lite_service *lite;
+    struct consume_state *consume;
+    struct manage_state *manage;
+    struct mirror_service *mirror;
+
+    /* What a service shows to the host, or to services below it. */
+    struct pack_cache *pack_cache;
+    struct balancer balancer;
+    struct retention retention;
+    struct route_changes *route_changes;
+    struct controller *controller; /* NULL in a broker group. */
+    enum group_state group_state;  /* As of the last tick; active without a record. */
+    bool readers_finished;         /* See untracked_readers.h. */
+    bool tick_stepped;             /* The last tick took a step of a job that takes one in each. */
+    unsigned record_node;          /* The metadata group's replica to ask first. */
+    bool record_reached;           /* It has responded to this leader's last report. */
+
+    uint64_t started_ms;   /* Wall clock. */
+    uint64_t led_since_ms; /* Monotonic. */
+    uint64_t expired_ms;   /* Monotonic time of the last look for silent clients. */
     uint64_t ticked_ms;
-    uint64_t stranger_ms;   /* Monotonic time of the last line about one that wanted to forward. */
     bool draining;          /* Gives leadership away and takes none. */
     bool disk_full;         /* While we lead, messages are refused until there is room, */
     bool log_full;          /* and everything else, too. */
     struct batch *applying; /* The batch whose entry is being applied. */
     struct topic_growth grown;
-    struct topic_changes topic_changes;
-    struct route_changes *route_changes;
-    struct queue_drains *queue_drains;
-    struct withdrawals *withdrawals;
-    struct remains_requests *remains_requests;
     bool stopping;
-    struct send_scratch send_scratch;
-    struct broker_counters counters;
 };
 
 /* Borrows all pointers. The machine is attached by the caller before the replica starts. */
@@ -302,14 +271,5 @@ static inline uint64_t broker_now_ms(const struct broker *broker)
 {
     return log_clock_now_ms(&broker->log_clock);
 }
-
-/* The leader's client address; false if unknown. */
-bool broker_leader_host(const struct broker *broker, struct host *host);
-
-/* Is there a server of that id, by the configuration or because it has contacted us? */
-bool broker_knows_member(const struct broker *broker, uint64_t id);
-
-/* May a message be taken? STATUS_DISK_FULL, STATUS_SHUTTING_DOWN, STATUS_OK. */
-enum status broker_accepts_writes(const struct broker *broker);
 
 #endif

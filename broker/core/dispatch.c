@@ -1,11 +1,11 @@
 #include "broker/core/dispatch.h"
 
 #include "broker/core/access/access.h"
-#include "broker/core/access/processors.h"
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
 #include "broker/core/channel/request_bounds.h"
 #include "broker/core/channel/request_table.h"
+#include "broker/core/cluster/cluster_service.h"
 #include "broker/core/cluster/peer_news.h"
 #include "broker/core/cluster/processors.h"
 #include "broker/core/cluster/user_inquiry.h"
@@ -199,7 +199,7 @@ static enum status admit(struct broker *broker, const struct processor *processo
         status = long_list_admit(broker, processor, request);
     }
     // A follower relays only once it has caught up itself.
-    bool behind = broker->catch_up.behind && channel->via == NULL;
+    bool behind = broker->cluster->catch_up.behind && channel->via == NULL;
     bool local_only = behind && is_served_to_local_users(broker, processor->code);
     if (status == STATUS_OK && behind && !local_only && !is_served_while_behind(processor)) {
         return catch_up_hold(broker, request);

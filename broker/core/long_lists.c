@@ -4,6 +4,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
 #include "broker/core/channel/request_bounds.h"
+#include "broker/core/read/read_service.h"
 #include "common/remoting/body.h"
 #include "common/remoting/json_shape.h"
 
@@ -46,7 +47,7 @@ static void on_freed(struct broker *broker, struct store_job *job, enum status s
 static void on_parsed(struct broker *broker, struct store_job *job, enum status status)
 {
     struct long_list *list = CONTAINER_OF(job, struct long_list, job);
-    broker->store_reads.parsing = false;
+    broker->reads->store_reads.parsing = false;
     status = status == STATUS_OK ? list->status : status;
     if (status == STATUS_OK) {
         struct body_scope scope;
@@ -80,14 +81,14 @@ enum status long_list_admit(struct broker *broker, const struct processor *proce
     if (status != STATUS_OK) {
         return status;
     }
-    if (broker->store_reads.parsing) {
+    if (broker->reads->store_reads.parsing) {
         return request_fail(request, STATUS_OVERLOADED, "another long list is being read");
     }
     struct long_list *list = mem_alloc(sizeof *list);
     *list = (struct long_list){.job = {.run = parse, .done = on_parsed},
                                .copy = command_copy(request->command),
                                .to = request->to};
-    broker->store_reads.parsing = true;
+    broker->reads->store_reads.parsing = true;
     store_reads_submit(broker, &list->job);
     return STATUS_PENDING;
 }

@@ -3,6 +3,7 @@
 #include "broker/host/backup/uploader.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/recovery/space_wait.h"
+#include "broker/core/cluster/catch_up.h"
 
 #include <stdlib.h>
 

@@ -92,15 +92,16 @@ LEVELS = {
                      "restore monitor"],
     "broker/grpc/": ["format links", "transport deliveries", "sessions", "methods"],
     "broker/mirror/": ["links", "copy", "pending", "cutover"],
-    "broker/core/": ["config", "channel", "access", "replication read stats", "quota", "history",
-                     "metadata txn", "cluster", "produce", "lite", "consume", "manage mirror"],
+    "broker/core/": ["config", "channel", "access", "replication read", "stats", "quota",
+                     "history", "metadata txn", "cluster", "produce", "lite", "consume",
+                     "manage mirror"],
     "raft-glue/": ["disk", "log", "state", "wire", "replica", "net"],
     "client/": ["include", "runtime", "message net", "producer consumer pop"],
     "admin/": ["format", "cluster", "bench migrate", "commands"],
 }
 # Here one header of the parent declares the functions of many sub-folders, so includes prove
 # little: a sub-folder may also call only itself and lower levels, and never the parent's files.
-CALLS_BY_LEVEL = ["broker/machine/", "broker/host/", "broker/grpc/"]
+CALLS_BY_LEVEL = ["broker/machine/", "broker/core/", "broker/host/", "broker/grpc/"]
 LIBRARIES = {"uv.h", "raft.h", "rocksdb/c.h", "msgpack.h", "jansson.h", "zlib.h", "xxhash.h",
              "lz4frame.h", "zstd.h", "microhttpd.h", "sqlite3.h", "openssl", "yaml.h",
              "curl/curl.h", "expat.h"}

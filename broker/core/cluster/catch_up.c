@@ -2,9 +2,9 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
+#include "broker/core/cluster/cluster_service.h"
 #include "broker/core/cluster/peer_news.h"
 #include "broker/core/cluster/user_inquiry.h"
-#include "broker/core/dispatch.h"
 #include "broker/core/replication/relay.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
@@ -45,7 +45,7 @@ void catch_up_init(struct catch_up *catch_up)
 
 void catch_up_begin(struct broker *broker)
 {
-    struct catch_up *catch_up = &broker->catch_up;
+    struct catch_up *catch_up = &broker->cluster->catch_up;
     catch_up->enabled = catch_up->behind = !broker->group->metadata;
     catch_up->changed_index = machine_applied_index(broker->machine);
     catch_up->leader_since_ms = now_ms(broker);
@@ -54,13 +54,13 @@ void catch_up_begin(struct broker *broker)
 static bool is_away(const struct broker *broker)
 {
     uint64_t away_ms = AWAY_ELECTIONS * (uint64_t)broker->group->election_timeout_ms;
-    return broker->catch_up.leader_id == 0 &&
-           now_ms(broker) >= broker->catch_up.leader_since_ms + away_ms;
+    return broker->cluster->catch_up.leader_id == 0 &&
+           now_ms(broker) >= broker->cluster->catch_up.leader_since_ms + away_ms;
 }
 
 void catch_up_on_state(struct broker *broker)
 {
-    struct catch_up *catch_up = &broker->catch_up;
+    struct catch_up *catch_up = &broker->cluster->catch_up;
     uint64_t leader_id = broker->state.leader_id;
     leader_id = leader_id == broker->self->id && !broker_leads(broker) ? 0 : leader_id;
     if (leader_id == catch_up->leader_id) {
@@ -79,13 +79,13 @@ void catch_up_on_result(struct broker *broker, const struct operation *operation
     if (type == OPERATION_USER_PUT || type == OPERATION_TOPIC_DELETE ||
         type == OPERATION_GROUP_DELETE || kind == ITEM_USER || kind == ITEM_TOPIC ||
         kind == ITEM_DELETION) {
-        broker->catch_up.changed_index = machine_applied_index(broker->machine) + 1;
+        broker->cluster->catch_up.changed_index = machine_applied_index(broker->machine) + 1;
     }
 }
 
 enum status catch_up_hold(struct broker *broker, struct request *request)
 {
-    struct catch_up *catch_up = &broker->catch_up;
+    struct catch_up *catch_up = &broker->cluster->catch_up;
     size_t size = sizeof(struct held) + command_copy_size(request->command);
     if (broker->stopping || catch_up->held_size + size > HELD_SIZE_MAX) {
         return takes_refusal_for_none(request->command)
@@ -107,23 +107,23 @@ enum status process_catch_up(struct broker *broker, struct request *request)
     if (!broker_leads(broker) || request->channel->via != NULL) {
         return STATUS_NOT_LEADER;
     }
-    if (broker->catch_up.behind) {
+    if (broker->cluster->catch_up.behind) {
         return catch_up_hold(broker, request);
     }
-    request_add_i64(request, "index", (int64_t)broker->catch_up.changed_index);
+    request_add_i64(request, "index", (int64_t)broker->cluster->catch_up.changed_index);
     return STATUS_OK;
 }
 
 static void take_commit_index(struct broker *broker)
 {
-    broker->catch_up.asked = broker->catch_up.target_is_commit = true;
-    broker->catch_up.target_index = broker->ports->commit_index(broker->ports->context);
+    broker->cluster->catch_up.asked = broker->cluster->catch_up.target_is_commit = true;
+    broker->cluster->catch_up.target_index = broker->ports->commit_index(broker->ports->context);
 }
 
 static void on_index(void *context, const struct command *response)
 {
     struct broker *broker = context;
-    struct catch_up *catch_up = &broker->catch_up;
+    struct catch_up *catch_up = &broker->cluster->catch_up;
     int64_t index = 0;
     catch_up->asking--;
     if (response == NULL || broker->stopping || broker_leads(broker)) {
@@ -140,7 +140,7 @@ static void on_index(void *context, const struct command *response)
 
 static bool follower_step(struct broker *broker, uint64_t waited_ms)
 {
-    struct catch_up *catch_up = &broker->catch_up;
+    struct catch_up *catch_up = &broker->cluster->catch_up;
     struct host host;
     if (!catch_up->asked && waited_ms >= FOLLOWER_WAIT_MS) {
         take_commit_index(broker);
@@ -173,14 +173,14 @@ bool catch_up_is_survivor(const struct broker *broker)
 
 void catch_up_on_leading(struct broker *broker)
 {
-    if (broker->catch_up.behind && has_peers(broker)) {
+    if (broker->cluster->catch_up.behind && has_peers(broker)) {
         deletions_note_unaware(broker);
     }
 }
 
 static bool leader_step(struct broker *broker, uint64_t waited_ms)
 {
-    struct catch_up *catch_up = &broker->catch_up;
+    struct catch_up *catch_up = &broker->cluster->catch_up;
     uint32_t level = machine_feature_level(broker->machine);
     if (!has_peers(broker) || level < FEATURE_LEVEL_3 || waited_ms >= LEADER_WAIT_MS) {
         return true;
@@ -197,7 +197,7 @@ static bool leader_step(struct broker *broker, uint64_t waited_ms)
 
 void catch_up_turn(struct broker *broker)
 {
-    struct catch_up *catch_up = &broker->catch_up;
+    struct catch_up *catch_up = &broker->cluster->catch_up;
     if (catch_up->behind && catch_up->leader_id != 0 && !broker->stopping) {
         uint64_t waited_ms = now_ms(broker) - catch_up->leader_since_ms;
         catch_up->behind = !(broker_leads(broker) ? leader_step : follower_step)(broker, waited_ms);
@@ -218,7 +218,7 @@ void catch_up_turn(struct broker *broker)
                 broker_reply_status(broker, &held->to, STATUS_NO_LEADER, REMARK_BEHIND);
             }
         } else if (channel != NULL) {
-            dispatch_request(broker, channel, held->command);
+            broker->redispatch->request(broker, channel, held->command);
         }
         free(held->command);
         free(held);

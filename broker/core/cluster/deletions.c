@@ -1,5 +1,6 @@
 #include "broker/core/cluster/deletions.h"
 
+#include "broker/core/cluster/cluster_service.h"
 #include "broker/core/cluster/item_exchange.h"
 #include "broker/core/cluster/record_keys.h"
 #include "broker/core/history/history_service.h"
@@ -18,8 +19,8 @@ struct deletion {
 void deletions_note_clock(struct broker *broker, uint64_t clock_ms)
 {
     uint64_t now_ms = broker_now_ms(broker);
-    broker->deletions.clock_known = true;
-    broker->deletions.behind_ms = clock_ms > now_ms ? clock_ms - now_ms : 0;
+    broker->cluster->deletions.clock_known = true;
+    broker->cluster->deletions.behind_ms = clock_ms > now_ms ? clock_ms - now_ms : 0;
 }
 
 /* The life without a name. Its stamp is the log time since which the group has been unaware. */
@@ -35,13 +36,13 @@ static void on_noted(struct broker *broker, const struct waiter *waiter,
     (void)waiter;
     (void)operation;
     (void)result;
-    broker->deletions.running--;
+    broker->cluster->deletions.running--;
 }
 
 static void write_unaware(struct broker *broker, enum item_mode mode, uint64_t stamp)
 {
     const struct operation_item item = {mode, stamp, unaware_key(), slice_text("1")};
-    broker->deletions.running +=
+    broker->cluster->deletions.running +=
         item_propose(broker, &item, &(struct waiter){.done = on_noted}) == STATUS_OK;
 }
 
@@ -58,12 +59,12 @@ static void end(struct broker *broker, struct deletion *deletion, enum status st
     struct slice subject = deletion_subject(item_key_slice(&deletion->key));
     const char *kind = subject.data[0] == ITEM_TOPIC ? "topic" : "consumerGroup";
     struct slice name = slice_from(subject, 1);
-    broker->deletions.running--;
+    broker->cluster->deletions.running--;
     if (status == STATUS_OK) {
         log_info(broker->log, "carried out a deferred deletion", "%s=%.*s", kind, SLICE_ARGS(name));
     } else {
-        broker->deletions.failed = true;
-        broker->deletions.retry_ms = clock_monotonic_ms(broker->ports->clock) + RETRY_MS;
+        broker->cluster->deletions.failed = true;
+        broker->cluster->deletions.retry_ms = clock_monotonic_ms(broker->ports->clock) + RETRY_MS;
     }
     free(deletion);
 }
@@ -95,7 +96,7 @@ static void on_purged(struct broker *broker, void *context, enum status status)
 
 static void begin(struct broker *broker, const struct item *order, struct slice subject)
 {
-    uint64_t behind_ms = broker->deletions.behind_ms;
+    uint64_t behind_ms = broker->cluster->deletions.behind_ms;
     bool mirrors = mirror_phase_follows(machine_mirror(broker->machine)->phase);
     struct deletion *deletion = mem_alloc(sizeof *deletion);
     *deletion =
@@ -105,7 +106,7 @@ static void begin(struct broker *broker, const struct item *order, struct slice 
     if (unaware != NULL && unaware->stamp < deletion->before_ms) {
         deletion->before_ms = unaware->stamp;
     }
-    broker->deletions.running++;
+    broker->cluster->deletions.running++;
     if (subject.data[0] != ITEM_TOPIC || mirrors) {
         on_purged(broker, deletion, STATUS_OK);
     } else if (machine_gate(broker->machine) != STATUS_OK) {
@@ -117,7 +118,7 @@ static void begin(struct broker *broker, const struct item *order, struct slice 
 
 void deletions_turn(struct broker *broker)
 {
-    struct deletions *deletions = &broker->deletions;
+    struct deletions *deletions = &broker->cluster->deletions;
     if (!broker_leads(broker) || broker->stopping || !deletions->clock_known) {
         return;
     }
@@ -127,7 +128,8 @@ void deletions_turn(struct broker *broker)
         deletions->cursor = 0;
     }
     const struct item *unaware = machine_item_find(broker->machine, unaware_key());
-    if (unaware != NULL && broker->record_current && !deletions->failed && deletions_done(broker)) {
+    if (unaware != NULL && broker->cluster->record_current && !deletions->failed &&
+        deletions_done(broker)) {
         write_unaware(broker, ITEM_DROP, unaware->sequence);
     }
     for (size_t i = 0; i < EXAMINED_MAX; i++) {
@@ -149,7 +151,7 @@ void deletions_turn(struct broker *broker)
 
 bool deletions_done(const struct broker *broker)
 {
-    const struct deletions *deletions = &broker->deletions;
+    const struct deletions *deletions = &broker->cluster->deletions;
     return !deletions->clock_known ||
            (deletions->running == 0 &&
             machine_item_next(broker->machine, ITEMS_SHARED, deletions->cursor) == NULL);

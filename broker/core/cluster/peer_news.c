@@ -1,6 +1,7 @@
 /* The response is a sync_response and items, as from the record; for one user, only its item. */
 #include "broker/core/cluster/peer_news.h"
 
+#include "broker/core/cluster/deletions.h"
 #include "broker/core/cluster/item_exchange.h"
 #include "broker/core/cluster/record_keys.h"
 #include "broker/core/cluster/sync_wire.h"

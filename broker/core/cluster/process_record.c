@@ -9,6 +9,7 @@
 #include "common/remoting/response_status.h"
 
 #include "broker/core/channel/request_table.h"
+#include "broker/core/cluster/cluster_service.h"
 #include <stdlib.h>
 
 enum { PASSED_ON_MAX = 64, PASSED_FIELD_MAX = 64 * 1024 };
@@ -56,7 +57,7 @@ static void on_response(void *context, const struct command *response)
     struct passed *passed = context;
     struct broker *broker = passed->broker;
     struct command reply;
-    broker->record_requests--;
+    broker->cluster->record_requests--;
     if (response == NULL) {
         broker_reply_status(broker, &passed->to, STATUS_NO_LEADER,
                             "the metadata group has no leader that this node can reach; "
@@ -83,7 +84,7 @@ static enum status put_spread_item(const struct broker *broker, struct request *
     command_find(request->command, "name", &name);
     bool topic = slice_equals_text(kind, "topic") || slice_equals_text(kind, "new-topic");
     bool group = slice_equals_text(kind, "group") || slice_equals_text(kind, "group-settings");
-    bool level_4 = broker->record_level >= FEATURE_LEVEL_4;
+    bool level_4 = broker->cluster->record_level >= FEATURE_LEVEL_4;
     if (slice_equals_text(kind, "new-topic") && !level_4) { // It would replace a pending deletion.
         return request_fail(request, STATUS_NOT_SUPPORTED, "this needs feature level 4");
     }
@@ -140,7 +141,7 @@ static enum status pass_on(struct broker *broker, struct request *request)
         return request_fail(request, STATUS_NOT_FOUND,
                             "this node has no cluster record; see docs/scaling.md");
     }
-    if (broker->record_requests == PASSED_ON_MAX) {
+    if (broker->cluster->record_requests == PASSED_ON_MAX) {
         return STATUS_OVERLOADED;
     }
     command_init_request(&copy, code, 0);
@@ -152,7 +153,7 @@ static enum status pass_on(struct broker *broker, struct request *request)
         struct passed *passed = mem_alloc(sizeof *passed);
         *passed = (struct passed){broker, request->to};
         copy.body = buf_slice(&body);
-        broker->record_requests++;
+        broker->cluster->record_requests++;
         record_ask(broker, &copy, on_response, passed);
     }
     buf_close(&body);

@@ -1,6 +1,7 @@
 #include "broker/core/cluster/record_sync.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/cluster/cluster_service.h"
 #include "broker/core/cluster/item_exchange.h"
 #include "broker/core/replication/record_link.h"
 #include "broker/machine/feature.h"
@@ -203,7 +204,7 @@ static bool put_changes(struct record_sync *sync, struct buf *out)
                                                 sync->sent.of[class])) != NULL) {
             all = count++ < SYNC_ITEMS_MAX && out->size < SYNC_SIZE_TARGET;
             if (all) {
-                item_offer(machine, item, sync->broker->record_level, out);
+                item_offer(machine, item, sync->broker->cluster->record_level, out);
                 sync->sent.of[class] = item->sequence;
             }
         }
@@ -259,8 +260,8 @@ static void release_applying(struct record_sync *sync)
         sync->taken = sync->response.taken;
         sync->rejected += sync->refusals;
     }
-    sync->broker->record_current = !sync->lost && !sync->response.more;
-    sync->broker->catch_up.record_taken |= sync->broker->record_current;
+    sync->broker->cluster->record_current = !sync->lost && !sync->response.more;
+    sync->broker->cluster->catch_up.record_taken |= sync->broker->cluster->record_current;
     rest(sync, sync->lost, sync->lost ? RETRY_MS : progress ? 0 : IDLE_PERIOD_MS);
 }
 
@@ -310,7 +311,7 @@ static void on_response(void *context, const struct command *response)
     struct broker *broker = sync->broker;
     struct slice body = response == NULL ? (struct slice){0} : response->body;
     broker->record_reached = response != NULL && response->code == 0;
-    broker->record_current &= broker->record_reached;
+    broker->cluster->record_current &= broker->record_reached;
     if (response == NULL || response->code != 0 || !broker_leads(broker) || broker->stopping ||
         !sync_take_words(&body, &sync->response, sizeof sync->response) ||
         !sync_items_valid(body)) {
@@ -322,7 +323,7 @@ static void on_response(void *context, const struct command *response)
         rest(sync, true, RETRY_MS);
         return;
     }
-    broker->record_level = sync->response.level;
+    broker->cluster->record_level = sync->response.level;
     deletions_note_clock(broker, sync->response.clock_ms);
     if (sync->response.session != sync->session) {
         sync->session = sync->response.session;

@@ -4,9 +4,9 @@
 #include "broker/core/access/user_merge.h"
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
+#include "broker/core/cluster/cluster_service.h"
 #include "broker/core/cluster/record_keys.h"
 #include "broker/core/cluster/sync_wire.h"
-#include "broker/core/dispatch.h"
 #include "broker/machine/users.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/signature.h"
@@ -71,7 +71,7 @@ bool user_inquiry_applies(const struct broker *broker, const struct request *req
 {
     const struct channel *channel = request->channel;
     struct slice name = {0};
-    return (broker->catch_up.behind || broker->state.leader_id == 0) &&
+    return (broker->cluster->catch_up.behind || broker->state.leader_id == 0) &&
            broker->settings->security.authentication && !broker->group->metadata &&
            broker->topology != NULL && channel->via == NULL && !channel->has_cluster_key &&
            !access_supposes_user(broker->access) &&
@@ -142,7 +142,7 @@ static void ask_all(struct broker *broker, struct user_inquiry *inquiry)
 
 bool user_inquiry_begin(struct broker *broker, const struct request *request, bool verified)
 {
-    struct list *inquiries = &broker->catch_up.inquiries;
+    struct list *inquiries = &broker->cluster->catch_up.inquiries;
     struct slice name = {0};
     size_t count = 0;
     for (const struct list *at = inquiries->next; at != inquiries; at = at->next) {
@@ -177,13 +177,13 @@ static void decide(struct broker *broker, struct user_inquiry *inquiry, struct c
         user.record = buf_slice(&inquiry->user.record);
     }
     access_suppose_user(broker->access, &user);
-    dispatch_request(broker, channel, inquiry->command);
+    broker->redispatch->request(broker, channel, inquiry->command);
     access_suppose_user(broker->access, NULL);
 }
 
 void user_inquiries_turn(struct broker *broker)
 {
-    LIST_FOREACH(at, &broker->catch_up.inquiries)
+    LIST_FOREACH(at, &broker->cluster->catch_up.inquiries)
     {
         struct user_inquiry *inquiry = CONTAINER_OF(at, struct user_inquiry, link);
         struct channel *channel = channels_find(&broker->channels, inquiry->to.channel_id);

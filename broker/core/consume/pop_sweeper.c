@@ -1,6 +1,7 @@
 #include "broker/core/consume/pop_sweeper.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/consume/consume_service.h"
 #include "broker/machine/pops.h"
 
 enum { DELIVERY_SIZE_ABOUT = 24 };
@@ -10,7 +11,7 @@ static void on_swept(struct broker *broker, const struct waiter *waiter,
 {
     (void)waiter;
     (void)result;
-    broker->pop_sweep = POP_SWEEP_IDLE;
+    broker->consume->pop_sweep = POP_SWEEP_IDLE;
     if (operation != NULL) {
         pop_sweeper_tick(broker);
     }
@@ -33,16 +34,16 @@ static bool attempt_sweep(struct broker *broker, void *context)
         entry_put_ack(entry, &ack);
         proposer_add(&broker->proposer, &(struct waiter){.done = on_swept});
     } else {
-        broker->pop_sweep = POP_SWEEP_IDLE;
+        broker->consume->pop_sweep = POP_SWEEP_IDLE;
     }
     return true;
 }
 
 void pop_sweeper_tick(struct broker *broker)
 {
-    if (broker->pop_sweep == POP_SWEEP_IDLE && broker_drives(broker) && !broker->stopping &&
-        machine_popped_has_cut(broker->machine)) {
-        broker->pop_sweep = POP_SWEEP_UNDER_WAY;
+    if (broker->consume->pop_sweep == POP_SWEEP_IDLE && broker_drives(broker) &&
+        !broker->stopping && machine_popped_has_cut(broker->machine)) {
+        broker->consume->pop_sweep = POP_SWEEP_UNDER_WAY;
         store_attempt(broker, attempt_sweep, NULL, 0, 0);
     }
 }

@@ -3,9 +3,11 @@
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/channel/response_room.h"
+#include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/pop_answer.h"
 #include "broker/core/consume/pop_subscribe.h"
 #include "broker/core/consume/pop_take.h"
+#include "broker/core/read/read_service.h"
 #include "broker/machine/pops.h"
 #include "common/remoting/codes.h"
 
@@ -195,7 +197,7 @@ static void serve_choice(struct pops *pops, struct pop *pop, const struct pop_ch
         return;
     }
     struct broker *broker = pops->broker;
-    if (pop->purpose == POP_TO_TAKE && cold_reads_crowded(&broker->cold_reads)) {
+    if (pop->purpose == POP_TO_TAKE && cold_reads_crowded(&broker->reads->cold_reads)) {
         // What is taken and cannot be read then is nobody's until its time is over.
         broker_reply_status(broker, &pop->to, STATUS_OVERLOADED, NULL);
         message_filter_release(pop->filter);
@@ -236,7 +238,7 @@ struct pop_attempt {
 static bool attempt_pop(struct broker *broker, void *context)
 {
     struct pop_attempt *attempt = context;
-    struct pops *pops = &broker->pops;
+    struct pops *pops = &broker->consume->pops;
     struct pop *pop = &attempt->pop;
     struct pop_choice choice;
     bool full;
@@ -283,7 +285,7 @@ static void on_subscribed(struct broker *broker, const struct waiter *waiter,
     struct repeating *repeating = waiter->context;
     (void)operation;
     if (result->status == STATUS_OK || broker_leads(broker)) {
-        list_append(&broker->pops.again, &repeating->again);
+        list_append(&broker->consume->pops.again, &repeating->again);
         return;
     }
     broker_reply_status(broker, &repeating->pop.to, result->status, NULL);
@@ -317,7 +319,7 @@ static bool is_over(const struct pops *pops, const struct pop *pop)
 /* Within apply: whoever is to look once more does so at the end of the turn. */
 static void on_taken(struct broker *broker, struct pop *pop, enum take_outcome outcome)
 {
-    struct pops *pops = &broker->pops;
+    struct pops *pops = &broker->consume->pops;
     wake(pops, name_slice(&pop->topic)); // Others may pop there now.
     pop->moves += outcome == TAKE_MOVED;
     pop->refusals += outcome == TAKE_OVERTAKEN;

@@ -6,6 +6,8 @@
 #include "broker/core/consume/offset_commit.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/queue_start.h"
+#include "broker/core/consume/stale_offsets.h"
+#include "broker/core/read/read_index.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/history.h"
 #include "broker/machine/readers.h"

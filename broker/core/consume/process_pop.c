@@ -4,6 +4,7 @@
  * are in RocketMQ's order. Source: PopMessageProcessor, PeekMessageProcessor,
  * NotificationProcessor, PollingInfoProcessor and the request headers named like the codes. */
 #include "broker/core/broker.h"
+#include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/pop_look.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/metadata/auto_create.h"
@@ -230,7 +231,7 @@ static enum status serve(struct broker *broker, struct request *request, enum po
     pop.origin = topic_is_retry(header->topic) ? pop_origin(header->origin) : 0;
     pop.deadline_ms = deadline_of(broker, request, header);
     choose_rank(broker, request->command, &pop);
-    pops_serve(&broker->pops, &pop);
+    pops_serve(&broker->consume->pops, &pop);
     return STATUS_PENDING;
 }
 
@@ -271,7 +272,8 @@ enum status process_polling_info(struct broker *broker, struct request *request)
     enum status status =
         read_request(broker, request, 0, "consumerGroup, topic and queueId are required", &header);
     if (status == STATUS_OK) {
-        size_t count = pops_waiting(&broker->pops, header.group, header.topic, header.queue_id);
+        size_t count =
+            pops_waiting(&broker->consume->pops, header.group, header.topic, header.queue_id);
         request_add_i64(request, "pollingNum", (int64_t)count);
     }
     return status;

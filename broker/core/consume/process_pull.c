@@ -4,6 +4,7 @@
  * order. Source: PullMessageProcessor, PullMessageRequestHeader, PullSysFlag. */
 #include "broker/core/broker.h"
 #include "broker/core/config/settings_addresses.h"
+#include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/offset_commit.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/pull_look.h"
@@ -187,7 +188,7 @@ static void on_released(struct broker *broker, const struct waiter *waiter,
     struct pull *pull = waiter->context;
     (void)operation;
     if (result->status == STATUS_OK) {
-        pulls_serve_soon(&broker->pulls, pull);
+        pulls_serve_soon(&broker->consume->pulls, pull);
     } else {
         broker_reply_status(broker, &pull->to, result->status, NULL);
         message_filter_release(pull->filter);
@@ -281,7 +282,7 @@ enum status process_pull(struct broker *broker, struct request *request)
         status = find_filter(broker, request, &header, group, &pull);
     }
     if ((status == STATUS_SUBSCRIPTION_UNKNOWN || status == STATUS_SUBSCRIPTION_STALE) &&
-        pulls_send_home(&broker->pulls, &pull)) {
+        pulls_send_home(&broker->consume->pulls, &pull)) {
         return STATUS_PENDING; // This follower has restarted: its client was sent here before.
     }
     if (status != STATUS_OK) {
@@ -305,6 +306,6 @@ enum status process_pull(struct broker *broker, struct request *request)
         message_filter_release(pull.filter);
         return status;
     }
-    pulls_serve(&broker->pulls, &pull);
+    pulls_serve(&broker->consume->pulls, &pull);
     return STATUS_PENDING;
 }

@@ -1,6 +1,7 @@
 #include "broker/core/consume/pull_look.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/consume/stale_offsets.h"
 #include "broker/core/read/block_fetch.h"
 #include "common/remoting/body_heartbeat.h"
 

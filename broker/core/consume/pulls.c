@@ -3,6 +3,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/config/dev_faults.h"
+#include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/pull_look.h"
 #include "broker/core/consume/suggestion.h"
 #include "broker/core/quota/quotas.h"
@@ -123,7 +124,7 @@ static bool is_stuck(const struct pulls *pulls, const struct pull *pull)
 
 static bool attempt_pull(struct broker *broker, void *context)
 {
-    struct pulls *pulls = &broker->pulls;
+    struct pulls *pulls = &broker->consume->pulls;
     struct pull *pull = context;
     if (channel_of(pulls, pull) == NULL) {
         message_filter_release(pull->filter);
@@ -280,7 +281,7 @@ static void send_messages(struct broker *broker, const struct pull *pull,
 /* What is there cannot be read here. */
 static void refuse(struct broker *broker, const struct pull *pull, enum status status)
 {
-    if (!pulls_send_home(&broker->pulls, pull)) {
+    if (!pulls_send_home(&broker->consume->pulls, pull)) {
         broker_reply_status(broker, &pull->to, status, NULL);
     }
 }
@@ -394,10 +395,10 @@ static void on_sieved(struct broker *broker, void *context, const struct sieved 
         machine_queue_find(broker->machine, name_slice(&pull->topic), pull->queue_id);
     bool at_end = queue != NULL && sieved->offset_next == queue->offset_next;
     bool nothing = sieved->status == STATUS_OK && sieved->count == 0;
-    if (nothing && at_end && pull->parked && may_park(&broker->pulls, pull)) {
+    if (nothing && at_end && pull->parked && may_park(&broker->consume->pulls, pull)) {
         pull->moved |= sieved->offset_next > pull->offset;
         pull->offset = sieved->offset_next;
-        park(&broker->pulls, pull, pull->deadline_ms);
+        park(&broker->consume->pulls, pull, pull->deadline_ms);
     } else {
         answer_sieved(broker, pull, &sieving->found, sieved);
         message_filter_release(pull->filter);

@@ -1,6 +1,7 @@
 #include "broker/core/consume/stale_offsets.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/consume/consume_service.h"
 #include "common/remoting/body_heartbeat.h"
 
 #include <stdlib.h>
@@ -46,7 +47,7 @@ void stale_offsets_close(struct stale_offsets *stale)
 
 void stale_offsets_note(struct broker *broker, struct slice group, struct slice topic)
 {
-    struct stale_offsets *stale = &broker->stale_offsets;
+    struct stale_offsets *stale = &broker->consume->stale_offsets;
     const struct mark_key key = {map_hash(group), map_hash(topic)};
     struct mark *mark = find(stale, key);
     if (mark == NULL) {
@@ -84,13 +85,13 @@ void stale_offsets_on_topic_changed(struct broker *broker, const struct topic *t
     }
     uint64_t hash = map_hash(name_slice(&topic->name));
     uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
-    MAP_FOREACH(node, &broker->stale_offsets.marks)
+    MAP_FOREACH(node, &broker->consume->stale_offsets.marks)
     {
         struct mark *mark = CONTAINER_OF(node, struct mark, node);
         if (mark->key.topic == hash && mark->until_ms == TOPIC_ABSENT) {
             mark->until_ms = now_ms + MARK_LIFETIME_MS;
         } else if (mark->until_ms <= now_ms) {
-            forget(&broker->stale_offsets, node);
+            forget(&broker->consume->stale_offsets, node);
         }
     }
 }
@@ -98,7 +99,7 @@ void stale_offsets_on_topic_changed(struct broker *broker, const struct topic *t
 bool stale_offsets_suspected(const struct broker *broker, struct slice group, struct slice topic,
                              int32_t queue_id)
 {
-    const struct stale_offsets *stale = &broker->stale_offsets;
+    const struct stale_offsets *stale = &broker->consume->stale_offsets;
     int64_t offset;
     if (stale->marks.count == 0) {
         return false;

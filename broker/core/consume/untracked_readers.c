@@ -1,6 +1,7 @@
 #include "broker/core/consume/untracked_readers.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/consume/consume_service.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
 
@@ -17,7 +18,7 @@ static bool has_read(const struct broker *broker, const struct client_group *gro
         const struct queue *queue = &topic->queues[id];
         if (++*steps > STEPS_MAX ||
             (queue->offset_first < queue->offset_next &&
-             pulls_parked_at_end(&broker->pulls, &group->name, queue, steps) < readers)) {
+             pulls_parked_at_end(&broker->consume->pulls, &group->name, queue, steps) < readers)) {
             return false;
         }
     }
@@ -83,8 +84,8 @@ void untracked_readers_tick(struct broker *broker)
     uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
     if (broker->group_state != GROUP_DRAINING || !broker_leads(broker)) {
         broker->readers_finished = false;
-    } else if (now_ms >= broker->readers_look_ms) {
-        broker->readers_look_ms = now_ms + LOOK_PERIOD_MS;
+    } else if (now_ms >= broker->consume->readers_look_ms) {
+        broker->consume->readers_look_ms = now_ms + LOOK_PERIOD_MS;
         broker->readers_finished =
             untracked_readers_finished(broker, NULL, retirement_grace_ms(broker));
     }

@@ -7,6 +7,7 @@
 #include "broker/core/lite/lite_parts.h"
 #include "broker/core/produce/dead_letter.h"
 #include "broker/core/quota/quotas.h"
+#include "broker/core/read/read_service.h"
 #include "broker/core/read/reader.h"
 #include "broker/core/stats/delivered.h"
 #include "broker/machine/history.h"
@@ -399,7 +400,7 @@ static void propose(struct broker *broker, struct lite_pop *pop, struct lite_cli
     size_t size = 64 + LITE_NAME_MAX + client->node.key.size;
     enum status status = !access_may_still_consume(broker, &pop->wait.to, &pop->topic, &pop->group)
                              ? STATUS_DENIED
-                         : cold_reads_crowded(&broker->cold_reads)
+                         : cold_reads_crowded(&broker->reads->cold_reads)
                              ? STATUS_OVERLOADED
                              : proposer_begin(&broker->proposer, chosen->part_count * size, &entry);
     if (status != STATUS_OK) {

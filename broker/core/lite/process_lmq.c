@@ -6,6 +6,7 @@
 #include "broker/core/lite/lite_parts.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/quota/quotas.h"
+#include "broker/core/read/read_index.h"
 #include "broker/core/read/reader.h"
 #include "broker/machine/feature.h"
 #include "common/base/decimal.h"

@@ -7,8 +7,10 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/consumer_notices.h"
+#include "broker/core/manage/manage_service.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/metadata/auto_create.h"
+#include "broker/core/produce/receipts.h"
 #include "broker/core/replication/relay.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/body_list.h"
@@ -46,13 +48,13 @@ static bool announce(struct broker *broker, struct channel *channel)
 
 void client_announce_all(struct broker *broker)
 {
-    broker->announcer.announcing = true;
+    broker->manage->announcer.announcing = true;
     client_announce(broker);
 }
 
 void client_announce(struct broker *broker)
 {
-    if (!broker->announcer.announcing || relay_congested(broker->relay)) {
+    if (!broker->manage->announcer.announcing || relay_congested(broker->relay)) {
         return;
     }
     MAP_FOREACH(node, &broker->channels.by_id)
@@ -63,7 +65,7 @@ void client_announce(struct broker *broker)
             return;
         }
     }
-    broker->announcer.announcing = false;
+    broker->manage->announcer.announcing = false;
 }
 
 /* False if a limit kept it out of a group. */
@@ -157,7 +159,7 @@ enum status process_heartbeat(struct broker *broker, struct request *request)
         keep_heartbeat(channel, request->command->body);
         if (broker->state.leader_id == 0) {
             channel->announced = 0; // It was not copied, and the leader may be the same again.
-            broker->announcer.announcing = true;
+            broker->manage->announcer.announcing = true;
         }
     }
     if (heartbeat.producer_count > 0) {

@@ -2,6 +2,8 @@
  * each other on the client port. docs/protocol.md has the bodies. */
 #include "broker/core/broker.h"
 #include "broker/core/channel/consumer_notices.h"
+#include "broker/core/consume/consume_service.h"
+#include "broker/core/manage/manage_service.h"
 #include "broker/core/manage/processors.h"
 #include "common/remoting/extension.h"
 
@@ -91,10 +93,10 @@ static void tell_of_stranger(struct broker *broker, struct slice cluster, struct
 {
     enum { PERIOD_MS = 10000 };
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
-    if (broker->stranger_ms != 0 && now - broker->stranger_ms < PERIOD_MS) {
+    if (broker->manage->stranger_ms != 0 && now - broker->manage->stranger_ms < PERIOD_MS) {
         return;
     }
-    broker->stranger_ms = now;
+    broker->manage->stranger_ms = now;
     log_warn(broker->log, "rejected forwarding from an unknown peer",
              "cluster=%.*s group=%.*s member=%" PRId64
              "; check brokerClusterName and the members of both configurations",
@@ -132,8 +134,8 @@ enum status process_channel_closed(struct broker *broker, struct request *reques
     }
     struct channel *remote = channels_find_remote(&broker->channels, via, (uint64_t)via_id);
     if (remote != NULL) {
-        pulls_drop_channel(&broker->pulls, remote);
-        pops_drop_channel(&broker->pops, remote);
+        pulls_drop_channel(&broker->consume->pulls, remote);
+        pops_drop_channel(&broker->consume->pops, remote);
         channels_drop(&broker->channels, remote, consumer_notices_members, broker);
     }
     return STATUS_PENDING;

@@ -2,6 +2,7 @@
  * appliedIndex, for comparing replicas; that reads the whole store. */
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
+#include "broker/core/read/read_service.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -59,7 +60,7 @@ static void on_hashed(struct broker *broker, struct store_job *job, enum status 
         broker_reply_status(broker, &hashing->to, STATUS_OVERLOADED,
                             "retention deleted messages during each attempt to hash the state");
     }
-    broker->store_reads.hashes--;
+    broker->reads->store_reads.hashes--;
     buf_close(&hashing->body);
     free(hashing);
 }
@@ -72,12 +73,12 @@ enum status process_status(struct broker *broker, struct request *request)
         broker->ports->describe(broker->ports->context, &request->body);
         return status;
     }
-    if (broker->store_reads.hashes == HASHES_MAX) {
+    if (broker->reads->store_reads.hashes == HASHES_MAX) {
         return request_fail(request, STATUS_OVERLOADED, "the state is being hashed already");
     }
     struct hashing *hashing = mem_alloc(sizeof *hashing);
     *hashing = (struct hashing){.job = {.run = run, .done = on_hashed}, .to = request->to};
-    broker->store_reads.hashes++;
+    broker->reads->store_reads.hashes++;
     begin(broker, hashing);
     return STATUS_PENDING;
 }

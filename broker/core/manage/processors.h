@@ -44,4 +44,7 @@ enum status process_timeline(struct broker *broker, struct request *request);
 enum status process_group_detail(struct broker *broker, struct request *request);
 enum status process_topic_detail(struct broker *broker, struct request *request);
 
+enum status process_change_user(struct broker *broker, struct request *request);
+enum status process_read_users(struct broker *broker, struct request *request);
+
 #endif

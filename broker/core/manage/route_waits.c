@@ -1,6 +1,7 @@
 #include "broker/core/manage/route_waits.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/manage/manage_service.h"
 #include "common/remoting/body_route.h"
 #include "common/remoting/codes.h"
 
@@ -34,7 +35,7 @@ void route_waits_close(struct route_waits *waits)
 enum status route_waits_add(struct broker *broker, const struct reply_to *to,
                             const struct name *topic)
 {
-    struct route_waits *waits = &broker->route_waits;
+    struct route_waits *waits = &broker->manage->route_waits;
     if (waits->count == WAITS_MAX || broker->settings->nameserver_count == 0 ||
         broker->state.leader_id == 0) {
         return STATUS_OK;
@@ -70,7 +71,7 @@ static void on_route(void *context, const struct command *response)
 
 void route_waits_turn(struct broker *broker)
 {
-    LIST_FOREACH(at, &broker->route_waits.waits)
+    LIST_FOREACH(at, &broker->manage->route_waits.waits)
     {
         struct route_wait *wait = CONTAINER_OF(at, struct route_wait, link);
         uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
@@ -91,7 +92,7 @@ void route_waits_turn(struct broker *broker)
             reply_init(&command, &wait->to, RESPONSE_SUCCESS);
             broker_reply(broker, &wait->to, &command);
             list_remove(at);
-            broker->route_waits.count--;
+            broker->manage->route_waits.count--;
             free(wait);
         }
     }

@@ -1,7 +1,9 @@
 #include "broker/core/manage/withdrawals.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/cluster/cluster_service.h"
 #include "broker/core/consume/untracked_readers.h"
+#include "broker/core/manage/manage_service.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/metadata/topic_changes.h"
 #include "broker/machine/items.h"
@@ -60,7 +62,7 @@ void withdrawals_free(struct withdrawals *withdrawals)
 
 void withdrawals_on_topic_changed(struct broker *broker, const struct topic *topic)
 {
-    struct map *candidates = &broker->withdrawals->candidates;
+    struct map *candidates = &broker->manage->withdrawals->candidates;
     if (topic->write_queue_count == 0 && broker_leads(broker) &&
         map_find(candidates, name_slice(&topic->name)) == NULL) {
         struct candidate *candidate = mem_zalloc(sizeof *candidate);
@@ -71,7 +73,7 @@ void withdrawals_on_topic_changed(struct broker *broker, const struct topic *top
 
 void withdrawals_on_leading(struct broker *broker)
 {
-    forget_all(broker->withdrawals);
+    forget_all(broker->manage->withdrawals);
     MAP_FOREACH(node, machine_topics(broker->machine))
     {
         withdrawals_on_topic_changed(broker, CONTAINER_OF(node, struct topic, node));
@@ -115,7 +117,7 @@ static void close_topic(struct broker *broker, const struct item *item, const st
 static bool advance(struct broker *broker, const struct item *item, const struct topic *topic,
                     int32_t grace_s)
 {
-    struct withdrawals *withdrawals = broker->withdrawals;
+    struct withdrawals *withdrawals = broker->manage->withdrawals;
     uint64_t now_ms = broker_now_ms(broker);
     if (topic->read_queue_count > 0) {
         if (now_ms >= item->stamp + (uint64_t)grace_s * 1000) {
@@ -132,7 +134,7 @@ static bool advance(struct broker *broker, const struct item *item, const struct
         return false;
     }
     // Only the record knows of every consumer group that reads the topic.
-    bool informed = broker->topology == NULL || broker->record_current;
+    bool informed = broker->topology == NULL || broker->cluster->record_current;
     bool empty = informed && remains_empty(&withdrawals->scan.found) &&
                  broker->ports->quorum_fresh(broker->ports->context);
     if (empty && topic->perm != 0 &&
@@ -147,7 +149,7 @@ static bool advance(struct broker *broker, const struct item *item, const struct
 /* One topic has a turn in each tick. */
 void withdrawals_tick(struct broker *broker)
 {
-    struct withdrawals *withdrawals = broker->withdrawals;
+    struct withdrawals *withdrawals = broker->manage->withdrawals;
     struct map_node *node = map_first(&withdrawals->candidates);
     uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
     struct candidate *candidate = node == NULL ? NULL : CONTAINER_OF(node, struct candidate, node);

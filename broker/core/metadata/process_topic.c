@@ -7,6 +7,7 @@
 #include "broker/core/metadata/convert.h"
 #include "broker/core/metadata/processors.h"
 #include "broker/core/metadata/queue_drains.h"
+#include "broker/core/metadata/route_replies.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/metadata/topic_changes.h"
 #include "broker/core/metadata/topic_tables.h"

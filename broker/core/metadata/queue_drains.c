@@ -1,6 +1,7 @@
 #include "broker/core/metadata/queue_drains.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/metadata/metadata_service.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/machine/remains.h"
 #include "common/remoting/names.h"
@@ -86,9 +87,9 @@ static struct drain *begin(struct queue_drains *drains, const struct topic *topi
 /* A new topic gets a turn as well: it may adopt half messages of queues that it does not have. */
 void queue_drains_on_topic_changed(struct broker *broker, const struct topic *topic, bool deleted)
 {
-    struct drain *drain = begin(broker->queue_drains, topic);
+    struct drain *drain = begin(broker->metadata->queue_drains, topic);
     if (deleted) {
-        drop(broker->queue_drains, drain);
+        drop(broker->metadata->queue_drains, drain);
     } else if (topic->queue_count > (uint32_t)topic->read_queue_count) {
         drain->redirect_until_ms = clock_monotonic_ms(broker->ports->clock) + STALE_ROUTE_MS;
     }
@@ -100,7 +101,7 @@ void queue_drains_on_leading(struct broker *broker)
     {
         const struct topic *topic = CONTAINER_OF(node, struct topic, node);
         if (topic_readable_count(topic) > topic->read_queue_count) {
-            begin(broker->queue_drains, topic);
+            begin(broker->metadata->queue_drains, topic);
         }
     }
 }
@@ -108,8 +109,9 @@ void queue_drains_on_leading(struct broker *broker)
 int32_t queue_drains_routed(const struct broker *broker, const struct topic *topic)
 {
     int32_t readable = topic_readable_count(topic);
-    const struct drain *drain =
-        readable > topic->read_queue_count ? find(broker->queue_drains, &topic->name) : NULL;
+    const struct drain *drain = readable > topic->read_queue_count
+                                    ? find(broker->metadata->queue_drains, &topic->name)
+                                    : NULL;
     bool scanned = drain != NULL && drain->routed != NOT_SCANNED;
     return scanned && drain->routed < readable ? drain->routed : readable;
 }
@@ -122,7 +124,7 @@ int32_t queue_drains_redirect(const struct broker *broker, const struct topic *t
     if (!removed || topic->write_queue_count == 0 || topic->order) {
         return queue_id;
     }
-    const struct drain *drain = find(broker->queue_drains, &topic->name);
+    const struct drain *drain = find(broker->metadata->queue_drains, &topic->name);
     return drain != NULL && clock_monotonic_ms(broker->ports->clock) < drain->redirect_until_ms
                ? queue_id % topic->write_queue_count
                : queue_id;
@@ -158,7 +160,7 @@ static void route(struct broker *broker, struct drain *drain, const struct topic
 /* One step of the scan for the first drain; false if it needs more. */
 static bool scan(struct broker *broker, struct drain *drain, const struct topic *topic)
 {
-    struct queue_drains *drains = broker->queue_drains;
+    struct queue_drains *drains = broker->metadata->queue_drains;
     if (!drains->scanning) {
         remains_scan_init(&drains->scan, name_slice(&topic->name), topic->read_queue_count);
         drains->scanning = true;
@@ -180,7 +182,7 @@ static bool scan(struct broker *broker, struct drain *drain, const struct topic 
 /* Drains take turns, and a tick takes at most one step of a scan. */
 void queue_drains_tick(struct broker *broker)
 {
-    struct queue_drains *drains = broker->queue_drains;
+    struct queue_drains *drains = broker->metadata->queue_drains;
     uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
     size_t turns = drains->drains.count < DRAINS_PER_TICK ? drains->drains.count : DRAINS_PER_TICK;
     for (bool scanned = false; turns > 0 && !scanned; turns--) {

@@ -1,6 +1,7 @@
 #include "broker/core/metadata/remains_requests.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/metadata/metadata_service.h"
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/machine/remains.h"
 #include "common/remoting/json_text.h"
@@ -44,17 +45,18 @@ static void end(struct remains_requests *requests, struct remains_request *reque
 
 void remains_requests_free(struct broker *broker)
 {
-    for (struct remains_request *first; (first = first_of(broker->remains_requests)) != NULL;) {
+    for (struct remains_request *first;
+         (first = first_of(broker->metadata->remains_requests)) != NULL;) {
         broker_reply_status(broker, &first->to, STATUS_SHUTTING_DOWN, NULL);
-        end(broker->remains_requests, first);
+        end(broker->metadata->remains_requests, first);
     }
-    free(broker->remains_requests);
-    broker->remains_requests = NULL;
+    free(broker->metadata->remains_requests);
+    broker->metadata->remains_requests = NULL;
 }
 
 enum status process_remains(struct broker *broker, struct request *request)
 {
-    struct remains_requests *requests = broker->remains_requests;
+    struct remains_requests *requests = broker->metadata->remains_requests;
     struct slice topic = {0};
     if (command_find(request->command, "topic", &topic) &&
         machine_topic_find(broker->machine, topic) == NULL) {
@@ -133,7 +135,7 @@ static void respond(struct broker *broker, const struct remains_request *request
 
 void remains_requests_turn(struct broker *broker)
 {
-    struct remains_requests *requests = broker->remains_requests;
+    struct remains_requests *requests = broker->metadata->remains_requests;
     struct remains_request *first = first_of(requests);
     if (first == NULL) {
         return;

@@ -1,6 +1,7 @@
 #include "broker/core/metadata/route_replies.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/metadata/metadata_service.h"
 #include "broker/core/metadata/route_changes.h"
 
 #include <stdlib.h>
@@ -39,7 +40,7 @@ static void respond(struct broker *broker, const struct reply_to *to, enum statu
 
 void route_replies_add(struct broker *broker, const struct reply_to *to, enum status status)
 {
-    struct route_replies *replies = &broker->route_replies;
+    struct route_replies *replies = &broker->metadata->route_replies;
     uint64_t end = broker->route_changes->next;
     if (status != STATUS_OK || replies->count == ROUTE_REPLIES_MAX ||
         !is_worth_waiting(broker, end)) {
@@ -58,7 +59,7 @@ void route_replies_add(struct broker *broker, const struct reply_to *to, enum st
 
 void route_replies_turn(struct broker *broker)
 {
-    LIST_FOREACH(at, &broker->route_replies.waiting)
+    LIST_FOREACH(at, &broker->metadata->route_replies.waiting)
     {
         struct route_reply *reply = CONTAINER_OF(at, struct route_reply, link);
         if (clock_monotonic_ms(broker->ports->clock) < reply->deadline_ms &&
@@ -66,7 +67,7 @@ void route_replies_turn(struct broker *broker)
             return;
         }
         list_remove(at);
-        broker->route_replies.count--;
+        broker->metadata->route_replies.count--;
         respond(broker, &reply->to, STATUS_OK);
         free(reply);
     }

@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/config/permission.h"
+#include "broker/core/metadata/metadata_service.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/system_topics.h"
 #include "common/remoting/names.h"
@@ -16,7 +17,7 @@ static void announce(struct broker *broker, enum live_key key)
         broker->ports->register_soon(broker->ports->context);
     } else if (key == LIVE_AUTO_CREATE_TOPIC && name_set(&template, slice_text(TOPIC_DEFAULT))) {
         route_changes_note(broker, &template, ROUTE_CHANGE_UNLOGGED);
-        broker->template_due = true;
+        broker->metadata->template_due = true;
     }
 }
 
@@ -38,8 +39,9 @@ void setting_changes_follow(struct broker *broker)
         read_values(broker);
     }
     // A proposal may be rejected or dropped, so this repeats until the topic exists.
-    if (broker->template_due) {
-        broker->template_due = broker_leads(broker) && system_topics_propose_template(broker);
+    if (broker->metadata->template_due) {
+        broker->metadata->template_due =
+            broker_leads(broker) && system_topics_propose_template(broker);
     }
 }
 

@@ -1,6 +1,7 @@
 #include "broker/core/metadata/topic_changes.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/metadata/metadata_service.h"
 
 #include <stdlib.h>
 
@@ -19,7 +20,7 @@ struct change {
 
 static struct changing *find(const struct broker *broker, struct slice topic)
 {
-    struct map_node *node = map_find(&broker->topic_changes.topics_changing, topic);
+    struct map_node *node = map_find(&broker->metadata->topic_changes.topics_changing, topic);
     return node == NULL ? NULL : CONTAINER_OF(node, struct changing, node);
 }
 
@@ -33,7 +34,7 @@ static void on_end(struct broker *broker, const struct waiter *waiter,
 {
     struct change *change = waiter->context;
     if (--change->changing->count == 0) {
-        map_remove(&broker->topic_changes.topics_changing, &change->changing->node);
+        map_remove(&broker->metadata->topic_changes.topics_changing, &change->changing->node);
         free(change->changing);
     }
     change->then.done(broker, &change->then, operation, result);
@@ -48,7 +49,7 @@ struct waiter topic_change_waiter(struct broker *broker, struct slice topic,
         changing = mem_zalloc(sizeof *changing);
         bool fits = name_set(&changing->topic, topic);
         ASSERT(fits);
-        map_put(&broker->topic_changes.topics_changing, &changing->node,
+        map_put(&broker->metadata->topic_changes.topics_changing, &changing->node,
                 name_slice(&changing->topic));
     }
     changing->count++;

@@ -5,6 +5,7 @@
  * and for as long as it waits. Source: ReplyMessageProcessor. */
 #include "broker/core/broker.h"
 #include "broker/core/produce/processors.h"
+#include "broker/core/produce/produce_service.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
@@ -57,7 +58,7 @@ static enum status push(struct broker *broker, const struct request *request,
     char now[24];
     char numbers[6][24];
     struct buf hosts = {0};
-    struct buf *properties = &broker->send_scratch.properties;
+    struct buf *properties = &broker->produce->send_scratch.properties;
     snprintf(now, sizeof now, "%" PRIu64, clock_wall_ms(broker->ports->clock));
     buf_clear(properties);
     buf_put_slice(properties, header->properties);

@@ -8,6 +8,7 @@
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/core/produce/processors.h"
+#include "broker/core/produce/produce_service.h"
 #include "broker/core/produce/recall_handle.h"
 #include "broker/core/produce/retry.h"
 #include "broker/core/produce/send_batch.h"
@@ -310,10 +311,10 @@ static void copy_properties(const struct send *send, struct buf *out)
 static struct slice make_transaction_id(struct broker *broker, const struct send *send)
 {
     struct slice last = {0};
-    buf_clear(&broker->send_scratch.ids);
+    buf_clear(&broker->produce->send_scratch.ids);
     properties_find(send->header.properties, PROPERTY_TRANSACTION_ID, &last);
-    transaction_id_put(send->unique_key, last, &broker->send_scratch.ids);
-    return buf_slice(&broker->send_scratch.ids);
+    transaction_id_put(send->unique_key, last, &broker->produce->send_scratch.ids);
+    return buf_slice(&broker->produce->send_scratch.ids);
 }
 
 /* The property string as stored: the client's, plus what the broker knows. */
@@ -403,7 +404,7 @@ static void put_prefix(const struct broker *broker, const struct send *send, str
 static struct stored_context *context_new(struct broker *broker, const struct send *send)
 {
     struct slice id = send->transaction_id;
-    struct stored_context *context = send_scratch_take(&broker->send_scratch, id.size);
+    struct stored_context *context = send_scratch_take(&broker->produce->send_scratch, id.size);
     context->sizes = NULL;
     context->count = 1;
     context->recall = (struct buf){0};
@@ -441,7 +442,7 @@ static enum status append_single(struct broker *broker, struct request *request,
     }
     struct send send = *checked;
     char key[33];
-    struct buf *properties = &broker->send_scratch.properties;
+    struct buf *properties = &broker->produce->send_scratch.properties;
     struct message message = {
         .queue_id = send.queue_id,
         .flag = send.header.flag,
@@ -557,7 +558,7 @@ static void answer_stored(struct broker *broker, const struct waiter *waiter,
     struct command response;
     char queue[DECIMAL_SIZE_MAX];
     char offset[DECIMAL_SIZE_MAX];
-    struct buf *ids = &broker->send_scratch.ids;
+    struct buf *ids = &broker->produce->send_scratch.ids;
     buf_clear(ids);
     format_ids(broker, context, result->message.position, ids);
     size_t queue_size = decimal_format(result->message.queue_id, queue);
@@ -626,5 +627,5 @@ static void on_stored(struct broker *broker, const struct waiter *waiter,
     } else if (!waiter->to.oneway) {
         answer_stored(broker, waiter, result);
     }
-    send_scratch_give(&broker->send_scratch, waiter->context);
+    send_scratch_give(&broker->produce->send_scratch, waiter->context);
 }

@@ -10,6 +10,7 @@
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/produce/dead_letter.h"
 #include "broker/core/produce/processors.h"
+#include "broker/core/produce/produce_service.h"
 #include "broker/core/produce/retry.h"
 #include "broker/core/produce/send_delay.h"
 #include "broker/core/read/foreign_positions.h"
@@ -163,7 +164,7 @@ static enum status put_back(struct broker *broker, const struct send_back *back,
     if (status != STATUS_OK) {
         return status;
     }
-    struct buf *properties = &broker->send_scratch.properties;
+    struct buf *properties = &broker->produce->send_scratch.properties;
     build_properties(broker, &message, &returned, properties);
     if (properties->size > MESSAGE_PROPERTIES_MAX) {
         return STATUS_MESSAGE_ILLEGAL;
@@ -311,7 +312,7 @@ enum status dead_letter_begin(struct broker *broker, struct slice group, struct 
     if (status != STATUS_OK) {
         return status;
     }
-    struct buf *properties = &broker->send_scratch.properties;
+    struct buf *properties = &broker->produce->send_scratch.properties;
     build_properties(broker, &message, &returned, properties);
     returned.message.properties =
         properties->size <= MESSAGE_PROPERTIES_MAX ? buf_slice(properties) : message.properties;

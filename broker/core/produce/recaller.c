@@ -1,10 +1,12 @@
 #include "broker/core/produce/recaller.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/produce/produce_service.h"
 #include "broker/core/produce/recall_handle.h"
 #include "broker/core/produce/retry_signs.h"
 #include "broker/core/read/position_reader.h"
 #include "broker/core/txn/twin_holders.h"
+#include "broker/core/txn/txn_service.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/recalls.h"
@@ -120,7 +122,7 @@ static void finish(struct recall *recall, enum status status)
     } else if (remark->size > 0) {
         status = STATUS_RECALL_REFUSED;
     }
-    recall->broker->recaller->count--;
+    recall->broker->produce->recaller->count--;
     recall->done(recall->broker, recall->context, status, buf_text(remark));
     buf_close(remark);
     free(recall);
@@ -131,7 +133,8 @@ static void go_on(struct recall *recall, enum stage stage)
 {
     struct broker *broker = recall->broker;
     recall->stage = stage;
-    list_append(stage == STAGE_ASK ? &broker->recaller->to_ask : &broker->recaller->ready,
+    list_append(stage == STAGE_ASK ? &broker->produce->recaller->to_ask
+                                   : &broker->produce->recaller->ready,
                 &recall->link);
     if (!broker->stopping) {
         broker->ports->turn_again(broker->ports->context);
@@ -146,7 +149,7 @@ static void retry(struct recall *recall, enum status status)
     if (now_ms >= recall->deadline_ms) {
         finish(recall, status == STATUS_NOT_FOUND ? STATUS_IO : status);
     } else {
-        list_append(&recall->broker->recaller->resting, &recall->link);
+        list_append(&recall->broker->produce->recaller->resting, &recall->link);
     }
 }
 
@@ -467,7 +470,7 @@ static void count_answer(struct recall *recall)
     if (--recall->unanswered > 0) {
         return;
     }
-    recall->broker->recaller->asking--;
+    recall->broker->produce->recaller->asking--;
     if (recall->silent.size > 0) {
         retry(recall, STATUS_UNKNOWN_OUTCOME);
     } else {
@@ -478,7 +481,7 @@ static void count_answer(struct recall *recall)
 static void note_silent(struct recall *recall, const struct name *group)
 {
     recall->silent = *group;
-    twin_holders_failed(recall->broker->twin_holders, group);
+    twin_holders_failed(recall->broker->txn->twin_holders, group);
 }
 
 static void on_answer(void *context, const struct command *response)
@@ -537,8 +540,8 @@ static void step(struct broker *broker, struct recall *recall)
     } else if (recall->stage == STAGE_BAN) {
         ban(recall);
     } else if (recall->stage == STAGE_ASK) {
-        broker->recaller->asking++;
-        twin_holders_find(broker->twin_holders, &recall->topic, on_holders, recall);
+        broker->produce->recaller->asking++;
+        twin_holders_find(broker->txn->twin_holders, &recall->topic, on_holders, recall);
     } else if (machine_timers_indexed(broker->machine)) {
         store_attempt(broker, attempt_search, recall, 0, sizeof *recall);
     } else {
@@ -548,7 +551,7 @@ static void step(struct broker *broker, struct recall *recall)
 
 void recaller_turn(struct broker *broker)
 {
-    struct recaller *recaller = broker->recaller;
+    struct recaller *recaller = broker->produce->recaller;
     for (unsigned i = 0; i < STEPS_PER_TURN || broker->stopping; i++) {
         bool asks = recaller->asking < ASKING_MAX && !list_empty(&recaller->to_ask);
         struct list *queue = asks ? &recaller->to_ask : &recaller->ready;
@@ -564,7 +567,7 @@ void recaller_turn(struct broker *broker)
 
 void recaller_tick(struct broker *broker)
 {
-    for (struct list *link; (link = list_pop(&broker->recaller->resting)) != NULL;) {
+    for (struct list *link; (link = list_pop(&broker->produce->recaller->resting)) != NULL;) {
         struct recall *recall = CONTAINER_OF(link, struct recall, link);
         go_on(recall, recall->stage);
         broker->tick_stepped = true;
@@ -582,19 +585,19 @@ struct recaller *recaller_new(void)
 
 void recaller_free(struct broker *broker)
 {
-    if (broker->recaller != NULL) {
+    if (broker->produce->recaller != NULL) {
         recaller_tick(broker);
         recaller_turn(broker);
-        ASSERT(broker->recaller->count == 0);
-        free(broker->recaller);
-        broker->recaller = NULL;
+        ASSERT(broker->produce->recaller->count == 0);
+        free(broker->produce->recaller);
+        broker->produce->recaller = NULL;
     }
 }
 
 static void start(struct broker *broker, const struct recall *wanted)
 {
     struct slice key = wanted->timer.key;
-    if (broker->recaller->count == RECALLS_MAX) {
+    if (broker->produce->recaller->count == RECALLS_MAX) {
         wanted->done(broker, wanted->context, STATUS_OVERLOADED, "");
         return;
     }
@@ -605,7 +608,7 @@ static void start(struct broker *broker, const struct recall *wanted)
     ASSERT(fits);
     recall->timer.topic = name_slice(&recall->topic);
     recall->timer.key = slice_of(memcpy(recall->key, key.data, key.size), key.size);
-    broker->recaller->count++;
+    broker->produce->recaller->count++;
     go_on(recall, recall->for_peer || recall->timer.by_key ? STAGE_BAN : recall->stage);
 }
 

@@ -1,6 +1,7 @@
 #include "broker/core/produce/receipts.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/produce/produce_service.h"
 #include "broker/machine/feature.h"
 
 #include <stdlib.h>
@@ -20,14 +21,14 @@ struct held {
 
 static struct held *held_of(const struct broker *broker, size_t *count)
 {
-    *count = broker->receipts.held.size / sizeof(struct held);
-    return (struct held *)broker->receipts.held.data;
+    *count = broker->produce->receipts.held.size / sizeof(struct held);
+    return (struct held *)broker->produce->receipts.held.data;
 }
 
 static void hold(struct broker *broker, const struct held *held)
 {
-    if (!broker->stopping && broker->receipts.held.size < HELD_MAX * sizeof *held) {
-        buf_put(&broker->receipts.held, held, sizeof *held);
+    if (!broker->stopping && broker->produce->receipts.held.size < HELD_MAX * sizeof *held) {
+        buf_put(&broker->produce->receipts.held, held, sizeof *held);
     }
 }
 
@@ -100,7 +101,7 @@ void receipts_tick(struct broker *broker)
     }
     if (done > 0) {
         memmove(held, held + done, (count - done) * sizeof *held);
-        broker->receipts.held.size -= done * sizeof *held;
+        broker->produce->receipts.held.size -= done * sizeof *held;
     }
     broker->tick_stepped |= count > done;
 }

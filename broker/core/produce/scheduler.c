@@ -1,6 +1,7 @@
 #include "broker/core/produce/scheduler.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/produce/produce_service.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/recalls.h"
@@ -25,7 +26,7 @@ void scheduler_init(struct scheduler *scheduler, struct broker *broker)
 
 static void add_to_round(struct broker *broker)
 {
-    broker->scheduler.under_way++;
+    broker->produce->scheduler.under_way++;
     proposer_add(&broker->proposer, &(struct waiter){.done = on_fired});
 }
 
@@ -107,7 +108,7 @@ static void on_fired(struct broker *broker, const struct waiter *waiter,
 {
     (void)waiter;
     (void)operation;
-    if (--broker->scheduler.under_way == 0 && result->status == STATUS_OK) {
-        scheduler_tick(&broker->scheduler);
+    if (--broker->produce->scheduler.under_way == 0 && result->status == STATUS_OK) {
+        scheduler_tick(&broker->produce->scheduler);
     }
 }

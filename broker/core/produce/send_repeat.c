@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/read/position_reader.h"
+#include "broker/core/read/read_service.h"
 #include "broker/machine/identity.h"
 #include "broker/machine/old_window.h"
 
@@ -73,7 +74,7 @@ static enum status propose(struct broker *broker, struct held_send *held)
 static void finish(struct broker *broker, struct held_send *held)
 {
     struct operation_result result = {.status = held->status};
-    broker->store_reads.held -= held->operation.size;
+    broker->reads->store_reads.held -= held->operation.size;
     if (result.status == STATUS_OK && held->operation.size > held->messages_at) {
         result.status = propose(broker, held);
     }
@@ -113,7 +114,7 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
             held->first = first;
         }
         bytes->size -= own;
-        broker->store_reads.held -= own;
+        broker->reads->store_reads.held -= own;
         memmove(bytes->data + held->compared, bytes->data + held->compared + own,
                 bytes->size - held->compared);
     } else {
@@ -163,9 +164,9 @@ void send_propose_unless_repeat(struct broker *broker, const struct open_send *s
     send->entry->size = send->begin;
     if (send->type == OPERATION_DELAYED && !broker_leads(broker)) {
         held->status = STATUS_NOT_LEADER; // A follower may not know of a recall yet.
-    } else if (broker->store_reads.held > STORE_READS_HELD_MAX) {
+    } else if (broker->reads->store_reads.held > STORE_READS_HELD_MAX) {
         held->status = STATUS_OVERLOADED;
     }
-    broker->store_reads.held += held->operation.size;
+    broker->reads->store_reads.held += held->operation.size;
     compare(broker, held);
 }

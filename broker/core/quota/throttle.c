@@ -2,7 +2,6 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
-#include "broker/core/dispatch.h"
 
 #include <stdlib.h>
 
@@ -131,7 +130,7 @@ static void release(struct broker *broker, struct throttle *throttle, struct hel
         broker_reply_status(broker, &held->to, STATUS_SHUTTING_DOWN, NULL);
         free(held->command);
     } else {
-        dispatch_held(broker, held->to.channel_id, held->command, held->since_ms);
+        broker->redispatch->held(broker, held->to.channel_id, held->command, held->since_ms);
     }
     free(held);
 }

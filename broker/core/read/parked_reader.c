@@ -1,6 +1,7 @@
 #include "broker/core/read/parked_reader.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/read/read_service.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/delays.h"
 
@@ -43,7 +44,7 @@ static enum status search_returned(struct broker *broker, struct parked_reader *
         .search = {.end_ms = UINT64_MAX, .max = 1, .deleted_topic_too = true},
         .done = on_searched,
     };
-    return key_searches_start(&broker->key_searches, slice_text(TOPIC_OF_PARKED),
+    return key_searches_start(&broker->reads->key_searches, slice_text(TOPIC_OF_PARKED),
                               slice_of(key, sizeof key), &reader->job);
 }
 

@@ -2,6 +2,7 @@
 
 #include "broker/core/read/history_reader.h"
 #include "broker/core/read/parked_reader.h"
+#include "broker/core/read/read_service.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/relocation.h"
@@ -44,7 +45,7 @@ bool message_visible(struct broker *broker, const struct message *message)
 {
     struct message_ref ref;
     uint64_t position = (uint64_t)message->physical_offset;
-    return (position != 0 && position == broker->viewed_position) ||
+    return (position != 0 && position == broker->reads->viewed_position) ||
            visible_find(broker, message, position, &ref) == STATUS_OK;
 }
 
@@ -99,12 +100,12 @@ static void on_searched(struct broker *broker, struct history_search *search, en
 {
     struct packed_view *view = CONTAINER_OF(search, struct packed_view, search);
     if (view->message.size > 0) {
-        broker->viewed_position = be64_get(view->message.data + MESSAGE_AT_PHYSICAL_OFFSET);
+        broker->reads->viewed_position = be64_get(view->message.data + MESSAGE_AT_PHYSICAL_OFFSET);
     } else if (status == STATUS_OK) {
         status = STATUS_NOT_FOUND;
     }
     view->done(broker, view->context, status, view->message.data, view->message.size);
-    broker->viewed_position = 0;
+    broker->reads->viewed_position = 0;
     buf_close(&view->message);
     free(view);
 }
@@ -193,7 +194,7 @@ static void position_go_on(struct position_reader *reader)
     // Mostly it knows no size yet: one whose beginning lies in memory, and the rest does not, is
     // rare.
     reader->cold.held = sizeof *reader + READ_REQUEST_HELD + reader->size;
-    status = cold_reads_enter(&reader->broker->cold_reads, &reader->cold);
+    status = cold_reads_enter(&reader->broker->reads->cold_reads, &reader->cold);
     if (status == STATUS_OK) {
         ports->read(ports->context, read);
     } else if (status != STATUS_PENDING) {
@@ -354,9 +355,9 @@ static bool search_fired(struct position_reader *reader, const struct message *m
     search->done = reader->done;
     search->context = reader->context;
     enum status status =
-        key_searches_start(&broker->key_searches, message->topic, key, &search->job);
+        key_searches_start(&broker->reads->key_searches, message->topic, key, &search->job);
     if (status == STATUS_OK) {
-        cold_reads_leave(&broker->cold_reads, &reader->cold);
+        cold_reads_leave(&broker->reads->cold_reads, &reader->cold);
         free(reader->whole);
         free(reader);
     } else {
@@ -413,7 +414,7 @@ static void on_whole(struct position_read *read, enum status status)
 
 static void position_finish(struct position_reader *reader, enum status status)
 {
-    cold_reads_leave(&reader->broker->cold_reads, &reader->cold);
+    cold_reads_leave(&reader->broker->reads->cold_reads, &reader->cold);
     reader->done(reader->broker, reader->context, status, reader->whole, reader->size);
     free(reader->whole);
     free(reader);

@@ -6,6 +6,7 @@
 #include "broker/core/read/history_reader.h"
 #include "broker/core/read/position_reader.h"
 #include "broker/core/read/processors.h"
+#include "broker/core/read/read_service.h"
 #include "common/remoting/properties.h"
 
 #include <inttypes.h>
@@ -261,7 +262,7 @@ enum status process_query_message(struct broker *broker, struct request *request
     query->job.search.begin_ms = begin < 0 ? 0 : (uint64_t)begin;
     query->job.search.end_ms = end < 0 ? 0 : (uint64_t)end;
     query->job.search.max = wanted < QUERY_MAX ? wanted : QUERY_MAX;
-    status = key_searches_start(&broker->key_searches, topic, key, &query->job);
+    status = key_searches_start(&broker->reads->key_searches, topic, key, &query->job);
     if (status != STATUS_OK) {
         free(query);
         return status;

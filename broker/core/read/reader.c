@@ -2,6 +2,7 @@
 
 #include "broker/core/read/cold_reads.h"
 #include "broker/core/read/history_reader.h"
+#include "broker/core/read/read_service.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
@@ -314,7 +315,7 @@ static void on_searched(struct broker *broker, struct history_search *search, en
 static void read_packed(struct message_reader *reader)
 {
     const struct message_ref *ref = &reader->refs[reader->next];
-    cold_reads_leave(&reader->broker->cold_reads, &reader->cold);
+    cold_reads_leave(&reader->broker->reads->cold_reads, &reader->cold);
     if (ref->lite) {
         reader->found = false;
         reader->search = (struct history_search){.position = ref->entry.position,
@@ -390,7 +391,7 @@ static void go_on(struct message_reader *reader)
             status = take(reader, status);
             continue;
         }
-        status = cold_reads_enter(&reader->broker->cold_reads, &reader->cold);
+        status = cold_reads_enter(&reader->broker->reads->cold_reads, &reader->cold);
         if (status == STATUS_OK) {
             ports->read(ports->context, read);
             return;
@@ -426,7 +427,7 @@ static void finish(struct message_reader *reader, enum status status)
     } else if (placed && (status == STATUS_CORRUPT || status == STATUS_NOT_FOUND)) {
         message_suspect(reader->broker, next_position(reader));
     }
-    cold_reads_leave(&reader->broker->cold_reads, &reader->cold);
+    cold_reads_leave(&reader->broker->reads->cold_reads, &reader->cold);
     reader->done(reader->broker, reader->context, status, reader->data, reader->size);
     free(reader->copies);
     free(reader->data);

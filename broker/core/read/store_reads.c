@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/read/block_fetch.h"
+#include "broker/core/read/read_service.h"
 
 #include <stdlib.h>
 
@@ -15,7 +16,7 @@ void store_reads_init(struct store_reads *reads)
 
 static void start_jobs(struct broker *broker)
 {
-    struct store_reads *reads = &broker->store_reads;
+    struct store_reads *reads = &broker->reads->store_reads;
     if (reads->starting) {
         return; // The port finished a job within the call below.
     }
@@ -36,20 +37,20 @@ void store_reads_submit(struct broker *broker, struct store_job *job)
         return;
     }
     job->queued_ms = clock_monotonic_ms(broker->ports->clock);
-    list_append(&broker->store_reads.waiting, &job->link);
+    list_append(&broker->reads->store_reads.waiting, &job->link);
     start_jobs(broker);
 }
 
 void store_reads_finished(struct broker *broker, struct store_job *job)
 {
-    broker->store_reads.running--;
+    broker->reads->store_reads.running--;
     job->done(broker, job, STATUS_OK);
     start_jobs(broker);
 }
 
 void store_reads_expire(struct broker *broker)
 {
-    struct list *waiting = &broker->store_reads.waiting;
+    struct list *waiting = &broker->reads->store_reads.waiting;
     while (!list_empty(waiting)) {
         struct store_job *job = CONTAINER_OF(waiting->next, struct store_job, link);
         uint64_t waited_ms = clock_monotonic_ms(broker->ports->clock) - job->queued_ms;
@@ -118,7 +119,7 @@ static bool fetch_end(struct broker *broker, const struct index_scope *scope)
 static void wait_for_store(struct broker *broker, void *context)
 {
     struct waiting_attempt *waiting = context;
-    struct store_reads *reads = &broker->store_reads;
+    struct store_reads *reads = &broker->reads->store_reads;
     bool alone = reads->held == 0;
     waiting->counted = waiting->held + fetch_size(&waiting->scope);
     reads->held += waiting->counted;
@@ -141,7 +142,7 @@ static void wait_for_fetch(struct broker *broker, struct waiting_attempt *waitin
 static void on_fetched(struct broker *broker, struct store_job *job, enum status status)
 {
     struct waiting_attempt *waiting = CONTAINER_OF(job, struct waiting_attempt, job);
-    broker->store_reads.held -= waiting->counted;
+    broker->reads->store_reads.held -= waiting->counted;
     waiting->scope.refusal = status;
     bool more = status == STATUS_OK && fetch_end(broker, &waiting->scope);
     if (more || !run_attempt(broker, &waiting->scope, waiting->attempt, waiting->context)) {

@@ -4,7 +4,6 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/request_table.h"
 #include "broker/core/channel/response_room.h"
-#include "broker/core/dispatch.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
@@ -544,7 +543,7 @@ void relay_on_leading(struct relay *relay)
             struct command request;
             enum status status = command_decode(buf_slice(&relayed->frame), &scratch, &request);
             ASSERT(status == STATUS_OK);
-            dispatch_request(relay->broker, channel, &request);
+            relay->broker->redispatch->request(relay->broker, channel, &request);
             buf_close(&scratch);
         }
         relayed_free(relay, relayed);

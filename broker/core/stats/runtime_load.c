@@ -1,6 +1,7 @@
 #include "broker/core/stats/runtime_load.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/read/read_service.h"
 
 #include <inttypes.h>
 
@@ -49,7 +50,7 @@ static void put_numbers(const struct broker *broker, struct json_writer *json, s
         {"sendThreadPoolQueueHeadWaitTimeMills",
          oldest_write_ms(&broker->proposer, clock_monotonic_ms(broker->ports->clock))},
         {"pullThreadPoolQueueCapacity", broker->settings->held_pulls_max},
-        {"queryThreadPoolQueueSize", broker->key_searches.count},
+        {"queryThreadPoolQueueSize", broker->reads->key_searches.count},
         {"queryThreadPoolQueueCapacity", KEY_SEARCHES_MAX},
         // Pulls and queries start at once, and a message is indexed before it is acknowledged.
         {"pullThreadPoolQueueSize", 0},

@@ -3,6 +3,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/read/reader.h"
+#include "broker/core/txn/txn_service.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/relocation.h"
@@ -406,8 +407,8 @@ static void on_round_logged(struct broker *broker, const struct waiter *waiter,
 {
     (void)operation;
     (void)result;
-    if (broker->checker.round == waiter->context) {
-        broker->checker.round = NULL;
+    if (broker->txn->checker.round == waiter->context) {
+        broker->txn->checker.round = NULL;
         free(waiter->context);
     }
 }
@@ -437,7 +438,7 @@ const char *checker_reason(const struct checker *checker, const struct transacti
 {
     const struct broker *broker = checker->broker;
     if (transaction->claim == CLAIM_OPEN) {
-        return claimer_reason(&broker->claimer, transaction);
+        return claimer_reason(&broker->txn->claimer, transaction);
     }
     if (transaction->state == TRANSACTION_EXPIRED && transaction->topic == NULL) {
         return "its topic was deleted; create the topic with enough queues to include its queue; "

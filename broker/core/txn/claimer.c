@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/txn/reviewer.h"
 #include "broker/core/txn/twin_holders.h"
+#include "broker/core/txn/txn_service.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
 #include "common/base/base64url.h"
@@ -117,7 +118,7 @@ static uint32_t rule_of(const struct broker *broker)
 
 static void back_off(struct broker *broker)
 {
-    struct claimer *claimer = &broker->claimer;
+    struct claimer *claimer = &broker->txn->claimer;
     claimer->retry_ms = clock_monotonic_ms(broker->ports->clock) + claimer->pause_ms;
     claimer->pause_ms = claimer->pause_ms < PAUSE_MAX_MS ? 2 * claimer->pause_ms : PAUSE_MAX_MS;
 }
@@ -127,16 +128,16 @@ static void back_off(struct broker *broker)
 static void resolving_done(struct round *round)
 {
     struct broker *broker = round->broker;
-    ASSERT(broker->claimer.phase == CLAIMER_RESOLVING && round->waiting > 0);
+    ASSERT(broker->txn->claimer.phase == CLAIMER_RESOLVING && round->waiting > 0);
     if (--round->waiting > 0) {
         return;
     }
-    move(&broker->claimer, CLAIMER_IDLE);
+    move(&broker->txn->claimer, CLAIMER_IDLE);
     if (round->resolved) {
-        broker->claimer.pause_ms = PAUSE_MIN_MS;
+        broker->txn->claimer.pause_ms = PAUSE_MIN_MS;
     }
     if (round->blocked) {
-        broker->claimer.left_open = true;
+        broker->txn->claimer.left_open = true;
         back_off(broker);
     }
     free(round);
@@ -156,7 +157,7 @@ static void on_logged(struct broker *broker, const struct waiter *waiter,
 static void report(struct round *round)
 {
     struct broker *broker = round->broker;
-    struct claimer *claimer = &broker->claimer;
+    struct claimer *claimer = &broker->txn->claimer;
     bool was_blocked = claimer->blocked[0] != '\0';
     claimer->blocked[0] = '\0';
     if (round->silent.size > 0) {
@@ -195,7 +196,7 @@ static void put_back(struct claimer *claimer, uint64_t position)
 /* Appends the operation that ends a claim; false if it stays open. */
 static bool put_verdict(struct round *round, const struct claim *claim, struct buf *entry)
 {
-    struct claimer *claimer = &round->broker->claimer;
+    struct claimer *claimer = &round->broker->txn->claimer;
     bool in_doubt = claim->finding == FOUND_DOUBT;
     if (claim->finding == FOUND_NO_TWIN || claim->finding == FOUND_TWIN) {
         ASSERT(claim->finding == FOUND_TWIN || round->silent.size == 0);
@@ -228,9 +229,9 @@ static bool put_verdict(struct round *round, const struct claim *claim, struct b
 static void resolve(struct round *round)
 {
     struct broker *broker = round->broker;
-    uint64_t doubt_end = broker->claimer.doubt_end;
+    uint64_t doubt_end = broker->txn->claimer.doubt_end;
     struct buf *entry = NULL;
-    move(&broker->claimer, CLAIMER_RESOLVING);
+    move(&broker->txn->claimer, CLAIMER_RESOLVING);
     round->waiting = 1;
     if (broker->stopping || round->term != broker->state.term || round->rule != rule_of(broker) ||
         proposer_begin(&broker->proposer, (size_t)round->search.count * VERDICT_SIZE_ABOUT,
@@ -307,12 +308,12 @@ static void on_searched(struct broker *broker, struct commit_search *search)
 static void asking_done(struct round *round)
 {
     struct broker *broker = round->broker;
-    ASSERT(broker->claimer.phase == CLAIMER_ASKING && round->waiting > 0);
+    ASSERT(broker->txn->claimer.phase == CLAIMER_ASKING && round->waiting > 0);
     if (--round->waiting > 0) {
         return;
     }
     // Release 0.2 keeps no progress, so a slow search there ends only if it is smaller.
-    uint32_t *batch_max = &broker->claimer.batch_max;
+    uint32_t *batch_max = &broker->txn->claimer.batch_max;
     if (round->silent.size == 0) {
         *batch_max = *batch_max < CLAIM_BATCH_MAX / 2 ? 2 * *batch_max : CLAIM_BATCH_MAX;
     } else if (clock_monotonic_ms(broker->ports->clock) - round->asked_ms >= SLOW_ROUND_MS) {
@@ -323,7 +324,7 @@ static void asking_done(struct round *round)
         round->search.verdicts[i] =
             round->claims[i].finding == FOUND_TWIN ? VERDICT_TAKEN : VERDICT_GRANTED;
     }
-    move(&broker->claimer, CLAIMER_SEARCHING);
+    move(&broker->txn->claimer, CLAIMER_SEARCHING);
     commit_search_start(broker, &round->search, OWN_SEARCH_WAIT_MS, on_searched);
 }
 
@@ -346,7 +347,7 @@ static void on_verdicts(void *context, const struct command *response)
     } else if (response == NULL || response->code != status_response_code(STATUS_NOT_SUPPORTED)) {
         note_no_answer(round); // Only a broker that has no claims at all abstains.
         round->silent = call->name;
-        twin_holders_failed(round->broker->twin_holders, &call->name);
+        twin_holders_failed(round->broker->txn->twin_holders, &call->name);
     }
     free(call);
     asking_done(round);
@@ -420,7 +421,7 @@ static void ask(struct round *round, const struct twin_holder *holder)
 static void on_holders(void *context, const struct twin_holder_list *list)
 {
     struct round *round = context;
-    move(&round->broker->claimer, CLAIMER_ASKING);
+    move(&round->broker->txn->claimer, CLAIMER_ASKING);
     round->asked_ms = clock_monotonic_ms(round->broker->ports->clock);
     round->waiting = 1;
     if (!list->complete) {
@@ -472,7 +473,7 @@ static void add_claim(struct round *round, const struct transaction *half)
  * deleted. */
 static const struct topic *gather(struct round *round)
 {
-    struct claimer *claimer = &round->broker->claimer;
+    struct claimer *claimer = &round->broker->txn->claimer;
     const struct topic *topic = NULL;
     uint32_t kept = 0;
     round->search.since_ms = UINT64_MAX;
@@ -483,7 +484,7 @@ static const struct topic *gather(struct round *round)
             continue;
         }
         if (machine_claim_awaits_variant(round->broker->machine, half)) {
-            reviewer_wake(round->broker->reviewer);
+            reviewer_wake(round->broker->txn->reviewer);
             claimer->left_open = true;
             continue;
         }
@@ -501,7 +502,7 @@ static const struct topic *gather(struct round *round)
 /* False at the end of a pass that has left claims open. */
 static bool fill_window(struct broker *broker)
 {
-    struct claimer *claimer = &broker->claimer;
+    struct claimer *claimer = &broker->txn->claimer;
     const struct transaction *open[CLAIM_BATCH_MAX];
     claimer->window_count = machine_claims(
         broker->machine, claimer->left_open ? claimer->window_end : 0, CLAIM_BATCH_MAX, open);
@@ -517,7 +518,7 @@ static bool fill_window(struct broker *broker)
 
 void claimer_turn(struct broker *broker)
 {
-    struct claimer *claimer = &broker->claimer;
+    struct claimer *claimer = &broker->txn->claimer;
     if (claimer->phase != CLAIMER_IDLE) {
         return;
     }
@@ -543,7 +544,7 @@ void claimer_turn(struct broker *broker)
     }
     round->search.topic = topic->name;
     move(claimer, CLAIMER_FINDING);
-    twin_holders_find(broker->twin_holders, &round->search.topic, on_holders, round);
+    twin_holders_find(broker->txn->twin_holders, &round->search.topic, on_holders, round);
 }
 
 /* --- For operators -------------------------------------------------------------------------- */
@@ -567,7 +568,7 @@ const char *claimer_reason(const struct claimer *claimer, const struct transacti
 
 void claimer_describe(const struct broker *broker, struct json_writer *json)
 {
-    const struct claimer *claimer = &broker->claimer;
+    const struct claimer *claimer = &broker->txn->claimer;
     struct claim_counts counts = machine_claim_counts(broker->machine);
     const struct transaction *first = NULL;
     bool waits = broker_leads(broker) && machine_claims(broker->machine, 0, 1, &first) == 1 &&

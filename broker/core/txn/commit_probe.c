@@ -1,5 +1,6 @@
 #include "broker/core/txn/commit_probe.h"
 
+#include "broker/core/read/read_service.h"
 #include "broker/core/read/reader.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/topic_birth.h"
@@ -41,7 +42,7 @@ static enum status search(struct broker *broker, struct commit_probe *probe, con
     bounds.deleted_topic_too = true;
     probe->job = (struct key_job){.search = bounds, .done = done};
     enum status status =
-        key_searches_start(&broker->key_searches, name_slice(&probe->question.topic),
+        key_searches_start(&broker->reads->key_searches, name_slice(&probe->question.topic),
                            slice_of(key, TRANSACTION_IDENTITY_SIZE), &probe->job);
     if (status == STATUS_OK) {
         broker->ports->turn_again(broker->ports->context);

@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/txn/commit_probe.h"
+#include "broker/core/txn/txn_service.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/topic_birth.h"
 
@@ -67,7 +68,7 @@ static bool is_outdated(const struct commit_lookup *lookup, const struct commit_
 static enum claim_verdict verdict_of(struct broker *broker, const struct commit_search *search,
                                      uint32_t index, uint64_t now_ms)
 {
-    struct commit_searches *searches = &broker->commit_searches;
+    struct commit_searches *searches = &broker->txn->commit_searches;
     uint64_t memory_ms = machine_commit_horizon(broker->machine).memory_ms;
     const struct remembered_commits known = machine_remembered_commits(
         broker->machine, search->identities[index], &search->variants[index]);
@@ -129,7 +130,7 @@ static bool update(struct broker *broker, struct commit_search *search, uint64_t
 
 static void end_waiting(struct broker *broker)
 {
-    struct commit_searches *searches = &broker->commit_searches;
+    struct commit_searches *searches = &broker->txn->commit_searches;
     LIST_FOREACH(at, &searches->waiting)
     {
         struct commit_search *search = CONTAINER_OF(at, struct commit_search, link);
@@ -146,7 +147,7 @@ static void on_searched(struct broker *broker, enum claim_verdict verdict);
 
 static void start_next(struct broker *broker)
 {
-    struct commit_searches *searches = &broker->commit_searches;
+    struct commit_searches *searches = &broker->txn->commit_searches;
     if (searches->running != NULL || list_empty(&searches->queue) || broker->stopping) {
         return;
     }
@@ -163,7 +164,7 @@ static void start_next(struct broker *broker)
 
 static void on_searched(struct broker *broker, enum claim_verdict verdict)
 {
-    struct commit_searches *searches = &broker->commit_searches;
+    struct commit_searches *searches = &broker->txn->commit_searches;
     struct commit_lookup *lookup = searches->running;
     ASSERT(lookup != NULL);
     searches->probe = NULL;
@@ -182,7 +183,7 @@ static void on_searched(struct broker *broker, enum claim_verdict verdict)
 void commit_search_start(struct broker *broker, struct commit_search *search, uint64_t wait_ms,
                          commit_search_cb *done)
 {
-    struct commit_searches *searches = &broker->commit_searches;
+    struct commit_searches *searches = &broker->txn->commit_searches;
     uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
     ASSERT(search->count <= CLAIM_BATCH_MAX);
     for (uint32_t i = 0; i < search->count; i++) {
@@ -205,13 +206,13 @@ void commit_search_start(struct broker *broker, struct commit_search *search, ui
 void commit_searches_tick(struct broker *broker)
 {
     end_waiting(broker);
-    drop_unwanted(&broker->commit_searches, clock_monotonic_ms(broker->ports->clock));
+    drop_unwanted(&broker->txn->commit_searches, clock_monotonic_ms(broker->ports->clock));
     start_next(broker);
 }
 
 void commit_searches_close(struct broker *broker)
 {
-    struct commit_searches *searches = &broker->commit_searches;
+    struct commit_searches *searches = &broker->txn->commit_searches;
     ASSERT(broker->stopping);
     end_waiting(broker);
     commit_probe_abandon(searches->probe);

@@ -2,6 +2,7 @@
  */
 #include "broker/core/read/position_reader.h"
 #include "broker/core/txn/contradiction_requests.h"
+#include "broker/core/txn/settle_waits.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

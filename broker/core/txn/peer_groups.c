@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/config/settings_addresses.h"
+#include "broker/core/txn/claimer.h"
 #include "broker/machine/feature.h"
 #include "common/base/config.h"
 #include "common/remoting/codes.h"

@@ -10,6 +10,7 @@
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/reviewer.h"
 #include "broker/core/txn/twin_holders.h"
+#include "broker/core/txn/txn_service.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/topic_birth.h"
@@ -97,7 +98,7 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
     }
     if (result->status == STATUS_BUSY) {
         call->search.verdicts[waiter->number] = VERDICT_LATER;
-        reviewer_wake(broker->reviewer);
+        reviewer_wake(broker->txn->reviewer);
     }
     // Unless this replica applied it, its key index may lack earlier commits.
     several_result(broker, &call->several, operation != NULL ? STATUS_OK : STATUS_NOT_LEADER);
@@ -196,7 +197,7 @@ enum status process_txn_clock(struct broker *broker, struct request *request)
                             broker->group->name.text);
     }
     if (command_text(request->command, "sender", NAME_MAX_SIZE, &sender) == STATUS_OK) {
-        twin_holders_probed_by(broker->twin_holders, sender);
+        twin_holders_probed_by(broker->txn->twin_holders, sender);
     }
     machine_counters(broker->machine, &counters);
     request_add_i64(request, "clock", (int64_t)machine_clock_ms(broker->machine));

@@ -3,6 +3,7 @@
 #include "broker/core/txn/contradiction_requests.h"
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/twin_holders.h"
+#include "broker/core/txn/txn_service.h"
 #include "broker/machine/feature.h"
 
 #include <inttypes.h>
@@ -22,8 +23,8 @@ static void on_committed(struct broker *broker, const struct waiter *waiter,
 static void on_rechecked(struct broker *broker, const struct waiter *waiter,
                          const struct operation *operation, const struct operation_result *result)
 {
-    ASSERT(broker->checker.rechecks > 0);
-    broker->checker.rechecks--;
+    ASSERT(broker->txn->checker.rechecks > 0);
+    broker->txn->checker.rechecks--;
     reply_with_status(broker, waiter, operation, result);
 }
 
@@ -96,7 +97,7 @@ enum status process_txn_settle(struct broker *broker, struct request *request)
     }
     log_info(broker->log, "operator settles a transaction", "position=%" PRId64 " action=%.*s%s",
              position, SLICE_ARGS(action), force ? " force=true" : "");
-    broker->checker.rechecks += decision == DECISION_RECHECK;
+    broker->txn->checker.rechecks += decision == DECISION_RECHECK;
     proposer_add(&broker->proposer, &(struct waiter){
                                         .done = decision == DECISION_COMMIT    ? on_committed
                                                 : decision == DECISION_RECHECK ? on_rechecked
@@ -115,5 +116,5 @@ enum status process_txn_forget(struct broker *broker, struct request *request)
         !name_set(&name, text)) {
         return request_fail(request, STATUS_INVALID_ARGUMENT, "brokerName is required");
     }
-    return twin_holders_forget(broker->twin_holders, &name, request);
+    return twin_holders_forget(broker->txn->twin_holders, &name, request);
 }

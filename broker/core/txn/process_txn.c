@@ -4,6 +4,7 @@
 #include "broker/core/read/reader.h"
 #include "broker/core/txn/contradiction_requests.h"
 #include "broker/core/txn/processors.h"
+#include "broker/core/txn/txn_service.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/properties.h"
@@ -92,7 +93,8 @@ static void put_transaction(struct broker *broker, const struct listing *listing
     if (listing->record.position == transaction->position) {
         contradiction_describe(&listing->record, json);
     } else {
-        json_member_text(json, "why", slice_text(checker_reason(&broker->checker, transaction)));
+        json_member_text(json, "why",
+                         slice_text(checker_reason(&broker->txn->checker, transaction)));
     }
     json_end(json, '}');
 }

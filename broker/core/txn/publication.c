@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/txn/twin_holders.h"
+#include "broker/core/txn/txn_service.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
 #include "common/base/config_syntax.h"
@@ -99,7 +100,7 @@ void publication_free(struct publication *publication)
 static void on_stored(struct broker *broker, const struct waiter *waiter,
                       const struct operation *operation, const struct operation_result *result)
 {
-    struct publication *publication = broker->publication;
+    struct publication *publication = broker->txn->publication;
     struct guarded *guarded = waiter->context;
     (void)operation;
     guarded->result = *result;
@@ -212,7 +213,7 @@ static void notify_holders(void *context, const struct twin_holder_list *list)
             notify(publication, list->holders[i].host);
         }
         if (publication->retries) {
-            twin_holders_failed(broker->twin_holders, &list->holders[i].name);
+            twin_holders_failed(broker->txn->twin_holders, &list->holders[i].name);
         }
     }
     count_answer(publication, complete);
@@ -261,7 +262,8 @@ static void give_notice(struct publication *publication)
     publication->retries = publication->failed;
     publication->failed = false;
     if (topology == NULL) {
-        twin_holders_find(broker->twin_holders, &broker->group->name, notify_holders, publication);
+        twin_holders_find(broker->txn->twin_holders, &broker->group->name, notify_holders,
+                          publication);
         return;
     }
     for (size_t i = 1; topics->size > 0 && i < topology->group_count; i++) {

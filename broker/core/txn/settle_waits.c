@@ -1,6 +1,7 @@
 #include "broker/core/txn/settle_waits.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/txn/txn_service.h"
 #include "common/remoting/json_text.h"
 
 #include <stdlib.h>
@@ -23,7 +24,7 @@ void settle_waits_init(struct settle_waits *waits)
 static void respond(struct broker *broker, const struct reply_to *to,
                     const struct transaction *transaction)
 {
-    const char *why = transaction == NULL ? "" : checker_reason(&broker->checker, transaction);
+    const char *why = transaction == NULL ? "" : checker_reason(&broker->txn->checker, transaction);
     if (transaction != NULL && transaction->state == TRANSACTION_EXPIRED) {
         broker_reply_status(
             broker, to,
@@ -52,7 +53,7 @@ void settle_respond(struct broker *broker, const struct reply_to *to, enum trans
 
 void settle_waits_add(struct broker *broker, const struct reply_to *to, uint64_t position)
 {
-    struct settle_waits *waits = &broker->settle_waits;
+    struct settle_waits *waits = &broker->txn->settle_waits;
     const struct transaction *transaction = machine_transaction_find(broker->machine, position);
     if (waits->count == WAITS_MAX || transaction == NULL || transaction->claim != CLAIM_OPEN) {
         respond(broker, to, transaction);
@@ -70,7 +71,7 @@ void settle_waits_add(struct broker *broker, const struct reply_to *to, uint64_t
 
 void settle_waits_turn(struct broker *broker)
 {
-    struct settle_waits *waits = &broker->settle_waits;
+    struct settle_waits *waits = &broker->txn->settle_waits;
     LIST_FOREACH(at, &waits->waits)
     {
         struct settle_wait *wait = CONTAINER_OF(at, struct settle_wait, link);
@@ -90,5 +91,5 @@ void settle_waits_close(struct broker *broker)
 {
     ASSERT(broker->stopping);
     settle_waits_turn(broker);
-    ASSERT(broker->settle_waits.count == 0);
+    ASSERT(broker->txn->settle_waits.count == 0);
 }

@@ -9,6 +9,7 @@
 #include "broker/machine/items.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/json_text.h"
+#include "broker/core/txn/claimer.h"
 
 #include <inttypes.h>
 

@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/sim_audit.h"
 
+#include "broker/core/txn/txn_service.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/pops.h"
 #include "broker/machine/state/keys.h"
@@ -99,7 +100,7 @@ static const char *tell_pending(size_t group, const struct ledger_group *ledger)
                  " of %s is not decided, asked %u times, due in %" PRId64 " ms: %s",
                  half->producer_group.text, half->topic.text, half->position, ledger->name.text,
                  half->attempts, (int64_t)(transaction->due.due - broker_now_ms(broker)),
-                 checker_reason(&broker->checker, transaction));
+                 checker_reason(&broker->txn->checker, transaction));
         sim_process_switch(NULL);
         return text;
     }

@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/sim_names.h"
 
+#include "broker/core/cluster/cluster_service.h"
 #include "common/base/feature_level.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -129,8 +130,9 @@ static bool is_current(void)
 {
     int leader = sim_group_leader(AWAY);
     const struct broker *broker = leader < 0 ? NULL : sim_node_broker((size_t)leader, AWAY);
-    return broker != NULL && broker->record_current && broker->record_level >= FEATURE_LEVEL_4 &&
-           deletions_done(broker) && !broker->deletions.failed;
+    return broker != NULL && broker->cluster->record_current &&
+           broker->cluster->record_level >= FEATURE_LEVEL_4 && deletions_done(broker) &&
+           !broker->cluster->deletions.failed;
 }
 
 static bool takes_sends(void)

@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/sim_tenants.h"
 
+#include "broker/core/cluster/cluster_service.h"
 #include "broker/core/quota/accounts.h"
 #include "broker/machine/users.h"
 #include "client/include/raftmq.h"
@@ -322,7 +323,7 @@ void __wrap_dispatch_request(struct broker *broker, struct channel *channel,
 {
     struct slice body = command->body;
     // A replica that is behind holds the request, and dispatches it again.
-    if (all.host != NULL && channel->member_id == 0 && !broker->catch_up.behind &&
+    if (all.host != NULL && channel->member_id == 0 && !broker->cluster->catch_up.behind &&
         command->code == REQUEST_SEND_MESSAGE_V2 && take(&body, PASSING_BODY) &&
         machine_user_find(broker->machine, slice_text("passing")) == NULL) {
         all.unwelcome[passing_number(body)] = true;

@@ -1,6 +1,7 @@
 /* A client that takes all of a shared resource is rejected, and its neighbours are served. */
 #include "tests/support/broker_expect.h"
 
+#include "broker/core/consume/consume_service.h"
 #include "broker/core/replication/relay.h"
 #include "common/remoting/codes.h"
 
@@ -90,8 +91,8 @@ static void long_polls_leave_places(void **state)
         send_pull(greedy, 1, "1", "6", "*");
         pop(greedy, "T", "G");
     }
-    assert_int_equal(leader->broker.pulls.count, LIMIT);
-    assert_int_equal(leader->broker.pops.count, LIMIT);
+    assert_int_equal(leader->broker.consume->pulls.count, LIMIT);
+    assert_int_equal(leader->broker.consume->pops.count, LIMIT);
     send_pull(other, 1, "1", "6", "*");
     pop(other, "T", "G");
     expect_silence(other);

@@ -2,6 +2,8 @@
  * (200052, 200054, 200055). On brokers without sockets. */
 #include "tests/unit/broker/core/consume/pop_fixture.h"
 
+#include "broker/core/consume/consume_service.h"
+
 #include <stdio.h>
 
 enum {
@@ -197,9 +199,9 @@ static void only_so_many_may_wait(void **state)
     ask_told(consumer, 3, "15000", "*");
     ask_told(consumer, 4, "15000", "*");
     expect_told(consumer, 4, false, true);
-    assert_int_equal(harness_leader(harness)->broker.pops.count, 1);
+    assert_int_equal(harness_leader(harness)->broker.consume->pops.count, 1);
     harness_disconnect(consumer);
-    assert_int_equal(harness_leader(harness)->broker.pops.count, 0);
+    assert_int_equal(harness_leader(harness)->broker.consume->pops.count, 0);
     consumer = harness_connect(harness_leader(harness), 5000);
 }
 

@@ -1,6 +1,8 @@
 /* Pops that wait for a message, or pass over many: when they end. */
 #include "tests/unit/broker/core/consume/pop_fixture.h"
 
+#include "broker/core/consume/consume_service.h"
+
 #include <stdio.h>
 
 static void a_pop_waits_for_a_message(void **state)
@@ -40,7 +42,7 @@ static void a_pop_that_waited_in_vain_is_told(void **state)
     assert_int_equal(expect_field(&answer, "popTime"), 0);
     pop_and_wait(consumer, 4);
     harness_disconnect(consumer);
-    assert_int_equal(harness_leader(harness)->broker.pops.count, 0);
+    assert_int_equal(harness_leader(harness)->broker.consume->pops.count, 0);
     consumer = harness_connect(harness_leader(harness), 5000);
 }
 
@@ -67,7 +69,7 @@ static void there_is_one_look_for_all_of_a_group_in_vain(void **state)
 {
     (void)state;
     enum { EACH = 50 };
-    const struct pops *pops = &harness_leader(harness)->broker.pops;
+    const struct pops *pops = &harness_leader(harness)->broker.consume->pops;
     send_message(producer, 1, "T", "", slice_text("body"));
     harness_commit(harness);
     expect_answer(producer, 1, 0);
@@ -193,7 +195,7 @@ static void nothing_is_taken_for_a_client_that_has_gone(void **state)
     harness_disconnect(other);
     send_some("TAGS\001blue\002", 1);
     popped(consumer, "32", "2");
-    assert_int_equal(harness_leader(harness)->broker.pops.count, 0);
+    assert_int_equal(harness_leader(harness)->broker.consume->pops.count, 0);
 }
 
 static void who_waits_at_a_leader_that_is_none_any_more_is_to_ask_again(void **state)

@@ -1,6 +1,7 @@
 /* Pulls through the broker core, as consumers see them: codes, fields, offsets, bytes. */
 #include "tests/support/test.h"
 
+#include "broker/core/read/read_service.h"
 #include "common/remoting/properties.h"
 #include "tests/support/broker_expect.h"
 
@@ -183,8 +184,9 @@ static int32_t code_of_read(struct harness_pipe *pipe, bool view, const char *po
         send_pull(pipe, 3, "0", "4", "*");
     }
     harness_run_reads(pipe->replica->harness);
-    harness_run_reads(pipe->replica->harness);              // A view reads twice.
-    key_searches_turn(&pipe->replica->broker.key_searches); // What nobody can see may have fired.
+    harness_run_reads(pipe->replica->harness); // A view reads twice.
+    key_searches_turn(
+        &pipe->replica->broker.reads->key_searches); // What nobody can see may have fired.
     assert_true(harness_receive(pipe, &response));
     return response.code;
 }

@@ -2,7 +2,9 @@
  * that each is seen once. */
 #include "tests/support/test.h"
 
+#include "broker/core/produce/produce_service.h"
 #include "broker/core/produce/send_delay.h"
+#include "broker/core/txn/txn_service.h"
 #include "common/remoting/properties.h"
 #include "tests/support/broker_harness.h"
 
@@ -353,7 +355,7 @@ static void the_delay_of_a_transaction_begins_at_its_commit(void **state)
         assert_int_equal(waiting(world), 1);
         const struct broker *broker = &harness_leader(world->harness)->broker;
         assert_string_equal(
-            checker_reason(&broker->checker,
+            checker_reason(&broker->txn->checker,
                            machine_transaction_find(broker->machine, (uint64_t)position)),
             "committed, and not yet visible: its delay has begun");
         harness_advance(world->harness, 900);
@@ -410,7 +412,7 @@ static void a_burst_does_not_wait_for_a_tick_a_round(void **state)
     assert_int_equal(waiting(world), 0);
     machine_counters(harness_leader(world->harness)->machine, &counters);
     assert_int_equal(counters.delayed_fired, BURST);
-    assert_int_equal(harness_leader(world->harness)->broker.scheduler.under_way, 0);
+    assert_int_equal(harness_leader(world->harness)->broker.produce->scheduler.under_way, 0);
 }
 
 static void nothing_is_lost_while_the_log_has_no_room(void **state)
@@ -422,7 +424,7 @@ static void nothing_is_lost_while_the_log_has_no_room(void **state)
     leader->broker.log_full = true;
     harness_advance(world->harness, 5000);
     assert_int_equal(visible(world->pipe, "0", &message), 0);
-    assert_int_equal(leader->broker.scheduler.under_way, 0);
+    assert_int_equal(leader->broker.produce->scheduler.under_way, 0);
     leader->broker.log_full = false;
     harness_advance(world->harness, LATE_MAX_MS);
     assert_int_equal(visible(world->pipe, "0", &message), 1);

@@ -1,6 +1,7 @@
 /* Reads from the disk: they wait for room, and only so many may; each of them ends. */
 #include "tests/support/test.h"
 
+#include "broker/core/read/read_service.h"
 #include "tests/support/broker_expect.h"
 
 #include <inttypes.h>
@@ -125,7 +126,7 @@ static void a_read_that_waits_ends_in_any_case(void **state)
     size_t refused = 0;
     struct harness_pipe *pipe;
     struct harness *harness = cold_topic(&pipe);
-    const struct cold_reads *reads = &harness_leader(harness)->broker.cold_reads;
+    const struct cold_reads *reads = &harness_leader(harness)->broker.reads->cold_reads;
     // Its time is over: whoever comes next is served in time.
     pull_large(pipe);
     size_t waiting = LARGE_PULLS - reads->under_way_count;
@@ -181,7 +182,7 @@ static void every_read_waits_its_turn(void **state)
     size_t refused = 0;
     struct harness_pipe *pipe;
     struct harness *harness = cold_topic(&pipe);
-    const struct cold_reads *reads = &harness_leader(harness)->broker.cold_reads;
+    const struct cold_reads *reads = &harness_leader(harness)->broker.reads->cold_reads;
     struct harness_pipe *other = harness_connect(harness_leader(harness), 5001);
     char position[24];
     struct index_entry entry;

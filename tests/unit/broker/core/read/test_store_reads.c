@@ -1,6 +1,8 @@
 /* Requests that wait for the store, and what may happen to the state meanwhile. */
 #include "tests/support/broker_expect.h"
 
+#include "broker/core/read/read_service.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -107,7 +109,7 @@ static void a_request_that_waits_too_long_fails_instead_of_guessing(void **state
     harness_advance(harness, STORE_READS_WAIT_MAX_MS + 100);
     expect_answer(client, 2, status_response_code(STATUS_OVERLOADED));
     harness_run_store_jobs(leader);
-    assert_int_equal(leader->broker.store_reads.held, 0);
+    assert_int_equal(leader->broker.reads->store_reads.held, 0);
 }
 
 static void expect_hash(uint64_t hash)

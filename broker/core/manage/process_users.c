@@ -4,11 +4,11 @@
  * repeated, because mqadmin sends it to each replica. */
 #include "broker/core/access/access.h"
 #include "broker/core/access/policy.h"
-#include "broker/core/access/processors.h"
 #include "broker/core/access/user_record.h"
 #include "broker/core/access/user_stamps.h"
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
+#include "broker/core/manage/processors.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
 #include "broker/machine/users.h"

@@ -1,0 +1,51 @@
+#include "broker/core/consume/consume_service.h"
+
+#include "broker/core/broker.h"
+#include "broker/core/consume/processors.h"
+#include "broker/core/consume/untracked_readers.h"
+
+static void on_open(struct broker *broker)
+{
+    struct consume_state *state = broker->consume = mem_zalloc(sizeof *state);
+    pulls_init(&state->pulls, broker);
+    pops_init(&state->pops, broker);
+}
+
+static void on_turn(struct broker *broker)
+{
+    pulls_turn(&broker->consume->pulls);
+    pops_turn(&broker->consume->pops);
+}
+
+static void on_tick(struct broker *broker)
+{
+    uint64_t now = clock_monotonic_ms(broker->ports->clock);
+    pulls_tick(&broker->consume->pulls, now);
+    pops_tick(&broker->consume->pops, now);
+    pop_sweeper_tick(broker);
+    untracked_readers_tick(broker);
+}
+
+static void on_lead(struct broker *broker)
+{
+    queue_locks_extend(broker);
+}
+
+static void on_follow(struct broker *broker)
+{
+    pops_on_deposed(&broker->consume->pops);
+}
+
+static void on_stop(struct broker *broker)
+{
+    pulls_close(&broker->consume->pulls);
+}
+
+static void on_close(struct broker *broker)
+{
+    pops_close(&broker->consume->pops); // Those under way have ended with their operations.
+    stale_offsets_close(&broker->consume->stale_offsets);
+}
+
+const struct service consume_service = {on_open, on_turn,   NULL,    on_tick, NULL,
+                                        on_lead, on_follow, on_stop, on_close};

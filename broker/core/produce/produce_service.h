@@ -1,0 +1,19 @@
+/* Sends, timers and recalls: their soft state. Loop thread only. */
+#ifndef BROKER_CORE_PRODUCE_PRODUCE_SERVICE_H
+#define BROKER_CORE_PRODUCE_PRODUCE_SERVICE_H
+
+#include "broker/core/produce/receipts.h"
+#include "broker/core/produce/scheduler.h"
+#include "broker/core/produce/send_scratch.h"
+#include "broker/core/service.h"
+
+struct produce_state {
+    struct scheduler scheduler;
+    struct recaller *recaller;
+    struct receipts receipts;
+    struct send_scratch send_scratch;
+};
+
+extern const struct service produce_service;
+
+#endif

@@ -1,0 +1,83 @@
+#include "broker/core/services.h"
+
+#include "broker/core/broker.h"
+#include "broker/core/cluster/cluster_service.h"
+#include "broker/core/consume/consume_service.h"
+#include "broker/core/history/history_service.h"
+#include "broker/core/lite/lite_service.h"
+#include "broker/core/manage/manage_service.h"
+#include "broker/core/metadata/metadata_service.h"
+#include "broker/core/mirror/mirror_service.h"
+#include "broker/core/produce/produce_service.h"
+#include "broker/core/quota/quotas.h"
+#include "broker/core/read/read_service.h"
+#include "broker/core/txn/txn_service.h"
+
+#include <stdlib.h>
+
+static void open_quotas(struct broker *broker)
+{
+    broker->quotas = quotas_new();
+}
+
+static void open_lite(struct broker *broker)
+{
+    broker->lite = lite_service_new();
+}
+
+static void open_mirror(struct broker *broker)
+{
+    broker->mirror = mirror_service_new();
+}
+
+static void close_mirror(struct broker *broker)
+{
+    mirror_service_free(broker->mirror);
+    broker->mirror = NULL;
+}
+
+static void open_history(struct broker *broker)
+{
+    broker->history = history_service_new(broker);
+}
+
+static void close_history(struct broker *broker)
+{
+    history_service_free(broker->history);
+    broker->history = NULL;
+}
+
+static const struct service quotas = {open_quotas,       quotas_turn, NULL, quotas_tick, NULL, NULL,
+                                      quotas_on_deposed, quotas_stop, NULL};
+static const struct service lite = {open_lite,    lite_turn,    NULL, lite_tick,        NULL,
+                                    lite_on_role, lite_on_role, NULL, lite_service_free};
+static const struct service mirror = {open_mirror, mirror_turn, NULL, NULL,        NULL,
+                                      NULL,        NULL,        NULL, close_mirror};
+static const struct service history = {open_history, history_turn, NULL, history_tick, NULL,
+                                       NULL,         NULL,         NULL, close_history};
+
+/* The first two release requests that have waited, so that the others finish them in this turn. */
+const struct service *const services[] = {
+    &cluster_service,  &quotas, &read_service, &txn_service, &produce_service,
+    &consume_service,  &lite,   &mirror,       &history,     &manage_service,
+    &metadata_service, NULL};
+
+void services_free(struct broker *broker)
+{
+    quotas_free(broker->quotas);
+    broker->quotas = NULL;
+    free(broker->reads);
+    broker->reads = NULL;
+    free(broker->txn);
+    broker->txn = NULL;
+    free(broker->cluster);
+    broker->cluster = NULL;
+    free(broker->produce);
+    broker->produce = NULL;
+    free(broker->consume);
+    broker->consume = NULL;
+    free(broker->metadata);
+    broker->metadata = NULL;
+    free(broker->manage);
+    broker->manage = NULL;
+}
