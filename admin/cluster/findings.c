@@ -76,28 +76,31 @@ void findings_add_host(json_t *findings, const char *node, const json_t *host, i
                  "%.0f of %.0f in use", open, limit);
 }
 
-const char *findings_health_remedy(const char *health)
+const char *findings_health_remedy(enum health health)
 {
     static const struct {
-        const char *health;
+        enum health health;
         const char *remedy;
     } remedies[] = {
-        {"ok", NULL},
-        {"clock skew",
+        {HEALTH_OK, NULL},
+        {HEALTH_CLOCK_SKEW,
          "Run NTP on every node; `raftmq cluster status` names the clock that is off."},
-        {"link down", "Check the Raft addresses in `nodes` and the firewall between the nodes."},
-        {"disk slow", "Check the disk of the replica that `raftmq cluster status` names."},
-        {"disk full", "Free disk space on the node that `raftmq cluster status` names."},
-        {"retention blocked", "Add disk space, or set the fileReservedTimeMs that `raftmq cluster "
-                              "status` gives, if any."},
-        {"archive failing", "`raftmq backup status` shows the archive's error."},
-        {"backup behind", "Check `raftmq backup status`, the archive's speed, and "
-                          "archiveBytesPerSecond."},
-        {"name taken", "Rename the broker group, or stop the other broker and restart the nodes, "
-                       "or set takeOverRouteFrom."},
+        {HEALTH_LINK_DOWN,
+         "Check the Raft addresses in `nodes` and the firewall between the nodes."},
+        {HEALTH_DISK_SLOW, "Check the disk of the replica that `raftmq cluster status` names."},
+        {HEALTH_DISK_FULL, "Free disk space on the node that `raftmq cluster status` names."},
+        {HEALTH_RETENTION_BLOCKED,
+         "Add disk space, or set the fileReservedTimeMs that `raftmq cluster "
+         "status` gives, if any."},
+        {HEALTH_ARCHIVE_FAILING, "`raftmq backup status` shows the archive's error."},
+        {HEALTH_BACKUP_BEHIND, "Check `raftmq backup status`, the archive's speed, and "
+                               "archiveBytesPerSecond."},
+        {HEALTH_NAME_TAKEN,
+         "Rename the broker group, or stop the other broker and restart the nodes, "
+         "or set takeOverRouteFrom."},
     };
     for (size_t i = 0; i < OUTPUT_COUNT(remedies); i++) {
-        if (strcmp(health, remedies[i].health) == 0) {
+        if (health == remedies[i].health) {
             return remedies[i].remedy;
         }
     }

@@ -6,6 +6,7 @@
 #define ADMIN_CLUSTER_FINDINGS_H
 
 #include "common/base/buf.h"
+#include "common/base/health.h"
 
 #include <jansson.h>
 
@@ -18,8 +19,8 @@ void findings_add(json_t *findings, const char *check, const char *subject, cons
 void findings_add_host(json_t *findings, const char *node, const json_t *host, int64_t sent_ms,
                        int64_t received_ms);
 
-/* What to do about a broker group of this health, as static text; NULL if it is "ok". */
-const char *findings_health_remedy(const char *health);
+/* What to do about a broker group of this health, as static text; NULL for HEALTH_OK. */
+const char *findings_health_remedy(enum health health);
 
 /* A new object with those settings of a GET_BROKER_CONFIG response that all nodes should share. */
 json_t *findings_shared_settings(struct slice text);

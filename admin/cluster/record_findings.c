@@ -189,11 +189,12 @@ static const char *judge_record(struct cli *cli, struct record *record, json_t *
                      (unsigned long long)record->topology->revision,
                      json_member_number(record->status, "leaderId"));
         bool cut = judge_links(cli, record, findings);
-        health = judge_nodes(record, findings) || cut ? "replica down" : "ok";
+        health = judge_nodes(record, findings) || cut ? health_word(HEALTH_REPLICA_DOWN)
+                                                      : health_word(HEALTH_OK);
         judge_operations(record, findings);
         judge_conflicts(record, findings);
     } else if (reply.response != NULL && response_status(&reply.command) == STATUS_NO_LEADER) {
-        health = "no leader";
+        health = health_word(HEALTH_NO_LEADER);
         findings_add(findings, "metadata", METADATA_GROUP,
                      "Start its nodes (raftmq broker-group list). If they run, check their logs, "
                      "metadata ports and certificates. If most are lost for good, run "
@@ -258,7 +259,8 @@ bool record_findings(const struct cli *cli, json_t *groups, json_t *findings)
         if (json_object_get(seen, id) == NULL) {
             json_object_set_new(seen, id, json_true());
             const char *health = judge_record(&quiet, &record, findings);
-            degraded |= strcmp(health, "no leader") == 0 || strcmp(health, "replica down") == 0;
+            degraded |= health_parse(health) == HEALTH_NO_LEADER ||
+                        health_parse(health) == HEALTH_REPLICA_DOWN;
             describe_groups(&record, health, groups, findings);
         }
         record_close(&record);

@@ -10,8 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define DENIED "access denied"
-
 enum { LAG_HEALTHY = 1000, REPLICAS_MAX = 2 * MEMBERS_MAX };
 
 struct members {
@@ -51,7 +49,7 @@ static json_t *ask_group(struct cli *cli, const struct broker_data *group)
 static json_t *settled_status(struct cli *cli, const struct broker_data *group, int *patience_ms)
 {
     json_t *status = ask_group(cli, group);
-    while (*patience_ms > 0 && strcmp(json_member_word(status, "health"), HEALTH_LINK_DOWN) == 0) {
+    while (*patience_ms > 0 && row_health(status) == HEALTH_LINK_DOWN) {
         usleep(RELINK_POLL_MS * 1000);
         *patience_ms -= RELINK_POLL_MS;
         json_decref(status);
@@ -222,7 +220,7 @@ json_t *groups_status(struct cli *cli, const struct brokers *brokers, const char
     {
         if (broker == NULL && !has_group(groups, name)) {
             json_array_append_new(groups, json_pack("{s:O, s:s, s:b, s:i, s:[]}", "group", name,
-                                                    "health", "no replica answers", "healthy",
+                                                    "health", health_word(HEALTH_SILENT), "healthy",
                                                     false, "failuresTolerated", 0, "replicas"));
         }
     }
@@ -237,13 +235,16 @@ static json_t *replica_status(struct cli *cli, const char *address, const char *
     struct command request;
     struct cli_reply reply = {0};
     json_t *status = NULL;
-    *health = "unreachable";
+    *health = health_word(HEALTH_UNREACHABLE);
     command_init_request(&request, REQUEST_RAFTMQ_STATUS, 1);
     if (cli_call(cli, address, &request, &reply)) {
-        *health = reply.command.code == RESPONSE_NO_PERMISSION ? DENIED : "not raftmq";
+        *health = reply.command.code == RESPONSE_NO_PERMISSION ? health_word(HEALTH_DENIED)
+                                                               : health_word(HEALTH_FOREIGN);
         struct slice fault;
         if (command_find(&reply.command, FIELD_FAULT, &fault)) {
-            *health = slice_equals_text(fault, "disk full") ? "disk full" : "not open";
+            *health = slice_equals_text(fault, health_word(HEALTH_DISK_FULL))
+                          ? health_word(HEALTH_DISK_FULL)
+                          : health_word(HEALTH_NOT_OPEN);
         }
         if (reply.command.code == RESPONSE_SUCCESS) {
             status = json_parse(reply.command.body);
@@ -254,7 +255,7 @@ static json_t *replica_status(struct cli *cli, const char *address, const char *
         json_decref(status);
         return NULL;
     }
-    *health = "ok";
+    *health = health_word(HEALTH_OK);
     return status;
 }
 
@@ -335,29 +336,29 @@ static const char *own_health(const json_t *status)
 {
     const char *room = json_string_value(json_object_get(status, "logRoom"));
     if (json_is_true(json_object_get(status, "removed"))) {
-        return "removed";
+        return health_word(HEALTH_REMOVED);
     }
     const char *fault = json_string_value(json_object_get(status, "fault"));
-    if (fault != NULL && !health_serves(fault)) {
+    if (fault != NULL && !health_serves(health_parse(fault))) {
         return fault;
     }
     if (json_integer_value(json_object_get(status, "damagedFrames")) > 0) {
-        return "log damaged";
+        return health_word(HEALTH_LOG_CORRUPT);
     }
     if (room != NULL && strcmp(room, "none") == 0) {
-        return "no room";
+        return health_word(HEALTH_NO_SPACE);
     }
     if (json_is_true(json_object_get(status, "retentionBlocked"))) {
-        return "retention blocked"; // The cause, if the disk is full too.
+        return health_word(HEALTH_RETENTION_BLOCKED); // The cause, if the disk is full too.
     }
     if (json_is_true(json_object_get(status, "diskFull")) ||
         (room != NULL && strcmp(room, "low") == 0)) {
-        return "disk full";
+        return health_word(HEALTH_DISK_FULL);
     }
     if (json_is_true(json_object_get(status, "abstaining"))) {
-        return "recovering";
+        return health_word(HEALTH_RECOVERING);
     }
-    return fault != NULL ? fault : "ok";
+    return fault != NULL ? fault : health_word(HEALTH_OK);
 }
 
 static json_t *replica_row(struct cli *cli, const struct broker_data *group, const char *address)
@@ -442,20 +443,23 @@ static void row_compare(json_t *row, const json_t *leader, const char **health)
 {
     const char *own = json_string_value(json_object_get(row, "health"));
     if (json_object_get(row, "status") == NULL) {
-        bool full = strcmp(own, "disk full") == 0;
-        *health = leader == NULL ? *health : full ? "disk full" : "replica down";
+        bool full = health_parse(own) == HEALTH_DISK_FULL;
+        *health = leader == NULL ? *health
+                  : full         ? health_word(HEALTH_DISK_FULL)
+                                 : health_word(HEALTH_REPLICA_DOWN);
         return;
     }
-    bool fine = strcmp(own, "ok") == 0;
+    bool fine = health_parse(own) == HEALTH_OK;
     if (leader != NULL) {
         json_int_t lag = integer(leader, "last") - integer(row, "applied");
         json_object_set_new(row, "lag", json_integer(lag < 0 ? 0 : lag));
         if (replica_lags(row) && fine) {
-            json_object_set_new(row, "health", json_string("behind"));
-            *health = strcmp(*health, "ok") == 0 ? "replica behind" : *health;
+            json_object_set_new(row, "health", json_string(health_word(HEALTH_BEHIND)));
+            *health =
+                health_parse(*health) == HEALTH_OK ? health_word(HEALTH_REPLICA_BEHIND) : *health;
         }
     }
-    if (!fine && strcmp(own, "removed") != 0 && strcmp(*health, "ok") == 0) {
+    if (!fine && health_parse(own) != HEALTH_REMOVED && health_parse(*health) == HEALTH_OK) {
         *health = own;
     }
 }
@@ -464,9 +468,10 @@ const char *archive_health(const json_t *status)
 {
     const json_t *archive = json_object_get(status, "archive");
     if (json_is_true(json_object_get(archive, "failing"))) {
-        return "archive failing";
+        return health_word(HEALTH_ARCHIVE_FAILING);
     }
-    return json_is_true(json_object_get(archive, "behind")) ? "backup behind" : "ok";
+    return json_is_true(json_object_get(archive, "behind")) ? health_word(HEALTH_BACKUP_BEHIND)
+                                                            : health_word(HEALTH_OK);
 }
 
 static bool any_denied(const json_t *rows)
@@ -480,7 +485,7 @@ static bool any_denied(const json_t *rows)
 
 bool status_is_denied(const json_t *status)
 {
-    return strcmp(json_member_word(status, "health"), DENIED) == 0;
+    return row_health(status) == HEALTH_DENIED;
 }
 
 enum cli_exit groups_check_access(struct cli *cli, const json_t *groups, enum cli_exit code)
@@ -518,7 +523,9 @@ json_t *nodes_of_groups(const json_t *groups)
 static void rows_compare(json_t *group, json_t *rows)
 {
     json_t *leader = leader_of(rows);
-    const char *health = leader != NULL ? "ok" : any_denied(rows) ? DENIED : "no leader";
+    const char *health = leader != NULL     ? health_word(HEALTH_OK)
+                         : any_denied(rows) ? health_word(HEALTH_DENIED)
+                                            : health_word(HEALTH_NO_LEADER);
     size_t i;
     json_t *row;
     drop_former(rows, leader);
@@ -528,12 +535,11 @@ static void rows_compare(json_t *group, json_t *rows)
     }
     json_array_foreach(rows, i, row)
     {
-        if (strcmp(json_member_word(row, "health"), "ok") == 0 &&
-            replica_is_cut_off(rows, leader, row)) {
+        if (row_health(row) == HEALTH_OK && replica_is_cut_off(rows, leader, row)) {
             if (!replica_follows(row, leader)) { // Otherwise it serves its clients.
-                json_object_set_new(row, "health", json_string(HEALTH_LINK_DOWN));
+                json_object_set_new(row, "health", json_string(health_word(HEALTH_LINK_DOWN)));
             }
-            health = strcmp(health, "ok") == 0 ? HEALTH_LINK_DOWN : health;
+            health = health_parse(health) == HEALTH_OK ? health_word(HEALTH_LINK_DOWN) : health;
         }
     }
     if (leader != NULL) {
@@ -541,41 +547,20 @@ static void rows_compare(json_t *group, json_t *rows)
         json_object_set(group, "term", json_object_get(leader, "term"));
         const json_t *status = json_object_get(leader, "status");
         copy_level(group, status, "featureLevel");
-        health = strcmp(health, "ok") == 0 ? archive_health(status) : health;
+        health = health_parse(health) == HEALTH_OK ? archive_health(status) : health;
         if (json_is_false(json_object_get(status, "quorumFresh"))) {
-            json_object_set_new(leader, "health", json_string("no quorum"));
-            health = "no quorum";
+            json_object_set_new(leader, "health", json_string(health_word(HEALTH_NO_QUORUM)));
+            health = health_word(HEALTH_NO_QUORUM);
         }
     }
     group_add_tolerance(group, rows, leader);
     json_object_set_new(group, "health", json_string(health));
-    json_object_set_new(group, "healthy", json_boolean(strcmp(health, "ok") == 0));
+    json_object_set_new(group, "healthy", json_boolean(health_parse(health) == HEALTH_OK));
 }
 
-bool health_serves(const char *health)
+enum health row_health(const json_t *row)
 {
-    static const char *const serving[] = {"ok", "disk full", "retention blocked", "disk slow",
-                                          "clock skew"};
-    bool serves = false;
-    for (size_t i = 0; i < OUTPUT_COUNT(serving); i++) {
-        serves = serves || strcmp(health, serving[i]) == 0;
-    }
-    return serves;
-}
-
-const char *health_text(const char *health)
-{
-    static const char *const texts[][2] = {
-        {"log damaged", "log corrupt"},
-        {"no room", "no free space"},
-        {"no replica answers", "no replica responds"},
-    };
-    for (size_t i = 0; i < OUTPUT_COUNT(texts); i++) {
-        if (strcmp(health, texts[i][0]) == 0) {
-            return texts[i][1];
-        }
-    }
-    return health;
+    return health_parse(json_string_value(json_object_get(row, "health")));
 }
 
 void health_reword(json_t *rows, const char *key)

@@ -3,6 +3,7 @@
 #define ADMIN_CLUSTER_REPLICA_STATUS_H
 
 #include "admin/cluster/brokers.h"
+#include "common/base/health.h"
 
 #include <jansson.h>
 
@@ -37,14 +38,12 @@ enum cli_exit groups_check_access(struct cli *cli, const json_t *groups, enum cl
 /* One replica's row for each node that responded, in a new array by id. */
 json_t *nodes_of_groups(const json_t *groups);
 
-/* Does a replica of this health serve consumers, and so belong in service? */
-bool health_serves(const char *health);
+/* Of a group or a replica; HEALTH_OTHER for NULL. */
+enum health row_health(const json_t *row);
 
 /* Is the replica of this row too far behind its leader? */
 bool replica_lags(const json_t *row);
 
-/* A health value in words for people; JSON keeps the values that programs know. Borrows. */
-const char *health_text(const char *health);
 /* Replace this member of each row by its health_text(). For tables only. */
 void health_reword(json_t *rows, const char *key);
 

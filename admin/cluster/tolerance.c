@@ -66,7 +66,7 @@ static size_t find_working(const json_t *rows, const json_t *leader,
     size_t count = 0;
     for (size_t i = 0; i < json_array_size(rows) && count < MEMBERS_MAX; i++) {
         const json_t *row = json_array_get(rows, i);
-        bool works = replica_follows(row, leader) && health_serves(json_member_word(row, "health"));
+        bool works = replica_follows(row, leader) && health_serves(row_health(row));
         for (size_t k = 0; k < count; k++) {
             works &= view_of(leader, working[k]) != view_of(leader, row);
         }

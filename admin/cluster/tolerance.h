@@ -6,8 +6,6 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#define HEALTH_LINK_DOWN "link down"
-
 /* Longer than a link needs to come back after a restart, a drain or an election. */
 enum { RELINK_MS = 1200, RELINK_POLL_MS = 100 };
 

@@ -28,13 +28,13 @@ static const char *health_of(const json_t *status)
 {
     const json_t *archive = json_object_get(status, "archive");
     if (status == NULL || archive == NULL) {
-        return status == NULL ? "no leader" : "no archive";
+        return status == NULL ? health_word(HEALTH_NO_LEADER) : "no archive";
     }
     if (json_member_number(status, "featureLevel") < 3) {
         return "needs feature level 3";
     }
     const char *health = archive_health(status);
-    return strcmp(health, "ok") != 0 || json_is_true(json_object_get(archive, "restorable"))
+    return health_parse(health) != HEALTH_OK || json_is_true(json_object_get(archive, "restorable"))
                ? health
                : "no checkpoint yet";
 }
@@ -82,7 +82,7 @@ static json_t *row_of(const json_t *group)
     json_t *row = json_pack("{s:O, s:s}", "group", json_object_get(group, "group"), "health",
                             health_of(status));
     json_object_update(row, archive);
-    if (strcmp(json_member_word(row, "health"), "ok") == 0) {
+    if (row_health(row) == HEALTH_OK) {
         check_replicas(group, row);
     }
     return row;
@@ -165,7 +165,7 @@ enum cli_exit run_backup_status(struct cli *cli, const void *options, char **arg
         if (!cli->json && json_object_get(row, "lagMs") != NULL) {
             json_object_set_new(row, "lag", json_duration(json_member_number(row, "lagMs")));
         }
-        code = strcmp(json_member_word(row, "health"), "ok") == 0 ? code : CLI_DEGRADED;
+        code = row_health(row) == HEALTH_OK ? code : CLI_DEGRADED;
         json_array_append_new(rows, row);
     }
     output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));

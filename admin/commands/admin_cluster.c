@@ -176,7 +176,7 @@ static void print_cut_links(struct cli *cli, const json_t *replica)
 static void print_tolerance_warning(struct cli *cli, const json_t *group)
 {
     const json_t *replicas = json_object_get(group, "replicas");
-    bool cut = strcmp(json_member_word(group, "health"), HEALTH_LINK_DOWN) == 0;
+    bool cut = row_health(group) == HEALTH_LINK_DOWN;
     for (size_t i = 0; cut && i < json_array_size(replicas); i++) {
         print_cut_links(cli, json_array_get(replicas, i));
     }

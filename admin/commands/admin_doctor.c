@@ -162,9 +162,9 @@ static void check_group(struct doctor *doctor, const json_t *group)
     const json_t *row;
     const json_t *replicas = json_object_get(group, "replicas");
     findings_add(doctor->findings, "health", text_of(group, "group"),
-                 findings_health_remedy(text_of(group, "health")),
-                 "%s; replicas: %zu; can lose: %lld", health_text(text_of(group, "health")),
-                 json_array_size(replicas), json_member_number(group, "failuresTolerated"));
+                 findings_health_remedy(row_health(group)), "%s; replicas: %zu; can lose: %lld",
+                 health_text(text_of(group, "health")), json_array_size(replicas),
+                 json_member_number(group, "failuresTolerated"));
     check_route(doctor, text_of(group, "group"));
     json_array_foreach(replicas, i, row)
     {

@@ -379,10 +379,9 @@ static enum cli_exit check_group(struct cli *cli, const struct broker_data *grou
             continue;
         }
         const json_t *replica = find_row(replicas, id);
-        const char *health = json_string_value(json_object_get(replica, "health"));
         voters++;
         member = member || id == drain->id;
-        well += id != drain->id && health != NULL && strcmp(health, "ok") == 0;
+        well += id != drain->id && row_health(replica) == HEALTH_OK;
     }
     json_decref(status);
     if (member && well <= voters / 2) {
@@ -417,7 +416,8 @@ static bool may_lead(const json_t *status, int64_t id)
     const char *role = json_string_value(json_object_get(row, "role"));
     const char *health = json_string_value(json_object_get(status, "health"));
     return role != NULL ? strcmp(role, "leader") == 0
-                        : strcmp(health, "no leader") == 0 || strcmp(health, "no quorum") == 0;
+                        : health_parse(health) == HEALTH_NO_LEADER ||
+                              health_parse(health) == HEALTH_NO_QUORUM;
 }
 
 static enum cli_exit count_led(struct cli *cli, const struct broker_data *group, void *context)

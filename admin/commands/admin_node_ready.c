@@ -15,15 +15,15 @@ static enum cli_exit probe(struct cli *cli, const char *address, json_t *rows)
     const char *health = json_string_value(json_object_get(replica, "health"));
     enum cli_exit code = CLI_UNREACHABLE;
     if (json_object_get(group, "leader") != NULL) {
-        code = health_serves(health) && !replica_lags(replica) ? CLI_OK : CLI_DEGRADED;
+        code = health_serves(row_health(replica)) && !replica_lags(replica) ? CLI_OK : CLI_DEGRADED;
     } else if (json_object_get(replica, "status") != NULL) {
-        health = "no leader";
+        health = health_word(HEALTH_NO_LEADER);
     }
     if (status_is_denied(replica)) {
         cli_denied(cli, code, NULL);
     }
     // A full disk rejects sends but still serves consumers, so the node stays in service.
-    code = strcmp(health, "disk full") == 0 ? CLI_OK : code;
+    code = health_parse(health) == HEALTH_DISK_FULL ? CLI_OK : code;
     json_array_append_new(rows, json_pack("{s:s, s:s}", "address", address, "health", health));
     json_decref(group);
     return code;

@@ -53,7 +53,8 @@ static bool is_healthy(struct restart *restart)
         const json_t *group = json_array_get(groups, i);
         const char *health = json_member_word(group, "health");
         healthy = json_is_true(json_object_get(group, "healthy")) ||
-                  strcmp(health, "archive failing") == 0 || strcmp(health, "backup behind") == 0;
+                  health_parse(health) == HEALTH_ARCHIVE_FAILING ||
+                  health_parse(health) == HEALTH_BACKUP_BEHIND;
         snprintf(restart->why, sizeof restart->why, "%s: %s", json_member_word(group, "group"),
                  health_text(health));
     }

@@ -1,6 +1,7 @@
 /* Faults of a running replica that an operator should know of: detection, log lines and status. */
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/slow_disk.h"
+#include "common/base/health.h"
 #include "common/remoting/json_text.h"
 
 #include <inttypes.h>
@@ -131,22 +132,22 @@ void group_describe_faults(const struct group_host *host, struct json_writer *js
     uint64_t awaited = awaited_member(host);
     replica_host_glance(host->replica, &view);
     if (group_disk_hangs(host)) {
-        fault = "disk hangs";
+        fault = health_word(HEALTH_DISK_HANGS);
     } else if (awaited != 0) {
         snprintf(waiting, sizeof waiting, "waiting for node %" PRIu64, awaited);
         fault = waiting;
     } else if (host->recovery == RECOVERY_STORE_CORRUPT || host->rebuild.postponed) {
-        fault = "store corrupt";
+        fault = health_word(HEALTH_STORE_CORRUPT);
     } else if (apply_gate_stalls(host)) {
-        fault = "store stalls";
+        fault = health_word(HEALTH_STORE_STALLS);
     } else if (holder != NULL) {
-        fault = "name taken";
+        fault = health_word(HEALTH_NAME_TAKEN);
     } else if (host->broker.retention.blocked) {
-        fault = "retention blocked";
+        fault = health_word(HEALTH_RETENTION_BLOCKED);
     } else if (host->faults.disk.slow) {
-        fault = "disk slow";
+        fault = health_word(HEALTH_DISK_SLOW);
     } else if (host->broker.timekeeper.skewed) {
-        fault = "clock skew";
+        fault = health_word(HEALTH_CLOCK_SKEW);
     }
     if (fault != NULL) {
         json_member_text(json, "fault", slice_text(fault));

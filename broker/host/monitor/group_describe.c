@@ -2,6 +2,7 @@
 
 #include "broker/core/history/history_service.h"
 #include "broker/core/read/pack_cache.h"
+#include "broker/core/txn/claimer.h"
 #include "broker/host/backup/uploader.h"
 #include "broker/host/group_internal.h"
 #include "broker/machine/contradictions.h"
@@ -9,7 +10,6 @@
 #include "broker/machine/items.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/json_text.h"
-#include "broker/core/txn/claimer.h"
 
 #include <inttypes.h>
 

@@ -1,6 +1,7 @@
 #include "broker/host/recovery/space_wait.h"
 
 #include "broker/host/group_internal.h"
+#include "common/base/health.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
@@ -30,7 +31,7 @@ static void on_command(struct conn *conn, const struct command *command, struct 
         command_init_response(&response, command, 0);
         response_set_status(&response, STATUS_DISK_FULL,
                             slice_text("the replica waits for free disk space"));
-        command_add(&response, FIELD_FAULT, slice_text("disk full"));
+        command_add(&response, FIELD_FAULT, slice_text(health_word(HEALTH_DISK_FULL)));
         conn_send_command(conn, &response);
     } else {
         conn_close(conn, STATUS_DISK_FULL);
