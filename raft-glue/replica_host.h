@@ -271,6 +271,8 @@ struct replica_view {
 void replica_host_view(const struct replica_host *host, struct replica_view *view);
 /* The same without members: for what is looked at in each tick. */
 void replica_host_glance(const struct replica_host *host, struct replica_view *view);
+/* As replica_last_command(). Blocks, so only before the loop runs. */
+WARN_UNUSED enum status replica_host_last_command(struct replica_host *host, struct buf *command);
 
 /* Change options.cache_size, which is above 0. A lower one takes effect at the next write. */
 void replica_host_set_cache_size(struct replica_host *host, size_t size);

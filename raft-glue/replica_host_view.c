@@ -1,5 +1,6 @@
 #include "raft-glue/replica_host_internal.h"
 
+#include "raft-glue/state/replica_last.h"
 #include "raft-glue/wire/replica_address.h"
 
 #include <stdlib.h>
@@ -127,4 +128,9 @@ void replica_host_view(const struct replica_host *host, struct replica_view *vie
         view_member(host, &known[i], &view->members[i]);
     }
     qsort(view->members, view->member_count, sizeof *view->members, compare_members);
+}
+
+enum status replica_host_last_command(struct replica_host *host, struct buf *command)
+{
+    return replica_last_command(host->storage.log, command);
 }

@@ -102,6 +102,9 @@ static enum status open_replica(struct group_host *host, struct replica_setup *s
     };
     group_lineage_open(host, &setup->options);
     enum status status = replica_host_start(&setup->options, &host->replica, &error);
+    if (status == STATUS_OK) {
+        group_lineage_note_end(host);
+    }
     return status == STATUS_OK
                ? status
                : group_data_fail(&host->data, "cannot start the replica", status, error);

@@ -20,7 +20,7 @@ static enum status read_membership(const struct replica_storage *storage, uint64
     return STATUS_OK;
 }
 
-static enum status read_command(struct segment_log *log, struct buf *command)
+enum status replica_last_command(struct segment_log *log, struct buf *command)
 {
     enum status status = STATUS_OK;
     for (uint64_t index = segment_log_last_index(log);
@@ -64,7 +64,7 @@ enum status replica_last_read(const struct directory *directory, uint64_t group,
     if (status == STATUS_OK && segment_log_last_index(storage.log) > 0) {
         last->term = segment_log_term(storage.log, segment_log_last_index(storage.log));
         status = read_membership(&storage, id, last);
-        status = status == STATUS_OK ? read_command(storage.log, &last->command) : status;
+        status = status == STATUS_OK ? replica_last_command(storage.log, &last->command) : status;
     }
     replica_storage_close(&storage);
     return status;

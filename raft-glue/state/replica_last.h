@@ -16,4 +16,7 @@ struct replica_last {
 WARN_UNUSED enum status replica_last_read(const struct directory *directory, uint64_t group,
                                           uint64_t id, struct replica_last *last);
 
+/* Appends the payload of an open log's last command, if it has one. Errors: of reading the log. */
+WARN_UNUSED enum status replica_last_command(struct segment_log *log, struct buf *command);
+
 #endif

@@ -346,7 +346,7 @@ class Volumes(unittest.TestCase):
             site.wait_well()
             self.assertEqual(site.missing(), 0)
 
-    def images_of_a_majority_return(self, leave):
+    def images_of_a_majority_return(self, leave, alone=False):
         with Site(groups=1) as site:
             site.begin()
             site.stop(2)
@@ -363,9 +363,13 @@ class Volumes(unittest.TestCase):
                 Path(f"{site.root(node)}-copy").rename(site.root(node))
                 site.start(node)
             wait_for("a send that only the images have", lambda: site.offer(2))
+            for node in (2, 3) if alone else ():
+                site.kill(node)
             for node in 1, 4, 5:
                 site.start(node)
             for node in 2, 3:
+                if alone:  # It has no leader then, and applies nothing.
+                    site.start(node)
                 wait_for("its end", (site.root(node) / QUARANTINE / f"{A}.1").exists, 60)
             wait_for("the real members", lambda: site.has_replicas([1, 4, 5]), 60)
             self.assertEqual(site.missing(), 1)
@@ -391,7 +395,7 @@ class Volumes(unittest.TestCase):
             for node in 2, 3:
                 site.cli("node", "remove", node)
             wait_for("three replicas", lambda: site.has_replicas([1, 4, 5]), 60)
-        self.images_of_a_majority_return(leave)
+        self.images_of_a_majority_return(leave, alone=True)
 
 
 class RecoveredRecord(unittest.TestCase):

@@ -256,7 +256,8 @@ static enum status take_upload(struct controller *controller, struct request *re
     enum status status = topology_decode(request->command->body, upload);
     struct group_report report;
     report_describe(controller->broker, &report);
-    if (status == STATUS_OK && succession_of(&upload->groups[0], &report) == SUCCESSION_RIVAL) {
+    if (status == STATUS_OK &&
+        succession_of(upload, &upload->groups[0], &report) == SUCCESSION_RIVAL) {
         status = request_fail(request, STATUS_REFUSED,
                               "this metadata group is of another lineage than the node's topology");
     }
@@ -299,7 +300,7 @@ static void add_kept(struct controller *controller, struct request *request, uin
         const struct topology_group *group = &controller->topology->groups[i];
         if (node_set_has(&group->left, id) &&
             !(controller_rules(controller) &&
-              succession_spares(&controller->sightings, group, id))) {
+              succession_spares(controller->topology, &controller->sightings, group, id))) {
             buf_printf(names, "%d;", group->number);
         }
     }

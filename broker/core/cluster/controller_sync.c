@@ -212,7 +212,7 @@ static enum status admit(struct controller *controller, struct request *request,
                             "the leader's node has another topology than the record");
     }
     const struct topology_group *group = topology_group_named(controller->topology, text);
-    if (group != NULL && succession_of(group, report) == SUCCESSION_RIVAL) {
+    if (group != NULL && succession_of(controller->topology, group, report) == SUCCESSION_RIVAL) {
         return request_fail(request, STATUS_REFUSED,
                             "the record knows another lineage of %s; see docs/recovery.md",
                             name.text);
@@ -226,8 +226,9 @@ static enum status admit(struct controller *controller, struct request *request,
     const struct group_report *last = &sighting->report;
     bool overtaken =
         report->term < last->term || (report->term == last->term && report->round <= last->round);
-    overtaken |= group != NULL && succession_of(group, report) == SUCCESSION_REPLACED &&
-                 succession_of(group, last) != SUCCESSION_REPLACED;
+    overtaken |= group != NULL &&
+                 succession_of(controller->topology, group, report) == SUCCESSION_REPLACED &&
+                 succession_of(controller->topology, group, last) != SUCCESSION_REPLACED;
     return overtaken && sighting_is_fresh(&controller->sightings, sighting) ? STATUS_STALE
                                                                             : STATUS_OK;
 }

@@ -136,7 +136,7 @@ void driver_abandon_move(struct topology *topology, int32_t group)
 static bool adopt_lineage(struct driving *driving, struct topology_group *group,
                           const struct group_report *report)
 {
-    enum succession succession = succession_of(group, report);
+    enum succession succession = succession_of(driving->topology, group, report);
     struct lineage lineage = report_lineage(report);
     if (succession == SUCCESSION_RIVAL) {
         return false;
@@ -145,7 +145,7 @@ static bool adopt_lineage(struct driving *driving, struct topology_group *group,
         driver_abandon_move(driving->topology, group->number);
     }
     if (succession != SUCCESSION_SAME || lineage.id != group->lineage.id ||
-        lineage.change > group->lineage.change) {
+        (lineage.change != 0 && lineage.change != group->lineage.change)) { // A restore lowers it.
         group->lineage = lineage;
         driving->changed = true;
     }

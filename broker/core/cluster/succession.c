@@ -7,18 +7,37 @@ struct lineage report_lineage(const struct group_report *report)
     return (struct lineage){report->lineage_id, epoch_of(report->term), report->change};
 }
 
-enum succession succession_of(const struct topology_group *group, const struct group_report *report)
+/* A leader has every committed change of membership, and gets to lead through the members. */
+static bool leads_old_images(const struct topology *topology, const struct topology_group *group,
+                             const struct group_report *report)
+{
+    struct node_set members = report_members(report);
+    if (report->change == 0 || group->lineage.change == 0) {
+        return false;
+    }
+    if (report->change < group->lineage.change) {
+        return node_set_count(&report->voters) == 1 || !node_set_equals(&members, &group->replicas);
+    }
+    // Images that change their own membership get a higher index by having more messages.
+    bool departed = node_set_has(&group->left, report->leader) ||
+                    node_set_has(&group->freed, report->leader) ||
+                    topology_departure(topology, group->number, report->leader) != NULL;
+    bool followed = node_set_count(&group->replicas) == 0;
+    NODE_SET_FOREACH(id, &group->replicas)
+    {
+        followed |= id == report->leader || node_set_has(&report->well, id);
+    }
+    return departed && !followed;
+}
+
+enum succession succession_of(const struct topology *topology, const struct topology_group *group,
+                              const struct group_report *report)
 {
     struct lineage known = group->lineage;
     struct lineage reported = report_lineage(report);
     // A leader has applied the whole log, so one without an id is not of a lineage that has one.
     bool related = known.id == 0 || known.id == reported.id;
-    // A leader has every committed change of membership. Without one, it leads old disk images.
-    struct node_set members = report_members(report);
-    bool outgrown =
-        reported.change != 0 && reported.change < known.change &&
-        (node_set_count(&report->voters) == 1 || !node_set_equals(&members, &group->replicas));
-    if (related && reported.epoch == known.epoch && !outgrown) {
+    if (related && reported.epoch == known.epoch && !leads_old_images(topology, group, report)) {
         return SUCCESSION_SAME;
     }
     if (reported.epoch > (related ? known.epoch : lineage_since(known))) {
@@ -33,8 +52,8 @@ enum succession succession_of(const struct topology_group *group, const struct g
     return SUCCESSION_REPLACED;
 }
 
-bool succession_spares(const struct sightings *sightings, const struct topology_group *group,
-                       uint64_t node)
+bool succession_spares(const struct topology *topology, const struct sightings *sightings,
+                       const struct topology_group *group, uint64_t node)
 {
     const struct group_sighting *sighting = sightings_group_up(sightings, group);
     if (sighting == NULL) {
@@ -42,7 +61,7 @@ bool succession_spares(const struct sightings *sightings, const struct topology_
     }
     // Only a leader that has just heard from a majority reports.
     struct node_set members = report_members(&sighting->report);
-    return succession_of(group, &sighting->report) == SUCCESSION_SAME &&
+    return succession_of(topology, group, &sighting->report) == SUCCESSION_SAME &&
            !node_set_has(&members, node);
 }
 

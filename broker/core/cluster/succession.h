@@ -13,12 +13,12 @@ enum succession {
 };
 
 struct lineage report_lineage(const struct group_report *report);
-enum succession succession_of(const struct topology_group *group,
+enum succession succession_of(const struct topology *topology, const struct topology_group *group,
                               const struct group_report *report);
 
 /* Does a majority of the recorded lineage, without this node, have all of the group's data? */
-bool succession_spares(const struct sightings *sightings, const struct topology_group *group,
-                       uint64_t node);
+bool succession_spares(const struct topology *topology, const struct sightings *sightings,
+                       const struct topology_group *group, uint64_t node);
 
 /* Takes the groups that a node's topology from before the record's recovery knows better. True if
  * there were any; the revision stays. */

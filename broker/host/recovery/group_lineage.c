@@ -32,6 +32,17 @@ void group_lineage_open(struct group_host *host, struct replica_host_options *op
     options->stored_term = owner.term;
 }
 
+void group_lineage_note_end(struct group_host *host)
+{
+    struct buf command = {0};
+    struct entry_reader entry;
+    if (replica_host_last_command(host->replica, &command) == STATUS_OK && command.size > 0 &&
+        entry_reader_init(&entry, buf_slice(&command)) == STATUS_OK) {
+        host->lineage.end_ms = entry.time_ms;
+    }
+    buf_close(&command);
+}
+
 static void on_born(struct broker *broker, const struct waiter *waiter,
                     const struct operation *operation, const struct operation_result *result)
 {
@@ -99,17 +110,22 @@ static enum lineage_verdict judge(const struct group_host *host)
         memcmp(recorded, &standing.lineage, sizeof *recorded) == 0) {
         return view.superseded ? VERDICT_SUPERSEDED : VERDICT_SOUND;
     }
+    const struct topology_group *group = record_own_group(&host->broker);
     replica_host_view(host->replica, &view);
+    standing.estranged = true;
     for (size_t i = 0; i < view.member_count; i++) {
+        standing.estranged &= view.members[i].role == REPLICA_MEMBER_STRANGER ||
+                              !node_set_has(&group->replicas, view.members[i].id);
         standing.voter |=
             view.members[i].id == standing.node && view.members[i].role == REPLICA_MEMBER_VOTER;
         standing.sole &=
             view.members[i].id == standing.node || view.members[i].role == REPLICA_MEMBER_STRANGER;
     }
-    const struct topology_group *group = record_own_group(&host->broker);
     const struct topology_departure *departure =
         topology_departure(host->broker.topology, group->number, standing.node);
-    standing.outlived = departure != NULL && machine_clock_ms(host->machine) > departure->time_ms;
+    standing.outlived =
+        departure != NULL && (machine_clock_ms(host->machine) > departure->time_ms ||
+                              host->lineage.end_ms > departure->time_ms);
     return replica_verdict(&standing, group);
 }
 

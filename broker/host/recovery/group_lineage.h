@@ -17,7 +17,8 @@ struct group_lineage {
     /* The recorded one that last caused a quarantine. If the resync brings the same data again, the
      * topology is behind, and another round would only fill the disk. */
     struct lineage obeyed;
-    bool fenced; /* VERDICT_FENCED, until the replica opens again. */
+    uint64_t end_ms; /* Log time of the last entry at the start, which may never be applied. */
+    bool fenced;     /* VERDICT_FENCED, until the replica opens again. */
     bool proposing;
     bool storing;
     uv_work_t work;
@@ -25,6 +26,8 @@ struct group_lineage {
 
 /* After the store has opened: tells the replica's options what the data belongs to. Blocks. */
 void group_lineage_open(struct group_host *host, struct replica_host_options *options);
+/* After the replica has started, before the loop runs. Blocks. */
+void group_lineage_note_end(struct group_host *host);
 /* Both may escalate host->recovery. */
 void group_lineage_check(struct group_host *host);
 void group_lineage_tick(struct group_host *host, uint64_t now);

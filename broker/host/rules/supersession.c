@@ -6,9 +6,14 @@ static bool has_forked(const struct replica_standing *replica,
 {
     struct lineage own = replica->lineage;
     bool led = replica->leader != 0 && !node_set_has(&recorded->replicas, replica->leader);
-    return replica->voter && !node_set_has(&recorded->replicas, replica->node) &&
-           own.epoch == recorded->lineage.epoch && own.change < recorded->lineage.change &&
-           (led || replica->outlived);
+    if (!replica->voter || node_set_has(&recorded->replicas, replica->node) ||
+        own.epoch != recorded->lineage.epoch) {
+        return false;
+    }
+    // A fork's own changes of membership have higher indexes.
+    return own.change < recorded->lineage.change
+               ? led || replica->outlived
+               : replica->outlived && replica->estranged && !replica->obeyed;
 }
 
 bool replica_is_superseded(const struct replica_standing *replica,

@@ -11,7 +11,8 @@ struct replica_standing {
     bool voter;      /* By its own log. */
     bool sole;       /* It is the only member that its log knows. */
     bool outdated;   /* As in struct replica_view. */
-    bool outlived;   /* It has applied an entry from after its node's recorded departure. */
+    bool outlived;   /* It has an entry from after its node's recorded departure. */
+    bool estranged;  /* Its log names none of the recorded replicas. */
     bool obeyed;     /* This record has caused a quarantine before, so it may be behind. */
     uint64_t leader; /* 0: none. */
 };

@@ -23,6 +23,15 @@ static bool differ(const struct topology *a, const struct topology *b)
     return !same;
 }
 
+static bool forgets(const struct topology *offered, const struct topology *stored)
+{
+    bool forgot = offered->last_operation < stored->last_operation;
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        forgot |= offered->nodes[id].state == NODE_UNUSED && stored->nodes[id].state == NODE_ACTIVE;
+    }
+    return forgot;
+}
+
 enum offer_verdict topology_offer_judge(const struct settings *settings,
                                         const struct topology *stored,
                                         const struct topology *offered, enum offer_source source)
@@ -30,6 +39,11 @@ enum offer_verdict topology_offer_judge(const struct settings *settings,
     if (stored != NULL && offered->id != stored->id &&
         is_second_founding(settings, stored, offered)) {
         return OFFER_TAKE;
+    }
+    // The record of old images can count more revisions, but lacks what made their nodes leave.
+    if (stored != NULL && source == OFFER_BY_BROKER && offered->id == stored->id &&
+        epoch_of(offered->revision) == epoch_of(stored->revision) && forgets(offered, stored)) {
+        return OFFER_STALE;
     }
     if (stored != NULL) {
         // The stored one may have passed through release 0.3, which drops what it does not know.

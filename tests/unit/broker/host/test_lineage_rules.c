@@ -25,8 +25,9 @@ static struct node_set nodes(unsigned digits)
 static void the_record_follows_only_a_successor(void **state)
 {
     (void)state;
-    const struct topology_group group = {.replicas = nodes(145),
-                                         .lineage = {BORN(2), EPOCH(4), 90}};
+    static const struct topology record;
+    const struct topology_group group = {
+        .replicas = nodes(145), .left = nodes(3), .lineage = {BORN(2), EPOCH(4), 90}};
     const struct {
         struct lineage lineage;
         unsigned voters;
@@ -42,14 +43,18 @@ static void the_record_follows_only_a_successor(void **state)
         {{BORN(0), EPOCH(1), 200}, 23, SUCCESSION_RIVAL},
         {{BORN(2), EPOCH(4), 50}, 123, SUCCESSION_RIVAL},
         {{BORN(2), EPOCH(4), 50}, 145, SUCCESSION_SAME},
+        {{BORN(2), EPOCH(4), 200}, 23, SUCCESSION_RIVAL},
+        {{BORN(2), EPOCH(4), 200}, 253, SUCCESSION_SAME},
+        {{BORN(2), EPOCH(4), 200}, 67, SUCCESSION_SAME},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         const struct group_report report = {.term = epoch_first_term(rows[i].lineage.epoch) + 1000,
                                             .lineage_id = rows[i].lineage.id,
                                             .change = rows[i].lineage.change,
+                                            .leader = rows[i].voters % 10,
                                             .voters = nodes(rows[i].voters),
                                             .well = nodes(rows[i].voters)};
-        assert_int_equal(succession_of(&group, &report), rows[i].expected);
+        assert_int_equal(succession_of(&record, &group, &report), rows[i].expected);
     }
 }
 
@@ -76,6 +81,8 @@ static void a_topology_that_may_be_behind_supersedes_nothing(void **state)
         {{2, {BORN(2), EPOCH(4), 50}, .voter = true, .leader = 3}, true},
         {{2, {BORN(2), EPOCH(4), 50}, .voter = true, .outlived = true, .obeyed = true}, true},
         {{2, {BORN(2), EPOCH(4), 95}, .voter = true, .outlived = true, .leader = 2}, false},
+        {{2, {BORN(2), EPOCH(4), 95}, .voter = true, .outlived = true, .estranged = true}, true},
+        {{6, {BORN(2), EPOCH(4), 95}, .voter = true, .estranged = true}, false},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_int_equal(replica_is_superseded(&rows[i].replica, &group), rows[i].superseded);
@@ -266,6 +273,14 @@ static void a_departure_lasts_until_its_node_has_deleted_its_copy(void **state)
     leader->report.voters = nodes(1234);
     assert_true(driver_step(record, sightings, DAY(9), &waits));
     assert_false(node_set_has(&group->freed, 1));
+
+    static const uint64_t changes[] = {369, 1}; // All replicas are restored from a backup.
+    for (size_t i = 0; i < 2; i++) {
+        leader->report.change = changes[i];
+        leader->report.well = leader->report.voters;
+        assert_true(driver_step(record, sightings, DAY(9), &waits));
+        assert_int_equal(group->lineage.change, changes[i]);
+    }
     sightings_close(sightings);
     free(sightings);
     free(record);

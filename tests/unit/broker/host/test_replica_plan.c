@@ -219,6 +219,10 @@ static void only_a_newer_topology_of_the_same_record_is_taken(void **state)
         assert_int_equal(topology_offer_judge(&settings, &topology, offered, source),
                          OFFER_FOREIGN);
     }
+    offered->id = 7;
+    topology.last_operation = offered->last_operation + 1; // It is from a record of old images.
+    assert_int_equal(topology_offer_judge(&settings, &topology, offered, OFFER_BY_BROKER),
+                     OFFER_STALE);
     free(offered);
 }
 
