@@ -257,6 +257,16 @@ struct machine {
     bool checkpointing;
 };
 
+/* The log position of bytes of the operation that is being applied: that of a message, in whichever
+ * form it is stored. */
+static inline uint64_t position_within(const struct machine *machine,
+                                       const struct operation *operation, const uint8_t *bytes)
+{
+    ASSERT(bytes >= operation->body.data && bytes <= operation->body.data + operation->body.size);
+    return machine->entry_position + operation->offset + OPERATION_HEADER_SIZE +
+           (uint64_t)(bytes - operation->body.data);
+}
+
 /* --- machine.c ---------------------------------------------------------------------------- */
 
 /* Of all the state that is never left to the store. */

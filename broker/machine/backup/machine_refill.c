@@ -31,8 +31,7 @@ static size_t append(struct machine *machine, const struct operation *operation,
     ASSERT(status == STATUS_OK);
     message_terms_read(message.properties, topic_hash_of(queue->topic), &terms);
     uint64_t stored_ms = (uint64_t)message.store_time_ms;
-    uint64_t position = machine->entry_position + operation->offset + OPERATION_HEADER_SIZE +
-                        (uint64_t)(rest.data - operation->body.data);
+    uint64_t position = position_within(machine, operation, rest.data);
     const struct index_entry entry = {
         .position = position,
         .body_position = position,

@@ -44,8 +44,7 @@ void apply_delayed(struct machine *machine, const struct operation *operation,
         return;
     }
     const struct hidden_message hidden = {
-        .position = machine->entry_position + operation->offset + OPERATION_HEADER_SIZE +
-                    DELAYED_PREFIX_SIZE,
+        .position = position_within(machine, operation, bytes.data),
         .size = (uint32_t)size,
         .crc = stored_message_crc(bytes),
         .tags_hash = terms.tags_hash,
@@ -226,7 +225,7 @@ void apply_fire(struct machine *machine, const struct operation *operation,
     }
     uint64_t position = machine->entry_position + operation->offset;
     if (delayed.parked) {
-        position += OPERATION_HEADER_SIZE + FIRE_DUE_PREFIX_SIZE;
+        position = position_within(machine, operation, operation->fire_due.message.data);
         note_return(machine, row, position);
     }
     const struct hidden_message message = {

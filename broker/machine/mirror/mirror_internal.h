@@ -20,14 +20,6 @@ static inline bool mirror_found(struct machine *machine, enum status status)
     return status == STATUS_OK;
 }
 
-/* The position of bytes within an operation. */
-static inline uint64_t position_within(const struct machine *machine,
-                                       const struct operation *operation, const uint8_t *bytes)
-{
-    return machine->entry_position + operation->offset + OPERATION_HEADER_SIZE +
-           (uint64_t)(bytes - operation->body.data);
-}
-
 /* --- mirror_rows.c ------------------------------------------------------------------------ */
 
 /* The next checkpoint writes the state's row. */

@@ -21,7 +21,7 @@ void apply_message(struct machine *machine, const struct operation *operation,
                          ? STATUS_OVERLOADED
                          : batch_check(machine, operation->body, &count);
     if (result->status == STATUS_OK) {
-        uint64_t position = machine->entry_position + operation->offset + OPERATION_HEADER_SIZE;
+        uint64_t position = position_within(machine, operation, operation->body.data);
         batch_write(machine, count, position, result);
     }
 }

@@ -203,8 +203,7 @@ void apply_relocate(struct machine *machine, const struct operation *operation,
         result->status = STATUS_MESSAGE_ILLEGAL;
         return;
     }
-    uint64_t body = machine->entry_position + operation->offset + OPERATION_HEADER_SIZE +
-                    (operation->body.size - relocate->message.size);
+    uint64_t body = position_within(machine, operation, relocate->message.data);
     bool visible = pinned && pin_delete(machine, relocate->pin, held.size);
     if (link != NULL) {
         segment_release(machine, link, held.position, held.size);

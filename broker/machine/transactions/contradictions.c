@@ -181,8 +181,7 @@ static enum status store_anew(struct machine *machine, const struct operation *o
     if (twin != NULL) {
         twin_supersede(machine, twin);
     }
-    uint64_t position =
-        machine->entry_position + operation->offset + OPERATION_HEADER_SIZE + REVIEW_PREFIX_SIZE;
+    uint64_t position = position_within(machine, operation, bytes.data);
     *out = half_write(machine, position, bytes, record->delay, &terms, queue);
     half_name(machine, *out, &message, identity, &variant);
     if (record->stored_ms < (*out)->notes.sent_ms) {

@@ -153,9 +153,7 @@ void apply_half(struct machine *machine, const struct operation *operation,
                 struct operation_result *result)
 {
     struct slice bytes = operation->half.message;
-    uint64_t prefix = (uint64_t)(bytes.data - operation->body.data);
-    uint64_t position =
-        machine->entry_position + operation->offset + OPERATION_HEADER_SIZE + prefix;
+    uint64_t position = position_within(machine, operation, bytes.data);
     transaction_index_expect_position(&machine->transactions, position);
     struct message message;
     size_t size;
