@@ -1,6 +1,7 @@
 /* Pulls through the broker core, as consumers see them: codes, fields, offsets, bytes. */
 #include "tests/support/test.h"
 
+#include "broker/core/read/read_index.h"
 #include "broker/core/read/read_service.h"
 #include "common/remoting/properties.h"
 #include "tests/support/broker_expect.h"

@@ -3,6 +3,7 @@
 #include "tests/support/test.h"
 
 #include "broker/core/metadata/route_changes.h"
+#include "broker/core/metadata/route_replies.h"
 #include "tests/support/broker_expect.h"
 
 static void changing_a_topics_queues_keeps_its_attributes(void **state)

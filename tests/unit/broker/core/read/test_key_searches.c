@@ -1,6 +1,7 @@
 /* Searches by key: what they find, and that a long one goes on turn by turn. */
 #include "tests/support/test.h"
 
+#include "broker/core/read/key_searches.h"
 #include "tests/support/broker_expect.h"
 
 static size_t answers(struct harness_pipe *pipe)

@@ -1,6 +1,7 @@
 /* Pulls beyond the end, of a queue and of an LMQ, at a leader that is always an entry behind. */
 #include "tests/support/broker_expect.h"
 
+#include "broker/core/read/read_index.h"
 #include "common/remoting/codes.h"
 
 #define AT_ONCE "4"
