@@ -404,6 +404,10 @@ static void after_removal(uv_work_t *work, int canceled)
 static void start_removal(struct node_replicas *replicas, const struct name *group)
 {
     struct removal *removal = &replicas->removal;
+    ASSERT(removal->state == REMOVAL_DUE);
+    ASSERT(group->size == 0 ||
+           (node_replicas_host(replicas, name_slice(group)) == NULL &&
+            replica_plan_deletes(&removal->recorded, replicas->options.settings->node_id)));
     removal->state = REMOVAL_WORKING;
     removal->group = *group;
     removal->work.data = replicas;

@@ -309,6 +309,8 @@ static void propose(struct retention *retention, const struct operation_cut *cut
 {
     struct broker *broker = retention->broker;
     struct buf *entry;
+    ASSERT(broker_leads(broker) && !retention->proposed);
+    ASSERT(cut->position % SEGMENT_SIZE == 0);
     if (proposer_begin(&broker->proposer, 64, &entry) != STATUS_OK) {
         return; // The next look repeats it.
     }

@@ -29,6 +29,7 @@ uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, u
 {
     int64_t local = queue_local_first(queue);
     int64_t packed = queue_packed_end(queue);
+    ASSERT(queue->offset_first <= local && local <= packed && packed <= queue->offset_next);
     uint64_t lost = end > packed ? (uint64_t)(end - packed) : 0;
     if (end < local) {
         return 0; // They were discarded, or a mirror's queue has stepped over them.

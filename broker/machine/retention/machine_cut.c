@@ -109,6 +109,9 @@ void apply_cut(struct machine *machine, const struct operation *operation,
     const struct operation_cut *cut = &operation->cut;
     struct meta_row *meta = &machine->meta;
     struct machine_cut plan = machine_cut_plan(machine, cut->position);
+    ASSERT(plan.position == meta->cut_position || plan.position <= cut->position);
+    ASSERT(plan.log_first >= meta->log_first && plan.log_first <= plan.position);
+    ASSERT(plan.position <= machine->entry_position); // Never the segment that is being written.
     if (plan.position > meta->cut_position) {
         for (uint64_t at = meta->cut_position; at < plan.position; at += SEGMENT_SIZE) {
             uint64_t messages = queues_cut(machine, at / SEGMENT_SIZE);
@@ -167,6 +170,7 @@ static uint64_t expired_drop(struct machine *machine, uint64_t log_first)
             return node->due / SEGMENT_SIZE * SEGMENT_SIZE;
         }
         struct transaction *transaction = CONTAINER_OF(node, struct transaction, due);
+        ASSERT(transaction->state == TRANSACTION_EXPIRED);
         transaction->dropped_by_cut = true;
         transaction_set_state(machine, transaction, TRANSACTION_ROLLED_BACK, 0);
         machine->meta.counters.rollbacks++;

@@ -182,6 +182,7 @@ void segments_forget_ends(struct machine *machine, uint64_t position)
 
 void segments_drop(struct machine *machine, uint64_t log_first)
 {
+    ASSERT(log_first >= machine->meta.log_first && log_first <= machine->meta.cut_position);
     size_t count = (size_t)(log_first / SEGMENT_SIZE - first_number(machine));
     ASSERT(count < machine->segment_count || count == 0);
     if (count == 0) {
