@@ -83,6 +83,7 @@ static void on_discarded(struct broker *broker, const struct waiter *waiter,
                          const struct operation *operation, const struct operation_result *result)
 {
     (void)waiter;
+    ASSERT(broker->history->expirer.proposed > 0);
     broker->history->expirer.proposed--;
     if (operation != NULL && result->status == STATUS_OK) {
         broker->history->report.discarded_messages += result->discarded;
@@ -110,6 +111,7 @@ static bool expire_topic(struct broker *broker, const struct topic *topic)
             continue;
         }
         int64_t front = front_of(machine, queue, cutoff_ms, bound);
+        ASSERT(front >= queue->offset_first && front <= queue->offset_next);
         if (front > queue->offset_first &&
             machine_queue_peek(machine, queue, front - 1, &last) == STATUS_OK) {
             buf_put_le32(&data, i);
@@ -194,6 +196,7 @@ static bool attempt_sweep(struct broker *broker, void *context)
         }
         bool dead = machine_run_is_dead(broker->machine, &run);
         if (dead) {
+            ASSERT(run.pack_id == 0 || machine_pack_find(broker->machine, run.pack_id) != NULL);
             buf_put_le64(&sweeper->dead, run.topic_id);
             buf_put_le32(&sweeper->dead, (uint32_t)run.queue_id);
             buf_put_le64(&sweeper->dead, (uint64_t)pack_run_end(&run));

@@ -193,6 +193,7 @@ static void start_job(struct broker *broker, struct pack_janitor *janitor)
 {
     size_t size = janitor->doomed.size < (size_t)8 * REMOVES_MAX ? janitor->doomed.size
                                                                  : (size_t)8 * REMOVES_MAX;
+    ASSERT(!janitor->working && janitor->batch.size == 0 && janitor->lineage != 0);
     if (size > 0) {
         janitor->doomed.size -= size;
         buf_put(&janitor->batch, janitor->doomed.data + janitor->doomed.size, size);
@@ -210,8 +211,10 @@ static void on_forgotten(struct broker *broker, const struct waiter *waiter,
                          const struct operation *operation, const struct operation_result *result)
 {
     struct pack_janitor *janitor = &broker->history->janitor;
+    ASSERT(janitor->forgetting > 0);
     janitor->forgetting--;
     if (operation != NULL && result->status == STATUS_OK && waiter->number == janitor->lineage) {
+        ASSERT(machine_pack_find(broker->machine, operation->history.id) == NULL);
         buf_put_le64(&janitor->doomed, operation->history.id);
     }
 }

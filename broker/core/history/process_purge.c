@@ -80,6 +80,7 @@ static void plan_queue(struct machine *machine, const struct queue *queue, struc
                  ? machine_queue_peek(machine, queue, front - 1, &last)
                  : machine_queue_read(machine, queue, front - 1, 1, &last, &count);
     if (status == STATUS_OK) {
+        ASSERT(front > queue->offset_first && front <= queue->offset_next);
         purge->messages += (uint64_t)(front - queue->offset_first);
         buf_put_le32(data, (uint32_t)queue->id);
         buf_put_le64(data, (uint64_t)front);

@@ -25,8 +25,11 @@ static void run_remove(struct machine *machine, const struct pack_run *run)
         return;
     }
     if (topic != NULL) {
-        *usage_of(machine, topic, &machine_pack_find(machine, run->pack_id)->pack) -=
-            run->block.size;
+        const struct held_pack *held = machine_pack_find(machine, run->pack_id);
+        ASSERT(held != NULL);
+        uint64_t *usage = usage_of(machine, topic, &held->pack);
+        ASSERT(*usage >= run->block.size);
+        *usage -= run->block.size;
     }
     pack_lose_run(machine, run);
 }
