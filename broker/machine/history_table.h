@@ -23,7 +23,7 @@ struct topic_history {
     struct topic_usage usage;
     uint64_t newest_size; /* Of usage.log, in the newest segment. */
     uint64_t horizon;
-    bool feeds_lmq;
+    bool feeds_lmq; /* It did before feature level 4. */
     struct list dirty;
     struct list growing; /* Linked while newest_size is not 0. */
     uint32_t queue_count;
@@ -89,6 +89,12 @@ struct queue_history *queue_history_of(const struct queue *queue);
 void queue_history_write(struct machine *machine, const struct queue *queue);
 /* Messages of the topic below this position are being deleted. */
 void topic_horizon_raise(struct machine *machine, struct topic *topic, uint64_t position);
+/* Whether an LMQ's entry without a feed may be a retained message of this topic. */
+bool topic_fed_lmqs(const struct topic *topic);
+/* Below this, no such entry is retained by any topic; UINT64_MAX if none is at all. */
+uint64_t topics_lmq_horizon(const struct machine *machine);
+/* From feature level 4 on, the LMQs' horizon is that. */
+void lmq_horizon_renew(struct machine *machine);
 void topic_usage_grow(struct machine *machine, struct topic *topic, uint64_t size);
 /* The newest segment is complete. */
 void segment_usage_write(struct machine *machine, uint64_t number);

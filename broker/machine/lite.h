@@ -30,16 +30,18 @@ struct lite_place {
 struct lite_queue {
     int64_t first; /* [first, next). The first ones may be cut already, and await a sweep. */
     int64_t next;
-    uint64_t first_position; /* Of the entry `first`, or of the last that it had. */
+    uint64_t first_position; /* Of the entry `first`, or of the last that it had; 0: emptied. */
     uint64_t last_ms;        /* Of the last message. */
     uint64_t born_position;  /* private: of its message 0. */
     uint64_t filed_ms;       /* private: under which it is listed by age. */
     uint64_t swept_index;    /* private: the log entry of its last sweep. */
+    uint64_t first_feed;     /* private: of that entry. */
 };
 
 struct lite_entry {
     struct index_entry entry;
     int64_t parent_offset;
+    uint64_t feed; /* In an LMQ: lmq_feeds.h. Else 0. */
 };
 
 /* STATUS_NOT_FOUND, and *queue is zeroed, if there is none. */
@@ -49,7 +51,8 @@ WARN_UNUSED enum status lite_queue_read(const struct machine *machine, struct li
 WARN_UNUSED enum status lite_entries_read(const struct machine *machine, struct lite_place place,
                                           int64_t offset, uint32_t count,
                                           struct lite_entry *entries);
-/* The first offset that retention has not cut and that was stored at time_ms or later. */
+/* The first offset that retention has not cut and that was stored at time_ms or later. In an LMQ
+ * any entry from there on may be deleted all the same (lite_entry_is_deleted()). */
 WARN_UNUSED enum status lite_queue_search(const struct machine *machine, struct lite_place place,
                                           const struct lite_queue *queue, uint64_t time_ms,
                                           int64_t *offset);
@@ -75,11 +78,12 @@ struct lite_space {
     struct name topic;
     uint64_t queues;
     uint64_t entries;
+    uint64_t emptied;  /* Of the queues: retention has left only their offsets. */
     struct list dirty; /* private */
 };
 
 struct lite_totals {
-    uint64_t queues;
+    uint64_t queues; /* Without the emptied ones. */
     uint64_t entries;
     uint64_t subscriptions;
 };
@@ -96,6 +100,7 @@ enum lite_slot_state { LITE_SLOT_HELD = 1, LITE_SLOT_SUSPENDED = 2, LITE_SLOT_AC
 /* How far a consumer group is in a queue, and the messages from there on that were delivered. */
 struct lite_cursor {
     bool stored;       /* False: the group has not begun, and stands at the first message. */
+    bool moved;        /* By a reset that no puller has followed yet. */
     int64_t offset;    /* The first that is not acknowledged. */
     uint64_t version;  /* The position of its last change, or of the queue's message 0. */
     uint32_t attempts; /* Deliveries of that message that count against the retry limit. */

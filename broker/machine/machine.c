@@ -297,7 +297,7 @@ uint64_t machine_memory_hash(struct machine *machine)
     uint64_t hash = machine_item_hash(KEY_META, key_slice(&key), buf_slice(&value));
     buf_close(&value);
     for (size_t kind = 0; kind < STATE_KIND_COUNT; kind++) {
-        hash += state_kinds[kind]->hash.run(machine);
+        hash += state_kinds[kind]->hash.run == NULL ? 0 : state_kinds[kind]->hash.run(machine);
     }
     return hash + machine->feature_level - FEATURE_LEVEL_1;
 }

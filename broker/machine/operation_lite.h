@@ -20,8 +20,24 @@
  * LITE_SETTLE   Does `action` to the delivery of `offset` at the time `token`.
  *               STATUS_NOT_FOUND if that delivery is over.
  * LITE_SEEK     Puts `group` at `offset`, or the nearest that the queue has, and ends its
- * deliveries. LITE_SWEEP    Removes some of what retention has cut, or of all if the queue has had
- * no message for `duration_ms` (0: no limit). An empty queue goes, with its groups' offsets. */
+ *               deliveries, as `action` says.
+ * LITE_SWEEP    Removes some of what retention has cut; or of all, if the queue has had no message
+ *               for `duration_ms` (0: no limit) or `action` deletes it. Such a queue goes once it
+ *               is empty, with its groups' offsets. Below feature level 4, every empty one does. */
+
+/* In both, all but 0 need feature level 4. */
+enum lite_seek_action {
+    LITE_SEEK_SET = 0,
+    LITE_SEEK_RESET = 1,  /* Until a COMMIT of this very offset, others change nothing. */
+    LITE_SEEK_COMMIT = 2, /* STATUS_INVALID_ARGUMENT beyond the end. */
+};
+
+enum lite_sweep_action {
+    LITE_SWEEP_TRIM = 0,
+    /* The queue that was born at `version`. STATUS_NOT_FOUND once it is gone; STATUS_STALE: repeat.
+     */
+    LITE_SWEEP_DELETE = 1,
+};
 
 enum lite_sync_action {                    /* Numbered as in gRPC. */
                         LITE_SYNC_ADD = 0, /* In an exclusive group it evicts the owner. */

@@ -60,6 +60,7 @@ static enum status head_load(struct machine *machine, struct slice key, struct s
     LOADED(EXPIRING_HEAD, WINDOWS, "a table of windows or recalls", head_load)                     \
     LOADED(ITEM, ITEMS, "an item", item_load)                                                      \
     LOADED(LITE_RESIDENT, LITE, "a lite subscription or count", lite_load)                         \
+    LOADED(LMQ_FEED, LMQS, "a feed of LMQs", lmq_feed_load)                                        \
     LOADED(MIRROR, MIRROR, "the state of a mirror", mirror_load)                                   \
     LOADED(BACKUP, BACKUP, "the state of a backup", backup_load)                                   \
     UNLOADED(META, LOG) UNLOADED(FEATURE_LEVEL, LOG) UNLOADED(PIN, LOG) UNLOADED(ENDS, LOG)        \
@@ -67,7 +68,8 @@ static enum status head_load(struct machine *machine, struct slice key, struct s
     UNLOADED(EXPIRING, WINDOWS) UNLOADED(OUTCOME_RECORD, CONTRADICTIONS)                           \
     UNLOADED(SCHEDULE, DELAYS) UNLOADED(DELAY_PLACE, DELAYS) UNLOADED(PARKED_MESSAGE, DELAYS)      \
     UNLOADED(TIMER_INDEX, DELAYS) UNLOADED(PAGED_POP, POPS)                                        \
-    UNLOADED(LITE_QUEUE, LITE) UNLOADED(LITE_ENTRY, LITE) UNLOADED(LITE_CURSOR, LITE)              \
+    UNLOADED(LITE_QUEUE, LITE) UNLOADED(LITE_ENTRY, LITE) UNLOADED(LITE_CURSOR, CURSORS)           \
+    UNLOADED(LMQ_DELAYED, LMQS)                                                                    \
     UNLOADED(LITE_AGE, LITE) UNLOADED(CARRIED, MIRROR) UNLOADED(MIRRORED_QUEUE, MIRROR)            \
     UNLOADED(PACK_RUN, PACKS) UNLOADED(PACK_PART, PACKS) UNLOADED(SEGMENT_USAGE, PACKS)
 // clang-format on

@@ -16,8 +16,8 @@ struct remains_scan;
 // clang-format off
 #define STATE_KINDS(X)                                                                             \
     X(TRANSACTIONS) X(CLAIMS) X(CONTRADICTIONS) X(DELAYS) X(WINDOWS) X(OFFSETS) X(LOCKS) X(POPS)   \
-    X(MODES) X(LITE) X(MIRROR) X(BACKUP) X(USERS) X(GROUPS) X(ITEMS) X(QUEUES) X(KEYS) X(PACKS)    \
-    X(LOG)
+    X(MODES) X(CURSORS) X(LITE) X(LMQS) X(MIRROR) X(BACKUP) X(USERS) X(GROUPS) X(ITEMS) X(QUEUES)  \
+    X(KEYS) X(PACKS) X(LOG)
 // clang-format on
 
 #define STATE_KIND_ID(name) STATE_##name,
@@ -94,6 +94,6 @@ carry_cb carry_message, carry_offset, carry_pop, carry_lite_offset;
 /* and of metadata/machine_remains.c. */
 typedef void remains_cb(const struct machine *machine, struct remains_scan *scan,
                         const struct topic *topic);
-remains_cb transactions_remain, contradictions_remain, delays_remain, lite_remains;
+remains_cb transactions_remain, contradictions_remain, delays_remain, lite_remains, lmq_remains;
 
 #endif

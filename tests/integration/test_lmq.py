@@ -12,7 +12,7 @@ from web import SecuredWebCluster
 
 A = "broker-a"
 SEND, QUERY_OFFSET, UPDATE_OFFSET, SEARCH_OFFSET, MAX_OFFSET, MIN_OFFSET = 310, 14, 15, 29, 30, 31
-GROUP_PUT, LITE_SYNC = 200, 7190
+GROUP_PUT, DELETE_TOPIC, LITE_SYNC = 200, 215, 7190
 ILLEGAL, DENIED, NOTHING_NEW, OFFSET_MOVED, NOT_FOUND = 13, 16, 19, 21, 22
 DISPATCH, OFFSETS, LITE = "INNER_MULTI_DISPATCH", "INNER_MULTI_QUEUE_OFFSET", "__LITE_TOPIC"
 READER = "%LMQ%client@1"
@@ -29,8 +29,8 @@ class Lmq(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(SecuredWebCluster())
         cls.cluster.wait_ready()
-        wait_for("feature level 3", lambda: all(
-            cls.cluster.status(node, group)["featureLevel"] >= 3
+        wait_for("feature level 4", lambda: all(
+            cls.cluster.status(node, group)["featureLevel"] >= 4
             for node in cls.cluster.nodes for group in cls.cluster.group_names))
 
     def rows(self, *arguments):
@@ -64,7 +64,7 @@ class Lmq(unittest.TestCase):
                 concurrent.futures.ThreadPoolExecutor() as pool:
             wait_for("the follower", lambda: pull(connection, home, 0, 0, group=READER).code == 0)
             self.assertEqual(seen(pull(connection, home, 0, 0, group=READER)),
-                             [("1", "Mqtt", 1, home, "0")])
+                             [("1", "Mqtt", 0, home, "0")])
             self.assertEqual(seen(pull(connection, all_of, 0, 0, group=READER, tags="b")),
                              [("1", "Mqtt", 1, all_of, "1")])
             self.assertEqual([
@@ -76,16 +76,28 @@ class Lmq(unittest.TestCase):
                      lambda: pull(connection, home, 0, 9, group=READER).code == OFFSET_MOVED)
             waiting = pool.submit(pull, connection, home, 0, 1, group=READER, suspend_ms=50000)
             sender.send(send_fields("Mqtt", 1, {DISPATCH: home}), b"2")
-            self.assertEqual(seen(waiting.result()), [("2", "Mqtt", 0, home, "1")])
+            self.assertEqual(seen(waiting.result()), [("2", "Mqtt", 1, home, "1")])
             sender.send(send_fields("%RETRY%G", 0, {DISPATCH: home}), b"again")
         self.assertEqual([(row["name"], row["end"], row["lag"]) for row in self.rows(
             "%LMQ%", "-g", READER, "-b", A)], [(all_of, 2, 1), (home, 2, 2)])
+
+    def test_a_long_lmq_is_deleted_through_a_follower(self):
+        door = "%LMQ%$SYS%客厅 door"
+        self.cluster.create_topic("Sensors")
+        with self.follower() as connection:
+            for _ in range(260):  # More than one sweep removes.
+                connection.send(send_fields("Sensors", 0, {DISPATCH: door}), b"x")
+            self.assertEqual(call(connection, MAX_OFFSET, topic=door, queueId=0).fields["offset"],
+                             "260")
+            call(connection, DELETE_TOPIC, topic=door)
+            self.assertEqual(call(connection, MAX_OFFSET, topic=door, queueId=0).fields["offset"],
+                             "0")
 
     def test_what_cannot_be_served_is_rejected(self):
         self.cluster.create_topic("Plain")
         with self.cluster.connect(A) as connection:
             for pairs in ({DISPATCH: "no-prefix"}, {DISPATCH: "%LMQ%a,%LMQ%a"}, {LITE: "name"},
-                          {DISPATCH: "%LMQ%$Chats$a"}, {DISPATCH: "%LMQ%a", "DELAY": "1"}):
+                          {DISPATCH: "%LMQ%$Chats$a"}, {DISPATCH: "%LMQ%a/b"}):
                 connection.invoke(SEND, send_fields("Plain", 0, pairs), b"x", expect=ILLEGAL)
             call(connection, 200050, expect=3, topic="%LMQ%a", consumerGroup="G", queueId=0)
             call(connection, 513, expect=3, topic="Static")
@@ -152,9 +164,7 @@ class Lmq(unittest.TestCase):
                  clientId="client", action=0)
         wait_counts(lite_topics=4, lite_messages=5, lite_subscriptions=3, delayed_messages=6)
         cluster.cli("topic", "delete", "Counted")
-        wait_counts(lite_topics=2, lite_messages=2, lite_subscriptions=0, delayed_messages=0)
-        with cluster.connect(broker) as connection:
-            self.assertEqual(len(seen(pull(connection, "%LMQ%c", 0, 0, group=READER))), 1)
+        wait_counts(lite_topics=0, lite_messages=0, lite_subscriptions=0, delayed_messages=0)
 
     def test_rights_are_those_of_the_lmq_or_of_the_parent(self):
         cluster = self.cluster
@@ -169,6 +179,10 @@ class Lmq(unittest.TestCase):
                              [("secret", "Rooms", 0, "%LMQ%$Rooms$a", "0")])
             self.assertEqual(pull(wide, "%LMQ%$Rooms$a", 0, 0).code, DENIED)
             self.assertEqual(pull(narrow, "%LMQ%a", 0, 0).code, DENIED)
+            door = "%LMQ%$home%客厅 door"
+            self.assertEqual(pull(wide, door, 0, 0).code, NOTHING_NEW)
+            self.assertEqual(pull(narrow, door, 0, 0).code, DENIED)
+            call(narrow, DELETE_TOPIC, expect=DENIED, topic="%LMQ%$Rooms$a")
 
     def test_lite_topics_are_listed_in_pages_with_their_lag(self):
         cluster = self.cluster
@@ -192,6 +206,7 @@ class Lmq(unittest.TestCase):
              ("c005", A, "Agents", 1), ("c005", A, "Bots", 0)])
         self.assertIn("300 in all; continue with --after c099",
                       cluster.cli("topic", "lite", "Chats"))
+        self.assertEqual(json.loads(cluster.cli("group", "describe", "Bots", "-ojson"))["lag"], 299)
         cluster.cli("topic", "lite", "Absent", expect=3)
         self.assertIn("does not exist", cluster.cli("topic", "lite", "Chats", "-g", "Typo",
                                                     expect=3))

@@ -14,7 +14,7 @@ static bool topic(struct resource_visitor *visitor, struct slice name)
 {
     struct slice parent;
     struct slice lite; // Under its LMQ name too, a lite topic has the rights of its parent.
-    if (slice_starts_with(name, LMQ_PREFIX "$") && lmq_topic_parse(name, &parent, &lite)) {
+    if (lmq_topic_parse(name, &parent, &lite) && parent.size > 0) {
         name = parent;
     }
     return visitor->visit(visitor, RESOURCE_TOPIC, name);

@@ -29,6 +29,7 @@ struct lite_service {
     uint64_t sweep_due_ms;
     uint64_t lapse_due_ms;
     struct buf next_space;
+    uint64_t next_feed;
 };
 
 /* Wait until `key` is woken, or the monotonic until_ms. False if too many wait already. */
@@ -50,6 +51,13 @@ enum status lite_propose(struct broker *broker, enum operation_type type,
  * that topic. Errors have a remark. */
 WARN_UNUSED enum status lite_read_client(struct broker *broker, struct request *request,
                                          struct operation_lite *lite);
+
+/* The consumer group of a request about an LMQ, from that field. Errors have a remark. */
+WARN_UNUSED enum status lmq_read_group(struct request *request, const char *field,
+                                       struct slice *group);
+/* Such a request of a tool. `topic` is the name that it gives the place. */
+enum status process_lmq_admin(struct broker *broker, struct request *request, struct slice topic,
+                              struct lite_place place);
 
 /* Proposes the sweeps that are due, and removes clients that have gone silent. */
 void lite_sweeper_tick(struct broker *broker);

@@ -1,6 +1,7 @@
 /* The lite service's life, and its requests that wait. */
 #include "broker/core/lite/lite_parts.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/lmq_feeds.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/lite_names.h"
 
@@ -151,19 +152,24 @@ void lite_service_free(struct broker *broker)
     broker->lite = NULL;
 }
 
-void lite_on_result(struct broker *broker, const struct operation *operation)
+static void wake_pulls(struct lite_service *service, struct slice topic, struct slice names)
 {
-    if (operation->type != OPERATION_LITE_MESSAGE || broker->lite->rooms.count == 0) {
-        return;
-    }
     struct buf key = {0};
-    struct lite_place place = {.topic = operation->lite.topic};
-    for (struct slice rest = operation->lite.names; lite_list_next(&rest, &place.name);) {
+    struct lite_place place = {.topic = topic};
+    while (service->rooms.count > 0 && lite_list_next(&names, &place.name)) {
         buf_clear(&key);
         lite_queue_key(place, &key);
-        wake(broker->lite, buf_slice(&key));
+        wake(service, buf_slice(&key));
     }
     buf_close(&key);
+}
+
+void lite_on_result(struct broker *broker, const struct operation *operation)
+{
+    if (operation->type == OPERATION_LITE_MESSAGE ||
+        (operation->type == OPERATION_LITE_SEEK && operation->lite.action == LITE_SEEK_RESET)) {
+        wake_pulls(broker->lite, operation->lite.topic, operation->lite.names);
+    }
 }
 
 /* If this notice is lost, the client's next list of subscriptions brings another. */
@@ -196,6 +202,12 @@ void lite_turn(struct broker *broker)
     for (struct lite_client *client; (client = lite_client_woken(broker->machine)) != NULL;) {
         wake(broker->lite, client->node.key);
     }
+    struct buf fired;
+    if (!lmq_fired_take(broker->machine, &fired)) {
+        wake_until(broker->lite, UINT64_MAX);
+    }
+    wake_pulls(broker->lite, slice_text(""), buf_slice(&fired));
+    buf_close(&fired);
     resume_some(broker);
     lite_sweeper_turn(broker);
     if (!list_empty(&broker->lite->soon)) {

@@ -4,6 +4,7 @@
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/machine/clock_steps.h"
 #include "broker/machine/history.h"
+#include "broker/machine/lmq_feeds.h"
 
 enum {
     MINUTE_MS = LIMITS_PICK(60000, 1000),
@@ -59,6 +60,31 @@ static void look_at(struct broker *broker, const struct lite_space *space, struc
     }
 }
 
+static const struct map_node *next_in_turn(const struct map *map, const struct map_node *node)
+{
+    return node->order.next == &map->order ? map_first(map)
+                                           : CONTAINER_OF(node->order.next, struct map_node, order);
+}
+
+/* The LMQs are listed by the topic of their first entry. Returns the feed whose turn is next. */
+static uint64_t look_at_feeds(const struct broker *broker, struct look *look)
+{
+    const struct map *feeds = lmq_feeds(broker->machine);
+    const struct map_node *node =
+        map_find(feeds, slice_of(&broker->lite->next_feed, sizeof broker->lite->next_feed));
+    node = node == NULL ? map_first(feeds) : node;
+    // Half of the sweeps stay for the lite topics.
+    size_t max = CUT_SWEEPS_PER_LOOK / 2;
+    for (size_t i = 0; i < feeds->count && i < SPACES_PER_LOOK && look->count < max; i++) {
+        struct paged_walk walk;
+        lmq_aged_begin(&walk, broker->machine, CONTAINER_OF(node, struct lmq_feed, node)->topic_id,
+                       (uint32_t)max);
+        collect(look, &walk, max, (struct operation_lite){0});
+        node = next_in_turn(feeds, node);
+    }
+    return node == NULL ? 0 : CONTAINER_OF(node, struct lmq_feed, node)->topic_id;
+}
+
 static void on_swept(struct broker *broker, const struct waiter *waiter,
                      const struct operation *operation, const struct operation_result *result)
 {
@@ -78,22 +104,24 @@ static bool attempt_look(struct broker *broker, void *context)
         service->sweeps--;
         return true;
     }
+    uint64_t next_feed = look_at_feeds(broker, &look);
+    bool feeds_remain = look.full;
+    look.full = false;
     // The topics take turns.
     const struct map *spaces = lite_spaces(broker->machine);
     const struct map_node *node = map_find(spaces, buf_slice(&service->next_space));
     node = node == NULL ? map_first(spaces) : node;
     for (size_t i = 0; i < spaces->count && i < SPACES_PER_LOOK && !look.full; i++) {
         look_at(broker, CONTAINER_OF(node, struct lite_space, node), &look);
-        node = node->order.next == &spaces->order
-                   ? map_first(spaces)
-                   : CONTAINER_OF(node->order.next, struct map_node, order);
+        node = next_in_turn(spaces, node);
     }
     if (store_missed(broker)) {
         return false;
     }
     buf_clear(&service->next_space);
     buf_put_slice(&service->next_space, node->key);
-    service->sweeps_remain = look.full;
+    service->next_feed = next_feed;
+    service->sweeps_remain = look.full || feeds_remain;
     for (size_t i = 0; i < look.count; i++) {
         bool proposed = lite_propose(broker, OPERATION_LITE_SWEEP, &look.sweeps[i],
                                      &(struct waiter){.done = on_swept}) == STATUS_PENDING;

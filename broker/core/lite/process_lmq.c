@@ -8,6 +8,8 @@
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/reader.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/history.h"
+#include "broker/machine/lmq_feeds.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/lite_names.h"
@@ -15,6 +17,7 @@
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 enum {
@@ -43,9 +46,24 @@ struct lmq_pull {
     int64_t *offsets;
 };
 
-bool lmq_is_meant(const struct broker *broker, const struct command *command)
+static bool is_from_a_tool(const struct command *command)
 {
-    struct slice topic;
+    struct slice list = {0};
+    switch (command->code) {
+    case REQUEST_GET_CONSUME_STATS: // A list comes before the topic, also for the rights.
+        return !command_find(command, "topicList", &list) || list.size == 0;
+    case REQUEST_GET_TOPIC_STATS_INFO:
+    case REQUEST_GET_EARLIEST_MSG_STORETIME:
+    case REQUEST_INVOKE_BROKER_TO_RESET_OFFSET:
+    case REQUEST_DELETE_TOPIC_IN_BROKER:
+        return true;
+    default:
+        return false;
+    }
+}
+
+static bool is_from_a_consumer(const struct command *command)
+{
     switch (command->code) {
     case REQUEST_PULL_MESSAGE:
     case REQUEST_LITE_PULL_MESSAGE:
@@ -55,13 +73,37 @@ bool lmq_is_meant(const struct broker *broker, const struct command *command)
     case REQUEST_GET_MAX_OFFSET:
     case REQUEST_GET_MIN_OFFSET:
     case REQUEST_POP_MESSAGE:
-        // An ordinary topic may have such a name.
-        return command_find(command, "topic", &topic) && slice_starts_with(topic, LMQ_PREFIX) &&
-               machine_feature_level(broker->machine) >= FEATURE_LEVEL_3 &&
-               machine_topic_find(broker->machine, topic) == NULL;
+        return true;
     default:
         return false;
     }
+}
+
+bool lmq_is_meant(const struct broker *broker, const struct command *command)
+{
+    struct slice topic;
+    // An ordinary topic may have such a name.
+    return (is_from_a_consumer(command) || is_from_a_tool(command)) &&
+           command_find(command, "topic", &topic) && slice_starts_with(topic, LMQ_PREFIX) &&
+           machine_feature_level(broker->machine) >= FEATURE_LEVEL_3 &&
+           machine_topic_find(broker->machine, topic) == NULL;
+}
+
+enum status lmq_read_group(struct request *request, const char *field, struct slice *group)
+{
+    if (command_text(request->command, field, GROUP_NAME_MAX, group) != STATUS_OK ||
+        !(group_name_valid(*group) || lmq_name_valid(*group))) {
+        return request_fail(request, STATUS_GROUP_INVALID, "%s is missing or invalid", field);
+    }
+    return STATUS_OK;
+}
+
+static enum status propose_commit(struct broker *broker, struct operation_lite commit,
+                                  const struct waiter *waiter)
+{
+    bool resets = machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
+    commit.action = resets ? LITE_SEEK_COMMIT : LITE_SEEK_SET;
+    return lite_propose(broker, OPERATION_LITE_SEEK, &commit, waiter);
 }
 
 /* --- Pulls -------------------------------------------------------------------------------- */
@@ -97,16 +139,22 @@ static void respond(struct broker *broker, struct lmq_pull *pull, int32_t code, 
     pull_free(pull);
 }
 
-/* A reader finds its offset by the place of its LMQ in one list, so both lists name only that. */
-static void put_message(struct slice bytes, struct slice lmq, int64_t offset, struct buf *out)
+/* An entry from before feature level 4 does not name its topic, but its message does. */
+static bool is_deleted(const struct machine *machine, const struct message *message)
+{
+    const struct topic *topic = machine_topic_find(machine, message->topic);
+    return machine_feature_level(machine) >= FEATURE_LEVEL_4 &&
+           (topic == NULL || (uint64_t)message->physical_offset < topic_horizon(topic));
+}
+
+/* rocketmq-mqtt finds its offset by the place of its LMQ in one list, so both lists name only that.
+ * A push consumer commits the message's own queue offset, so that is the LMQ's too. */
+static void put_message(struct message message, struct slice lmq, int64_t offset, struct buf *out)
 {
     static const char *const replaced[] = {PROPERTY_MULTI_DISPATCH, PROPERTY_MULTI_OFFSET};
-    struct message message;
     struct buf properties = {0};
     char number[DECIMAL_SIZE_MAX];
-    size_t size;
-    bool whole = message_decode(bytes, &message, &size) == STATUS_OK;
-    ASSERT(whole); // The reader has checked its checksum.
+    message.queue_offset = offset;
     properties_copy_without(&properties, message.properties, replaced, 2);
     properties_append(&properties, 0, PROPERTY_MULTI_DISPATCH, lmq);
     properties_append(&properties, 0, PROPERTY_MULTI_OFFSET,
@@ -122,8 +170,15 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
                     size_t size)
 {
     struct lmq_pull *pull = context;
-    if (status == STATUS_NOT_FOUND) { // Retention has cut them meanwhile.
-        pull->next = pull->offset;
+    if (status == STATUS_NOT_FOUND &&
+        pull->count > 1) { // Some are deleted. Only those are skipped.
+        pull->messages_max = 1;
+        free(pull->offsets);
+        pull->offsets = NULL;
+        lite_wait_soon(broker, &pull->wait);
+        return;
+    }
+    if (status == STATUS_NOT_FOUND) {
         respond(broker, pull, RESPONSE_PULL_RETRY_IMMEDIATELY, slice_text(""));
         return;
     }
@@ -134,12 +189,16 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     struct buf body = {0};
     struct slice rest = slice_of(data, size);
     for (uint32_t i = 0, read = pull->count; i < read; i++) {
-        if (pull->filter == NULL || tag_filter_accepts(&pull->filter->tags, rest)) {
-            put_message(rest, name_slice(&pull->topic), pull->offsets[i], &body);
+        struct message message;
+        bool whole = message_decode(rest, &message, &size) == STATUS_OK;
+        ASSERT(whole); // The reader has checked its checksum.
+        if (!is_deleted(broker->machine, &message) &&
+            (pull->filter == NULL || tag_filter_accepts(&pull->filter->tags, rest))) {
+            put_message(message, name_slice(&pull->topic), pull->offsets[i], &body);
         } else {
             pull->count--;
         }
-        rest = slice_from(rest, be32_get(rest.data + MESSAGE_AT_SIZE));
+        rest = slice_from(rest, size);
     }
     quota_count_fetched(broker, &pull->wait.to, &pull->group, &pull->guarded, pull->count,
                         body.size);
@@ -174,7 +233,8 @@ static enum status scan(const struct broker *broker, struct lmq_pull *pull, stru
     size_t bytes = 0;
     for (uint32_t i = 0; status == STATUS_OK && i < span; i++, pull->next++) {
         const struct index_entry *entry = &entries[i].entry;
-        if (pull->filter != NULL && !tag_filter_matches(&pull->filter->tags, entry->tags_hash)) {
+        if (lite_entry_is_deleted(broker->machine, place, &entries[i]) ||
+            (pull->filter != NULL && !tag_filter_matches(&pull->filter->tags, entry->tags_hash))) {
             continue;
         }
         bytes += entry->size;
@@ -202,6 +262,38 @@ static void park(struct broker *broker, struct lmq_pull *pull, struct lite_place
     buf_close(&key);
 }
 
+static void on_followed(struct broker *broker, const struct waiter *waiter,
+                        const struct operation *operation, const struct operation_result *result)
+{
+    struct lmq_pull *pull = waiter->context;
+    (void)operation;
+    if (result->status == STATUS_OK) {
+        lite_wait_soon(broker, &pull->wait);
+    } else {
+        fail(broker, pull, result->status);
+    }
+}
+
+/* Sends the consumer to where its group was reset, or ends the reset once it has come there. */
+static void follow_reset(struct broker *broker, struct lmq_pull *pull, struct lite_place place,
+                         int64_t offset)
+{
+    if (pull->offset != offset) {
+        pull->next = offset;
+        respond(broker, pull, RESPONSE_PULL_OFFSET_MOVED, slice_text(""));
+        return;
+    }
+    const struct operation_lite commit = {.topic = place.topic,
+                                          .names = place.name,
+                                          .group = name_slice(&pull->group),
+                                          .offset = offset};
+    enum status status =
+        propose_commit(broker, commit, &(struct waiter){.done = on_followed, .context = pull});
+    if (status != STATUS_PENDING) {
+        fail(broker, pull, status);
+    }
+}
+
 static bool attempt_pull(struct broker *broker, void *context)
 {
     struct lmq_pull *pull = context;
@@ -215,7 +307,12 @@ static bool attempt_pull(struct broker *broker, void *context)
         return true;
     }
     (void)lmq_topic_parse(name_slice(&pull->topic), &place.topic, &place.name);
+    struct lite_queue queue;
+    struct lite_cursor cursor;
+    enum status of_cursor =
+        lite_cursor_read(broker->machine, place, name_slice(&pull->group), &queue, &cursor);
     enum status status = read_bounds(broker, place, 0, &pull->first, &pull->end);
+    status = of_cursor == STATUS_OK || of_cursor == STATUS_NOT_FOUND ? status : of_cursor;
     if (status == STATUS_OK && pull->offset >= pull->first && pull->offset < pull->end) {
         status = scan(broker, pull, place, refs, offsets);
     }
@@ -225,6 +322,8 @@ static bool attempt_pull(struct broker *broker, void *context)
     if (status != STATUS_OK ||
         !access_may_still_consume(broker, &pull->wait.to, &pull->guarded, &pull->group)) {
         fail(broker, pull, status != STATUS_OK ? status : STATUS_DENIED);
+    } else if (cursor.moved) {
+        follow_reset(broker, pull, place, cursor.offset);
     } else if (pull->offset == pull->end ||
                (pull->offset > pull->end &&
                 read_index_state(broker, &pull->read) != READ_INDEX_APPLIED)) {
@@ -288,8 +387,9 @@ static enum status note_progress(struct broker *broker, const struct operation_l
     enum status status =
         lite_cursor_read(broker->machine, (struct lite_place){seek->topic, seek->names},
                          seek->group, &queue, &cursor);
-    if (status == STATUS_OK && seek->offset > cursor.offset && seek->offset <= queue.next) {
-        (void)lite_propose(broker, OPERATION_LITE_SEEK, seek, NULL); // The next pull repeats it.
+    if (status == STATUS_OK && !cursor.moved && seek->offset > cursor.offset &&
+        seek->offset <= queue.next) {
+        (void)propose_commit(broker, *seek, NULL); // The next pull repeats it.
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
@@ -380,6 +480,27 @@ static enum status query_offset(struct broker *broker, struct request *request,
     return STATUS_OK;
 }
 
+static enum status update_offset(struct broker *broker, struct request *request,
+                                 struct operation_lite *on)
+{
+    struct lite_queue queue;
+    if (command_i64(request->command, "commitOffset", true, &on->offset) != STATUS_OK) {
+        return request_fail(request, STATUS_FIELD_MISSING, "commitOffset is required");
+    }
+    enum status status =
+        lite_queue_read(broker->machine, (struct lite_place){on->topic, on->names}, &queue);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    if (on->offset > queue.next) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "offset %" PRId64 " is beyond the end of the LMQ, %" PRId64, on->offset,
+                            queue.next);
+    }
+    // A queue that does not exist has no offset but 0.
+    return propose_commit(broker, *on, &(struct waiter){.done = reply_deleted, .to = request->to});
+}
+
 static enum status find_offset(struct broker *broker, struct request *request,
                                struct lite_place place)
 {
@@ -411,6 +532,9 @@ enum status process_lmq(struct broker *broker, struct request *request)
     if (!lmq_topic_parse(topic, &on.topic, &on.names) || on.topic.size > TOPIC_NAME_MAX) {
         return request_fail(request, STATUS_TOPIC_INVALID, "that is no name of an LMQ");
     }
+    if (is_from_a_tool(command)) {
+        return process_lmq_admin(broker, request, topic, (struct lite_place){on.topic, on.names});
+    }
     if (command->code == REQUEST_POP_MESSAGE) {
         return request_fail(request, STATUS_NOT_SUPPORTED, "an LMQ cannot be popped; pull it");
     }
@@ -421,20 +545,14 @@ enum status process_lmq(struct broker *broker, struct request *request)
         command->code == REQUEST_SEARCH_OFFSET_BY_TIMESTAMP) {
         return find_offset(broker, request, (struct lite_place){on.topic, on.names});
     }
-    if (command_text(command, "consumerGroup", GROUP_NAME_MAX, &on.group) != STATUS_OK ||
-        !(group_name_valid(on.group) || lmq_name_valid(on.group))) {
-        return request_fail(request, STATUS_GROUP_INVALID, "consumerGroup is missing or invalid");
+    enum status status = lmq_read_group(request, "consumerGroup", &on.group);
+    if (status != STATUS_OK) {
+        return status;
     }
     if (command->code == REQUEST_QUERY_CONSUMER_OFFSET) {
         return query_offset(broker, request, &on);
     }
-    if (command->code != REQUEST_UPDATE_CONSUMER_OFFSET) {
-        return serve_pull(broker, request, topic, &on);
-    }
-    if (command_i64(command, "commitOffset", true, &on.offset) != STATUS_OK) {
-        return request_fail(request, STATUS_FIELD_MISSING, "commitOffset is required");
-    }
-    // A queue that does not exist has no offset but 0.
-    return lite_propose(broker, OPERATION_LITE_SEEK, &on,
-                        &(struct waiter){.done = reply_deleted, .to = request->to});
+    return command->code == REQUEST_UPDATE_CONSUMER_OFFSET
+               ? update_offset(broker, request, &on)
+               : serve_pull(broker, request, topic, &on);
 }

@@ -69,8 +69,8 @@ enum status process_send(struct broker *broker, struct request *request)
     }
     status = check(broker, request, &send);
     if (status == STATUS_OK) {
-        bool hidden = send.half || send.delay.delay.ms > 0;
-        status = send_lite_read(broker, request, &send.header, hidden, &send.lite);
+        bool delayed = send.delay.delay.ms > 0;
+        status = send_lite_read(broker, request, &send.header, send.half, delayed, &send.lite);
     }
     if (status != STATUS_OK) {
         return status;

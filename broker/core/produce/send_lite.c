@@ -56,8 +56,14 @@ static enum status check_lmqs(struct broker *broker, struct request *request, st
     for (struct slice name; status == STATUS_OK && lite_list_next(&names, &name);) {
         if (++count > LMQS_PER_MESSAGE_MAX || !lmq_name_valid(name) || lists(names, name)) {
             return request_fail(request, STATUS_MESSAGE_ILLEGAL,
-                                "%s lists up to %d different names that begin with %s",
+                                "%s lists up to %d different names that begin with %s, without "
+                                "slashes or control characters",
                                 PROPERTY_MULTI_DISPATCH, LMQS_PER_MESSAGE_MAX, LMQ_PREFIX);
+        }
+        if (!lmq_name_plain(name) && machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+            return request_fail(
+                request, STATUS_MESSAGE_ILLEGAL,
+                "an LMQ with such characters needs feature level 4; upgrade all nodes");
         }
         status = access_check_stored(broker, &request->channel->principal, request->command->code,
                                      ACL_PUB, name);
@@ -75,8 +81,8 @@ static bool names_lmq(struct slice properties)
 {
     struct slice list = {0};
     (void)properties_find(properties, PROPERTY_MULTI_DISPATCH, &list);
-    for (struct slice name; lite_list_next(&list, &name);) {
-        if (!slice_starts_with(name, LMQ_PREFIX "$")) {
+    for (struct slice name, parent; lite_list_next(&list, &name);) {
+        if (!lmq_topic_parse(name, &parent, &name) || parent.size == 0) {
             return true;
         }
     }
@@ -84,7 +90,7 @@ static bool names_lmq(struct slice properties)
 }
 
 enum status send_lite_read(struct broker *broker, struct request *request,
-                           const struct send_header *header, bool hidden,
+                           const struct send_header *header, bool half, bool delayed,
                            struct operation_lite *lite)
 {
     *lite = (struct operation_lite){0};
@@ -97,9 +103,9 @@ enum status send_lite_read(struct broker *broker, struct request *request,
         return request_fail(request, STATUS_MESSAGE_ILLEGAL,
                             "lite topics and LMQs need feature level 3; upgrade all nodes");
     }
-    if (hidden || header->batch) {
+    if (half || header->batch) {
         return request_fail(request, STATUS_MESSAGE_ILLEGAL,
-                            "a message for a lite topic or LMQ cannot be delayed, transactional "
+                            "a message for a lite topic or LMQ cannot be transactional "
                             "or part of a batch");
     }
     if (properties_find(header->properties, PROPERTY_LITE_TOPIC, &lite->names) &&
@@ -108,9 +114,20 @@ enum status send_lite_read(struct broker *broker, struct request *request,
             return request_fail(request, STATUS_MESSAGE_ILLEGAL,
                                 "a message cannot go both to a lite topic and to LMQs");
         }
+        if (delayed) {
+            return request_fail(request, STATUS_MESSAGE_ILLEGAL,
+                                "a message for a lite topic cannot be delayed");
+        }
         lite->topic = header->topic;
         return check_lite_topic(broker, request, lite);
     }
-    (void)properties_find(header->properties, PROPERTY_MULTI_DISPATCH, &lite->names);
-    return check_lmqs(broker, request, lite->names);
+    if (delayed && machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+        return request_fail(
+            request, STATUS_MESSAGE_ILLEGAL,
+            "a delayed message for an LMQ needs feature level 4; upgrade all nodes");
+    }
+    struct slice names = {0};
+    (void)properties_find(header->properties, PROPERTY_MULTI_DISPATCH, &names);
+    lite->names = delayed ? slice_text("") : names;
+    return check_lmqs(broker, request, names);
 }

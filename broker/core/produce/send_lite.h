@@ -10,10 +10,11 @@
 bool send_lite_asked(struct slice properties);
 
 /* Fills topic, names and number of a LITE_MESSAGE, which borrow from the header; names stays empty
- * for an ordinary message. `hidden`: it is delayed or a half message. Errors, with a remark:
+ * for an ordinary message. So it does for a delayed one, whose LMQs apply finds in its properties.
+ * Errors, with a remark:
  * STATUS_MESSAGE_ILLEGAL, STATUS_TOPIC_UNKNOWN, STATUS_DENIED. */
 WARN_UNUSED enum status send_lite_read(struct broker *broker, struct request *request,
-                                       const struct send_header *header, bool hidden,
+                                       const struct send_header *header, bool half, bool delayed,
                                        struct operation_lite *lite);
 
 #endif

@@ -81,7 +81,8 @@ void apply_group_delete(struct machine *machine, const struct operation *operati
     }
     if (group == NULL) {
         bool read = machine->offsets.count < offsets ||
-                    (del->clean_offsets && readers_include(machine, del->name));
+                    (del->clean_offsets &&
+                     (readers_include(machine, del->name) || lite_has_cursors(machine)));
         result->status = read ? STATUS_OK : STATUS_GROUP_UNKNOWN;
         return;
     }

@@ -6,6 +6,7 @@
 #include "broker/machine/delays/delay_rows.h"
 
 #include "broker/machine/delays/timer_index.h"
+#include "broker/machine/lite_life.h"
 #include "broker/machine/queues/late_copies.h"
 #include "broker/machine/queues/window.h"
 #include "common/remoting/message.h"
@@ -59,6 +60,7 @@ void apply_delayed(struct machine *machine, const struct operation *operation,
     window_add(machine, &arrival, machine->meta.clock_ms, result);
     timer_index_add(machine, queue->topic, &message, hidden.position, due_ms);
     delayed_add(machine, queue->topic, queue->id, &hidden, due_ms);
+    lmq_delayed_add(machine, queue->topic, &message, hidden.position);
 }
 
 /* A commit is never refused, so a half with a delay has its place from the beginning. */
@@ -108,6 +110,7 @@ void delayed_add(struct machine *machine, struct topic *topic, int32_t queue_id,
 
 static void delayed_remove(struct machine *machine, const struct waiting *delayed)
 {
+    lmq_delayed_remove(machine, delayed->row.topic_id, delayed->row.position);
     if (delayed->resident != NULL) {
         resident_remove(machine, delayed->resident);
     } else {
@@ -148,9 +151,12 @@ static enum status find_named(const struct machine *machine, const struct operat
 void delayed_foresee(const struct machine *machine, const struct operation *operation)
 {
     struct waiting waiting;
+    if (find_named(machine, operation, &waiting) != STATUS_OK) {
+        return;
+    }
+    lmq_delayed_foresee(machine, waiting.row.topic_id, waiting.row.position);
     // Once an earlier operation has removed it, this one looks among the parked ones too.
-    if (find_named(machine, operation, &waiting) == STATUS_OK &&
-        operation->type != OPERATION_FIRE_DUE) {
+    if (operation->type != OPERATION_FIRE_DUE) {
         waiting_foresee_gone(machine, waiting.row.position);
     }
 }
@@ -238,6 +244,7 @@ void apply_fire(struct machine *machine, const struct operation *operation,
         .key_count = row->key_count,
     };
     result->message.queue_offset = message_show(machine, queue, &message, position);
+    lmq_delayed_fire(machine, queue, result->message.queue_offset, row->position);
     result->message.position = position;
     result->message.count = 1;
     result->message.queue_id = queue->id;

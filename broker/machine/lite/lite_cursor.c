@@ -117,6 +117,7 @@ static enum status cursor_pop(struct machine *machine, const struct operation *o
         }
     }
     cursor.attempt = pop->token;
+    cursor.moved = false;
     write_for(machine, operation, &cursor);
     return STATUS_OK;
 }
@@ -179,7 +180,14 @@ static enum status cursor_seek(struct machine *machine, const struct operation *
     if (read_for(machine, seek, &queue, &cursor) != STATUS_OK) {
         return STATUS_NOT_FOUND;
     }
-    cursor = (struct lite_cursor){.offset = seek->offset < queue.next ? seek->offset : queue.next};
+    if (seek->action == LITE_SEEK_COMMIT && seek->offset > queue.next) {
+        return STATUS_INVALID_ARGUMENT;
+    }
+    if (seek->action == LITE_SEEK_COMMIT && cursor.moved && seek->offset != cursor.offset) {
+        return STATUS_OK; // Its consumer has not heard of the reset yet.
+    }
+    cursor = (struct lite_cursor){.moved = seek->action == LITE_SEEK_RESET,
+                                  .offset = seek->offset < queue.next ? seek->offset : queue.next};
     write_for(machine, operation, &cursor);
     lite_wake(machine, place, seek->group);
     return STATUS_OK;

@@ -1,6 +1,5 @@
 /* The lite queues' part in the machine's life. */
 #include "broker/machine/lite/lite_internal.h"
-#include "common/remoting/lite_names.h"
 
 #include <stdlib.h>
 
@@ -8,6 +7,7 @@ struct lite_state *lite_open(void)
 {
     struct lite_state *lite = mem_zalloc(sizeof *lite);
     list_init(&lite->spaces_dirty);
+    list_init(&lite->feeds_dirty);
     list_init(&lite->woken);
     return lite;
 }
@@ -16,6 +16,7 @@ void lite_close(struct machine *machine)
 {
     struct lite_state *lite = machine->lite;
     lite_subscriptions_close(lite);
+    lmq_feeds_close(lite);
     MAP_FOREACH(node, &lite->spaces)
     {
         free(CONTAINER_OF(node, struct lite_space, node));
@@ -32,9 +33,7 @@ void lite_foresee(const struct machine *machine, const struct operation *operati
     struct lite_cursor cursor;
     enum status status = STATUS_OK;
     if (operation->type == OPERATION_LITE_MESSAGE) {
-        for (struct slice rest = lite->names; lite_list_next(&rest, &place.name);) {
-            status = lite_queue_read(machine, place, &queue);
-        }
+        lite_queues_foresee(machine, lite->topic, lite->names);
     } else if (operation->type == OPERATION_LITE_SWEEP) {
         lite_sweep_foresee(machine, place);
     } else {
@@ -49,6 +48,7 @@ void lite_delete_topic(struct machine *machine, struct topic *deleted)
     const struct lite_space *space = lite_space_find(machine, topic);
     if (space != NULL) {
         lite_rows_delete(machine, topic);
+        lite_space_count_emptied(machine, topic, -(int64_t)space->emptied);
         lite_space_count(machine, topic, -(int64_t)space->queues, -(int64_t)space->entries);
     }
     lite_clients_delete(machine, topic, slice_text(""));

@@ -2,8 +2,10 @@
  *
  * A CUT does not touch them, or its work would grow with their number. Readers skip what it has
  * cut, and the leader's sweeps remove that later. A message does not move its queue in the list by
- * time either: a sweep that finds the queue in use files it anew. */
-#include "broker/machine/history_table.h"
+ * time either: a sweep that finds the queue in use files it anew.
+ *
+ * A queue that retention has emptied stays, with its cursors, or its next messages would have
+ * offsets that its readers have passed. */
 #include "broker/machine/lite/lite_internal.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/message.h"
@@ -19,18 +21,36 @@ static bool found(struct machine *machine, enum status status)
 }
 
 /* Moves a queue within a list by age; 0 stands for not being in it. */
-static void refile(struct machine *machine, struct lite_place place, enum lite_age age,
-                   uint64_t *filed, uint64_t value)
+static void refile(struct machine *machine, struct key from, uint64_t was, struct key to,
+                   uint64_t is)
 {
-    if (*filed != 0 && *filed != value) {
-        struct key key = lite_key_age(place, age, *filed);
-        paged_delete(machine, key_slice(&key));
+    if (was != 0 && was != is) {
+        paged_delete(machine, key_slice(&from));
     }
-    if (value != 0 && *filed != value) {
-        struct key key = lite_key_age(place, age, value);
-        paged_add(machine, key_slice(&key), slice_text(""));
+    if (is != 0 && was != is) {
+        paged_add(machine, key_slice(&to), slice_text(""));
     }
-    *filed = value;
+}
+
+static void file_by_time(struct machine *machine, struct lite_place place, struct lite_queue *queue,
+                         uint64_t time_ms)
+{
+    refile(machine, lite_key_age(place, 0, LITE_AGE_TIME, queue->filed_ms), queue->filed_ms,
+           lite_key_age(place, 0, LITE_AGE_TIME, time_ms), time_ms);
+    queue->filed_ms = time_ms;
+}
+
+/* Under its first entry; NULL takes it off the list. */
+static void file_by_position(struct machine *machine, struct lite_place place,
+                             struct lite_queue *queue, const struct lite_entry *front)
+{
+    uint64_t position = front == NULL ? 0 : front->entry.position;
+    uint64_t feed = front == NULL ? 0 : front->feed;
+    refile(machine,
+           lite_key_age(place, queue->first_feed, LITE_AGE_POSITION, queue->first_position),
+           queue->first_position, lite_key_age(place, feed, LITE_AGE_POSITION, position), position);
+    queue->first_position = position;
+    queue->first_feed = feed;
 }
 
 void lite_store(struct machine *machine, const struct operation *operation,
@@ -53,35 +73,57 @@ void lite_store(struct machine *machine, const struct operation *operation,
 static enum status check_room(struct machine *machine, const struct operation_lite *lite)
 {
     const struct lite_space *space = lite_space_find(machine, lite->topic);
-    uint64_t count = space == NULL ? 0 : space->queues;
+    uint64_t count = space == NULL ? 0 : space->queues - space->emptied;
     struct lite_place place = {.topic = lite->topic};
     struct lite_queue queue;
     for (struct slice rest = lite->names; lite->number > 0 && lite_list_next(&rest, &place.name);) {
-        if (!found(machine, lite_queue_read(machine, place, &queue)) && ++count > lite->number) {
+        bool counted =
+            found(machine, lite_queue_read(machine, place, &queue)) && queue.first_position != 0;
+        if (!counted && ++count > lite->number) {
             return STATUS_LITE_TOPIC_QUOTA;
         }
     }
     return STATUS_OK;
 }
 
-static void append(struct machine *machine, struct lite_place place, const struct lite_entry *entry,
-                   int64_t first)
+void lite_append(struct machine *machine, struct lite_place place, const struct lite_entry *entry,
+                 int64_t first)
 {
     struct lite_queue queue;
     bool is_new = !found(machine, lite_queue_read(machine, place, &queue));
     if (is_new) {
         queue.first = queue.next = first;
         queue.born_position = entry->entry.position;
-        refile(machine, place, LITE_AGE_TIME, &queue.filed_ms, machine->meta.clock_ms + 1);
+        file_by_time(machine, place, &queue, machine->meta.clock_ms + 1);
+    } else if (queue.first_position == 0) {
+        lite_space_count_emptied(machine, place.topic, -1);
     }
     if (queue.first == queue.next) {
-        refile(machine, place, LITE_AGE_POSITION, &queue.first_position, entry->entry.position);
+        file_by_position(machine, place, &queue, entry);
     }
     lite_entry_add(machine, place, queue.next++, entry);
+    lmq_feed_add(machine, entry);
     queue.last_ms = machine->meta.clock_ms;
     lite_queue_write(machine, place, &queue);
     lite_space_count(machine, place.topic, is_new, 1);
     lite_wake(machine, place, slice_text(""));
+}
+
+void lite_append_all(struct machine *machine, struct slice topic, struct slice names,
+                     const struct lite_entry *entry)
+{
+    for (struct slice name; lite_list_next(&names, &name);) {
+        lite_append(machine, (struct lite_place){topic, name}, entry, 0);
+    }
+}
+
+void lite_queues_foresee(const struct machine *machine, struct slice topic, struct slice names)
+{
+    struct lite_queue queue;
+    for (struct slice name; lite_list_next(&names, &name);) {
+        enum status status = lite_queue_read(machine, (struct lite_place){topic, name}, &queue);
+        (void)status; // The scope has noted a miss.
+    }
 }
 
 void apply_lite_message(struct machine *machine, const struct operation *operation,
@@ -112,21 +154,10 @@ void apply_lite_message(struct machine *machine, const struct operation *operati
         .entry.tags_hash = tags.size == 0 ? 0 : java_hash_code(tags),
         .entry.store_time_ms = machine->meta.clock_ms,
         .parent_offset = result->message.queue_offset,
+        .feed =
+            lite->topic.size == 0 ? lmq_feed_for(machine, topic_find(machine, message.topic)) : 0,
     };
-    struct lite_place place = {.topic = lite->topic};
-    if (lite->topic.size == 0) {
-        topic_history_change(machine, topic_find(machine, message.topic))->feeds_lmq = true;
-    }
-    for (struct slice rest = lite->names; lite_list_next(&rest, &place.name);) {
-        append(machine, place, &entry, 0);
-    }
-}
-
-void lite_import(struct machine *machine, struct slice topic, struct slice name,
-                 const struct index_entry *entry, int64_t parent_offset, int64_t first)
-{
-    append(machine, (struct lite_place){topic, name}, &(struct lite_entry){*entry, parent_offset},
-           first);
+    lite_append_all(machine, lite->topic, lite->names, &entry);
 }
 
 /* --- Sweeps ------------------------------------------------------------------------------- */
@@ -159,24 +190,25 @@ void lite_sweep_foresee(const struct machine *machine, struct lite_place place)
     }
 }
 
-/* Deletes the first entries that lie below a position. */
+/* Removes the first entries: any, or those whose messages are deleted. */
 static void trim(struct machine *machine, struct lite_place place, struct lite_queue *queue,
-                 uint64_t below)
+                 bool all)
 {
     uint32_t count = 0;
     struct lite_entry front;
     // One by one, because this entry's earlier operations may have appended some.
     while (queue->first < queue->next &&
            found(machine, lite_entries_read(machine, place, queue->first, 1, &front)) &&
-           count < LITE_SWEEP_ROWS_MAX && front.entry.position < below) {
+           count < LITE_SWEEP_ROWS_MAX && (all || lite_entry_is_deleted(machine, place, &front))) {
         struct key key = lite_key_entry(place, queue->first++);
         paged_delete(machine, key_slice(&key));
+        lmq_feed_remove(machine, &front);
         count++;
     }
     lite_space_count(machine, place.topic, 0, -(int64_t)count);
-    // An empty queue stays in the list until it is gone.
-    refile(machine, place, LITE_AGE_POSITION, &queue->first_position,
-           queue->first < queue->next ? front.entry.position : queue->first_position);
+    if (queue->first < queue->next) {
+        file_by_position(machine, place, queue, &front);
+    }
 }
 
 /* True if none is left. */
@@ -199,24 +231,38 @@ static enum status queue_sweep(struct machine *machine, const struct operation_l
 {
     const struct lite_place place = {sweep->topic, sweep->names};
     struct lite_queue queue;
-    // A second sweep in one entry would read rows that nobody has foreseen.
+    bool deletes = sweep->action == LITE_SWEEP_DELETE;
     if (!found(machine, lite_queue_read(machine, place, &queue)) ||
-        queue.swept_index == machine->entry_index) {
+        (deletes && queue.born_position != sweep->version)) {
         return STATUS_NOT_FOUND;
+    }
+    // A second sweep in one entry would read rows that nobody has foreseen.
+    if (queue.swept_index == machine->entry_index) {
+        return deletes ? STATUS_STALE : STATUS_NOT_FOUND;
     }
     uint64_t idle_since_ms = queue.last_ms + machine_clock_steps_since(machine, queue.last_ms);
     bool expired =
         sweep->duration_ms > 0 && idle_since_ms + sweep->duration_ms <= machine->meta.clock_ms;
     queue.swept_index = machine->entry_index;
-    trim(machine, place, &queue, expired ? UINT64_MAX : machine_lite_horizon(machine, place.topic));
-    if (queue.first < queue.next || !delete_cursors(machine, place)) {
-        refile(machine, place, LITE_AGE_TIME, &queue.filed_ms, idle_since_ms + 1);
+    trim(machine, place, &queue, expired || deletes);
+    bool may_go = expired || deletes || machine->feature_level < FEATURE_LEVEL_4;
+    if (queue.first < queue.next || !may_go || !delete_cursors(machine, place)) {
+        // Below level 4, an empty queue stays in the list until it is gone.
+        if (queue.first == queue.next && queue.first_position != 0 &&
+            machine->feature_level >= FEATURE_LEVEL_4) {
+            file_by_position(machine, place, &queue, NULL);
+            lite_space_count_emptied(machine, place.topic, 1);
+        }
+        file_by_time(machine, place, &queue, idle_since_ms + 1);
         lite_queue_write(machine, place, &queue);
         lite_wake(machine, place, slice_text(""));
         return STATUS_OK;
     }
-    refile(machine, place, LITE_AGE_TIME, &queue.filed_ms, 0);
-    refile(machine, place, LITE_AGE_POSITION, &queue.first_position, 0);
+    if (queue.first_position == 0) {
+        lite_space_count_emptied(machine, place.topic, -1);
+    }
+    file_by_time(machine, place, &queue, 0);
+    file_by_position(machine, place, &queue, NULL);
     struct key key = lite_key_queue(place);
     paged_delete(machine, key_slice(&key));
     lite_space_count(machine, place.topic, -1, 0);

@@ -2,22 +2,36 @@
  * reads.
  *
  *   L  topic, 0, name                      queue: the fields of struct lite_queue
- *   M  topic, 0, name, 0, offset           entry: an index entry, and the offset in its own queue
- *   N  topic, 0, name, 0, group            cursor: group id, offset, attempt, version,
- *                                          u32 attempts, slots
+ *   M  topic, 0, name, 0, offset           entry: an index entry, the offset in its own queue,
+ *                                          and its feed unless that is 0
+ *   N  topic, 0, name, 0, group            cursor: owner, offset, attempt, version,
+ *                                          u32 attempts, slots, and u8 1 if it is moved
+ *   N  '#', 0, group                       the position at which its offsets were last deleted
  *   O  topic, 0, 'p' or 't', number, name  nothing: the queue by first position, and by time
- *   P  's', topic                          resident: its queues, its entries
+ *   O  '#', feed in hex, 0, 'p', number, name     the same for an LMQ whose first entry has a feed
+ *   P  's', topic                          resident: its queues, its entries, and its emptied
+ *                                          queues unless there are none
  *   P  'u', group, 0, topic, 0, client, 0, name   resident: the subscription's stamp
  *
- * A slot is u8 state, u32 deliveries, pop time, due time. Other numbers have 8 bytes. */
+ * A slot is u8 state, u32 deliveries, pop time, due time. Other numbers have 8 bytes.
+ *
+ * Deleting a group's offsets walks nothing: a cursor counts only while its owner is current. That
+ * is OWNER_BY_DELETION plus the group's last deletion, or before feature level 4 the group's id. */
 #include "broker/machine/history.h"
 #include "broker/machine/lite/lite_internal.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
+#define OWNER_BY_DELETION (UINT64_C(1) << 63)
+#define NO_TOPIC "#" /* No topic's name has it. */
+
 enum {
-    QUEUE_SIZE = 7 * 8,
+    QUEUE_SIZE = 7 * 8, /* This and the next without a feed. */
     ENTRY_SIZE = INDEX_ENTRY_SIZE + 8,
     CURSOR_SIZE = 4 * 8 + 4,
     SLOT_SIZE = 1 + 4 + 2 * 8,
+    DELETED_STEPS_MAX = 32, /* Of a search in an LMQ. */
 };
 
 static void key_put(struct key *key, struct slice text)
@@ -79,8 +93,13 @@ struct key lite_key_cursor(struct lite_place place, struct slice group)
     return key;
 }
 
-struct key lite_key_age(struct lite_place place, enum lite_age age, uint64_t value)
+struct key lite_key_age(struct lite_place place, uint64_t feed, enum lite_age age, uint64_t value)
 {
+    char list[sizeof NO_TOPIC + 16];
+    if (feed != 0) {
+        snprintf(list, sizeof list, NO_TOPIC "%" PRIx64, feed);
+        place.topic = slice_text(list);
+    }
     struct key key = key_of(KEY_LITE_AGE, place.topic, slice_text(""));
     key_put_byte(&key, (uint8_t)age);
     key_put_number(&key, value);
@@ -119,15 +138,15 @@ static struct slice behind_topic(struct slice key)
 static enum status queue_decode(const struct machine *machine, struct slice value,
                                 struct lite_queue *queue)
 {
-    if (value.size != QUEUE_SIZE) {
+    if (value.size != QUEUE_SIZE && value.size != QUEUE_SIZE + 8) {
         return damaged(machine);
     }
-    uint64_t numbers[QUEUE_SIZE / 8];
-    for (size_t i = 0; i < QUEUE_SIZE / 8; i++) {
+    uint64_t numbers[QUEUE_SIZE / 8 + 1] = {0};
+    for (size_t i = 0; i < value.size / 8; i++) {
         numbers[i] = le64_get(value.data + 8 * i);
     }
     *queue = (struct lite_queue){(int64_t)numbers[0], (int64_t)numbers[1], numbers[2], numbers[3],
-                                 numbers[4],          numbers[5],          numbers[6]};
+                                 numbers[4],          numbers[5],          numbers[6], numbers[7]};
     return queue->first >= 0 && queue->first <= queue->next ? STATUS_OK : damaged(machine);
 }
 
@@ -146,13 +165,14 @@ void lite_queue_write(struct machine *machine, struct lite_place place,
 {
     const uint64_t numbers[] = {
         (uint64_t)queue->first, (uint64_t)queue->next, queue->first_position, queue->last_ms,
-        queue->born_position,   queue->filed_ms,       queue->swept_index};
-    uint8_t value[QUEUE_SIZE];
+        queue->born_position,   queue->filed_ms,       queue->swept_index,    queue->first_feed};
+    uint8_t value[sizeof numbers];
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         le64_put(value + 8 * i, numbers[i]);
     }
     struct key key = lite_key_queue(place);
-    paged_put(machine, key_slice(&key), slice_of(value, sizeof value));
+    paged_put(machine, key_slice(&key),
+              slice_of(value, queue->first_feed == 0 ? QUEUE_SIZE : sizeof value));
 }
 
 void lite_queues_begin(struct paged_walk *walk, const struct machine *machine,
@@ -180,8 +200,18 @@ void lite_aged_begin(struct paged_walk *walk, const struct machine *machine, str
                      enum lite_age age, uint64_t below, uint32_t ahead)
 {
     const struct lite_place place = {topic, slice_text("")};
-    struct key from = lite_key_age(place, age, 0);
-    struct key to = lite_key_age(place, age, below);
+    struct key from = lite_key_age(place, 0, age, 0);
+    struct key to = lite_key_age(place, 0, age, below);
+    paged_walk_begin(walk, machine, key_slice(&from), key_slice(&to), ahead);
+}
+
+void lmq_aged_begin(struct paged_walk *walk, const struct machine *machine, uint64_t feed,
+                    uint32_t ahead)
+{
+    const struct lite_place place = {slice_text(""), slice_text("")};
+    struct key from = lite_key_age(place, feed, LITE_AGE_POSITION, 0);
+    struct key to =
+        lite_key_age(place, feed, LITE_AGE_POSITION, lite_horizon(machine, place.topic, feed));
     paged_walk_begin(walk, machine, key_slice(&from), key_slice(&to), ahead);
 }
 
@@ -207,11 +237,13 @@ enum status lite_aged_next(struct paged_walk *walk, struct slice *name)
 void lite_entry_add(struct machine *machine, struct lite_place place, int64_t offset,
                     const struct lite_entry *entry)
 {
-    uint8_t value[ENTRY_SIZE];
+    uint8_t value[ENTRY_SIZE + 8];
     index_entry_encode(&entry->entry, value);
     le64_put(value + INDEX_ENTRY_SIZE, (uint64_t)entry->parent_offset);
+    le64_put(value + ENTRY_SIZE, entry->feed);
     struct key key = lite_key_entry(place, offset);
-    paged_add(machine, key_slice(&key), slice_of(value, sizeof value));
+    paged_add(machine, key_slice(&key),
+              slice_of(value, entry->feed == 0 ? ENTRY_SIZE : sizeof value));
 }
 
 enum status lite_entries_read(const struct machine *machine, struct lite_place place,
@@ -228,19 +260,42 @@ enum status lite_entries_read(const struct machine *machine, struct lite_place p
         from = lite_key_entry(place, offset + i);
         enum status status = count == 1 ? paged_get(machine, key_slice(&from), &value)
                                         : paged_walk_next(&walk, &key, &value);
-        if (status != STATUS_OK || value.size != ENTRY_SIZE) {
+        if (status != STATUS_OK || (value.size != ENTRY_SIZE && value.size != ENTRY_SIZE + 8)) {
             return status == STATUS_OK || status == STATUS_NOT_FOUND ? damaged(machine) : status;
         }
         index_entry_decode(value.data, &entries[i].entry);
         entries[i].parent_offset = (int64_t)le64_get(value.data + INDEX_ENTRY_SIZE);
+        entries[i].feed = value.size == ENTRY_SIZE ? 0 : le64_get(value.data + ENTRY_SIZE);
     }
     return STATUS_OK;
+}
+
+/* The deleted entries of an LMQ need not be its first ones, so no bisection finds their end. */
+static enum status step_over_deleted(const struct machine *machine, struct lite_place place,
+                                     const struct lite_queue *queue, int64_t *offset)
+{
+    struct lite_entry entries[DELETED_STEPS_MAX];
+    int64_t left = queue->next - *offset;
+    if (left == 0 ||
+        (*offset == queue->first &&
+         queue->first_position >= lite_horizon(machine, place.topic, queue->first_feed))) {
+        return STATUS_OK;
+    }
+    uint32_t count = left < DELETED_STEPS_MAX ? (uint32_t)left : DELETED_STEPS_MAX;
+    enum status status = lite_entries_read(machine, place, *offset, count, entries);
+    for (uint32_t i = 0;
+         status == STATUS_OK && i < count && lite_entry_is_deleted(machine, place, &entries[i]);
+         i++) {
+        ++*offset;
+    }
+    return status;
 }
 
 enum status lite_queue_search(const struct machine *machine, struct lite_place place,
                               const struct lite_queue *queue, uint64_t time_ms, int64_t *offset)
 {
-    uint64_t cut = machine_lite_horizon(machine, place.topic);
+    bool mixed = place.topic.size == 0 && machine->feature_level >= FEATURE_LEVEL_4;
+    uint64_t cut = mixed ? 0 : machine_lite_horizon(machine, place.topic);
     int64_t low = queue->first;
     int64_t high = time_ms == 0 && queue->first_position >= cut ? low : queue->next;
     while (low < high) {
@@ -257,7 +312,7 @@ enum status lite_queue_search(const struct machine *machine, struct lite_place p
         }
     }
     *offset = low;
-    return STATUS_OK;
+    return mixed ? step_over_deleted(machine, place, queue, offset) : STATUS_OK;
 }
 
 /* --- Cursors ------------------------------------------------------------------------------ */
@@ -268,11 +323,57 @@ const struct group *lite_group_find(const struct machine *machine, struct slice 
     return node == NULL ? NULL : CONTAINER_OF(node, struct group, node);
 }
 
-/* A cursor names its group by id, so deleting the group needs no walk. 0: it had no record. */
+/* 0: it has no record. */
 static uint64_t group_id_of(const struct machine *machine, struct slice name)
 {
     const struct group *group = lite_group_find(machine, name);
     return group == NULL ? 0 : group->id;
+}
+
+static struct key deletion_key(struct slice group)
+{
+    return key_of(KEY_LITE_CURSOR, slice_text(NO_TOPIC), group);
+}
+
+/* 0 if the group's offsets were never deleted. */
+static enum status deletion_get(const struct machine *machine, struct slice group,
+                                uint64_t *position)
+{
+    struct key key = deletion_key(group);
+    struct slice value;
+    *position = 0;
+    enum status status = paged_get(machine, key_slice(&key), &value);
+    if (status != STATUS_OK || value.size != 8) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK
+               : status == STATUS_OK      ? damaged(machine)
+                                          : status;
+    }
+    *position = le64_get(value.data);
+    return STATUS_OK;
+}
+
+bool lite_has_cursors(const struct machine *machine)
+{
+    return machine->feature_level >= FEATURE_LEVEL_4 && machine->lite->spaces.count > 0;
+}
+
+void lite_delete_cursors(struct machine *machine, struct slice group)
+{
+    if (lite_has_cursors(machine) && group.size <= GROUP_NAME_MAX) {
+        struct key key = deletion_key(group);
+        uint8_t value[8];
+        le64_put(value, machine->entry_position + 1);
+        paged_put(machine, key_slice(&key), slice_of(value, sizeof value));
+    }
+}
+
+static bool owner_is_current(const struct machine *machine, struct slice group, uint64_t owner,
+                             uint64_t deletion)
+{
+    if (owner >= OWNER_BY_DELETION) {
+        return owner == OWNER_BY_DELETION + deletion;
+    }
+    return deletion == 0 && (owner == 0 || owner == group_id_of(machine, group));
 }
 
 void lite_cursors_begin(struct paged_walk *walk, const struct machine *machine,
@@ -289,18 +390,24 @@ enum status lite_cursor_get(const struct machine *machine, struct lite_place pla
     struct key key = lite_key_cursor(place, group);
     struct slice value;
     *cursor = (struct lite_cursor){0};
+    // Also without a cursor, because a write needs it.
+    uint64_t deletion;
+    enum status of_deletion = deletion_get(machine, group, &deletion);
     enum status status = paged_get(machine, key_slice(&key), &value);
-    if (status != STATUS_OK) {
-        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    if (status != STATUS_OK || of_deletion != STATUS_OK) {
+        return status == STATUS_OK || status == STATUS_NOT_FOUND ? of_deletion : status;
     }
+    bool moved = value.size == CURSOR_SIZE + 1;
+    value.size -= moved;
     if (value.size < CURSOR_SIZE || value.size > CURSOR_SIZE + LITE_WINDOW * SLOT_SIZE ||
         (value.size - CURSOR_SIZE) % SLOT_SIZE != 0) {
         return damaged(machine);
     }
-    if (le64_get(value.data) != 0 && le64_get(value.data) != group_id_of(machine, group)) {
+    if (!owner_is_current(machine, group, le64_get(value.data), deletion)) {
         return STATUS_OK;
     }
     cursor->stored = true;
+    cursor->moved = moved;
     cursor->offset = (int64_t)le64_get(value.data + 8);
     cursor->attempt = le64_get(value.data + 16);
     cursor->version = le64_get(value.data + 24);
@@ -318,7 +425,13 @@ void lite_cursor_write(struct machine *machine, struct lite_place place, struct 
                        const struct lite_cursor *cursor)
 {
     uint8_t value[CURSOR_SIZE + LITE_WINDOW * SLOT_SIZE];
-    le64_put(value, group_id_of(machine, group));
+    uint64_t deletion;
+    enum status status = deletion_get(machine, group, &deletion);
+    if (status != STATUS_OK) {
+        machine_give_up(machine, status);
+    }
+    le64_put(value, machine->feature_level >= FEATURE_LEVEL_4 ? OWNER_BY_DELETION + deletion
+                                                              : group_id_of(machine, group));
     le64_put(value + 8, (uint64_t)cursor->offset);
     le64_put(value + 16, cursor->attempt);
     le64_put(value + 24, cursor->version);
@@ -329,6 +442,10 @@ void lite_cursor_write(struct machine *machine, struct lite_place place, struct 
         le32_put(slot + 1, cursor->slots[i].deliveries);
         le64_put(slot + 5, cursor->slots[i].pop_ms);
         le64_put(slot + 13, cursor->slots[i].due_ms);
+    }
+    if (cursor->moved) {
+        ASSERT(cursor->count == 0);
+        *slot++ = 1;
     }
     struct key key = lite_key_cursor(place, group);
     paged_put(machine, key_slice(&key), slice_of(value, (size_t)(slot - value)));

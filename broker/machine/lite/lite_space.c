@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-enum { VALUE_SIZE = 16, ROW_OVERHEAD = 64 };
+enum { SHORT_VALUE_SIZE = 16, VALUE_SIZE = 24, ROW_OVERHEAD = 64 };
 
 static struct lite_space *space_find(const struct machine *machine, struct slice topic)
 {
@@ -33,13 +33,15 @@ static struct slice space_value(const struct lite_space *space, uint8_t value[VA
 {
     le64_put(value, space->queues);
     le64_put(value + 8, space->entries);
-    return slice_of(value, VALUE_SIZE);
+    le64_put(value + 16, space->emptied);
+    return slice_of(value, space->emptied == 0 ? SHORT_VALUE_SIZE : VALUE_SIZE);
 }
 
 struct lite_totals lite_totals(const struct machine *machine)
 {
     const struct lite_state *lite = machine->lite;
-    return (struct lite_totals){lite->queues, lite->entries, lite->subscriptions.count};
+    return (struct lite_totals){lite->queues - lite->emptied, lite->entries,
+                                lite->subscriptions.count};
 }
 
 const struct map *lite_spaces(const struct machine *machine)
@@ -66,7 +68,7 @@ void lite_space_count(struct machine *machine, struct slice topic, int64_t queue
         machine->dirty_size += ROW_OVERHEAD;
     }
     if (space->queues == 0) {
-        ASSERT(space->entries == 0);
+        ASSERT(space->entries == 0 && space->emptied == 0);
         struct key key = space_key(space);
         kv_batch_delete(machine->deletes, key_slice(&key));
         list_remove(&space->dirty);
@@ -75,15 +77,26 @@ void lite_space_count(struct machine *machine, struct slice topic, int64_t queue
     }
 }
 
+void lite_space_count_emptied(struct machine *machine, struct slice topic, int64_t step)
+{
+    struct lite_space *space = space_find(machine, topic);
+    ASSERT(space != NULL && space->emptied + (uint64_t)step <= space->queues);
+    space->emptied += (uint64_t)step;
+    machine->lite->emptied += (uint64_t)step;
+    lite_space_count(machine, topic, 0, 0);
+}
+
 enum status lite_space_load(struct machine *machine, struct slice topic, struct slice value)
 {
-    if (value.size != VALUE_SIZE || le64_get(value.data) == 0 || topic.size > TOPIC_NAME_MAX ||
-        memchr(topic.data, 0, topic.size) != NULL) {
+    if ((value.size != SHORT_VALUE_SIZE && value.size != VALUE_SIZE) || le64_get(value.data) == 0 ||
+        topic.size > TOPIC_NAME_MAX || memchr(topic.data, 0, topic.size) != NULL) {
         return STATUS_CORRUPT;
     }
     struct lite_space *space = space_new(machine, topic);
     space->queues = le64_get(value.data);
     space->entries = le64_get(value.data + 8);
+    space->emptied = value.size == VALUE_SIZE ? le64_get(value.data + 16) : 0;
+    machine->lite->emptied += space->emptied;
     machine->lite->queues += space->queues;
     machine->lite->entries += space->entries;
     return STATUS_OK;

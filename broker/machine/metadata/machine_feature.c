@@ -28,6 +28,7 @@ void apply_feature_level(struct machine *machine, const struct operation *operat
     bool reaches_4 = level >= FEATURE_LEVEL_4 && machine->feature_level < FEATURE_LEVEL_4;
     if (reaches_4) {
         timer_index_begin(machine);
+        lmq_horizon_renew(machine);
         note_stale_commit(machine);
     }
     if (level > machine->feature_level) {

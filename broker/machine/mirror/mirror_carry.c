@@ -203,6 +203,7 @@ static enum status carry_delay(struct machine *machine, const struct mirror_reco
                                     .position = hidden->position,
                                     .due_ms = record->time_ms > 0 ? record->time_ms : 1};
     delayed_add(machine, cargo->queue->topic, cargo->queue->id, hidden, carried.due_ms);
+    lmq_delayed_add(machine, cargo->queue->topic, &cargo->message, hidden->position);
     carried_write(machine, record->key, &carried);
     if (hidden->recallable && machine->feature_level >= FEATURE_LEVEL_4) {
         remember_timer(machine, record, cargo, carried.due_ms);
@@ -248,7 +249,7 @@ static enum state_kind_id owner_of(const struct mirror_record *record)
 {
     switch (record->kind) {
     case MIRROR_OFFSET:
-        return record->lite.size > 0 ? STATE_LITE : STATE_OFFSETS;
+        return record->lite.size > 0 ? STATE_CURSORS : STATE_OFFSETS;
     case MIRROR_POP:
     case MIRROR_POPS_CLEAR:
         return STATE_POPS;

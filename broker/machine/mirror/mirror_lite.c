@@ -1,7 +1,6 @@
 /* Imported messages in lite queues, and the order of those (mirror_lite.h). */
 #include "broker/machine/mirror_lite.h"
 
-#include "broker/machine/history_table.h"
 #include "broker/machine/lite_life.h"
 #include "broker/machine/mirror/mirror_internal.h"
 #include "common/base/decimal.h"
@@ -90,9 +89,9 @@ void lite_dispatch(struct machine *machine, const struct message *message,
     if (!lite_queues_of(message, &lite)) {
         return;
     }
-    if (lite.topic.size == 0) {
-        topic_history_change(machine, topic_find(machine, message->topic))->feeds_lmq = true;
-    }
+    const struct lite_entry imported = {
+        *entry, message->queue_offset,
+        lite.topic.size == 0 ? lmq_feed_for(machine, topic_find(machine, message->topic)) : 0};
     (void)properties_find(message->properties, PROPERTY_MULTI_OFFSET, &offsets);
     struct lite_place place = {.topic = lite.topic};
     for (struct slice rest = lite.names; lite_list_next(&rest, &place.name);) {
@@ -106,8 +105,7 @@ void lite_dispatch(struct machine *machine, const struct message *message,
         }
         order.latest_ms = entry->store_time_ms;
         order_write(machine, place, order);
-        lite_import(machine, place.topic, place.name, entry, message->queue_offset,
-                    noted > 0 ? noted : 0);
+        lite_append(machine, place, &imported, noted > 0 ? noted : 0);
     }
 }
 

@@ -4,6 +4,7 @@
  *          u64 horizon, u8 feeds an LMQ
  *   queue  (the key ends with the queue id) u64 local first offset, u64 packed end */
 #include "broker/machine/history_table.h"
+#include "broker/machine/lite.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged.h"
 
@@ -85,6 +86,38 @@ uint64_t topic_horizon(const struct topic *topic)
     return topic->history == NULL ? 0 : topic->history->horizon;
 }
 
+bool topic_fed_lmqs(const struct topic *topic)
+{
+    bool fed = topic->history != NULL && topic->history->feeds_lmq;
+    for (uint32_t i = 0; fed && i < topic->queue_count; i++) {
+        if (topic->queues[i].offset_first < topic->queues[i].offset_next) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint64_t topics_lmq_horizon(const struct machine *machine)
+{
+    uint64_t lowest = UINT64_MAX;
+    MAP_FOREACH(node, &machine->topics)
+    {
+        const struct topic *topic = CONTAINER_OF(node, struct topic, node);
+        if (topic_horizon(topic) < lowest && topic_fed_lmqs(topic)) {
+            lowest = topic_horizon(topic);
+        }
+    }
+    return lowest;
+}
+
+void lmq_horizon_renew(struct machine *machine)
+{
+    if (lite_space_find(machine, slice_text("")) != NULL) {
+        machine->packs->lmq_horizon = topics_lmq_horizon(machine);
+        history_head_write(machine);
+    }
+}
+
 void topic_horizon_raise(struct machine *machine, struct topic *topic, uint64_t position)
 {
     if (machine->feature_level < FEATURE_LEVEL_3 || position <= topic_horizon(topic)) {
@@ -92,7 +125,9 @@ void topic_horizon_raise(struct machine *machine, struct topic *topic, uint64_t 
     }
     struct topic_history *history = topic_history_change(machine, topic);
     history->horizon = position;
-    if (history->feeds_lmq && position > machine->packs->lmq_horizon) {
+    if (history->feeds_lmq && machine->feature_level >= FEATURE_LEVEL_4) {
+        lmq_horizon_renew(machine);
+    } else if (history->feeds_lmq && position > machine->packs->lmq_horizon) {
         machine->packs->lmq_horizon = position;
         history_head_write(machine);
     }

@@ -24,6 +24,9 @@ bool machine_run_is_dead(const struct machine *machine, const struct pack_run *r
 uint64_t machine_lite_horizon(const struct machine *machine, struct slice name)
 {
     uint64_t cut = machine->meta.cut_position;
+    if (name.size == 0 && machine->feature_level >= FEATURE_LEVEL_4) {
+        return machine->packs->lmq_horizon;
+    }
     if (name.size == 0) { // In the log, an LMQ outlasts the topics that feed it.
         return machine->packs->lmq_horizon < cut ? machine->packs->lmq_horizon : cut;
     }

@@ -48,6 +48,7 @@
  *   V                                                   the group's backup, if it has one
  *   W to Z                                              history (packs/pack_rows.c)
  *   L to P                                              lite queues (lite/lite_rows.c)
+ *   n, v                                                feeds of LMQs (lite/lmq_feeds.c)
  *   b  table, generation, kind (1), name                expiring row (paged/expiring.h)
  *   h  table                                            its generations
  *   h                                                   first timer that j lacks, if any
@@ -99,6 +100,8 @@ enum key_family {
     KEY_LITE_CURSOR = 'N',
     KEY_LITE_AGE = 'O',
     KEY_LITE_RESIDENT = 'P',
+    KEY_LMQ_FEED = 'n',
+    KEY_LMQ_DELAYED = 'v',
     KEY_SCHEDULE = 'D',
     KEY_DELAY_PLACE = 'E',
     KEY_PARKED_MESSAGE = 'R',
@@ -118,7 +121,7 @@ enum key_family {
 enum tally_kind { TALLY_DELAY_TOPIC = 0, TALLY_SEGMENT = 1, TALLY_POPPED = 2 };
 
 /* The families whose rows are paged (paged.h). */
-#define PAGED_FAMILIES "CDEGLMNORSTUWXYbj"
+#define PAGED_FAMILIES "CDEGLMNORSTUWXYbjv"
 
 enum { KEY_NAMES_MAX = 1 + 255 + 1 + 255, KEY_BYTES_MAX = KEY_NAMES_MAX + 1 + 4 + 8 };
 

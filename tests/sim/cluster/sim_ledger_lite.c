@@ -1,5 +1,6 @@
 /* Lite topics as the log alone decides them: each message has its own state in each group. */
 #include "broker/machine/lite.h"
+#include "common/base/feature_level.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/message.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
@@ -211,6 +212,9 @@ static bool settle(struct ledger_group *group, const struct operation_lite *lite
 static void seek(struct ledger_group *group, const struct operation_lite *lite, uint64_t position)
 {
     struct chat *chat = chat_of(group, lite->names);
+    if (lite->action == LITE_SEEK_COMMIT && lite->offset > chat->next) {
+        return;
+    }
     for (int64_t offset = chat->first; offset < chat->next; offset++) {
         chat->items[offset].uses[group_of(lite->group)] =
             (struct use){.state = offset < lite->offset ? DONE : FRESH};
@@ -234,7 +238,8 @@ static void sweep(struct ledger_group *group, const struct operation_lite *lite,
         chat->first++;
         ledger_counts()->lite_swept++;
     }
-    if (chat->first == chat->next) {
+    // From level 4 on, one that retention has emptied keeps its offsets.
+    if (chat->first == chat->next && (expired || group->feature_level < FEATURE_LEVEL_4)) {
         chat->exists = false;
         chat->first = chat->next = 0;
         chat->swept_index = 0;
@@ -327,7 +332,7 @@ const char *ledger_lite_left(const struct ledger_group *group)
 {
     for (size_t i = 0; group->lite != NULL && i < SIM_LITE_NAMES; i++) {
         const struct chat *chat = &group->lite->chats[i];
-        if (chat->exists && chat->items[chat->first].position < group->lite_horizon) {
+        if (chat->first < chat->next && chat->items[chat->first].position < group->lite_horizon) {
             return "what retention has cut of a lite topic is not swept";
         }
         if (front_of(chat, SIM_LITE_SHARED) < chat->next ||
@@ -371,7 +376,7 @@ void ledger_lite_compare(const struct ledger_group *group, const char *who,
             sim_violation("lite topics", "%s of %s differs from the log in %s", who,
                           group->name.text, name);
         }
-        totals.queues -= chat->exists;
+        totals.queues -= chat->first < chat->next;
         totals.entries -= (uint64_t)(chat->next - chat->first);
     }
     if (totals.queues != 0 || totals.entries != 0) {

@@ -4,7 +4,7 @@
 #include "broker/machine/delays.h"
 #include "broker/machine/history.h"
 #include "broker/machine/items.h"
-#include "broker/machine/lite.h"
+#include "broker/machine/lmq_feeds.h"
 #include "broker/machine/users.h"
 #include "common/remoting/mirror_protocol.h"
 #include "tests/support/test.h"
@@ -204,16 +204,60 @@ bool has_POPS(struct driver *driver, const struct site *site)
     return machine_popped_count(driver->machine, GROUP, TOPIC, SAMPLE_QUEUE) > 0;
 }
 
-void make_LITE(struct driver *driver, struct site *site)
+static void send_to_lite_queue(struct driver *driver, const struct site *site,
+                               struct lite_place place)
 {
     const struct driver_message message = message_of(site);
     struct buf bytes = {0};
     driver_message_encode(&message, &bytes);
-    entry_put_lite(
-        &driver->entry, OPERATION_LITE_MESSAGE,
-        &(struct operation_lite){.topic = TOPIC, .names = GROUP, .message = buf_slice(&bytes)});
+    entry_put_lite(&driver->entry, OPERATION_LITE_MESSAGE,
+                   &(struct operation_lite){
+                       .topic = place.topic, .names = place.name, .message = buf_slice(&bytes)});
     (void)sample_apply(driver);
     buf_close(&bytes);
+}
+
+void make_CURSORS(struct driver *driver, struct site *site)
+{
+    const struct lite_place place = {TOPIC, slice_text("chat-17")};
+    send_to_lite_queue(driver, site, place);
+    entry_put_lite(
+        &driver->entry, OPERATION_LITE_SEEK,
+        &(struct operation_lite){.topic = TOPIC, .names = place.name, .group = GROUP, .offset = 1});
+    (void)sample_apply(driver);
+}
+
+bool has_CURSORS(struct driver *driver, const struct site *site)
+{
+    const struct lite_place place = {TOPIC, slice_text("chat-17")};
+    struct lite_queue queue;
+    struct lite_cursor cursor;
+    return lite_cursor_read(driver->machine, place, GROUP, &queue, &cursor) == STATUS_OK &&
+           cursor.stored;
+}
+
+/* All sites share one LMQ, so that each entry lies among those of another topic. */
+void make_LMQS(struct driver *driver, struct site *site)
+{
+    const struct lite_place place = {slice_text(""), slice_text("%LMQ%home%#")};
+    struct lite_queue queue;
+    send_to_lite_queue(driver, site, place);
+    assert_int_equal(lite_queue_read(driver->machine, place, &queue), STATUS_OK);
+    site->position = (uint64_t)queue.next - 1;
+}
+
+bool has_LMQS(struct driver *driver, const struct site *site)
+{
+    const struct lite_place place = {slice_text(""), slice_text("%LMQ%home%#")};
+    struct lite_entry entry;
+    assert_int_equal(lite_entries_read(driver->machine, place, (int64_t)site->position, 1, &entry),
+                     STATUS_OK);
+    return !lite_entry_is_deleted(driver->machine, place, &entry);
+}
+
+void make_LITE(struct driver *driver, struct site *site)
+{
+    send_to_lite_queue(driver, site, (struct lite_place){TOPIC, GROUP});
 }
 
 bool has_LITE(struct driver *driver, const struct site *site)
