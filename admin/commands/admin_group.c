@@ -1,10 +1,12 @@
 /* raftmq group: consumer groups, who is in them and how far they are. */
 #include "admin/cluster/inventory.h"
+#include "admin/cluster/lite_lag.h"
 #include "admin/commands/admin_recover.h"
 #include "admin/format/output.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/group_attributes.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -264,6 +266,30 @@ static void print(struct cli *cli, json_t *result)
     }
 }
 
+/* A group that is bound to a topic gets one row for all its lite topics on a broker. */
+static enum cli_exit add_lite_topics(struct cli *cli, const char *group,
+                                     const struct broker_data *broker, const json_t *detail,
+                                     json_t *rows, int64_t *lag)
+{
+    const char *attributes =
+        json_string_value(json_object_get(json_object_get(detail, "settings"), "attributes"));
+    struct name topic = {0};
+    (void)name_set(&topic, group_attribute(slice_text(attributes == NULL ? "" : attributes),
+                                           GROUP_LITE_TOPIC));
+    struct lite_lag sum = {0};
+    enum cli_exit code =
+        topic.size == 0 ? CLI_OK : lite_lag_read(cli, broker, topic.text, group, &sum);
+    if (code == CLI_OK && sum.count > 0) {
+        *lag += sum.lag;
+        json_array_append_new(
+            rows, json_pack("{s:s, s:o, s:i, s:I, s:I, s:I, s:I}", "topic", topic.text, "broker",
+                            json_slice(broker->name), "queue", -1, "liteTopics",
+                            (json_int_t)sum.count, "end", (json_int_t)sum.end, "consumed",
+                            (json_int_t)(sum.end - sum.lag), "lag", (json_int_t)sum.lag));
+    }
+    return code;
+}
+
 /* Clears *detailed unless the broker can tell whether the group exists. */
 static enum cli_exit describe_at(struct cli *cli, const char *group,
                                  const struct broker_data *broker, json_t *result, int64_t *lag,
@@ -281,6 +307,7 @@ static enum cli_exit describe_at(struct cli *cli, const char *group,
         code = ask_if_supported(cli, broker, &request, &detail);
     }
     add_detail(result, first, broker, detail);
+    code = code == CLI_OK ? add_lite_topics(cli, group, broker, detail, queues, lag) : code;
     *detailed &= detail != NULL;
     json_decref(detail);
     return code;

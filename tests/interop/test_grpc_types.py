@@ -71,7 +71,8 @@ class Types:
         return sum(row["lag"] for row in rows if row["name"] == name)
 
     def test_lite(self):
-        cluster, topic, names = self.cluster, "T-chats", "abcdef"
+        cluster, topic = self.cluster, "T-chats"
+        names = [f"chat-{number}" for number in range(17, 23)]
         groups = [f"G-{kind}" for kind in self.lite_kinds]
         cluster.cli("topic", "create", topic, "-q", "2", "-A", "+message.type=LITE")
         first, second = self.agent(), self.agent()
@@ -98,14 +99,14 @@ class Types:
         self.kill_a_leader()
         late = [f"lite:{name}:{step}" for step in ("2", "3") for name in names]
         self.send(first, topic, late)
-        taken = [body for body in late if body[5] in names[:3]]
+        taken = [body for body in late if body.split(":")[1] in names[:3]]
         second.wait_received(owned, taken)
         for group in groups:
             wanted = [body for body in early + late if group != owned or body not in taken]
             first.wait_received(group, wanted)
             received = list(dict.fromkeys(first.received(group)))
-            self.assertEqual(sorted(received, key=lambda body: body[5]),
-                             sorted(wanted, key=lambda body: body[5]), group)
+            self.assertEqual(sorted(received, key=lambda body: body.split(":")[1]),
+                             sorted(wanted, key=lambda body: body.split(":")[1]), group)
         self.assertCountEqual(set(second.received(owned)), taken)
         self.assertGreaterEqual(self.lag(topic, owned, "other"), 2)
         self.check_more(first, second, owned)
@@ -125,7 +126,7 @@ class Java(Types, unittest.TestCase):
     def check_more(self, first, second, group):
         super().check_more(first, second, group)
         wait_for("the notices", lambda: not first.attempt("subscribed", group) and
-                 first.events["subscribed"][-1] == ["d,e,f"], 90)
+                 first.events["subscribed"][-1] == ["chat-20,chat-21,chat-22"], 90)
 
 
 @long_only

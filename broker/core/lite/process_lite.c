@@ -74,11 +74,11 @@ static enum status read_sync(struct broker *broker, struct request *request, str
     int64_t stamp = 0;
     (void)command_find(command, "start", &sync->start);
     if (command_i32(command, "action", true, &action) != STATUS_OK || action < 0 ||
-        action > LITE_SYNC_LEAVE || command_i64(command, "stamp", false, &stamp) != STATUS_OK ||
+        action > LITE_SYNC_MERGE || command_i64(command, "stamp", false, &stamp) != STATUS_OK ||
         command_i64(command, "startValue", false, &sync->start_value) != STATUS_OK ||
         sync->start_value < 0 || stamp < 0) {
         return request_fail(request, STATUS_FIELD_MISSING,
-                            "action is 0 to 3, and a stamp or start value is not negative");
+                            "action is 0 to 5, and a stamp or start value is not negative");
     }
     lite->action = (uint8_t)action;
     lite->token = (uint64_t)stamp;
@@ -93,8 +93,9 @@ static enum status read_sync(struct broker *broker, struct request *request, str
                                 "a lite topic has 1 to %d characters of A-Z a-z 0-9 _ -",
                                 LITE_NAME_MAX);
         }
-        if (++sync->listed >
-            (action == LITE_SYNC_REPLACE ? GROUP_LITE_QUOTA_MAX : PARTIAL_NAMES_MAX)) {
+        if (++sync->listed > (action == LITE_SYNC_REPLACE || action == LITE_SYNC_MERGE
+                                  ? GROUP_LITE_QUOTA_MAX
+                                  : PARTIAL_NAMES_MAX)) {
             return request_fail(request, STATUS_LITE_SUBSCRIPTION_QUOTA,
                                 "a request changes up to %d subscriptions, or lists up to %d",
                                 PARTIAL_NAMES_MAX, GROUP_LITE_QUOTA_MAX);
@@ -211,6 +212,45 @@ static void on_synced(struct broker *broker, const struct waiter *waiter,
     broker_reply(broker, &waiter->to, &response);
 }
 
+static void put_names(const struct broker *broker, const struct lite_client *client, bool all,
+                      struct buf *out)
+{
+    if (client == NULL) {
+        return;
+    }
+    LIST_FOREACH(at, &client->subscriptions)
+    {
+        const struct lite_subscription *own = CONTAINER_OF(at, struct lite_subscription, in_client);
+        if (all || lite_subscription_reads(broker->machine, own)) {
+            buf_put_text(out, out->size == 0 ? "" : ",");
+            buf_put_slice(out, own->name);
+        }
+    }
+}
+
+/* As a full list of what it has and what is new. */
+static enum status merge(struct broker *broker, const struct sync *sync,
+                         const struct waiter *waiter)
+{
+    if (sync->known == sync->listed) {
+        return STATUS_OK;
+    }
+    struct buf names = {0};
+    put_names(broker, sync->client, true, &names);
+    for (struct slice rest = sync->operation.names, name; next_name(&rest, &name);) {
+        if (lite_subscription_find(broker->machine, sync->client, name) == NULL) {
+            buf_put_text(&names, names.size == 0 ? "" : ",");
+            buf_put_slice(&names, name);
+        }
+    }
+    struct operation_lite list = sync->operation;
+    list.action = LITE_SYNC_REPLACE;
+    list.names = buf_slice(&names);
+    enum status status = lite_propose(broker, OPERATION_LITE_SYNC, &list, waiter);
+    buf_close(&names);
+    return status;
+}
+
 enum status process_lite_sync(struct broker *broker, struct request *request)
 {
     struct sync sync = {0};
@@ -219,10 +259,17 @@ enum status process_lite_sync(struct broker *broker, struct request *request)
     if (status != STATUS_OK || changes_nothing(broker, &sync)) {
         return status;
     }
+    if (sync.operation.action == LITE_SYNC_TELL) {
+        put_names(broker, sync.client, false, &request->body);
+        return STATUS_OK;
+    }
+    const struct waiter waiter = {.done = on_synced, .to = request->to};
+    if (sync.operation.action == LITE_SYNC_MERGE) {
+        return merge(broker, &sync, &waiter);
+    }
     if (sync.operation.action == LITE_SYNC_ADD || sync.operation.action == LITE_SYNC_REMOVE) {
         status = propose_seeks(broker, &sync);
     }
-    const struct waiter waiter = {.done = on_synced, .to = request->to};
     return status == STATUS_OK ? lite_propose(broker, OPERATION_LITE_SYNC, &sync.operation, &waiter)
                                : status;
 }

@@ -166,9 +166,31 @@ static bool offset_option_valid(const Pb__OffsetOption *option)
                : option->offset >= 0;
 }
 
+/* Python's SDK 5.1.2 adds one name at a time, but sends each of its letters as a name. */
+static void join_letters(struct call *call)
+{
+    Pb__SyncLiteSubscriptionRequest *request = (Pb__SyncLiteSubscriptionRequest *)call->request;
+    size_t count = request->n_lite_topic_set;
+    bool letters = count > 1 && request->action == PB__LITE_SUBSCRIPTION_ACTION__PARTIAL_ADD &&
+                   slice_equals_text(call->language, "PYTHON");
+    for (size_t i = 0; letters && i < count; i++) {
+        letters = request->lite_topic_set[i].len == 1;
+    }
+    if (!letters) {
+        return;
+    }
+    uint8_t *name = arena_alloc(&call->arena, count);
+    for (size_t i = 0; i < count; i++) {
+        name[i] = request->lite_topic_set[i].data[0];
+    }
+    request->lite_topic_set[0] = (ProtobufCBinaryData){count, name};
+    request->n_lite_topic_set = 1;
+}
+
 void rpc_sync_lite(struct call *call)
 {
     const Pb__SyncLiteSubscriptionRequest *request = call->request;
+    join_letters(call);
     if (!require_topic(call, request->topic) || !require_group(call, request->group)) {
         return;
     }

@@ -10,6 +10,7 @@
 #include "broker/grpc/methods/handover.h"
 #include "broker/grpc/methods/methods.h"
 #include "broker/grpc/sessions/consumer_group.h"
+#include "broker/grpc/sessions/lite_copy.h"
 #include "broker/grpc/sessions/ranking.h"
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/upstream.h"
@@ -38,6 +39,7 @@ enum {
 };
 
 struct receiving {
+    struct lite_copy copy; /* It must be first. */
     struct slice group;
     struct slice topic;
     struct name retry_topic;
@@ -267,7 +269,13 @@ static void pop_next(struct call *call)
         bool usable =
             view->shards[target->index].readable > 0 && !(any_healthy && target_avoided(target));
         if (receiving->assigned != NULL ? is_assigned(call, view, target) : usable) {
-            pop(call, target);
+            receiving->copy = (struct lite_copy){.group = receiving->group,
+                                                 .topic = receiving->topic,
+                                                 .to = target,
+                                                 .then = pop_next};
+            if (!receiving->lite || !lite_copy_begin(call, view)) {
+                pop(call, target);
+            }
             return;
         }
     }

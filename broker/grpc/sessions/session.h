@@ -31,8 +31,9 @@ struct session_link {
 struct source {
     uint64_t subscribe_due_ms;
     uint64_t retry_topic_due_ms;
-    uint32_t batch_limit; /* As many messages as fit into a response; 0: all. */
-    bool broke_off;       /* The client has abandoned a response that it had begun to get. */
+    uint64_t lite_copy_due_ms; /* Of lite_copy.h. */
+    uint32_t batch_limit;      /* As many messages as fit into a response; 0: all. */
+    bool broke_off;            /* The client has abandoned a response that it had begun to get. */
 };
 
 struct session {

@@ -473,6 +473,27 @@ static void expiry_goes_on_after_a_step_of_a_lone_clock(void **state)
     assert_int_equal(totals().queues, 0);
 }
 
+static void a_broker_group_that_gains_the_topic_delivers_at_once(void **state)
+{
+    static const char *const names[] = {"chat-17", "chat-18", "chat-19",
+                                        "chat-20", "chat-21", "chat-22"};
+    (void)state;
+    delete_topic_in(1, "T");
+    delete_topic_in(2, "T");
+    for (size_t i = 0; i < 6; i++) {
+        change(one, ADD, names[i]);
+    }
+    expect(one, 32, "");
+    put_typed_topic("T", 2, LITE_TYPE);
+    world_advance(6000);
+    change(one, ADD, "chat-23");
+    for (size_t i = 0; i < 6; i++) {
+        send_all(names[i], "1");
+        consume(one, "1");
+    }
+    assert_true(stored_in(0, "T") < 6);
+}
+
 static void retention_cuts_lite_topics(void **state)
 {
     (void)state;
@@ -565,6 +586,7 @@ int main(void)
         TEST(what_is_wrong_or_too_much_is_rejected),
         TEST(an_idle_lite_topic_expires_with_its_offsets),
         TEST(expiry_goes_on_after_a_step_of_a_lone_clock),
+        TEST(a_broker_group_that_gains_the_topic_delivers_at_once),
         TEST(retention_cuts_lite_topics),
         TEST(a_lite_topic_lasts_as_long_as_its_parent),
         TEST(an_ordinary_consumer_does_not_let_a_withdrawal_lose_lite_messages),
