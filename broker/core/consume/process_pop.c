@@ -183,8 +183,10 @@ static uint64_t ordered_attempt_of(const struct command *command)
 static void choose_rank(struct broker *broker, const struct command *command, struct pop *pop)
 {
     const struct topic *topic = machine_topic_find(broker->machine, name_slice(&pop->topic));
+    // A retry topic has the ranks of the topic that the gateway reads.
+    bool inherits = pop->origin != 0 && command_find(command, POP_FIELD_RANK, &(struct slice){0});
     if (pop->queue_id >= 0 || pop->attempt != POP_UNORDERED ||
-        !topic_attributes_have(buf_slice(&topic->attributes), TOPIC_TYPE_PRIORITY)) {
+        !(inherits || topic_attributes_have(buf_slice(&topic->attributes), TOPIC_TYPE_PRIORITY))) {
         return;
     }
     if (command_i32(command, POP_FIELD_RANK, true, &pop->rank_min) == STATUS_OK) {

@@ -36,6 +36,7 @@ struct send {
     struct send_header header;
     struct topic_spec created; /* If the topic is yet to be created. */
     bool create;
+    bool widens; /* `created` is its retry topic with more queues. */
     bool half;
     struct send_delay delay;
     struct name dead_letter; /* Where it goes instead, if it was tried often enough; else empty. */
@@ -157,6 +158,33 @@ static enum status check_retry(struct broker *broker, struct request *request, s
     return STATUS_OK;
 }
 
+/* A replayed priority message needs the queue of its rank. */
+static void rank_retry(const struct broker *broker, const struct topic *topic, struct send *send)
+{
+    const struct send_header *header = &send->header;
+    int32_t queues =
+        send_priority_of_retry(broker->machine, header->topic, header->properties, &send->queue_id);
+    if (queues == 0 || (topic != NULL && send->queue_id < topic->write_queue_count &&
+                        send->queue_id < topic->read_queue_count)) {
+        return;
+    }
+    if (topic != NULL) {
+        send->created = (struct topic_spec){.name = header->topic,
+                                            .read_queue_count = topic->read_queue_count,
+                                            .write_queue_count = topic->write_queue_count,
+                                            .perm = topic->perm,
+                                            .sys_flag = topic->sys_flag,
+                                            .order = topic->order,
+                                            .multi_tag = topic->multi_tag,
+                                            .attributes = buf_slice(&topic->attributes),
+                                            .unique_window_s = (int32_t)topic->unique_window_s};
+    }
+    struct topic_spec *spec = &send->created;
+    spec->read_queue_count = spec->read_queue_count > queues ? spec->read_queue_count : queues;
+    spec->write_queue_count = spec->write_queue_count > queues ? spec->write_queue_count : queues;
+    send->widens = true;
+}
+
 static enum status check_queue(struct broker *broker, struct request *request, struct send *send)
 {
     struct send_header *header = &send->header;
@@ -204,6 +232,7 @@ static enum status check_queue(struct broker *broker, struct request *request, s
                              &send->queue_id)) {
         return request_fail(request, STATUS_MESSAGE_ILLEGAL, "a priority is a number from 0 on");
     }
+    rank_retry(broker, topic, send);
     return STATUS_OK;
 }
 
@@ -365,8 +394,9 @@ static uint64_t first_check_ms(const struct broker *broker, struct slice propert
 
 static void put_topic(struct broker *broker, const struct send *send, struct buf *entry)
 {
-    if (send->create) {
-        const struct operation_topic_put put = {.config = send->created, .create_only = true};
+    if (send->create || send->widens) {
+        const struct operation_topic_put put = {.config = send->created,
+                                                .create_only = !send->widens};
         entry_put_topic_put(entry, &put);
         proposer_add(&broker->proposer, &(struct waiter){0});
     }
@@ -461,7 +491,9 @@ static enum status append_single(struct broker *broker, struct request *request,
     }
     struct buf *entry;
     size_t size = message_size(&message);
-    status = proposer_begin(&broker->proposer, size + 256 + send.lite.names.size, &entry);
+    status =
+        proposer_begin(&broker->proposer,
+                       size + 256 + send.lite.names.size + send.created.attributes.size, &entry);
     if (status != STATUS_OK) {
         return status;
     }

@@ -15,4 +15,10 @@ int32_t send_priority_read(struct slice properties);
 bool send_priority_place(const struct topic *topic, int32_t write_count, int32_t priority,
                          bool batch, int32_t *queue_id);
 
+/* A message that returns to a retry topic keeps the rank that it has in its own PRIORITY topic. If
+ * it is such a one, this sets *queue_id, and returns how many queues that topic has; otherwise 0.
+ */
+int32_t send_priority_of_retry(const struct machine *machine, struct slice topic,
+                               struct slice properties, int32_t *queue_id);
+
 #endif

@@ -179,14 +179,24 @@ static void draft_source(const struct call *call, int32_t code, struct draft *dr
     draft_flag(draft, "order", receiving->fifo);
 }
 
+/* By priority, replayed messages wait until they are the most urgent ones. */
+static bool takes_replay(const struct receiving *receiving, const struct target *target)
+{
+    const struct ranking *ranking = &receiving->ranking;
+    return ranking->replays[target->index] &&
+           (receiving->visited > 0 || (ranking->best == target && ranking->best_is_replayed));
+}
+
 static void pop(struct call *call, struct target *target)
 {
     const Pb__ReceiveMessageRequest *request = call->request;
     struct receiving *receiving = call->work;
     struct source *source = source_of(call, target);
     uint64_t now = gateway_now(call->gateway);
-    bool retry = !receiving->from_retry_topic && now >= source->retry_topic_due_ms;
-    if (retry) {
+    bool retry =
+        !receiving->from_retry_topic &&
+        (receiving->ranked ? takes_replay(receiving, target) : now >= source->retry_topic_due_ms);
+    if (retry && !receiving->ranked) {
         source->retry_topic_due_ms = now + RETRY_TOPIC_PERIOD_MS;
     }
     receiving->from_retry_topic = retry;
@@ -292,9 +302,35 @@ static void on_ranked(struct call *call)
     const struct catalog *catalog = &call->gateway->catalog;
     for (size_t i = 0; i < catalog->count; i++) {
         receiving->first = catalog->groups[i] == receiving->ranking.best ? i : receiving->first;
+        if (receiving->ranking.replays[catalog->groups[i]->index]) {
+            source_of(call, catalog->groups[i])->retry_topic_due_ms = 0;
+        }
     }
     receiving->rankings++;
     pop_next(call);
+}
+
+/* An empty retry topic is asked about only now and then. */
+static void ask_for_ranks(struct call *call, const struct topic_view *view)
+{
+    struct receiving *receiving = call->work;
+    const struct catalog *catalog = &call->gateway->catalog;
+    uint64_t now = gateway_now(call->gateway);
+    bool replays[TARGETS_MAX] = {0};
+    for (size_t i = 0; i < catalog->count; i++) {
+        struct source *source = source_of(call, catalog->groups[i]);
+        if (now >= source->retry_topic_due_ms) {
+            replays[catalog->groups[i]->index] = true;
+            source->retry_topic_due_ms = now + RETRY_TOPIC_PERIOD_MS;
+        }
+    }
+    struct draft draft;
+    struct draft of_retry_topic;
+    receiving->from_retry_topic = true;
+    draft_source(call, REQUEST_NOTIFICATION, &of_retry_topic);
+    receiving->from_retry_topic = false;
+    draft_source(call, REQUEST_NOTIFICATION, &draft);
+    ranking_ask(call, view, &draft, &of_retry_topic, replays, &receiving->ranking, on_ranked);
 }
 
 static void rank_groups(struct call *call)
@@ -319,9 +355,7 @@ static void rank_groups(struct call *call)
         pop_next(call);
         return;
     }
-    struct draft draft;
-    draft_source(call, REQUEST_NOTIFICATION, &draft);
-    ranking_ask(call, view, &draft, &receiving->ranking, on_ranked);
+    ask_for_ranks(call, view);
 }
 
 static void begin_round(struct call *call)

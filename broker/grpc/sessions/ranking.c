@@ -17,6 +17,7 @@ struct survey {
 struct question_of_rank {
     struct survey *survey;
     struct target *target;
+    bool replayed; /* It is about the retry topic. */
 };
 
 bool topic_is_ranked(const struct topic_view *view)
@@ -39,12 +40,14 @@ static void release(struct survey *survey)
 }
 
 /* Among equals the first response wins, so the groups share the load. */
-static void note(struct ranking *ranking, struct target *target, int32_t rank)
+static void note(struct ranking *ranking, const struct question_of_rank *question, int32_t rank)
 {
+    ranking->replays[question->target->index] |= question->replayed;
     int32_t lower = rank;
     if (ranking->best == NULL || rank > ranking->best_rank) {
         lower = ranking->best_rank;
-        ranking->best = target;
+        ranking->best = question->target;
+        ranking->best_is_replayed = question->replayed;
         ranking->best_rank = rank;
     }
     ranking->next_rank = lower > ranking->next_rank ? lower : ranking->next_rank;
@@ -58,33 +61,49 @@ static void on_told(void *context, enum status status, const struct command *res
         target_avoid(question->target);
     } else if (!list_empty(&survey->waiting) &&
                slice_equals_text(field_text(response, "hasMsg"), "true")) {
-        note(survey->ranking, question->target, (int32_t)field_number(response, POP_FIELD_RANK));
+        note(survey->ranking, question, (int32_t)field_number(response, POP_FIELD_RANK));
     }
     free(question);
     release(survey);
 }
 
+static void prepare(const struct call *call, struct draft *notification)
+{
+    draft_number(notification, "pollTime", 0);
+    draft_number(notification, POP_FIELD_RANK, 0);
+    command_add_grpc_credential(&notification->command, call->authorization, call->date_time);
+}
+
+static void ask(struct call *call, struct question_of_rank asked, struct draft *notification)
+{
+    struct question_of_rank *question = mem_alloc(sizeof *question);
+    *question = asked;
+    asked.survey->references++;
+    link_request(&session_link(call->session, asked.target)->link, notification, ASK_TIMEOUT_MS,
+                 on_told, question);
+}
+
 void ranking_ask(struct call *call, const struct topic_view *view, struct draft *notification,
-                 struct ranking *ranking, call_step *step)
+                 struct draft *of_retry_topic, const bool *replays, struct ranking *ranking,
+                 call_step *step)
 {
     const struct catalog *catalog = &call->gateway->catalog;
     struct survey *survey = mem_alloc(sizeof *survey);
     *survey = (struct survey){.references = 1, .ranking = ranking};
     *ranking = (struct ranking){0};
     list_init(&survey->waiting);
-    draft_number(notification, "pollTime", 0);
-    draft_number(notification, POP_FIELD_RANK, 0);
-    command_add_grpc_credential(&notification->command, call->authorization, call->date_time);
+    prepare(call, notification);
+    prepare(call, of_retry_topic);
     size_t first = random_below(&call->gateway->random, catalog->count);
     for (size_t i = 0; i < catalog->count; i++) {
         struct target *target = catalog->groups[(first + i) % catalog->count];
-        if (view->shards[target->index].readable > 0 && !target_avoided(target)) {
-            struct question_of_rank *question = mem_alloc(sizeof *question);
-            *question = (struct question_of_rank){survey, target};
-            survey->references++;
-            link_request(&session_link(call->session, target)->link, notification, ASK_TIMEOUT_MS,
-                         on_told, question);
+        if (view->shards[target->index].readable == 0 || target_avoided(target)) {
+            continue;
         }
+        if (replays[target->index]) { // First, because among equals it is the older one.
+            ask(call, (struct question_of_rank){survey, target, true}, of_retry_topic);
+        }
+        ask(call, (struct question_of_rank){survey, target, false}, notification);
     }
     call_wait(call, &survey->waiting, call_remaining_ms(call) / 2, step);
     release(survey);

@@ -102,6 +102,33 @@ static void so_it_does_for_a_push_consumer_with_an_assignment(void **state)
     expect_order(request, "3 3 2 2 1 1 0 0 ");
 }
 
+/* As `raftmq dlq replay` sends it. */
+static void replay(size_t group, const char *origin, int priority)
+{
+    char properties[128];
+    char body[16];
+    snprintf(properties, sizeof properties,
+             "_SYS_MSG_PRIORITY_\1%d\2RETRY_TOPIC\1%s\2RAFTMQ_DEAD_LETTER\1a:0:%d\2", priority,
+             origin, priority);
+    snprintf(body, sizeof body, "r%d", priority);
+    store(group, "%RETRY%G", -1, properties, 0, slice_text(body));
+}
+
+static void a_replayed_message_keeps_its_rank(void **state)
+{
+    (void)state;
+    put_consumer_group("G", 16, false);
+    put_typed_topic("Other", 8, "\"message.type\":\"PRIORITY\"");
+    store_ranked(0, 2);
+    store_ranked(1, 2);
+    store_ranked(2, 0);
+    replay(1, "T", 1);
+    replay(1, "Other", 7);
+    replay(1, "T", 100);
+    expect_order(receive_request("G", "T", 32), "r100 2 2 r1 0 ");
+    expect_order(receive_request("G", "Other", 32), "r7 ");
+}
+
 static void a_retry_keeps_its_rank(void **state)
 {
     (void)state;
@@ -188,6 +215,7 @@ int main(void)
         TEST(the_order_holds_across_broker_groups),
         TEST(so_it_does_for_a_push_consumer_with_an_assignment),
         TEST(a_retry_keeps_its_rank),
+        TEST(a_replayed_message_keeps_its_rank),
         TEST(simultaneous_receives_do_not_pass_over_a_busy_queue),
         TEST(the_factor_lets_low_priorities_through),
         TEST(a_priority_is_delivered_as_sent_or_rejected),

@@ -1,6 +1,5 @@
 /* One contract for an ordinary queue, a lite topic and an LMQ: each case runs against all three. */
 #include "broker/machine/remains.h"
-#include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "tests/support/history_scene.h"
 
@@ -322,6 +321,7 @@ static void a_delayed_message_arrives_when_it_is_due(void **state)
         scene_send(own->topic, properties, i == 0 ? "b" : "c");
     }
     send_all(own, "a");
+    harness_reopen(scene.leader); // So that firing has to load its rows.
     ask_pull(own->read_as, 1, true);
     scene_advance(3000);
     assert_string_equal(scene_bodies(scene_response(0).body), "b");
