@@ -3,6 +3,7 @@
 
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/history_table.h"
+#include "broker/machine/lite.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/lives.h"
 #include "broker/machine/metadata/machine_item.h"
@@ -28,7 +29,9 @@ void apply_feature_level(struct machine *machine, const struct operation *operat
     bool reaches_4 = level >= FEATURE_LEVEL_4 && machine->feature_level < FEATURE_LEVEL_4;
     if (reaches_4) {
         timer_index_begin(machine);
-        lmq_horizon_renew(machine);
+        if (lite_space_find(machine, slice_text("")) != NULL) {
+            lmq_horizon_renew(machine);
+        }
         note_stale_commit(machine);
     }
     if (level > machine->feature_level) {

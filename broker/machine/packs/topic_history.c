@@ -4,7 +4,6 @@
  *          u64 horizon, u8 feeds an LMQ
  *   queue  (the key ends with the queue id) u64 local first offset, u64 packed end */
 #include "broker/machine/history_table.h"
-#include "broker/machine/lite.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged.h"
 
@@ -112,10 +111,8 @@ uint64_t topics_lmq_horizon(const struct machine *machine)
 
 void lmq_horizon_renew(struct machine *machine)
 {
-    if (lite_space_find(machine, slice_text("")) != NULL) {
-        machine->packs->lmq_horizon = topics_lmq_horizon(machine);
-        history_head_write(machine);
-    }
+    machine->packs->lmq_horizon = topics_lmq_horizon(machine);
+    history_head_write(machine);
 }
 
 void topic_horizon_raise(struct machine *machine, struct topic *topic, uint64_t position)
