@@ -12,7 +12,7 @@ from web import SecuredWebCluster
 
 A = "broker-a"
 SEND, QUERY_OFFSET, UPDATE_OFFSET, SEARCH_OFFSET, MAX_OFFSET, MIN_OFFSET = 310, 14, 15, 29, 30, 31
-GROUP_PUT, DELETE_TOPIC, LITE_SYNC = 200, 215, 7190
+SEND_BACK, GROUP_PUT, DELETE_TOPIC, LITE_SYNC = 36, 200, 215, 7190
 ILLEGAL, DENIED, NOTHING_NEW, OFFSET_MOVED, NOT_FOUND = 13, 16, 19, 21, 22
 DISPATCH, OFFSETS, LITE = "INNER_MULTI_DISPATCH", "INNER_MULTI_QUEUE_OFFSET", "__LITE_TOPIC"
 READER = "%LMQ%client@1"
@@ -92,6 +92,21 @@ class Lmq(unittest.TestCase):
             call(connection, DELETE_TOPIC, topic=door)
             self.assertEqual(call(connection, MAX_OFFSET, topic=door, queueId=0).fields["offset"],
                              "0")
+
+    def test_a_replayed_priority_message_goes_to_the_queue_of_its_rank(self):
+        cluster = self.cluster
+        cluster.cli("topic", "create", "Jobs", "-q", "4", "-A", "+message.type=PRIORITY")
+        cluster.cli("group", "create", "Workers")
+        with cluster.connect(A) as connection:
+            connection.send(send_fields("Jobs", 0, {"_SYS_MSG_PRIORITY_": "2"}), b"urgent")
+            job = messages(pull(connection, "Jobs", 2, 0, group="Workers").body)[0]
+            call(connection, SEND_BACK, group="Workers", offset=job.position, delayLevel=-1)
+            wait_for("the dead letter", lambda: call(
+                connection, MAX_OFFSET, topic="%DLQ%Workers", queueId=0).fields["offset"] == "1")
+            cluster.cli("dlq", "replay", "Workers", "--all")
+            again = wait_for("the replay", lambda: messages(
+                pull(connection, "%RETRY%Workers", 2, 0, group="Workers").body))
+            self.assertEqual([message.body for message in again], [b"urgent"])
 
     def test_what_cannot_be_served_is_rejected(self):
         self.cluster.create_topic("Plain")
