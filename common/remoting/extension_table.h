@@ -155,7 +155,8 @@
         "`topic`, `consumerGroup`, `clientId`, `action` (as in gRPC), `stamp`, `start` "           \
         "(offset, tail, time), `startValue`; body: names, separated by commas",                    \
         "From the gateway. Changes the subscriptions; returns `stamp`. `!` before a name: this"    \
-        " broker group is its home")                                                               \
+        " broker group is its home. "                                                              \
+        "Action 4 returns the client's names, and 5 adds names without evicting anybody")          \
     SERVED(LITE_POP, 7191, LEADER, ACL_SUB, TOPIC_GROUP, MESSAGES, REQ_READS, process_lite_pop,    \
         "`topic`, `consumerGroup`, `clientId`, `maxMsgNums`, `invisibleTime`, `pollTime`, "        \
         "`attemptId`",                                                                             \
