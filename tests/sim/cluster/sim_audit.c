@@ -11,6 +11,7 @@
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_lite.h"
+#include "tests/sim/cluster/sim_lmq.h"
 #include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_nodes.h"
 
@@ -42,13 +43,13 @@ static bool is_deleted(const struct ledger_group *group, const struct ledger_hal
 }
 
 /* It is listed for an operator. Or its checker denied it before and after the grace, and its commit
- * never reached a log. */
+ * never reached a log. Below feature level 4 the first denial is final. */
 static bool is_beyond_help(const struct ledger_half *half)
 {
     return !half->sent_anew &&
-           (half->yielded ||
-            (half->denied && (half->unprotected || (half->denied_late && half->objected) ||
-                              bank_denials(half->transfer) >= 2)));
+           (half->yielded || (half->denied && (half->unprotected || half->graceless ||
+                                               (half->denied_late && half->objected) ||
+                                               bank_denials(half->transfer) >= 2)));
 }
 
 /* Debited transfers whose message is given up (and can be settled by a person), or has become too
@@ -362,7 +363,9 @@ static uint64_t replay(const struct ledger_group *group, bool retired)
     }
     compare(group, "a replay", machine);
     ledger_check_listed(group, machine);
-    ledger_lite_compare(group, "a replay", machine); // The replicas' hashes must equal its.
+    if (!ledger_lmq_used(group)) { // It takes every lite queue for a lite topic.
+        ledger_lite_compare(group, "a replay", machine); // The replicas' hashes must equal its.
+    }
     uint64_t hash = machine_hash(machine);
     if (!retired) { // Its objects may have been deleted.
         sim_history_audit(group, machine);

@@ -5,6 +5,7 @@
 #include "tests/sim/cluster/sim_audit.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger.h"
+#include "tests/sim/cluster/sim_lmq.h"
 #include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_tenants.h"
@@ -115,6 +116,7 @@ static void read_group(size_t node, size_t place)
             offset += pull(group, address, queue, (int64_t)offset);
         }
     }
+    sim_lmq_audit(reader.client, group, address);
 }
 
 static void reader_main(void *argument)

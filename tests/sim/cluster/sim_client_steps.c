@@ -9,8 +9,10 @@
 #include "tests/sim/cluster/sim_forward.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger.h"
+#include "tests/sim/cluster/sim_lmq.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_order.h"
+#include "tests/sim/cluster/sim_priority.h"
 #include "tests/sim/cluster/sim_record.h"
 #include "tests/sim/cluster/sim_reuse.h"
 #include "tests/sim/cluster/sim_twins.h"
@@ -262,8 +264,24 @@ static void resize(struct sim_client *client)
     }
 }
 
+static void send_by(struct sim_client *client,
+                    void (*send)(struct sim_client *, uint64_t id, struct slice body))
+{
+    char body[MESSAGE_BODY_MAX];
+    uint64_t id = next_id(client);
+    send(client, id, slice_of(body, fill(client, LEDGER_PLAIN, id, body)));
+}
+
 void sim_client_send_plain(struct sim_client *client)
 {
+    if (client->plan->lmqs && sim_one_in(SIM_LOAD, 3)) {
+        send_by(client, sim_client_lmq);
+        return;
+    }
+    if (client->plan->priorities && sim_one_in(SIM_LOAD, 3)) {
+        send_by(client, sim_client_send_ranked);
+        return;
+    }
     if (client->plan->orderly_consumers > 0 && sim_one_in(SIM_LOAD, 3)) {
         send_step(client);
         return;

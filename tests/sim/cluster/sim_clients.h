@@ -16,6 +16,7 @@ struct sim_client_counts {
     uint64_t ends_answered;
     uint64_t checks_answered;
     uint64_t received;
+    uint64_t ranked; /* Messages that were stored by their priority. */
     uint64_t deaths;
 };
 

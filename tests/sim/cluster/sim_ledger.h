@@ -79,6 +79,7 @@ struct ledger_half {
     uint64_t begun_ms; /* When it was stored, or its checks began anew. */
     bool denied;       /* A check-back's rollback became final. */
     bool objected;     /* Its application's commit came after that. */
+    bool graceless;    /* It was stored below feature level 4, and no check-back gave it a grace. */
     bool yielded;
     bool sent_anew;
     enum { LEDGER_UNLISTED, LEDGER_LISTED, LEDGER_CLOSED } listing;

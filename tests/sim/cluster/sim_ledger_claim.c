@@ -48,6 +48,7 @@ static bool was_delivered(const struct ledger_half *half)
 void ledger_half_stored(const struct ledger_group *group, struct ledger_half *half)
 {
     size_t place = 0;
+    half->graceless = group->feature_level < FEATURE_LEVEL_4;
     half->contested =
         group->grants.size > 0 && memmem(group->grants.data, group->grants.size,
                                          half->variant.digest.bytes, MESSAGE_DIGEST_SIZE) != NULL;
@@ -219,13 +220,14 @@ void ledger_check_once(struct ledger_group *group, struct ledger_half *half, uin
     }
 }
 
-/* The ledger's identities say nothing of the content, so it reads only the id's part. Groups leave
- * level 1 for the highest one, so every claim has a variant. */
+/* The ledger's identities say nothing of the content, so it reads only the id's part. A claimant
+ * below feature level 4 has no digest, and means whichever copy is open. */
 static bool is_named(const struct ledger_half *half, const struct operation_claim *claim)
 {
     return !half->superseded &&
            memcmp(half->identity, claim->identity, TRANSACTION_IDENTITY_SIZE / 2) == 0 &&
-           message_digest_equals(&half->variant.digest, &claim->variant.digest);
+           (message_digest_equals(&half->variant.digest, &claim->variant.digest) ||
+            (claim->variant.rule == RULE_NONE && is_open(half)));
 }
 
 void ledger_apply_claim(struct ledger_group *group, const struct operation_claim *claim)
@@ -242,8 +244,11 @@ void ledger_apply_claim(struct ledger_group *group, const struct operation_claim
     {
         struct ledger_half *half = CONTAINER_OF(at, struct ledger_half, in_order);
         if (is_named(half, claim) && is_open(half)) {
+            half->yielded = !message_digest_equals(&half->variant.digest, &claim->variant.digest);
             ledger_drop_twin(group, half);
         }
     }
-    buf_put(&group->grants, claim->variant.digest.bytes, MESSAGE_DIGEST_SIZE);
+    if (group->feature_level >= FEATURE_LEVEL_4 && claim->variant.rule != RULE_NONE) {
+        buf_put(&group->grants, claim->variant.digest.bytes, MESSAGE_DIGEST_SIZE);
+    }
 }

@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
 #include "tests/sim/cluster/sim_lite.h"
+#include "tests/sim/cluster/sim_lmq.h"
 #include "tests/sim/os/sim_world.h"
 
 #include <inttypes.h>
@@ -504,6 +505,22 @@ static void apply_delay_operation(struct ledger_group *group, const struct opera
     }
 }
 
+static void apply_lmq(struct ledger_group *group, const struct operation *operation,
+                      uint64_t position)
+{
+    if (operation->type != OPERATION_LITE_MESSAGE) {
+        return; // The model does not say when a message leaves an LMQ.
+    }
+    const struct operation message = {.version = operation->version,
+                                      .body = operation->lite.message};
+    const uint64_t before = ledger_counts()->messages;
+    position += OPERATION_HEADER + (uint64_t)(message.body.data - operation->body.data);
+    apply_message(group, &message, position);
+    if (ledger_counts()->messages > before) {
+        ledger_lmq_stored(group, &operation->lite, position);
+    }
+}
+
 static void apply_consumer_operation(struct ledger_group *group, const struct operation *operation,
                                      uint64_t position)
 {
@@ -547,6 +564,10 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
         }
         if (operation_is_history(operation->type)) {
             ledger_apply_history(group);
+            return;
+        }
+        if (ledger_lmq_is_meant(operation)) {
+            apply_lmq(group, operation, position);
             return;
         }
         if (!operation_is_lite(operation->type)) {

@@ -87,6 +87,7 @@ bool ledger_take_provisional(struct ledger_group *group, struct ledger_half *hal
         }
         half->provisional_ms = half->checked_ms;
         half->denied_late = late;
+        half->graceless = false;
         ledger_counts()->provisional++;
     }
     return group->clock_ms < half->provisional_ms;

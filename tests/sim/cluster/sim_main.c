@@ -10,6 +10,11 @@
  *               [--names]              a topic is deleted and used again during outages
  *               [--history]            topics have their own retention, and are purged
  *               [--archive]            the nodes have an archive, in a store with faults
+ *               [--lmqs]               some messages also go to LMQs
+ *               [--priorities]         some have a priority
+ *               [--level-N]            held at feature level 1, 2 or 3, for a while or for good
+ *               [--light]              less load
+ *               [--mixed]              the seed draws more of these features, and a short chaos
  *               [--trace]              print all that happens
  *               [--hash]               run each seed twice and compare; print the trace's hash
  *               [--quiet]              no statistics
@@ -152,6 +157,10 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("lite messages swept", r->ledger.lite_swept)                                                 \
     X("lite topics taken over", r->ledger.lite_evictions)                                          \
     X("lite topics expired", r->ledger.lite_expired)                                               \
+    X("messages sent to LMQs", r->lmqs.dispatched)                                                 \
+    X("messages read from LMQs", r->lmqs.read)                                                     \
+    X("messages with a priority", r->clients.ranked)                                               \
+    X("groups upgraded", r->upgrades)                                                              \
     X("messages popped", r->ledger.popped)                                                         \
     X("messages popped again", r->ledger.popped_again)                                             \
     X("pops too late", r->ledger.vain_pops)                                                        \
@@ -183,6 +192,11 @@ static void print(uint64_t seeds, const struct sim_result *r, bool json)
         snprintf(name, sizeof name, "fault: %s", sim_fault_name((enum sim_fault)i));
         printf(format, name, r->faults[i]);
     }
+    for (int i = 0; i < SIM_FEATURES; i++) {
+        char name[64];
+        snprintf(name, sizeof name, "seeds with %s", sim_feature_option((enum sim_feature)i));
+        printf(format, name, r->features[i]);
+    }
     printf(json ? "}\n" : "");
 }
 
@@ -200,13 +214,13 @@ static bool number(int argc, char **argv, int *at, uint64_t *out)
 
 static bool options_fit(const struct sim_run_options *run)
 {
-    if (run->operations + run->glacial + run->mirror + run->lineages + run->names > 1) {
-        fprintf(stderr,
-                "--operations, --glacial, --mirror, --lineages and --names exclude each other\n");
+    const char *conflict = sim_features_conflict(run->features);
+    if (conflict != NULL) {
+        fprintf(stderr, "these options exclude each other: %s\n", conflict);
         return false;
     }
-    if (run->nodes != 0 &&
-        (!run->operations || run->nodes < SIM_OPERATIONS_NODES_MIN || run->nodes > SIM_NODES_MAX)) {
+    if (run->nodes != 0 && (!(run->features & SIM_WITH(OPERATIONS)) ||
+                            run->nodes < SIM_OPERATIONS_NODES_MIN || run->nodes > SIM_NODES_MAX)) {
         fprintf(stderr, "--nodes wants --operations, and a number from %d to %d\n",
                 SIM_OPERATIONS_NODES_MIN, SIM_NODES_MAX);
         return false;
@@ -225,20 +239,10 @@ static bool read_options(int argc, char **argv, struct program *program)
             good = number(argc, argv, &i, &program->count);
         } else if (slice_equals_text(option, "--chaos-ms")) {
             good = number(argc, argv, &i, &program->run.chaos_ms);
-        } else if (slice_equals_text(option, "--glacial")) {
-            program->run.glacial = true;
-        } else if (slice_equals_text(option, "--operations")) {
-            program->run.operations = true;
-        } else if (slice_equals_text(option, "--mirror")) {
-            program->run.mirror = true;
-        } else if (slice_equals_text(option, "--lineages")) {
-            program->run.lineages = true;
-        } else if (slice_equals_text(option, "--names")) {
-            program->run.names = true;
-        } else if (slice_equals_text(option, "--history")) {
-            program->run.history = true;
-        } else if (slice_equals_text(option, "--archive")) {
-            program->run.archive = true;
+        } else if (sim_feature_find(argv[i]) != 0) {
+            program->run.features |= sim_feature_find(argv[i]);
+        } else if (slice_equals_text(option, "--mixed")) {
+            program->run.mixed = true;
         } else if (slice_equals_text(option, "--nodes")) {
             good = number(argc, argv, &i, &program->run.nodes);
         } else if (slice_equals_text(option, "--trace")) {

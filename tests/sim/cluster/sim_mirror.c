@@ -5,6 +5,7 @@
 #include "common/remoting/extension.h"
 #include "tests/sim/cluster/sim_mirror_source.h"
 #include "tests/sim/cluster/sim_nodes.h"
+#include "tests/sim/cluster/sim_record.h"
 #include "tests/sim/os/sim_thread.h"
 
 #include <inttypes.h>
@@ -74,9 +75,11 @@ static struct raftmq_response *invoke(const struct call *call, bool to_leader)
     struct raftmq_response *response = NULL;
     struct raftmq_error error;
     int leader = to_leader && !sim_one_in(SIM_LOAD, 10) ? sim_group_leader(0) : -1;
-    snprintf(address, sizeof address, "10.0.1.%" PRIu64 ":%d",
-             1 + (leader >= 0 ? (uint64_t)leader : sim_draw(SIM_LOAD, source_get()->plan->nodes)),
-             SIM_CLIENT_PORT);
+    const struct sim_plan *plan = source_get()->plan;
+    uint64_t node = leader >= 0        ? (uint64_t)leader
+                    : plan->operations ? sim_record_some_replica(0)
+                                       : sim_draw(SIM_LOAD, plan->nodes);
+    snprintf(address, sizeof address, "10.0.1.%" PRIu64 ":%d", 1 + node, SIM_CLIENT_PORT);
     return raftmq_invoke(engine.client, address, call->code, call->fields, call->count,
                          call->body.data, call->body.size, TIMEOUT_MS, &response,
                          &error) == RAFTMQ_OK

@@ -3,6 +3,7 @@
 #include "common/remoting/properties.h"
 #include "common/store/kv.h"
 #include "tests/sim/cluster/sim_ledger.h"
+#include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_mirror_source.h"
 #include "tests/sim/cluster/sim_nodes.h"
 
@@ -132,7 +133,7 @@ static void compare_replicas(uint64_t expected)
 {
     for (size_t i = 0; i < sim_node_count(); i++) {
         const struct broker *broker = sim_node_broker(i, 0);
-        if (broker == NULL) {
+        if (!sim_is_member(i, 0) || broker == NULL) {
             continue;
         }
         sim_process_switch(sim_node_host(i)->process);

@@ -244,6 +244,9 @@ static enum status load(struct settings *settings, const struct node *node, size
         SET("slaveReadLagSize=%" PRIu64, plan->slave_read_lag);
         SET("maxTransferCountOnMessageInMemory=3"); // So that something is left behind a pull.
     }
+    if (plan->level > 0 && (plan->upgrade_us == 0 || sim_now_us() < plan->upgrade_us)) {
+        SET("featureLevelMax=%u", plan->level);
+    }
     if (plan->history) {
         SET("historyCacheSize=%u", plan->history_cache_size);
     }

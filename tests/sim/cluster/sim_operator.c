@@ -245,7 +245,11 @@ static void add_group(void)
 static void retire_group(void)
 {
     struct order order = order_of("retire-group");
-    put(&order, "group", sim_group_name(any_group()));
+    size_t group = any_group();
+    if (op.plan->mirror && group == 0) {
+        return; // The mirror's script needs it to the end.
+    }
+    put(&order, "group", sim_group_name(group));
     put(&order, "confirm", "true"); // That ordering keys move. Without `force`, nothing is lost.
     change(&order);
 }
@@ -255,7 +259,8 @@ static void spread_topics(void)
 {
     static const char *const topics[] = {"plain", "bank", "race", "later"};
     size_t group = any_group();
-    if (topology_group_numbered(sim_record_topology(), (int32_t)group)->state != GROUP_ACTIVE) {
+    if (op.plan->mirror ||
+        topology_group_numbered(sim_record_topology(), (int32_t)group)->state != GROUP_ACTIVE) {
         return;
     }
     for (size_t i = 0; i < sizeof topics / sizeof topics[0]; i++) {

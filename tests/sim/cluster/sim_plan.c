@@ -239,7 +239,7 @@ static bool suits_mirror(enum sim_fault fault)
 void sim_plan_draw_mirror(struct sim_plan *plan)
 {
     plan->mirror = true;
-    plan->spares = 0;
+    plan->spares = plan->operations ? plan->spares : 0;
     plan->plain_clients = plan->bank_clients = plan->race_clients = plan->consumers = 0;
     plan->orderly_consumers = plan->poppers = 0;
     plan->secured = plan->lite = plan->stores_twins = false;
@@ -289,6 +289,32 @@ void sim_plan_draw_history(struct sim_plan *plan)
     plan->local_retention_ms = plan->archive && likely(60) ? between(200, 3000) * plan->scale : 0;
 }
 
+void sim_plan_lighten(struct sim_plan *plan)
+{
+    plan->think_us *= plan->think_us < 40 * SIM_MS ? 3 : 1;
+}
+
+void sim_plan_draw_lmqs(struct sim_plan *plan)
+{
+    plan->lmqs = true;
+    plan->lite = false; // The model of lite topics expects to be alone in the store's lite queues.
+}
+
+void sim_plan_draw_priorities(struct sim_plan *plan)
+{
+    plan->priorities = true;
+    if (!plan->operations && !plan->lite && likely(60)) {
+        plan->poppers = 2;
+    }
+}
+
+void sim_plan_draw_level(struct sim_plan *plan, uint32_t level)
+{
+    plan->level = level;
+    plan->upgrade_us =
+        likely(50) ? sim_between(SIM_FAULT, SIM_SECOND, plan->chaos_us + SIM_SECOND) : 0;
+}
+
 void sim_plan_print(const struct sim_plan *plan)
 {
     sim_tell("plan",
@@ -315,6 +341,10 @@ void sim_plan_print(const struct sim_plan *plan)
     }
     if (plan->secured) {
         sim_tell("plan", "secured: a cluster key, users, access rules and quotas");
+    }
+    if (plan->level > 0) {
+        sim_tell("plan", "held at feature level %u; upgrade after %" PRIu64 " ms (0: never)",
+                 plan->level, plan->upgrade_us / SIM_MS);
     }
     if (plan->by_route) {
         sim_tell("plan", "groups know each other only by route");

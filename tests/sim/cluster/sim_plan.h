@@ -61,12 +61,16 @@ struct sim_plan {
     uint32_t nodes;  /* Those that the groups begin with. */
     uint32_t spares; /* Nodes that can be added. */
     uint32_t groups;
-    bool operations; /* An operator changes the cluster, and the spares join by themselves. */
-    bool mirror;     /* The first group mirrors a source, and there are no other clients. */
-    bool lineages;   /* Disks and hosts come and go, and there are no other clients. */
-    bool names;      /* With `lineages`: the history is that of sim_names.h. */
-    bool archive;    /* The nodes have one, in the store of sim_objects.h. */
-    bool history;    /* Topics change their retention, and are purged. */
+    bool operations;     /* An operator changes the cluster, and the spares join by themselves. */
+    bool mirror;         /* The first group mirrors a source, and there are no other clients. */
+    bool lineages;       /* Disks and hosts come and go, and there are no other clients. */
+    bool names;          /* With `lineages`: the history is that of sim_names.h. */
+    bool archive;        /* The nodes have one, in the store of sim_objects.h. */
+    bool history;        /* Topics change their retention, and are purged. */
+    bool lmqs;           /* Some plain messages also go to LMQs. */
+    bool priorities;     /* Some have a priority. */
+    uint32_t level;      /* featureLevelMax; 0: none. */
+    uint64_t upgrade_us; /* A node that starts after this time does not set it; 0: all do. */
     uint32_t racks;
     uint64_t operate_every_us; /* On average. */
     uint32_t nameservers;
@@ -131,6 +135,12 @@ void sim_plan_draw_lineages(struct sim_plan *plan);
 void sim_plan_draw_names(struct sim_plan *plan);
 /* Add history to a drawn plan, after its other kinds. */
 void sim_plan_draw_history(struct sim_plan *plan);
+/* Give the busiest clients more rest. Their load is most of what a run costs. */
+void sim_plan_lighten(struct sim_plan *plan);
+/* Add LMQs, priorities or a held-back feature level to a drawn plan. */
+void sim_plan_draw_lmqs(struct sim_plan *plan);
+void sim_plan_draw_priorities(struct sim_plan *plan);
+void sim_plan_draw_level(struct sim_plan *plan, uint32_t level);
 void sim_plan_print(const struct sim_plan *plan);
 const char *sim_fault_name(enum sim_fault fault);
 

@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/os/sim_memory.h"
+#include "tests/sim/sim_disk.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -244,13 +245,35 @@ static bool work_has_ended(const struct topology *topology)
     return true;
 }
 
+static bool names_its_group(const struct sim_store *store)
+{
+    bool found = false;
+    for (size_t i = 0; store->disk != NULL && i < sim_disk_count(store->disk); i++) {
+        found |= slice_starts_with(slice_text(sim_disk_name(store->disk, i)), "lineage");
+    }
+    return found;
+}
+
+/* A replica that left before an upgrade gave its group an id cannot show that it is of that group,
+ * so its node keeps it in quarantine (docs/recovery.md). No other may be there. */
+static bool has_quarantined(size_t node)
+{
+    struct sim_host *host = sim_node_host(node);
+    bool found = record.plan->upgrade_us == 0 && sim_host_store_find(host, "/data/" QUARANTINE);
+    for (size_t i = 0; i < host->store_count; i++) {
+        found |= sim_path_within(host->stores[i].path, "/data/" QUARANTINE) &&
+                 names_its_group(&host->stores[i]);
+    }
+    return found;
+}
+
 static bool node_agrees(const struct topology *topology, size_t node)
 {
     enum node_state state = topology->nodes[node + 1].state;
     if (state != NODE_REMOVED && (state != NODE_ACTIVE || sim_node_buried(node))) {
         return differs("node %zu is %s", node + 1, node_state_name(state));
     }
-    if (sim_host_store_find(sim_node_host(node), "/data/" QUARANTINE) != NULL) {
+    if (has_quarantined(node)) {
         return differs("node %zu has quarantined a replica", node + 1);
     }
     if (!sim_node_buried(node) && sim_node_revision(node) != topology->revision) {

@@ -27,8 +27,8 @@ struct stored {
 
 bool sim_reuse_possible(void)
 {
-    for (size_t i = 0; i < ledger_group_count(); i++) {
-        if (ledger_group_at(i)->feature_level < FEATURE_LEVEL_4) {
+    for (size_t i = 0; i < sim_group_count(); i++) {
+        if (ledger_group(slice_text(sim_group_name(i)))->feature_level < FEATURE_LEVEL_4) {
             return false;
         }
     }

@@ -135,17 +135,16 @@ static void describe_replay(const struct sim_run_options *options, char *text, s
 {
     char chaos_ms[40] = "";
     char nodes[40] = "";
+    char features[160];
     if (options->chaos_ms > 0) {
         snprintf(chaos_ms, sizeof chaos_ms, " --chaos-ms %" PRIu64, options->chaos_ms);
     }
     if (options->nodes > 0) {
         snprintf(nodes, sizeof nodes, " --nodes %" PRIu64, options->nodes);
     }
-    snprintf(text, size, "sim_cluster --seed %" PRIu64 "%s%s%s%s%s%s%s%s%s --trace", options->seed,
-             options->glacial ? " --glacial" : "", options->operations ? " --operations" : "",
-             options->mirror ? " --mirror" : "", options->archive ? " --archive" : "",
-             options->history ? " --history" : "", options->lineages ? " --lineages" : "",
-             options->names ? " --names" : "", nodes, chaos_ms);
+    sim_features_describe(options->features, features, sizeof features);
+    snprintf(text, size, "sim_cluster --seed %" PRIu64 "%s%s%s --trace", options->seed, features,
+             nodes, chaos_ms);
 }
 
 static bool converged(const char **why)
@@ -194,9 +193,13 @@ static void run_mirror(const struct sim_plan *plan)
 {
     ledger_drop_model();
     sim_mirror_open(plan);
-    chaos(plan);
-    sim_faults_heal();
-    sim_objects_heal();
+    if (plan->operations) {
+        run_operations(plan);
+    } else {
+        chaos(plan);
+        sim_faults_heal();
+        sim_objects_heal();
+    }
     wait_for(sim_mirror_done, 1, REST_MAX_US, "progress");
     sim_mirror_hush();
     wait_for(sim_audit_at_rest, 1, REST_MAX_US, "progress");
@@ -213,29 +216,74 @@ static void run_clients(const struct sim_plan *plan)
 
 static void draw_plan(struct sim_plan *plan, const struct sim_run_options *options)
 {
-    sim_plan_draw(plan, options->chaos_ms, options->glacial);
-    if (options->operations) {
+    const uint32_t features = options->features;
+    sim_plan_draw(plan, options->chaos_ms, features & SIM_WITH(GLACIAL));
+    if (features & SIM_WITH(OPERATIONS)) {
         sim_plan_draw_operations(plan, (uint32_t)options->nodes, options->chaos_ms);
     }
-    if (options->mirror) {
+    if (features & SIM_WITH(MIRROR)) {
         sim_plan_draw_mirror(plan);
     }
-    if (options->lineages) {
+    if (features & SIM_WITH(LINEAGES)) {
         sim_plan_draw_lineages(plan);
     }
-    if (options->names) {
+    if (features & SIM_WITH(NAMES)) {
         sim_plan_draw_names(plan);
     }
-    plan->archive = options->archive;
-    if (options->history) {
+    plan->archive = features & SIM_WITH(ARCHIVE);
+    if (features & SIM_WITH(HISTORY)) {
         sim_plan_draw_history(plan);
+    }
+    if (features & SIM_WITH(LIGHT)) {
+        sim_plan_lighten(plan);
+    }
+    if (features & SIM_WITH(LMQS)) {
+        sim_plan_draw_lmqs(plan);
+    }
+    if (features & SIM_WITH(PRIORITIES)) {
+        sim_plan_draw_priorities(plan);
+    }
+    for (uint32_t level = 1; level <= 3; level++) {
+        if (features & SIM_WITH(LEVEL_1) << (level - 1)) {
+            sim_plan_draw_level(plan, level);
+        }
     }
 }
 
-void sim_run(const struct sim_run_options *options, struct sim_result *result)
+/* The options that give the same run without --mixed. */
+static struct sim_run_options unmix(struct sim_run_options options)
 {
-    char replay[160];
+    if (options.mixed) {
+        options.features = sim_features_draw(options.seed, options.features);
+    }
+    if (options.mixed && options.chaos_ms == 0) {
+        options.chaos_ms = sim_features_chaos_ms(options.seed, options.features);
+    }
+    return options;
+}
+
+static void count_features(const struct sim_plan *plan, uint32_t features,
+                           struct sim_result *result)
+{
+    for (size_t i = 0; i < SIM_FEATURES; i++) {
+        result->features[i] = features >> i & 1;
+    }
+    for (size_t i = 0; plan->level > 0 && i < ledger_group_count(); i++) {
+        const struct ledger_group *group = ledger_group_at(i);
+        if (group->feature_level > plan->level && plan->upgrade_us == 0) {
+            sim_violation("feature levels", "%s rises to %u despite featureLevelMax=%u",
+                          group->name.text, group->feature_level, plan->level);
+        }
+        result->upgrades += group->feature_level > plan->level;
+    }
+}
+
+void sim_run(const struct sim_run_options *given, struct sim_result *result)
+{
+    char replay[280];
     struct sim_plan plan;
+    const struct sim_run_options unmixed = unmix(*given);
+    const struct sim_run_options *options = &unmixed;
     describe_replay(options, replay, sizeof replay);
     *result = (struct sim_result){0};
     sim_world_open(&(struct sim_world_options){options->seed, options->trace, replay});
@@ -251,6 +299,7 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     bank_open();
     sim_forward_open();
     sim_twins_open();
+    sim_lmq_open(&plan);
     order_open();
     atlas_open();
     progress_open(&plan);
@@ -274,6 +323,7 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     stop_all(plan.scale);
     result->backups = sim_backup_close();
     collect(result);
+    count_features(&plan, options->features, result);
     result->users_changed = plan.operations ? sim_users_changed() : 0;
     result->mirror = plan.mirror ? *sim_mirror_counts() : result->mirror;
 
@@ -289,6 +339,7 @@ void sim_run(const struct sim_run_options *options, struct sim_result *result)
     policy_close();
     bank_close();
     ledger_close();
+    result->lmqs = sim_lmq_close();
     sim_network_close();
     sim_hosts_free();
     sim_signers_free();

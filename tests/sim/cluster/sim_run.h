@@ -4,8 +4,10 @@
 
 #include "tests/sim/cluster/sim_backup.h"
 #include "tests/sim/cluster/sim_clients.h"
+#include "tests/sim/cluster/sim_features.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_lineages.h"
+#include "tests/sim/cluster/sim_lmq.h"
 #include "tests/sim/cluster/sim_mirror.h"
 #include "tests/sim/cluster/sim_names.h"
 #include "tests/sim/cluster/sim_nodes.h"
@@ -16,14 +18,9 @@
 struct sim_run_options {
     uint64_t seed;
     uint64_t chaos_ms; /* 0: as the seed has it. */
-    bool glacial;      /* On a slow time scale: much time for little work. */
-    bool operations;   /* An operator grows and shrinks the cluster. */
-    uint64_t nodes;    /* Of such a cluster; 0: as the seed has it. */
-    bool mirror;       /* A group mirrors a source. */
-    bool lineages;     /* Disks are replaced, majorities lost, and old hosts return. */
-    bool names;        /* A topic is deleted and used again during outages. */
-    bool history;      /* Retention by topic and purges; with an archive, tiering too. */
-    bool archive;      /* The nodes have an archive. */
+    uint32_t features; /* sim_features.h */
+    bool mixed;        /* The seed draws more of them. */
+    uint64_t nodes;    /* Of a cluster with operations; 0: as the seed has it. */
     bool trace;
 };
 
@@ -55,6 +52,9 @@ struct sim_result {
     struct sim_name_counts names;
     struct sim_object_counts objects;
     struct sim_backup_counts backups;
+    struct sim_lmq_counts lmqs;
+    uint64_t features[SIM_FEATURES]; /* 1 for each that the run had. */
+    uint64_t upgrades;               /* Groups that rose above a held-back level. */
     uint64_t users_changed;
     uint64_t in_order; /* Messages consumed in order. */
 };
