@@ -9,6 +9,7 @@ LEFT = "left to the long tier"  # tests/run counts skips by this reason.
 
 def long_only(test):
     """Decorates a test method or class, which the default tier reports as skipped."""
+    test.is_long_only = True  # For tests/slice/long_tests.py.
     return unittest.skipUnless(LONG, LEFT)(test)
 
 

@@ -101,7 +101,7 @@ if(RAFTMQ_SIM_CHECKED AND RAFTMQ_SANITIZE MATCHES "address")
   target_link_options(sim_cluster_checked PRIVATE ${SIM_WRAP_OPTIONS})
 endif()
 
-# RAFTMQ_SIM_SEEDS in the environment says how many fresh seeds.
+# RAFTMQ_SIM_SEEDS and RAFTMQ_SIM_MIXED_SEEDS in the environment say how many fresh and mixed seeds.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 function(raftmq_sim_test name mode binary)
   add_test(NAME sim/${name} COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/sim/seeds.py
@@ -111,12 +111,11 @@ endfunction()
 raftmq_sim_test(cluster_corpus corpus sim_cluster)
 raftmq_sim_test(cluster_repeats repeat sim_cluster --count 8)
 raftmq_sim_test(cluster_fresh fresh sim_cluster)
-raftmq_sim_test(cluster_operations operations sim_cluster)
-raftmq_sim_test(cluster_mirror mirror sim_cluster)
+raftmq_sim_test(cluster_mixed mixed sim_cluster)
+raftmq_sim_test(cluster_large large sim_cluster)
+# These scripts meet few other features, so few mixed seeds have them.
 raftmq_sim_test(cluster_lineages lineages sim_cluster)
 raftmq_sim_test(cluster_names names sim_cluster)
-raftmq_sim_test(cluster_archive archive sim_cluster)
-raftmq_sim_test(cluster_history history sim_cluster)
 if(TARGET sim_cluster_checked)
   raftmq_sim_test(cluster_checked repeat sim_cluster_checked --count 4
                   --like $<TARGET_FILE:sim_cluster>)

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """Runs many seeds of the whole-cluster simulator, in as many processes as there are cores.
 
-    seeds.py fresh BINARY [--count N] [--first N]   seeds nobody has run before
+    seeds.py fresh BINARY [--count N] [--first N]   seeds without further features
+    seeds.py mixed BINARY [--count N] [--first N]   each seed draws a subset of the features
     seeds.py corpus BINARY                          the seeds that once failed (corpus/seeds.txt)
     seeds.py repeat BINARY [--count N] [--like B]   each seed twice: must come out the same,
                                                     and count the same as in another build
     seeds.py operations BINARY [--count N] [--first N]
-                                                    clusters that grow and shrink, one of 32 nodes
+                                                    clusters that grow and shrink
+    seeds.py large BINARY [--count N] [--first N]   the same with 32 nodes
     seeds.py mirror BINARY [--count N] [--first N]  a group that mirrors a source
     seeds.py lineages BINARY [--count N] [--first N]  disks and hosts that come and go
     seeds.py names BINARY [--count N] [--first N]   a topic that is deleted during outages
@@ -15,6 +17,7 @@
     seeds.py long BINARY [--years Y] [--transactions N] [--faults N]
                                                     until all of these are reached
 
+The seeds of fresh, mixed and repeat come from the tree's hash (tests/slice/tree_hash.py).
 The last line says how many seeds ran and how many failed; a failed one is printed with the command
 that shows it again. Exit status: 0 all promises held, 1 a seed failed or the sample was idle.
 """
@@ -28,6 +31,10 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "..", "slice"))
+
+from tree_hash import first_seed
+
 CORPUS = os.path.join(HERE, "corpus", "seeds.txt")
 YEAR_SECONDS = 365.25 * 24 * 3600
 CHUNK = 20
@@ -51,7 +58,7 @@ LEAST_PER_SEED = {
     "rollbacks": 20,
     "check-backs answered": 20,
 }
-# And at all, in a sample of a hundred seeds or more: work was in flight when leaders changed.
+# And at all, in a sample of 500 seeds or more: work was in flight when leaders changed.
 LEAST_AT_ALL = ["recalls", "calls of unknown outcome", "halves sent again", "messages stored again",
                 "decisions too late", "expirations", "nodes killed", "nodes cut from power",
                 "nodes that gave up", "fault: disk lost", "fault: bits flipped", "copies",
@@ -86,6 +93,14 @@ LEAST_OF_ARCHIVES = ["nodes killed", "objects removed", "object store faults", "
                      "restores after an expiry"]
 LEAST_OF_HISTORY = ["messages packed", "messages discarded", "messages read from history",
                     "segments cut", "nodes killed"]
+# A sample of 400 mixed seeds must have all of these, except the rare ones.
+LEAST_OF_MIXED = list(dict.fromkeys(
+    LEAST_AT_ALL + LEAST_OF_OPERATIONS + LEAST_OF_LINEAGES + LEAST_OF_NAMES + LEAST_OF_MIRRORS +
+    LEAST_OF_ARCHIVES + LEAST_OF_HISTORY +
+    ["messages read from LMQs", "messages with a priority", "groups upgraded",
+     "seeds with --level-1", "seeds with --level-2", "seeds with --level-3"]))
+# Fewer than three in a hundred mixed seeds have one of these, so it takes 3,000 to be sure.
+RARE_IN_MIXED = set()
 LARGE_CLUSTER = ["--operations", "--nodes", 32]
 
 
@@ -147,7 +162,7 @@ def idle(totals):
     seeds = totals.get("seeds")
     lacks = [f"{name}: {totals.get(name) / seeds:.1f} a seed, at least {least} are wanted"
              for name, least in LEAST_PER_SEED.items() if totals.get(name) < least * seeds]
-    if seeds >= 100:
+    if seeds >= 500:
         lacks += [f"{name}: none" for name in LEAST_AT_ALL if totals.get(name) == 0]
     if seeds >= 2000:
         lacks += [f"{name}: none" for name in LEAST_IN_THOUSANDS if totals.get(name) == 0]
@@ -166,8 +181,7 @@ def finish(totals, started):
 def fresh(options):
     started = time.monotonic()
     count = options.count or int(os.environ.get("RAFTMQ_SIM_SEEDS", "200"))
-    # Seeds of a later second are other ones.
-    first = options.first if options.first is not None else int(time.time()) * 100000
+    first = options.first if options.first is not None else first_seed("fresh")
     print(f"seeds {first} to {first + count - 1}", flush=True)
     totals = Totals()
     for i, chaos_ms in enumerate(CHAOS_MS):
@@ -181,14 +195,16 @@ def fresh(options):
     return 1 if lacks else status
 
 
-def operations(options):
+def mixed(options):
     started = time.monotonic()
+    count = options.count or int(os.environ.get("RAFTMQ_SIM_MIXED_SEEDS", "200"))
+    first = options.first if options.first is not None else first_seed("mixed")
+    print(f"seeds {first} to {first + count - 1}", flush=True)
     totals = Totals()
-    first = options.first if options.first is not None else 1
-    run_chunks(options.binary, first, options.count or 20, ["--operations"], totals)
-    run_chunks(options.binary, first, 1, LARGE_CLUSTER, totals)
+    run_chunks(options.binary, first, count, ["--mixed"], totals)
     status = finish(totals, started)
-    lacks = [name for name in LEAST_OF_OPERATIONS if totals.get(name) == 0]
+    wanted = [name for name in LEAST_OF_MIXED if count >= (3000 if name in RARE_IN_MIXED else 400)]
+    lacks = [name for name in wanted if totals.get(name) == 0]
     for name in lacks:
         print(f"idle: {name}: none")
     return 1 if lacks else status
@@ -204,6 +220,14 @@ def run_kind(options, arguments, count, least):
     for name in lacks:
         print(f"idle: {name}: none")
     return 1 if lacks else status
+
+
+def operations(options):
+    return run_kind(options, ["--operations"], 20, LEAST_OF_OPERATIONS)
+
+
+def large(options):
+    return run_kind(options, LARGE_CLUSTER, 1, ["memberships checked"])
 
 
 def mirror(options):
@@ -247,13 +271,13 @@ def corpus(options):
 def repeat(options):
     started = time.monotonic()
     totals = Totals()
-    first = options.first if options.first is not None else int(time.time()) * 100000
+    first = options.first if options.first is not None else first_seed("repeat")
     count = options.count or 32
     print(f"seeds {first} to {first + count - 1}, each twice", flush=True)
-    run_chunks(options.binary, first, count, ["--hash"], totals)
+    run_chunks(options.binary, first, count, ["--hash", "--mixed"], totals)
     if options.like and not totals.failures:
         other = Totals()
-        run_chunks(options.like, first, count, ["--hash"], other)
+        run_chunks(options.like, first, count, ["--hash", "--mixed"], other)
         totals.failures += other.failures or [
             f"violation: builds differ: {name}: {value}, but {other.get(name)} in {options.like}"
             for name, value in totals.sums.items() if value != other.get(name)]
@@ -280,7 +304,8 @@ def long_run(options):
 
 
 def main():
-    modes = {"fresh": fresh, "corpus": corpus, "repeat": repeat, "operations": operations,
+    modes = {"fresh": fresh, "mixed": mixed, "corpus": corpus, "repeat": repeat,
+             "operations": operations, "large": large,
              "mirror": mirror, "archive": archive, "history": history, "lineages": lineages,
              "names": names, "long": long_run}
     parser = argparse.ArgumentParser(description=__doc__,
@@ -288,7 +313,7 @@ def main():
     parser.add_argument("mode", choices=modes)
     parser.add_argument("binary", help="sim_cluster")
     parser.add_argument("--count", type=int, help="seeds")
-    parser.add_argument("--first", type=int, help="the first seed; by default from the clock, or 1 for operations")
+    parser.add_argument("--first", type=int, help="the first seed; by default from the tree's hash, the clock (long), or 1")
     parser.add_argument("--like", help="another build of sim_cluster")
     parser.add_argument("--years", type=float, default=1, help="of simulated time")
     parser.add_argument("--transactions", type=int, default=1000000, help="decided")

@@ -1,0 +1,122 @@
+"""A real cluster under ThreadSanitizer. The test builds its own programs."""
+
+import os
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from unittest import mock
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests" / "integration"))
+
+import cluster as clusters
+from cluster import Cluster, wait_for
+from remoting import RemotingError, pull, read_queue, send_fields
+
+BUILD = ROOT / "build" / "tsan-programs"
+GROUPS = 4
+ROUND = 60  # Acknowledged sends to each group, before and after each step.
+# Writes of more than 64 KiB give a loop a thread of its own.
+SIZES = (100, 100, 4000, 100, 100_000)
+SETTINGS = {"checkpointIntervalMs": 300, "leaderBalanceDelayMs": 500, "electionTimeoutMs": 1000}
+PATIENCE = 120
+
+
+def build():
+    """Without optimisation, which would cost more than it saves in so short a run."""
+    for command in (["cmake", "--preset", "tsan", "-B", BUILD, "-DCMAKE_BUILD_TYPE=None",
+                     "-DCMAKE_C_FLAGS=-O0 -g1"],
+                    ["cmake", "--build", BUILD, "--parallel", "1", "--target", "raftmq-broker",
+                     "raftmq-nameserver"]):
+        done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise AssertionError(done.stdout[-3000:] + done.stderr)
+
+
+class Load:
+    """Sends to the replicas of one group in turn, and reads back from them."""
+
+    def __init__(self, cluster, group):
+        self.cluster = cluster
+        self.group = group
+        self.acknowledged = {}  # Bodies by queue offset.
+
+    def run(self, stop):
+        number = 0
+        while not stop.is_set():
+            number += 1
+            node = self.cluster.nodes[number % len(self.cluster.nodes)]
+            try:
+                with self.cluster.connect(self.group, node) as connection:
+                    self.visit(connection, number)
+            except (OSError, RemotingError):
+                stop.wait(0.05)  # The node is down, or the group has no leader.
+
+    def visit(self, connection, number):
+        for size in SIZES:
+            body = f"{number} {size} ".encode().ljust(size, b"x")
+            fields = send_fields("T", 0, {"KEYS": f"key-{number}"})
+            offset = int(connection.invoke(310, fields, body).fields["queueOffset"])
+            self.acknowledged[offset] = body
+        pull(connection, "T", 0, max(offset - 8, 0))
+        connection.invoke(12, {"topic": "T", "key": f"key-{number // 2}", "maxNum": "4",
+                               "beginTimestamp": "0", "endTimestamp": str(2**62)}, expect=None)
+
+
+class Races(unittest.TestCase):
+    def test_groups_under_load_lose_a_leader(self):
+        build()
+        reports = self.enterContext(tempfile.TemporaryDirectory(prefix="raftmq-test-"))
+        options = f"suppressions={ROOT}/tests/support/tsan.supp log_path={reports}/report"
+        self.enterContext(mock.patch.dict(os.environ, TSAN_OPTIONS=options))
+        self.enterContext(mock.patch.object(clusters, "BINARIES", str(BUILD / "bin")))
+        try:
+            with Cluster(groups=GROUPS, settings=SETTINGS) as cluster:
+                self.exercise(cluster)
+        finally:
+            found = "".join(path.read_text(errors="replace") for path in Path(reports).iterdir())
+            if found:
+                self.fail(f"ThreadSanitizer reports:\n{found[:20000]}")
+
+    def exercise(self, cluster):
+        cluster.wait_ready(PATIENCE)
+        for name, process in cluster.processes.items():
+            self.assertIn("libtsan", Path(f"/proc/{process.pid}/maps").read_text(), name)
+        cluster.create_topic("T", 1)
+        loads = [Load(cluster, group) for group in cluster.group_names]
+        stop = threading.Event()
+        with ThreadPoolExecutor(GROUPS) as pool:
+            running = [pool.submit(load.run, stop) for load in loads]
+            try:
+                self.progress(loads)
+                victim = cluster.wait_leader(cluster.group_names[0], seconds=PATIENCE)
+                cluster.kill(victim)
+                self.progress(loads)
+                cluster.start(victim)
+                cluster.wait_ready(PATIENCE)
+                self.progress(loads)
+            finally:
+                stop.set()
+            for each in running:
+                each.result()
+        for load in loads:
+            wait_for(f"all messages of {load.group} on the restarted node",
+                     lambda load=load: self.has_all(load, victim), PATIENCE)
+        for node in cluster.nodes:
+            self.assertEqual(cluster.stop(node), 0)
+
+    @staticmethod
+    def progress(loads):
+        goals = [(load, len(load.acknowledged) + ROUND) for load in loads]
+        wait_for("sends to every group",
+                 lambda: all(len(load.acknowledged) >= goal for load, goal in goals), PATIENCE)
+
+    @staticmethod
+    def has_all(load, node):
+        with load.cluster.connect(load.group, node) as connection:
+            stored = dict(enumerate(each.body for each in read_queue(connection, "T", 0)))
+        return load.acknowledged.items() <= stored.items()
