@@ -196,6 +196,12 @@ static void list_nodes_of_group(const struct node *node, size_t group, char list
     }
 }
 
+static uint32_t feature_level_max(const struct sim_plan *plan)
+{
+    bool held = plan->level > 0 && (plan->upgrade_us == 0 || sim_now_us() < plan->upgrade_us);
+    return held ? plan->level : UINT8_MAX;
+}
+
 /* `group` matters only if each has its own settings. */
 static enum status load(struct settings *settings, const struct node *node, size_t group,
                         const struct log *log)
@@ -244,9 +250,7 @@ static enum status load(struct settings *settings, const struct node *node, size
         SET("slaveReadLagSize=%" PRIu64, plan->slave_read_lag);
         SET("maxTransferCountOnMessageInMemory=3"); // So that something is left behind a pull.
     }
-    if (plan->level > 0 && (plan->upgrade_us == 0 || sim_now_us() < plan->upgrade_us)) {
-        SET("featureLevelMax=%u", plan->level);
-    }
+    SET("featureLevelMax=%u", feature_level_max(plan));
     if (plan->history) {
         SET("historyCacheSize=%u", plan->history_cache_size);
     }
