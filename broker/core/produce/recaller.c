@@ -538,7 +538,9 @@ static void step(struct broker *broker, struct recall *recall)
         ban(recall);
     } else if (recall->stage == STAGE_ASK) {
         broker->recaller->asking++;
-        twin_holders_find(broker->twin_holders, &recall->topic, on_holders, recall);
+        // A late copy can create the topic in a group that has never held it.
+        (live_auto_create_topic(&broker->live) ? twin_holders_find_all : twin_holders_find)(
+            broker->twin_holders, &recall->topic, on_holders, recall);
     } else if (machine_timers_indexed(broker->machine)) {
         store_attempt(broker, attempt_search, recall, 0, sizeof *recall);
     } else {

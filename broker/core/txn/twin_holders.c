@@ -286,13 +286,26 @@ static void on_recorded(void *context, const struct command *response)
     ask_for_route(finding->holders->broker, &finding->topic, on_found, finding);
 }
 
+static struct finding *finding_new(struct twin_holders *holders, const struct name *topic,
+                                   twin_holders_cb *done, void *context)
+{
+    struct finding *finding = mem_alloc(sizeof *finding);
+    *finding =
+        (struct finding){.holders = holders, .done = done, .context = context, .topic = *topic};
+    return finding;
+}
+
+void twin_holders_find_all(struct twin_holders *holders, const struct name *topic,
+                           twin_holders_cb *done, void *context)
+{
+    on_recorded(finding_new(holders, topic, done, context), NULL);
+}
+
 void twin_holders_find(struct twin_holders *holders, const struct name *topic,
                        twin_holders_cb *done, void *context)
 {
-    struct finding *finding = mem_alloc(sizeof *finding);
+    struct finding *finding = finding_new(holders, topic, done, context);
     struct broker *broker = holders->broker;
-    *finding =
-        (struct finding){.holders = holders, .done = done, .context = context, .topic = *topic};
     // Of two groups that claim at once, at least one must hear of the other: each publishes first.
     if (!broker->record_reached || !publication_covers(broker, name_slice(topic))) {
         on_recorded(finding, NULL);

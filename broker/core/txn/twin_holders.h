@@ -39,6 +39,9 @@ void twin_holders_probed_by(struct twin_holders *holders, struct slice group);
 /* Calls done once, maybe before it returns. A failure shows as an incomplete list. Copies topic. */
 void twin_holders_find(struct twin_holders *holders, const struct name *topic,
                        twin_holders_cb *done, void *context);
+/* The same, with the groups that have never held the topic. */
+void twin_holders_find_all(struct twin_holders *holders, const struct name *topic,
+                           twin_holders_cb *done, void *context);
 
 /* The group gave no usable response: name another of its replicas next time. */
 void twin_holders_failed(struct twin_holders *holders, const struct name *group);

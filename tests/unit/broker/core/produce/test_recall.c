@@ -5,6 +5,7 @@
 #include "broker/core/produce/retry_signs.h"
 #include "common/base/base64url.h"
 #include "common/base/feature_level.h"
+#include "common/remoting/extension.h"
 #include "tests/support/broker_harness.h"
 
 #include <inttypes.h>
@@ -491,6 +492,56 @@ static void a_timer_that_was_never_acknowledged_is_a_copy(void **state)
     assert_int_equal(visible(world), 0);
 }
 
+static unsigned revokes;
+
+/* The record names no other holder of any topic, and the other group confirms each recall. */
+static void ask_record_or_peer(void *context, struct host host, struct command *request,
+                               nameserver_cb *done, void *done_context)
+{
+    struct command response;
+    (void)context;
+    (void)host;
+    command_init_request(&response, 0, 0);
+    command_add(&response, "revision", slice_text("1"));
+    revokes += request->code == REQUEST_RAFTMQ_REVOKE;
+    bool known =
+        request->code == REQUEST_RAFTMQ_REVOKE || request->code == REQUEST_RAFTMQ_TOPIC_HOLDERS;
+    done(done_context, known ? &response : NULL);
+}
+
+static void a_group_is_asked_if_a_late_copy_could_create_the_topic_there(void **state)
+{
+    struct world *world = *state;
+    struct harness_replica *leader = harness_leader(world->harness);
+    struct topology *topology = topology_copy(NULL);
+    topology->revision = 1;
+    topology->port_step = 10;
+    topology->metadata_offset = -1;
+    topology->nodes[2].client_host.port = 10911;
+    node_set_put(
+        &topology_add_group(topology, slice_text(METADATA_GROUP), METADATA_NUMBER)->replicas, 2,
+        true);
+    struct topology_group *other = topology_add_group(topology, slice_text("other"), 1);
+    other->state = GROUP_ACTIVE;
+    node_set_put(&other->replicas, 2, true);
+    (void)be_alone_at_level_4(world);
+    leader->fresh = false; // So it sends no reports to the record.
+    leader->ports.ask_peer = ask_record_or_peer;
+    for (int creates = 1; creates >= 0; creates--) {
+        send_with(world, "T",
+                  creates ? "UNIQ_KEY\001U1\002TIMER_DELAY_MS\0012000\002"
+                          : "UNIQ_KEY\001U1\002TIMER_DELAY_MS\0019000\002");
+        leader->settings.auto_create_topic = creates;
+        leader->broker.topology = topology;
+        leader->broker.record_reached = true;
+        revokes = 0;
+        assert_int_equal(recall(world->pipe, "T", world->handle), 0);
+        assert_int_equal(revokes, creates);
+        leader->broker.topology = NULL;
+    }
+    free(topology);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
@@ -508,6 +559,7 @@ int main(void)
         TEST(an_equal_timer_in_doubt_stays_and_is_named),
         TEST(a_change_of_leader_makes_no_copy_of_a_repeat),
         TEST(a_timer_that_was_never_acknowledged_is_a_copy),
+        TEST(a_group_is_asked_if_a_late_copy_could_create_the_topic_there),
         TEST(a_quick_repeat_is_a_copy_only_if_its_connection_broke),
     };
 #undef TEST
