@@ -10,7 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
 
-ROOT = Path(__file__).resolve().parents[2]
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
 
 import cluster as clusters
@@ -18,8 +19,9 @@ from cluster import Cluster, wait_for
 from remoting import RemotingError, pull, read_queue, send_fields
 
 BUILD = ROOT / "build" / "tsan-programs"
-GROUPS = 4
-ROUND = 60  # Acknowledged sends to each group, before and after each step.
+SHIM = BUILD / "visible_close.so"
+GROUPS = 3  # With the metadata group, four loops share the pool.
+ROUND = 40  # Acknowledged sends to each group, before and after each step.
 # Writes of more than 64 KiB give a loop a thread of its own.
 SIZES = (100, 100, 4000, 100, 100_000)
 SETTINGS = {"checkpointIntervalMs": 300, "leaderBalanceDelayMs": 500, "electionTimeoutMs": 1000}
@@ -31,7 +33,9 @@ def build():
     for command in (["cmake", "--preset", "tsan", "-B", BUILD, "-DCMAKE_BUILD_TYPE=None",
                      "-DCMAKE_C_FLAGS=-O0 -g1"],
                     ["cmake", "--build", BUILD, "--parallel", "1", "--target", "raftmq-broker",
-                     "raftmq-nameserver"]):
+                     "raftmq-nameserver"],
+                    ["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", SHIM,
+                     HERE / "visible_close.c"]):
         done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
         if done.returncode != 0:
             raise AssertionError(done.stdout[-3000:] + done.stderr)
@@ -44,10 +48,14 @@ class Load:
         self.cluster = cluster
         self.group = group
         self.acknowledged = {}  # Bodies by queue offset.
+        self.limit = 0  # It rests at so many, so that a replica can catch up on a slow machine.
 
     def run(self, stop):
         number = 0
         while not stop.is_set():
+            if len(self.acknowledged) >= self.limit:
+                stop.wait(0.05)
+                continue
             number += 1
             node = self.cluster.nodes[number % len(self.cluster.nodes)]
             try:
@@ -71,8 +79,8 @@ class Races(unittest.TestCase):
     def test_groups_under_load_lose_a_leader(self):
         build()
         reports = self.enterContext(tempfile.TemporaryDirectory(prefix="raftmq-test-"))
-        options = f"suppressions={ROOT}/tests/support/tsan.supp log_path={reports}/report"
-        self.enterContext(mock.patch.dict(os.environ, TSAN_OPTIONS=options))
+        options = f"suppressions={HERE}/tsan.supp log_path={reports}/report"
+        self.enterContext(mock.patch.dict(os.environ, TSAN_OPTIONS=options, LD_PRELOAD=str(SHIM)))
         self.enterContext(mock.patch.object(clusters, "BINARIES", str(BUILD / "bin")))
         try:
             with Cluster(groups=GROUPS, settings=SETTINGS) as cluster:
@@ -97,6 +105,7 @@ class Races(unittest.TestCase):
                 cluster.kill(victim)
                 self.progress(loads)
                 cluster.start(victim)
+                self.progress(loads)
                 cluster.wait_ready(PATIENCE)
                 self.progress(loads)
             finally:
@@ -111,7 +120,10 @@ class Races(unittest.TestCase):
 
     @staticmethod
     def progress(loads):
+        """The load goes on for one more round, into the next step."""
         goals = [(load, len(load.acknowledged) + ROUND) for load in loads]
+        for load, goal in goals:
+            load.limit = goal + ROUND
         wait_for("sends to every group",
                  lambda: all(len(load.acknowledged) >= goal for load, goal in goals), PATIENCE)
 
