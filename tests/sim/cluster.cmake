@@ -113,7 +113,8 @@ raftmq_sim_test(cluster_repeats repeat sim_cluster --count 8)
 raftmq_sim_test(cluster_fresh fresh sim_cluster)
 raftmq_sim_test(cluster_mixed mixed sim_cluster)
 raftmq_sim_test(cluster_large large sim_cluster)
-# These scripts meet few other features, so few mixed seeds have them.
+# Few mixed seeds have these scripts, or write enough for history.
+raftmq_sim_test(cluster_history history sim_cluster)
 raftmq_sim_test(cluster_lineages lineages sim_cluster)
 raftmq_sim_test(cluster_names names sim_cluster)
 if(TARGET sim_cluster_checked)

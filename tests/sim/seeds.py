@@ -99,8 +99,13 @@ LEAST_OF_MIXED = list(dict.fromkeys(
     LEAST_OF_ARCHIVES + LEAST_OF_HISTORY +
     ["messages read from LMQs", "messages with a priority", "groups upgraded",
      "seeds with --level-1", "seeds with --level-2", "seeds with --level-3"]))
-# Fewer than three in a hundred mixed seeds have one of these, so it takes 3,000 to be sure.
-RARE_IN_MIXED = set()
+# At most four in a hundred mixed seeds have one of these, so it takes 3,000 to be sure.
+RARE_IN_MIXED = {
+    "moves reverted", "groups retired", "replicas moved", "operations canceled", "groups added",
+    "rebalances", "lost nodes decommissioned", "visible messages relocated", "segments cut",
+    "messages packed", "messages read from history", "restores after an expiry",
+    "fault: bits flipped", "fault: disk lost", "claims by operators", *LEAST_OF_LINEAGES,
+    *LEAST_OF_NAMES}
 LARGE_CLUSTER = ["--operations", "--nodes", 32]
 
 
@@ -274,10 +279,11 @@ def repeat(options):
     first = options.first if options.first is not None else first_seed("repeat")
     count = options.count or 32
     print(f"seeds {first} to {first + count - 1}, each twice", flush=True)
-    run_chunks(options.binary, first, count, ["--hash", "--mixed"], totals)
+    arguments = ["--hash"] if options.like else ["--hash", "--mixed"]
+    run_chunks(options.binary, first, count, arguments, totals)
     if options.like and not totals.failures:
         other = Totals()
-        run_chunks(options.like, first, count, ["--hash", "--mixed"], other)
+        run_chunks(options.like, first, count, arguments, other)
         totals.failures += other.failures or [
             f"violation: builds differ: {name}: {value}, but {other.get(name)} in {options.like}"
             for name, value in totals.sums.items() if value != other.get(name)]
