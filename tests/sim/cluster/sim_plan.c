@@ -311,6 +311,9 @@ void sim_plan_draw_priorities(struct sim_plan *plan)
 void sim_plan_draw_level(struct sim_plan *plan, uint32_t level)
 {
     plan->level = level;
+    if (level == 2) { // It cannot halt a claim without a topic, which then waits for ever.
+        plan->weights[SIM_FAULT_DELETE_TOPIC] = 0;
+    }
     plan->upgrade_us =
         likely(50) ? sim_between(SIM_FAULT, SIM_SECOND, plan->chaos_us + SIM_SECOND) : 0;
 }
