@@ -38,7 +38,6 @@ static const struct {
     {SIM_WITH(LINEAGES) | SIM_WITH(NAMES), SIM_WITH(HISTORY),
      "these scripts expect that retention deletes nothing"},
     {SIM_WITH(MIRROR), SIM_WITH(LEVEL_3), "unexplained: a carried half was delivered twice"},
-    {SIM_WITH(NAMES), SIM_WITH(ARCHIVE), "unexplained: a group's changes were never archived"},
     {SIM_WITH(OPERATIONS), SIM_WITH(LMQS), "unread LMQs may hold up a retirement"},
 };
 

@@ -313,6 +313,7 @@ void sim_run(const struct sim_run_options *given, struct sim_result *result)
 
     if (plan.names) {
         result->names = sim_names_run();
+        sim_objects_heal();
     } else if (plan.lineages) {
         result->lineages = sim_lineages_run(&plan);
     } else {
