@@ -50,8 +50,10 @@ enum status transaction_carry(struct machine *machine, const struct foreign_half
         *position = twin->position;
         return STATUS_OK;
     }
-    if ((twin != NULL && twin->claim == CLAIM_LOST) ||
-        (has_identity && machine_remembered_commits(machine, identity, &variant).twin)) {
+    const struct remembered_commits commits =
+        has_identity ? machine_remembered_commits(machine, identity, &variant)
+                     : (struct remembered_commits){0};
+    if ((twin != NULL && twin->claim == CLAIM_LOST) || commits.twin) {
         return STATUS_TRANSACTION_DECIDED;
     }
     struct queue *queue;
@@ -66,6 +68,8 @@ enum status transaction_carry(struct machine *machine, const struct foreign_half
     transaction->attempts = half->attempts < INT32_MAX ? half->attempts : INT32_MAX;
     if (has_identity) {
         half_name(machine, transaction, half->message, identity, &variant);
+        // Its commit may have been imported under another rule. Only a claim compares the two.
+        transaction->notes.contested |= commits.stale > 0;
     }
     transaction_link(machine, transaction);
     transaction_mark_dirty(machine, transaction);

@@ -37,8 +37,6 @@ static const struct {
     {SIM_WITH(LINEAGES), SIM_WITH(ARCHIVE), "the backup checker knows only one lineage of a group"},
     {SIM_WITH(LINEAGES) | SIM_WITH(NAMES), SIM_WITH(HISTORY),
      "these scripts expect that retention deletes nothing"},
-    {SIM_WITH(MIRROR), SIM_WITH(LEVEL_3),
-     "open fault: a half message that was imported before the upgrade can be delivered twice"},
     {SIM_WITH(OPERATIONS), SIM_WITH(LMQS), "unread LMQs may hold up a retirement"},
 };
 

@@ -320,6 +320,18 @@ static void test_an_imported_commit_ends_its_half_message_for_good(void **state)
     assert_true(machine_remembered_commits(driver.machine, identity, &(struct variant){0}).twin);
 }
 
+static void test_a_half_message_claims_if_its_commit_was_imported_before_the_upgrade(void **state)
+{
+    (void)state;
+    struct carried carried;
+    import_commit(0);
+    entry_put_feature_level(&driver.entry, FEATURE_LEVEL_4);
+    driver_apply(&driver);
+    assert_int_equal(carry((struct mirror_record){.kind = MIRROR_HALF, .key = 1}), STATUS_OK);
+    assert_int_equal(machine_carried_find(driver.machine, 1, &carried), STATUS_OK);
+    assert_true(machine_transaction_find(driver.machine, carried.position)->notes.contested);
+}
+
 static void test_withdrawn_messages_can_be_carried_again(void **state)
 {
     (void)state;
@@ -424,6 +436,7 @@ int main(void)
         MIRROR_TEST(test_an_empty_queue_begins_above_0_on_every_replica),
         MIRROR_TEST(test_a_lite_queue_keeps_its_offsets_while_it_keeps_its_order),
         MIRROR_TEST(test_an_imported_commit_ends_its_half_message_for_good),
+        MIRROR_TEST(test_a_half_message_claims_if_its_commit_was_imported_before_the_upgrade),
         MIRROR_TEST(test_withdrawn_messages_can_be_carried_again),
         MIRROR_TEST(test_the_switch_lowers_offsets_and_pops_to_what_was_copied),
         ORDERS_TEST(test_a_listing_of_deliveries_goes_on_within_a_queue),
