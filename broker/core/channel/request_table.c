@@ -17,8 +17,10 @@ struct conduct {
 static struct conduct conduct_of(int32_t code)
 {
     switch (code) {
-        APACHE_REQUEST_TABLE(CASE) // NOLINT(bugprone-branch-clone)
+        // NOLINTBEGIN(bugprone-branch-clone)
+        APACHE_REQUEST_TABLE(CASE)
         EXTENSION_TABLE(OWN_CASE, EXTENSION_SKIP)
+        // NOLINTEND(bugprone-branch-clone)
     default:
         return (struct conduct){CHANGES_NOTHING, 0};
     }
