@@ -130,9 +130,10 @@ class Access(unittest.TestCase):
                         self.assertEqual({response.code for response in responses.values()}, {3})
 
     def test_every_broker_request_as_every_user(self):
-        source = (ROOT / "broker/core/dispatch.c").read_text()
-        table = re.findall(r"\{REQUEST_(\w+),\s+PLACE_\w+,\s+ACL_[\w|\s]+,\s+ON_\w+,", source)
-        self.assertEqual(len(table), len(re.findall(r",\s+PLACE_\w+,", source)))
+        table = [prefix + name for prefix, file in (
+            ("", "broker/core/channel/request_table.h"),
+            ("RAFTMQ_", "common/remoting/extension_table.h"))
+            for name in re.findall(r"SERVED\(([A-Z\d_]+),", (ROOT / file).read_text())]
         writer = self.connect("writer")
         sent = writer.send(send_fields("T", 0, {}), b"stored").fields
         fields = send_fields("T", 0, {}) | send_half(writer, "P") | {
