@@ -490,7 +490,7 @@ static void on_answer(void *context, const struct command *response)
     struct recall *recall = call->recall;
     int32_t code = response == NULL ? -1 : response->code;
     // A group below feature level 4 abstains: recalls must go on working during an upgrade.
-    if (code == status_response_code(STATUS_RECALL_REFUSED)) {
+    if (response != NULL && code == status_response_code(STATUS_RECALL_REFUSED)) {
         refuse(recall, response->remark);
     } else if (code != RESPONSE_SUCCESS && code != status_response_code(STATUS_NOT_SUPPORTED)) {
         note_silent(recall, &call->group);

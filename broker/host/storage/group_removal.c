@@ -105,7 +105,11 @@ bool group_directory_is_spare(const struct settings *settings, const struct topo
     // A replica may stop before it has stored its id. An epoch is a time, and tells as much.
     bool related = group->lineage.id == 0 || owner.lineage_id == group->lineage.id ||
                    (owner.lineage_id == 0 && group->lineage.epoch != 0);
-    return !owner.has_log || (owner.node == settings->node_id && !owner.other_name && related &&
-                              epoch_of(owner.term) == group->lineage.epoch &&
-                              log_is_spare(settings, &group->name, departure));
+    // Otherwise only a log that never made it a voter is spare.
+    static const struct departure unknown = {.proof = DEPARTURE_UNKNOWN};
+    departure = related ? departure : &unknown;
+    return !owner.has_log ||
+           (owner.node == settings->node_id && !owner.other_name &&
+            (related || owner.lineage_id == 0) && epoch_of(owner.term) == group->lineage.epoch &&
+            log_is_spare(settings, &group->name, departure));
 }

@@ -62,7 +62,9 @@ static size_t count_of(const struct ledger_group *group, size_t lmq)
 
 static bool keeps_all(const struct ledger_group *group)
 {
-    return !lmqs.plan->history && group->cut_position == 0;
+    // With an archive, messages expire by their age before the log is cut.
+    bool expires = lmqs.plan->archive && lmqs.plan->retention_ms != 0;
+    return !lmqs.plan->history && !expires && group->cut_position == 0;
 }
 
 bool ledger_lmq_is_meant(const struct operation *operation)
