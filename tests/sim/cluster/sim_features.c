@@ -18,7 +18,8 @@ static const struct {
 #define BELOW_3 (SIM_WITH(LEVEL_1) | SIM_WITH(LEVEL_2))
 
 /* Every combination that no seed runs: any feature of `these` with any of `those`. Besides, in
- * sim_plan.c, LMQs turn lite topics off, and level 2 the deletion of a topic. */
+ * sim_plan.c, LMQs turn lite topics off, and level 2 the deletion of a topic and groups that know
+ * each other only by route. */
 static const struct {
     uint32_t these;
     uint32_t those;

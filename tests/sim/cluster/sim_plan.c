@@ -312,6 +312,7 @@ void sim_plan_draw_level(struct sim_plan *plan, uint32_t level)
 {
     plan->level = level;
     if (level == 2) { // It cannot halt a claim without a topic, which then waits for ever.
+        plan->by_route = false; // Nor remember a group, so a claim misses one that a route omits.
         plan->weights[SIM_FAULT_DELETE_TOPIC] = 0;
     }
     plan->upgrade_us =
