@@ -20,15 +20,18 @@ struct replica_import {
     struct buf membership;
 };
 
-static void encode_membership(const struct replica_import_options *options, struct buf *out)
+void replica_import_set_members(struct replica_import *import, const struct replica_member *members,
+                                size_t count)
 {
     struct replica_voter voters[MEMBERS_MAX];
-    ASSERT(options->member_count <= MEMBERS_MAX);
-    for (size_t i = 0; i < options->member_count; i++) {
-        voters[i].id = options->members[i].id;
-        replica_address_format(options->members[i].raft_host, voters[i].address);
+    struct buf *out = &import->membership;
+    ASSERT(count <= MEMBERS_MAX);
+    for (size_t i = 0; i < count; i++) {
+        voters[i].id = members[i].id;
+        replica_address_format(members[i].raft_host, voters[i].address);
     }
-    struct raft_configuration configuration = replica_bootstrap(voters, options->member_count);
+    buf_clear(out);
+    struct raft_configuration configuration = replica_bootstrap(voters, count);
     struct raft_buffer encoded = configuration_encode(&configuration);
     buf_put(out, encoded.base, encoded.len);
     raft_free(encoded.base);
@@ -48,7 +51,7 @@ enum status replica_import_open(const struct replica_import_options *options,
     import->group = replica_group_identity(options->cluster, options->group);
     import->id = options->id;
     import->disk_number = options->disk_number;
-    encode_membership(options, &import->membership);
+    replica_import_set_members(import, options->members, options->member_count);
     const struct segment_log_options log_options = {
         .directory = import->directory,
         .log = options->log,
@@ -63,6 +66,8 @@ enum status replica_import_open(const struct replica_import_options *options,
         replica_import_close(import);
         return status;
     }
+    uint64_t last = segment_log_last_index(import->log);
+    import->term = last == 0 ? 0 : segment_log_term(import->log, last);
     *out = import;
     return STATUS_OK;
 }
@@ -110,28 +115,35 @@ static enum status append(struct replica_import *import, uint8_t type, struct sl
     return segment_log_unwritten(import->log) >= WRITE_SIZE ? write_all(import->log) : STATUS_OK;
 }
 
-/* The term and membership before the first entry are not known. Any will do on which all members
- * agree, since nobody compares this log with the other one. */
-static enum status begin_trimmed(struct replica_import *import, const struct log_frame *first)
+/* The membership before the first entry is not known. Any will do, since the takeover's follows. */
+static enum status store_base(struct replica_import *import, uint64_t index, uint64_t term)
 {
     struct replica_base_file file;
     struct replica_base base;
-    if (first->position % SEGMENT_SIZE != SEGMENT_HEADER_SIZE) {
-        return STATUS_MALFORMED;
-    }
     enum status status = replica_base_open(&file, &import->directory, &base);
     if (status != STATUS_OK) {
         return status;
     }
-    base = (struct replica_base){.index = first->index - 1,
-                                 .term = first->term,
-                                 .change_index = first->index - 1,
+    base = (struct replica_base){.index = index,
+                                 .term = term,
+                                 .change_index = index,
                                  .change_size = (uint32_t)import->membership.size};
     memcpy(base.change, import->membership.data, import->membership.size);
     status = replica_base_store(&file, &base);
     replica_base_close(&file);
-    segment_log_begin(import->log, first->index, base.term, first->position - SEGMENT_HEADER_SIZE);
     return status;
+}
+
+/* Nor is its term, and nobody compares this log with the other one there. */
+static enum status begin_trimmed(struct replica_import *import, const struct log_frame *first)
+{
+    if (first->position % SEGMENT_SIZE != SEGMENT_HEADER_SIZE) {
+        return STATUS_MALFORMED;
+    }
+    segment_log_begin(import->log, first->index, first->term,
+                      first->position - SEGMENT_HEADER_SIZE);
+    import->term = first->term;
+    return store_base(import, first->index - 1, first->term);
 }
 
 enum status replica_import_copy(struct replica_import *import, const struct log_frame *frame,
@@ -149,6 +161,76 @@ enum status replica_import_copy(struct replica_import *import, const struct log_
     }
     import->term = frame->term;
     return append(import, frame->type, payload);
+}
+
+enum status replica_import_sync(struct replica_import *import)
+{
+    return write_all(import->log);
+}
+
+struct import_extent replica_import_extent(const struct replica_import *import)
+{
+    const struct segment_log *log = import->log;
+    uint64_t first = segment_log_first_index(log);
+    return (struct import_extent){first, segment_log_last_index(log),
+                                  segment_log_term(log, first - 1), segment_log_first_position(log),
+                                  segment_log_seed(log)};
+}
+
+enum status replica_import_read(struct replica_import *import, uint64_t first, uint64_t last,
+                                size_t size_max, struct buf *out, uint64_t *reached)
+{
+    struct log_load load;
+    enum status status = segment_log_load_begin(import->log, first, last, size_max, &load);
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
+    }
+    log_load_run(&load);
+    status = load.status;
+    if (status == STATUS_OK) {
+        buf_put(out, load.block->data, load.size);
+    }
+    if (reached != NULL) {
+        *reached = first + load.count - 1;
+    }
+    segment_log_load_end(import->log, &load);
+    return status;
+}
+
+enum status replica_import_frame(struct replica_import *import, uint64_t index,
+                                 struct log_frame *frame)
+{
+    struct buf bytes = {0};
+    enum status status = replica_import_read(import, index, index, 1, &bytes, NULL);
+    if (status == STATUS_OK &&
+        log_frame_decode(buf_slice(&bytes), segment_log_seed(import->log), frame) != STATUS_OK) {
+        status = STATUS_CORRUPT;
+    }
+    buf_close(&bytes);
+    return status;
+}
+
+enum status replica_import_trim(struct replica_import *import, uint64_t position)
+{
+    uint64_t first = segment_log_segment_first(import->log, position);
+    if (first == 0) {
+        return STATUS_OK;
+    }
+    enum status status = store_base(import, first - 1, segment_log_term(import->log, first - 1));
+    if (status == STATUS_OK) {
+        segment_log_remove_prefix(import->log, first);
+    }
+    return status == STATUS_OK ? write_all(import->log) : status;
+}
+
+enum status replica_import_truncate(struct replica_import *import, uint64_t last)
+{
+    if (last >= segment_log_last_index(import->log)) {
+        return STATUS_OK;
+    }
+    segment_log_truncate(import->log, last + 1);
+    import->term = segment_log_term(import->log, last);
+    return write_all(import->log);
 }
 
 enum status replica_import_take_over(struct replica_import *import, uint64_t term)
@@ -191,4 +273,9 @@ enum status replica_import_finish(struct replica_import *import)
         term_vote_close(&vote);
     }
     return status;
+}
+
+bool replica_import_is_finished(const struct replica_import *import)
+{
+    return term_vote_owner(&import->directory).replica != 0;
 }

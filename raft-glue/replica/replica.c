@@ -180,6 +180,7 @@ void replica_leave(struct replica *replica)
         replica_transfer_advance(replica);
     }
     replica_caution_settle(replica);
+    replica_backoff_settle(replica);
     replica_compact(replica);
     show_state(replica);
     replica->busy = false;

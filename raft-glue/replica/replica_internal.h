@@ -3,6 +3,7 @@
 #define RAFT_GLUE_REPLICA_REPLICA_INTERNAL_H
 
 #include "common/base/list.h"
+#include "raft-glue/replica/election_backoff.h"
 #include "raft-glue/replica/replica.h"
 #include "raft-glue/replica/replica_proposals.h"
 
@@ -27,6 +28,8 @@ struct replica_member_state {
     uint64_t stood_ms;   /* When it last stood for election; 0: not since there was a leader. */
     uint64_t last_index; /* The end of its log at that time. */
     uint64_t last_term;
+    uint64_t steady_ms;   /* Its last AppendEntries or result, */
+    uint64_t steady_term; /* and the term of that. */
 };
 
 /* A message that must not leave before what it rests on is durable. */
@@ -111,6 +114,9 @@ struct replica {
     uint64_t heard_commit;
     uint64_t timeout_fired_ms;
     uint64_t resigned_until_ms; /* No candidacy before that. */
+    struct election_backoff backoff;
+    uint64_t led_term; /* The last that is known to have had a leader; 0: none since the start. */
+    uint64_t seen_term;
 
     uint64_t commit;
     uint64_t applied;
@@ -217,6 +223,13 @@ void replica_judge_rejection(struct replica *replica, uint64_t from,
                              const struct raft_append_entries_result *result);
 /* Give up leadership if one did: to another voter, or else to whom the next election finds. */
 void replica_settle_shortfall(struct replica *replica);
+
+/* replica_backoff.c */
+/* Before a message is handled. */
+void replica_backoff_hear(struct replica *replica, struct replica_member_state *member,
+                          const struct raft_message *message);
+/* After any event. */
+void replica_backoff_settle(struct replica *replica);
 
 /* replica_caution.c */
 /* At the start: was a torn tail cut? */

@@ -280,6 +280,7 @@ void replica_receive(struct replica *replica, const struct replica_inbound *inbo
         return; // Losing a message is always allowed.
     }
     replica_enter(replica);
+    replica_backoff_hear(replica, member, &inbound->header.message);
     receive(replica, inbound);
     member->contact_ms = replica->now_ms;
     replica_leave(replica);

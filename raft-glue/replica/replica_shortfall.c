@@ -72,7 +72,7 @@ void replica_resign(struct replica *replica, uint64_t member)
     }
     replica_enter(replica);
     replica->resigned_until_ms =
-        replica->now_ms + PASSIVE_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
+        replica->now_ms + PASSIVE_TIMEOUTS * (uint64_t)replica->raft.election_timeout;
     step_down(replica, member);
     replica_leave(replica);
 }

@@ -117,7 +117,8 @@ void replica_open_raft(struct replica *replica, const struct term_vote_state *st
     raft_seed(raft, options->seed + (unsigned)replica->vote_wanted);
     raft_set_pre_vote(raft, true);
     replica_set_heartbeats(replica, options->heartbeat_timeout_ms, options->heartbeats_in_step);
-    raft_set_election_timeout(raft, options->election_timeout_ms);
+    replica->backoff.base_ms = options->election_timeout_ms;
+    raft_set_election_timeout(raft, backoff_timeout_ms(&replica->backoff));
     raft_set_max_inflight_entries(raft, WIRE_ENTRIES_MAX);
     raft_set_capacity_threshold(raft, 0);
     start_raft(replica, state);

@@ -66,7 +66,7 @@ void replica_transfer(struct replica *replica, uint64_t target_id,
     replica->transfer = (struct replica_transfer){
         .phase = TRANSFER_WAITING,
         .target = target_id,
-        .deadline_ms = replica->now_ms + 2 * (uint64_t)replica->options.election_timeout_ms,
+        .deadline_ms = replica->now_ms + 2 * (uint64_t)replica->raft.election_timeout,
         .done = done,
         .context = context,
     };
@@ -92,7 +92,7 @@ static void start_when_caught_up(struct replica *replica)
     if (replica_step(replica, &event) == 0) {
         transfer->phase = TRANSFER_STARTED;
         // C-Raft gives up after one election timeout; this is for a leader that is lost to nobody.
-        transfer->deadline_ms = replica->now_ms + 2 * replica->options.election_timeout_ms;
+        transfer->deadline_ms = replica->now_ms + 2 * (uint64_t)replica->raft.election_timeout;
     } else {
         finish(replica, STATUS_TIMED_OUT);
     }
