@@ -1,6 +1,7 @@
 #include "common/archive/archive.h"
 
 #include "common/archive/archive_keys.h"
+#include "common/archive/read_ahead.h"
 #include "common/archive/seal.h"
 #include "common/base/clock.h"
 
@@ -13,6 +14,8 @@ struct archive {
     struct object_store *store;
     struct cluster_keys keys;
     uint64_t write_rate;
+    bool read_only;
+    struct read_ahead *ahead; /* NULL: nothing is read ahead. */
     /* Monotonic microseconds at which the next put may begin: any, and an urgent one. */
     _Atomic uint64_t free_us;
     _Atomic uint64_t urgent_free_us;
@@ -29,6 +32,7 @@ enum status archive_open_on(struct object_store *store, const struct archive_opt
     struct archive *archive = mem_zalloc(sizeof *archive);
     archive->store = store;
     archive->write_rate = options->store.write_rate;
+    archive->read_only = options->read_only;
     const char *error = object_option_set(options->key_file)
                             ? cluster_keys_read(&archive->keys, options->key_file)
                             : "none is given; make one with `openssl rand -hex 32`";
@@ -51,6 +55,7 @@ enum status archive_open(const struct archive_options *options, struct object_ca
 void archive_close(struct archive *archive)
 {
     if (archive != NULL) {
+        read_ahead_free(archive->ahead);
         archive->store->ops->close(archive->store);
         OPENSSL_cleanse(&archive->keys, sizeof archive->keys);
         free(archive);
@@ -91,12 +96,19 @@ static enum status await_turn(struct archive *archive, struct object_call *call,
     return object_pause(call, (begin_us - now_us) / 1000);
 }
 
+static enum status check_writable(const struct archive *archive, struct object_call *call)
+{
+    return archive->read_only ? object_fail(call, STATUS_DENIED, "archiveReadOnly is set")
+                              : STATUS_OK;
+}
+
 enum status archive_put(struct archive *archive, struct object_call *call, const char *key,
                         struct slice bytes)
 {
     ASSERT(object_key_valid(key) && bytes.size <= ARCHIVE_OBJECT_MAX);
     struct buf sealed = {0};
-    enum status status = await_turn(archive, call, bytes.size);
+    enum status status = check_writable(archive, call);
+    status = status == STATUS_OK ? await_turn(archive, call, bytes.size) : status;
     if (status == STATUS_OK) {
         seal(&archive->keys, key, bytes, &sealed);
         status = archive->store->ops->put(archive->store, call, key, buf_slice(&sealed));
@@ -111,16 +123,21 @@ static enum status corrupt(struct object_call *call, const char *key)
     return object_fail(call, STATUS_CORRUPT, "the object %s is corrupt", key);
 }
 
-/* Appends the plain bytes of up to `stored_size` stored ones, from chunk `first` on. */
+/* Appends the plain bytes of up to `stored_size` stored ones, from chunk `first` on. With `whole`,
+ * the object may be much smaller. */
 static enum status fetch(struct archive *archive, struct object_call *call, const char *key,
-                         uint64_t first, size_t stored_size, struct buf *out, bool *last)
+                         uint64_t first, size_t stored_size, bool whole, struct buf *out,
+                         bool *last)
 {
     size_t from = out->size;
-    // A name may come from a listing, and so from anybody.
-    enum status status = object_key_valid(key)
-                             ? archive->store->ops->get(archive->store, call, key,
-                                                        first * SEALED_CHUNK_SIZE, stored_size, out)
-                             : STATUS_NOT_FOUND;
+    struct object_store *store = archive->store;
+    enum status status = STATUS_NOT_FOUND;
+    if (object_key_valid(key)) { // A name may come from a listing, and so from anybody.
+        status =
+            whole && store->ops->get_all != NULL
+                ? store->ops->get_all(store, call, key, stored_size, out)
+                : store->ops->get(store, call, key, first * SEALED_CHUNK_SIZE, stored_size, out);
+    }
     if (status != STATUS_OK) {
         out->size = from;
         return status == STATUS_NOT_FOUND
@@ -136,13 +153,13 @@ static enum status fetch(struct archive *archive, struct object_call *call, cons
     return status == STATUS_OK ? status : corrupt(call, key);
 }
 
-enum status archive_get(struct archive *archive, struct object_call *call, const char *key,
-                        size_t size_max, struct buf *out)
+static enum status get_now(struct archive *archive, struct object_call *call, const char *key,
+                           size_t size_max, struct buf *out)
 {
     size_t from = out->size;
     bool last = false;
     size_max = size_max < ARCHIVE_OBJECT_MAX ? size_max : ARCHIVE_OBJECT_MAX;
-    enum status status = fetch(archive, call, key, 0, sealed_size(size_max), out, &last);
+    enum status status = fetch(archive, call, key, 0, sealed_size(size_max), true, out, &last);
     if (status == STATUS_OK && !last) {
         out->size = from;
         status = corrupt(call, key);
@@ -150,29 +167,87 @@ enum status archive_get(struct archive *archive, struct object_call *call, const
     return count(archive, status);
 }
 
-enum status archive_read(struct archive *archive, struct object_call *call, const char *key,
-                         uint64_t offset, size_t size, struct buf *out)
+static enum status read_now(struct archive *archive, struct object_call *call, const char *key,
+                            struct archive_range range, struct buf *out)
 {
-    if (size == 0) {
+    if (range.size == 0) {
         return STATUS_OK;
     }
-    if (offset > ARCHIVE_OBJECT_MAX || size > ARCHIVE_OBJECT_MAX) {
+    if (range.object_size > ARCHIVE_OBJECT_MAX || range.offset > range.object_size ||
+        range.size > range.object_size - range.offset) {
         return count(archive, corrupt(call, key));
     }
     size_t from = out->size;
-    size_t skip = offset % ARCHIVE_CHUNK_SIZE;
-    size_t chunks = ((skip + size - 1) / ARCHIVE_CHUNK_SIZE) + 1;
+    size_t skip = range.offset % ARCHIVE_CHUNK_SIZE;
+    uint64_t first = range.offset / ARCHIVE_CHUNK_SIZE;
+    size_t stored_size = ((skip + range.size - 1) / ARCHIVE_CHUNK_SIZE + 1) * SEALED_CHUNK_SIZE;
+    size_t left = sealed_size(range.object_size) - first * SEALED_CHUNK_SIZE;
     bool last = false;
-    enum status status = fetch(archive, call, key, offset / ARCHIVE_CHUNK_SIZE,
-                               chunks * SEALED_CHUNK_SIZE, out, &last);
-    if (status == STATUS_OK && out->size - from < skip + size) {
+    enum status status = fetch(archive, call, key, first, stored_size < left ? stored_size : left,
+                               false, out, &last);
+    if (status == STATUS_OK && out->size - from < skip + range.size) {
         status = corrupt(call, key);
     }
     if (status == STATUS_OK) {
-        memmove(out->data + from, out->data + from + skip, size);
+        memmove(out->data + from, out->data + from + skip, range.size);
     }
-    out->size = status == STATUS_OK ? from + size : from;
+    out->size = status == STATUS_OK ? from + range.size : from;
     return count(archive, status);
+}
+
+static enum status read_wanted(void *context, struct object_call *call,
+                               const struct wanted_read *read, struct buf *out)
+{
+    return read->whole ? get_now(context, call, read->key, read->range.size, out)
+                       : read_now(context, call, read->key, read->range, out);
+}
+
+static enum status take_or_read(struct archive *archive, struct object_call *call,
+                                const struct wanted_read *read, struct buf *out)
+{
+    return archive->ahead != NULL && read_ahead_take(archive->ahead, read, out)
+               ? STATUS_OK
+               : read_wanted(archive, call, read, out);
+}
+
+enum status archive_get(struct archive *archive, struct object_call *call, const char *key,
+                        size_t size_max, struct buf *out)
+{
+    return take_or_read(archive, call, &(struct wanted_read){key, {.size = size_max}, true}, out);
+}
+
+enum status archive_read(struct archive *archive, struct object_call *call, const char *key,
+                         struct archive_range range, struct buf *out)
+{
+    return take_or_read(archive, call, &(struct wanted_read){key, range, false}, out);
+}
+
+void archive_read_ahead(struct archive *archive, const atomic_bool *canceled)
+{
+    ASSERT(archive->ahead == NULL);
+    archive->ahead = read_ahead_new(read_wanted, archive, canceled);
+}
+
+void archive_expect_object(struct archive *archive, const char *key, size_t size_max, size_t size)
+{
+    if (archive->ahead != NULL) {
+        read_ahead_add(archive->ahead, &(struct wanted_read){key, {.size = size_max}, true}, size);
+    }
+}
+
+void archive_expect_range(struct archive *archive, const char *key, struct archive_range range)
+{
+    if (archive->ahead != NULL) {
+        read_ahead_add(archive->ahead, &(struct wanted_read){key, range, false},
+                       range.size + ARCHIVE_CHUNK_SIZE);
+    }
+}
+
+void archive_expect_nothing(struct archive *archive)
+{
+    if (archive->ahead != NULL) {
+        read_ahead_clear(archive->ahead);
+    }
 }
 
 bool archive_key_id(const struct archive *archive, size_t number, struct archive_key_id *id)
@@ -219,7 +294,10 @@ enum status archive_list(struct archive *archive, struct object_call *call, cons
 enum status archive_remove(struct archive *archive, struct object_call *call, const char *key)
 {
     ASSERT(object_key_valid(key));
-    return count(archive, archive->store->ops->remove(archive->store, call, key));
+    enum status status = check_writable(archive, call);
+    return count(archive, status == STATUS_OK
+                              ? archive->store->ops->remove(archive->store, call, key)
+                              : status);
 }
 
 struct archive_counters archive_counters(const struct archive *archive)

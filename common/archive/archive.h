@@ -21,6 +21,7 @@ struct archive;
 struct archive_options {
     struct object_store_options store;
     const char *key_file; /* As a cluster key's file; the first key seals. Read once. */
+    bool read_only;       /* Every put and remove fails with STATUS_DENIED. */
 };
 
 /* Contacts nobody. Errors: STATUS_INVALID_ARGUMENT. */
@@ -43,11 +44,28 @@ WARN_UNUSED enum status archive_put(struct archive *archive, struct object_call 
  *         STATUS_DENIED  also if the key file lacks the key that sealed it. */
 WARN_UNUSED enum status archive_get(struct archive *archive, struct object_call *call,
                                     const char *key, size_t size_max, struct buf *out);
-/* Appends exactly `size` bytes from `offset` on, or nothing. Errors as archive_get(); a range
- * beyond the end is STATUS_CORRUPT. */
+
+struct archive_range {
+    uint64_t offset;
+    size_t size;
+    /* So that no request reaches beyond the end: some stores respond to that with all of it. */
+    uint64_t object_size;
+};
+
+/* Appends exactly the range, or nothing. Errors as archive_get(); a range beyond the end is
+ * STATUS_CORRUPT. */
 WARN_UNUSED enum status archive_read(struct archive *archive, struct object_call *call,
-                                     const char *key, uint64_t offset, size_t size,
-                                     struct buf *out);
+                                     const char *key, struct archive_range range, struct buf *out);
+
+/* Reading ahead, for a program that reads much in a known order. From this call on, threads fetch
+ * what is announced, in that order and within a bounded window, and the matching archive_get() or
+ * archive_read() takes it. Without it, announcements have no effect. Borrows `canceled`. */
+void archive_read_ahead(struct archive *archive, const atomic_bool *canceled);
+/* `size` is about the object's, and counts against the window. */
+void archive_expect_object(struct archive *archive, const char *key, size_t size_max, size_t size);
+void archive_expect_range(struct archive *archive, const char *key, struct archive_range range);
+/* Drops what was announced and not taken. */
+void archive_expect_nothing(struct archive *archive);
 
 /* As in object_store.h. Objects with invalid keys are left out. */
 WARN_UNUSED enum status archive_list(struct archive *archive, struct object_call *call,

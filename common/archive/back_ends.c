@@ -1,6 +1,9 @@
 #include "common/archive/back_ends.h"
 
+#include "common/archive/s3_signature.h"
+
 #include <time.h>
+#include <unistd.h>
 
 #define FILE_SCHEME "file://"
 #define S3_SCHEME "s3://"
@@ -20,12 +23,28 @@ enum status object_store_open(const struct object_store_options *options, struct
                            "an archive is an absolute path, file:///PATH or s3://BUCKET/PREFIX");
     }
     if (object_option_set(options->endpoint) || object_option_set(options->credentials_file) ||
-        object_option_set(options->trust_file)) {
+        object_option_set(options->trust_file) || object_option_set(options->encryption)) {
         return object_fail(call, STATUS_INVALID_ARGUMENT,
-                           "an archive in a directory has no endpoint, credentials or CA bundle");
+                           "an archive in a directory has no endpoint, credentials, CA bundle or "
+                           "server-side encryption");
     }
     *out = directory_store_new(url);
     return STATUS_OK;
+}
+
+enum status object_store_check_files(const struct object_store_options *options,
+                                     struct object_call *call)
+{
+    struct s3_credentials credentials;
+    const char *error = object_option_set(options->credentials_file)
+                            ? s3_credentials_read(options->credentials_file, &credentials)
+                            : NULL;
+    if (error != NULL) {
+        return object_fail(call, STATUS_INVALID_ARGUMENT, "the S3 credentials: %s", error);
+    }
+    return object_option_set(options->trust_file) && access(options->trust_file, R_OK) != 0
+               ? object_fail(call, STATUS_INVALID_ARGUMENT, "the S3 CA bundle cannot be read")
+               : STATUS_OK;
 }
 
 enum status object_pause(struct object_call *call, uint64_t ms)

@@ -291,7 +291,7 @@ static void close_store(struct object_store *store)
 
 struct object_store *directory_store_new(const char *root)
 {
-    static const struct object_store_ops ops = {put, get, list, remove_object, close_store};
+    static const struct object_store_ops ops = {put, get, list, remove_object, close_store, NULL};
     struct directory_store *directory = mem_zalloc(sizeof *directory);
     directory->store.ops = &ops;
     directory->root = root;

@@ -43,6 +43,10 @@ struct object_store_ops {
     /* Succeeds if there is no such object. */
     enum status (*remove)(struct object_store *store, struct object_call *call, const char *key);
     void (*close)(struct object_store *store);
+    /* As get() from offset 0, for a caller that knows only a bound of the object's size. NULL in a
+     * store for which a range beyond the end makes no difference. */
+    enum status (*get_all)(struct object_store *store, struct object_call *call, const char *key,
+                           size_t size_max, struct buf *out);
 };
 
 struct object_store {
@@ -74,13 +78,19 @@ struct object_store_options {
     enum s3_style style;
     const char *credentials_file; /* Unset: the AWS_* environment variables. */
     const char *trust_file;       /* CA bundle, PEM; unset: the system's. */
+    const char *encryption;       /* The value of x-amz-server-side-encryption. */
+    const char *kms_key;          /* The id of the key for "aws:kms". */
     uint64_t write_rate;          /* Bytes a second; 0: no limit. */
 };
 
-/* Checks the options and contacts nobody.
+/* Checks the options and contacts nobody. The files that they name may appear later.
  * Errors: STATUS_INVALID_ARGUMENT  call->error names the reason. */
 WARN_UNUSED enum status object_store_open(const struct object_store_options *options,
                                           struct object_call *call, struct object_store **out);
+
+/* Can the files that the options name be used now? Errors: as above. */
+WARN_UNUSED enum status object_store_check_files(const struct object_store_options *options,
+                                                 struct object_call *call);
 
 /* Parts of up to 200 of A-Z a-z 0-9 . _ - between single slashes; none begins with a dot. */
 bool object_key_valid(const char *key);

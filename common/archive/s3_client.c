@@ -10,10 +10,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <time.h>
-#include <unistd.h>
 
 enum {
-    IDLE_MAX = 8,
+    IDLE_MAX = 128, /* Parallel reads keep their connections. */
     ERROR_BODY_MAX = 16 * 1024,
     CONNECT_S = 5,
     STALLED_BYTES = 1024, /* A second, during one of the next two. */
@@ -68,9 +67,12 @@ static const char *set_address(struct s3_client *client, struct slice bucket)
     if (own && (!has_scheme || !consists_of(host, "._-:[]"))) {
         return "an S3 endpoint is http://HOST[:PORT] or https://HOST[:PORT]";
     }
-    if (object_option_set(options->trust_file) &&
-        (strcmp(scheme, "https://") != 0 || access(options->trust_file, R_OK) != 0)) {
-        return "the S3 CA bundle cannot be read, or the endpoint is not https";
+    if (object_option_set(options->trust_file) && strcmp(scheme, "https://") != 0) {
+        return "an S3 CA bundle needs an https endpoint";
+    }
+    if (object_option_set(options->kms_key) &&
+        !consists_of(slice_text(options->kms_key), "._-:/")) {
+        return "the id of a KMS key has only letters, digits and . _ - : /";
     }
     bool path_style = options->style == S3_STYLE_AUTO
                           ? own || memchr(bucket.data, '.', bucket.size) != NULL
@@ -106,7 +108,10 @@ enum status s3_client_open(struct slice bucket, const struct object_store_option
     pthread_mutex_init(&client->lock, NULL);
     const char *error = set_address(client, bucket);
     const char *about = error == NULL ? "the S3 credentials: " : "";
-    error = error == NULL ? s3_credentials_read(options->credentials_file, &credentials) : error;
+    // A file may be mounted later, but the environment stays as it is.
+    if (error == NULL && !object_option_set(options->credentials_file)) {
+        error = s3_credentials_read(options->credentials_file, &credentials);
+    }
     if (error != NULL) {
         s3_client_close(client);
         return object_fail(call, STATUS_INVALID_ARGUMENT, "%s%s", about, error);
@@ -160,8 +165,8 @@ struct attempt {
     struct slice unsent;
     uint64_t received; /* Bytes of the body, kept or not. */
     size_t kept;
-    bool complete; /* The transfer was ended because the range is there. */
-    struct buf error_body;
+    bool complete;         /* The transfer was ended because the range is there. */
+    struct buf error_body; /* Also the beginning of a body with status 200. */
     char curl_error[CURL_ERROR_SIZE];
 };
 
@@ -204,6 +209,10 @@ static size_t on_receive(char *bytes, size_t one, size_t count, void *context)
         buf_put_slice(&attempt->error_body, piece);
         return attempt->error_body.size <= ERROR_BODY_MAX ? piece.size : 0;
     }
+    if (status == 200 && attempt->received < ERROR_BODY_MAX) {
+        size_t wanted = ERROR_BODY_MAX - attempt->error_body.size;
+        buf_put(&attempt->error_body, piece.data, piece.size < wanted ? piece.size : wanted);
+    }
     // Some servers respond to a range with the whole object.
     uint64_t unwanted = status == 206 || attempt->received >= request->offset
                             ? 0
@@ -213,7 +222,7 @@ static size_t on_receive(char *bytes, size_t one, size_t count, void *context)
     size_t room = request->size_max - attempt->kept;
     buf_put(request->out, piece.data, piece.size < room ? piece.size : room);
     attempt->kept += piece.size < room ? piece.size : room;
-    attempt->complete = piece.size > room && request->ranged;
+    attempt->complete = piece.size > room && request->cuts;
     return piece.size > room ? 0 : one * count;
 }
 
@@ -237,6 +246,8 @@ static struct curl_slist *signed_headers(const struct attempt *attempt, const ch
 {
     static const char *const methods[] = {"GET", "PUT", "DELETE"};
     const struct s3_request *request = attempt->request;
+    const struct object_store_options *options = &attempt->client->options;
+    bool encrypts = request->method == S3_PUT && object_option_set(options->encryption);
     char date[32];
     char range[64];
     struct tm fields;
@@ -251,6 +262,9 @@ static struct curl_slist *signed_headers(const struct attempt *attempt, const ch
         {"x-amz-content-sha256", attempt->payload_hash},
         {"x-amz-date", date},
         {"x-amz-security-token", credentials->token[0] != '\0' ? credentials->token : NULL},
+        {"x-amz-server-side-encryption", encrypts ? options->encryption : NULL},
+        {"x-amz-server-side-encryption-aws-kms-key-id",
+         encrypts && object_option_set(options->kms_key) ? options->kms_key : NULL},
     };
     const struct s3_signing signing = {
         .method = methods[request->method],
@@ -314,12 +328,30 @@ static void set_options(struct attempt *attempt)
     }
 }
 
+static struct slice without_blanks(struct slice text)
+{
+    while (text.size > 0 && text.data[0] != '\0' && strchr(" \t\r\n", text.data[0]) != NULL) {
+        text = slice_from(text, 1);
+    }
+    return text;
+}
+
+/* A gateway that has sent its status before it failed puts the error in the body, and a proxy may
+ * respond with a page of its own. A successful write has no body, and no object begins with "<". */
+static bool body_is_error(const struct attempt *attempt)
+{
+    const struct s3_request *request = attempt->request;
+    struct slice body = without_blanks(buf_slice(&attempt->error_body));
+    return request->out == NULL ? body.size > 0
+                                : request->key[0] != '\0' && slice_starts_with(body, "<");
+}
+
 static enum status judge_rejection(struct attempt *attempt, long http, bool *again)
 {
     struct s3_document error;
-    s3_document_parse(buf_slice(&attempt->error_body), &error);
+    s3_document_parse(without_blanks(buf_slice(&attempt->error_body)), &error);
     struct slice code = buf_slice(&error.code);
-    *again = http >= 500 || http == 429 || http == 408 || http == 409 ||
+    *again = http < 300 || http >= 500 || http == 429 || http == 408 || http == 409 ||
              slice_equals_text(code, "RequestTimeout") || slice_equals_text(code, "BadDigest");
     // A bare 404 may come from a proxy, and says nothing about the object.
     enum status status = http == 404 && slice_equals_text(code, "NoSuchKey") ? STATUS_NOT_FOUND
@@ -340,7 +372,7 @@ static enum status judge(struct attempt *attempt, CURLcode code, bool *again)
     if (http == 416 && attempt->request->ranged) {
         return STATUS_OK;
     }
-    if (http >= 300) {
+    if (http >= 300 || body_is_error(attempt)) {
         return judge_rejection(attempt, http, again);
     }
     if (http / 100 == 2 && (code == CURLE_OK || attempt->complete)) {

@@ -22,7 +22,8 @@ struct s3_request {
     struct slice body;
     bool ranged; /* Ask for [offset, offset + size_max). */
     uint64_t offset;
-    size_t size_max; /* Of what is appended to `out`. Unless ranged, more is an error. */
+    size_t size_max; /* Of what is appended to `out`. More is an error, unless */
+    bool cuts;       /* this is set, as it must be with a range. */
     struct buf *out; /* NULL: the response's body is dropped. */
 };
 

@@ -11,6 +11,7 @@
 enum {
     PAGE_SIZE_MAX = 8 * 1024 * 1024,
     EMPTY_PAGES_MAX = 1000, /* In a row: a versioned bucket skips delete markers that way. */
+    SORTED_SIZE_MAX = 32 * 1024 * 1024, /* Of keys. A longer listing must come in order. */
     PREFIX_SIZE = 256,
     FULL_KEY_SIZE = PREFIX_SIZE + OBJECT_KEY_SIZE,
 };
@@ -43,9 +44,16 @@ static enum status put(struct object_store *store, struct object_call *call, con
 static enum status get(struct object_store *store, struct object_call *call, const char *key,
                        uint64_t offset, size_t size, struct buf *out)
 {
-    return call_object(
-        store, call, key,
-        (struct s3_request){.ranged = true, .offset = offset, .size_max = size, .out = out});
+    const struct s3_request request = {
+        .ranged = true, .offset = offset, .size_max = size, .cuts = true, .out = out};
+    return call_object(store, call, key, request);
+}
+
+static enum status get_all(struct object_store *store, struct object_call *call, const char *key,
+                           size_t size_max, struct buf *out)
+{
+    return call_object(store, call, key,
+                       (struct s3_request){.size_max = size_max, .cuts = true, .out = out});
 }
 
 static enum status remove_object(struct object_store *store, struct object_call *call,
@@ -82,38 +90,91 @@ static enum status next_page(struct s3_store *s3, struct object_call *call, cons
     return status;
 }
 
+/* Some stores list by time, so keys are gathered and sorted before anybody sees them. */
+struct listing {
+    object_visit_cb *visit;
+    void *context;
+    size_t skipped;      /* Bytes of the store's prefix. */
+    struct buf gathered; /* Each key with its NUL, and then its size. */
+    size_t count;
+    struct buf previous; /* The last key that was visited. */
+    bool wanted;
+};
+
+static int compare_keys(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* False if a key belongs before one that was visited. */
+static bool visit_gathered(struct listing *listing)
+{
+    const char **keys = mem_alloc((listing->count + 1) * sizeof *keys);
+    for (size_t i = 0, at = 0; i < listing->count; i++) {
+        keys[i] = (const char *)listing->gathered.data + at;
+        at += strlen(keys[i]) + 1 + sizeof(uint64_t);
+    }
+    qsort((void *)keys, listing->count, sizeof *keys, compare_keys);
+    bool orderly = listing->count == 0 || strcmp(keys[0], buf_text(&listing->previous)) > 0;
+    for (size_t i = 0; orderly && listing->wanted && i < listing->count; i++) {
+        if (strcmp(keys[i], buf_text(&listing->previous)) != 0) {
+            uint64_t size = le64_get((const uint8_t *)keys[i] + strlen(keys[i]) + 1);
+            listing->wanted = listing->visit(listing->context, keys[i] + listing->skipped, size);
+            buf_clear(&listing->previous);
+            buf_put_text(&listing->previous, keys[i]);
+        }
+    }
+    free((void *)keys);
+    buf_clear(&listing->gathered);
+    listing->count = 0;
+    return orderly;
+}
+
+/* False if a key lacks the prefix. */
+static bool gather(struct listing *listing, const struct s3_document *page, const char *prefix)
+{
+    for (size_t at = 0; at < page->listed.size; at += sizeof(struct s3_listed)) {
+        struct s3_listed listed;
+        memcpy(&listed, page->listed.data + at, sizeof listed);
+        const char *key = (const char *)page->keys.data + listed.key_at;
+        if (!slice_starts_with(slice_text(key), prefix)) {
+            return false;
+        }
+        buf_put(&listing->gathered, key, strlen(key) + 1);
+        buf_put_le64(&listing->gathered, listed.size);
+        listing->count++;
+    }
+    return true;
+}
+
 static enum status list(struct object_store *store, struct object_call *call, const char *prefix,
                         object_visit_cb *visit, void *context)
 {
     struct s3_store *s3 = CONTAINER_OF(store, struct s3_store, store);
     struct s3_document page = {0};
-    struct buf previous = {0};
+    struct listing listing = {
+        .visit = visit, .context = context, .skipped = strlen(s3->prefix), .wanted = true};
     char full_prefix[FULL_KEY_SIZE];
     enum status status;
-    bool wanted = true;
     unsigned empty_pages = 0;
     snprintf(full_prefix, sizeof full_prefix, "%s%s", s3->prefix, prefix);
     do {
         status = next_page(s3, call, full_prefix, &page);
-        bool orderly = page.listed.size > 0 || ++empty_pages < EMPTY_PAGES_MAX;
-        for (size_t at = 0; status == STATUS_OK && orderly && wanted && at < page.listed.size;
-             at += sizeof(struct s3_listed)) {
-            struct s3_listed listed;
-            memcpy(&listed, page.listed.data + at, sizeof listed);
-            const char *key = (const char *)page.keys.data + listed.key_at;
-            orderly = slice_starts_with(slice_text(key), full_prefix) &&
-                      strcmp(key, buf_text(&previous)) > 0;
-            wanted = orderly && visit(context, key + strlen(s3->prefix), listed.size);
-            buf_clear(&previous);
-            buf_put_text(&previous, key);
-            empty_pages = 0;
+        empty_pages = page.listed.size > 0 ? 0 : empty_pages + 1;
+        if (status == STATUS_OK &&
+            (empty_pages == EMPTY_PAGES_MAX || !gather(&listing, &page, full_prefix))) {
+            status = object_fail(call, STATUS_IO, "the store's listing has other keys, or no end");
         }
-        if (status == STATUS_OK && !orderly) {
-            status = object_fail(call, STATUS_IO, "the store's listing is not in order of keys");
+        bool due = !page.truncated || listing.gathered.size >= SORTED_SIZE_MAX;
+        if (status == STATUS_OK && due && !visit_gathered(&listing)) {
+            status =
+                object_fail(call, STATUS_IO,
+                            "the store's listing is too long to sort, and not in order of keys");
         }
-    } while (status == STATUS_OK && wanted && page.truncated);
+    } while (status == STATUS_OK && listing.wanted && page.truncated);
     s3_document_close(&page);
-    buf_close(&previous);
+    buf_close(&listing.gathered);
+    buf_close(&listing.previous);
     return status;
 }
 
@@ -127,7 +188,8 @@ static void close_store(struct object_store *store)
 enum status s3_store_open(const char *place, const struct object_store_options *options,
                           struct object_call *call, struct object_store **out)
 {
-    static const struct object_store_ops ops = {put, get, list, remove_object, close_store};
+    static const struct object_store_ops ops = {put,           get,         list,
+                                                remove_object, close_store, get_all};
     struct s3_store opened = {.store.ops = &ops};
     struct slice bucket = slice_of(place, strcspn(place, "/"));
     const char *prefix = place + bucket.size + (place[bucket.size] == '/');

@@ -32,6 +32,7 @@ struct config {
     const struct log *log;
     struct value *values; /* One for each key. */
     const char *ignored;
+    const char *capped;
 };
 
 /* Between config_reload() and config_print(). */
@@ -40,7 +41,7 @@ static pthread_mutex_t reload_lock = PTHREAD_MUTEX_INITIALIZER;
 struct config *config_new(const struct config_key *keys, size_t count, const struct log *log)
 {
     struct config *config = mem_zalloc(sizeof *config);
-    *config = (struct config){keys, count, log, mem_zalloc(count * sizeof *config->values), ""};
+    *config = (struct config){keys, count, log, mem_zalloc(count * sizeof *config->values), "", ""};
     for (size_t i = 0; i < count; i++) {
         struct buf text = {0};
         ASSERT(config_value_parse(&keys[i], slice_text(keys[i].fallback), &text));
@@ -66,6 +67,11 @@ void config_free(struct config *config)
 void config_ignore(struct config *config, const char *names)
 {
     config->ignored = names;
+}
+
+void config_cap(struct config *config, const char *names)
+{
+    config->capped = names;
 }
 
 /* --- Keys --------------------------------------------------------------------------------- */
@@ -251,10 +257,24 @@ static enum status assign(struct config *config, const char *origin, const struc
                           struct slice value)
 {
     struct buf canonical = {0};
+    struct buf doubt = {0};
     bool valid = config_value_parse(key, value, &canonical);
+    if (!valid && is_listed(config->capped, slice_text(key->name)) &&
+        config_value_exceeds(key, value)) {
+        valid = true;
+        buf_clear(&canonical);
+        buf_printf(&canonical, "%" PRId64, key->max);
+        log_warn(config->log, "configuration value capped",
+                 "at=%s key=%s: raftmq uses its maximum, %" PRId64 "%s", origin, key->name,
+                 key->max, config_type_unit(key->type));
+    } else if (valid && config_value_doubt(key, value, &doubt)) { // Release 0.3 accepted it.
+        log_warn(config->log, "suspicious configuration value", "at=%s key=%s: %s", origin,
+                 key->name, buf_text(&doubt));
+    }
     if (valid) {
         store(&config->values[key - config->keys], buf_slice(&canonical), origin);
     }
+    buf_close(&doubt);
     buf_close(&canonical);
     return valid ? STATUS_OK : reject_value(config, origin, key, value);
 }

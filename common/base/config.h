@@ -24,6 +24,11 @@ enum config_type {
     CONFIG_MS,
     CONFIG_SECONDS,
     CONFIG_HOURS,
+    CONFIG_PERCENT,
+    /* The same for limits beyond which data is deleted; see config_value_doubt(). */
+    CONFIG_KEPT_BYTES,
+    CONFIG_KEPT_MS,
+    CONFIG_KEPT_SECONDS,
 };
 
 /* One key. All texts are borrowed for life. */
@@ -45,6 +50,10 @@ void config_free(struct config *config);
 /* Declare RocketMQ keys that have no effect here, separated by spaces. A file's keys of this kind
  * are listed in one line instead of a warning each. Borrows names. */
 void config_ignore(struct config *config, const char *names);
+
+/* Declare keys, separated by spaces, that take their maximum in place of a higher value, with a
+ * warning. Borrows names. */
+void config_cap(struct config *config, const char *names);
 
 /* Read a properties file (config_syntax.h). A later line overrides an earlier one.
  *
@@ -100,7 +109,7 @@ bool config_boolean(const struct config *config, const char *name);
 void config_print(const struct config *config, struct buf *out);
 
 /* Call `visit` for each key that config_print() prints. `origin` is NULL for a default. The texts
- * are valid during the call, which must not use the configuration. */
+ * are valid during the call, which may use the configuration only for config_key_find(). */
 typedef void config_visitor(void *context, const char *name, const char *value, const char *origin);
 void config_visit(const struct config *config, config_visitor *visit, void *context);
 

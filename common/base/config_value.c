@@ -32,6 +32,8 @@ static const struct unit durations[] = {
     {0},
 };
 
+static const struct unit percents[] = {{"%", 1}, {0}};
+
 static const struct {
     const char *name;
     const struct unit *units;
@@ -41,6 +43,10 @@ static const struct {
     [CONFIG_MS] = {" ms", durations, 1},
     [CONFIG_SECONDS] = {" seconds", durations, SECOND_MS},
     [CONFIG_HOURS] = {" hours", durations, HOUR_MS},
+    [CONFIG_PERCENT] = {" percent", percents, 1},
+    [CONFIG_KEPT_BYTES] = {" bytes", sizes, 1},
+    [CONFIG_KEPT_MS] = {" ms", durations, 1},
+    [CONFIG_KEPT_SECONDS] = {" seconds", durations, SECOND_MS},
 };
 
 bool config_type_is_number(enum config_type type)
@@ -124,6 +130,97 @@ bool config_value_parse(const struct config_key *key, struct slice value, struct
     return number >= key->min && number <= key->max;
 }
 
+bool config_value_exceeds(const struct config_key *key, struct slice value)
+{
+    int64_t number;
+    return (decimal_parse(value, &number) || parse_with_unit(key->type, value, &number)) &&
+           number > key->max;
+}
+
+static void put_duration(int64_t ms, struct buf *out)
+{
+    static const struct unit steps[] = {{"day", DAY_MS},       {"hour", HOUR_MS},
+                                        {"minute", MINUTE_MS}, {"second", SECOND_MS},
+                                        {"millisecond", 1},    {0}};
+    for (const struct unit *step = steps; step->names != NULL; step++) {
+        int64_t count = ms / step->scale;
+        ms %= step->scale;
+        if (count > 0) {
+            buf_printf(out, "%" PRId64 " %s%s%s", count, step->names, count == 1 ? "" : "s",
+                       ms > 0 ? " " : "");
+        }
+    }
+}
+
+static void put_size(int64_t size, struct buf *out)
+{
+    static const char *const names[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};
+    size_t step = 0;
+    while (step + 1 < sizeof names / sizeof names[0] && size >= sizes[step + 1].scale) {
+        step++;
+    }
+    buf_printf(out, "%.4g %s", (double)size / (double)sizes[step].scale,
+               size == 1 ? "byte" : names[step]);
+}
+
+void config_value_words(enum config_type type, int64_t number, struct buf *out)
+{
+    if (number > 0 && measures[type].units == durations) {
+        put_duration(number * measures[type].scale, out);
+    } else if (number > 0 && measures[type].units == sizes) {
+        put_size(number, out);
+    } else {
+        buf_printf(out, "%" PRId64 "%s", number, config_type_unit(type));
+    }
+}
+
+/* Whole minutes are deliberate. 86400 and 604800 are seconds, and 7 and 90 are days. */
+static bool suits_larger_unit(enum config_type type, int64_t number)
+{
+    enum { SEGMENT_BYTES = 64 << 20 };
+    switch (type) {
+    case CONFIG_KEPT_BYTES:
+        return number > 0 && number < SEGMENT_BYTES;
+    case CONFIG_KEPT_MS:
+        return number < DAY_MS && number % MINUTE_MS != 0;
+    case CONFIG_KEPT_SECONDS:
+        return number < HOUR_MS / SECOND_MS && number % (MINUTE_MS / SECOND_MS) != 0;
+    default:
+        return false;
+    }
+}
+
+/* Where months would be out of range, an M can only be minutes. */
+static bool could_be_months(const struct config_key *key, struct slice value)
+{
+    enum { MONTH_MINUTES = 30 * 24 * 60 };
+    int64_t number;
+    return measures[key->type].units == durations && value.size > 0 &&
+           value.data[value.size - 1] == 'M' && parse_with_unit(key->type, value, &number) &&
+           number > 0 && number <= key->max / MONTH_MINUTES;
+}
+
+bool config_value_doubt(const struct config_key *key, struct slice value, struct buf *cause)
+{
+    int64_t number;
+    if (could_be_months(key, value)) {
+        buf_put_text(cause, CONFIG_MONTHS_OR_MINUTES);
+        return true;
+    }
+    if (!decimal_parse(value, &number) || !suits_larger_unit(key->type, number)) {
+        return false;
+    }
+    bool size = key->type == CONFIG_KEPT_BYTES;
+    buf_printf(cause, "%" PRId64 " without a unit is only ", number);
+    config_value_words(key->type, number, cause);
+    buf_printf(cause, "; write the unit, as in %s, or %" PRId64 "%s if you mean it",
+               size ? "200GiB" : "90d", number,
+               size                          ? "B"
+               : key->type == CONFIG_KEPT_MS ? "ms"
+                                             : "s");
+    return true;
+}
+
 void config_value_describe(const struct config_key *key, struct buf *out)
 {
     if (key->type == CONFIG_BOOLEAN) {
@@ -135,8 +232,9 @@ void config_value_describe(const struct config_key *key, struct buf *out)
         buf_printf(out, "text of at most %d bytes, without NUL or a malformed backslash escape",
                    CONFIG_VALUE_MAX);
     }
-    if (measures[key->type].units != NULL) {
+    const struct unit *units = measures[key->type].units;
+    if (units == sizes || units == durations) {
         buf_printf(out, ", or the same in %s",
-                   key->type == CONFIG_BYTES ? "KiB, MiB, GiB or TiB" : "ms, s, m, h or d");
+                   units == sizes ? "KiB, MiB, GiB or TiB" : "ms, s, m, h or d");
     }
 }

@@ -4,11 +4,25 @@
 
 #include "common/base/config.h"
 
+#define CONFIG_MONTHS_OR_MINUTES                                                                   \
+    "an upper-case M could be months or minutes; write days, as in 180d, or minutes, as in 6m"
+
 bool config_type_is_number(enum config_type type);
 
 /* Append the canonical form of a value: "8MiB" becomes "8388608" and "FALSE" becomes "false".
  * False if the key does not allow the value. */
 bool config_value_parse(const struct config_key *key, struct slice value, struct buf *out);
+
+/* Is it a number above the key's range? */
+bool config_value_exceeds(const struct config_key *key, struct slice value);
+
+/* Is a valid value probably a slip of the unit? Then this appends the cause and what to write.
+ * Those are an M that could be months, and for CONFIG_KEPT_* a bare number that suits a larger
+ * unit. */
+bool config_value_doubt(const struct config_key *key, struct slice value, struct buf *cause);
+
+/* Append a number of that type as people say it: "3 days", "1 hour 30 minutes", "1.5 GiB". */
+void config_value_words(enum config_type type, int64_t number, struct buf *out);
 
 /* Append the values that a key allows, for an error message. */
 void config_value_describe(const struct config_key *key, struct buf *out);

@@ -37,6 +37,11 @@ uint64_t epoch_first_term(uint64_t epoch)
     return epoch * EPOCH_TERMS + 1;
 }
 
+uint64_t epoch_wall_ms(uint64_t epoch)
+{
+    return (epoch + ORIGIN_S) * 1000;
+}
+
 uint64_t epoch_after(uint64_t known, uint64_t wall_ms)
 {
     return seconds_of(wall_ms) > known ? seconds_of(wall_ms) : known + 1;

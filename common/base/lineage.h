@@ -28,6 +28,8 @@ static inline bool lineage_ids_differ(uint64_t a, uint64_t b)
 /* These serve for the revisions of a topology too. */
 uint64_t epoch_of(uint64_t term);
 uint64_t epoch_first_term(uint64_t epoch);
+/* The time at which it began, or later if clocks were wrong. */
+uint64_t epoch_wall_ms(uint64_t epoch);
 /* An epoch above `known`. The time orders recoveries that know nothing of each other. */
 uint64_t epoch_after(uint64_t known, uint64_t wall_ms);
 

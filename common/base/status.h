@@ -99,6 +99,7 @@ enum retry {
       "the archive's object with these messages is corrupt or missing")                            \
     X(SEARCH_INCOMPLETE, 110, 1, RETRY_NEVER,                                                      \
       "the search of old messages ran out of time; give a narrower time range")                    \
+    X(REHEARSED, 111, 1, RETRY_NEVER, "the change was only rehearsed")                             \
     X(QUOTA_EXCEEDED, 67, 16, RETRY_NEVER, "a quota on topics or consumer groups is used up")
 
 enum status {

@@ -30,6 +30,7 @@ const char *mirror_origin_decode(struct slice text, struct body *body, struct mi
     *out = (struct mirror_origin){
         .is_raftmq = slice_equals_text(kind, "raftmq"),
         .external = json_get_bool(root, "external", false),
+        .by_super = json_get_bool(root, "bySuper", false),
         .tls = json_get_bool(root, "tls", false),
         .tls_trust = json_get_text(root, "tlsTrust"),
         .nameservers = json_get_text(root, "nameservers"),
@@ -49,6 +50,22 @@ static int put_text(const char *text, size_t size, void *out)
 {
     buf_put(out, text, size);
     return 0;
+}
+
+bool mirror_origin_restate(struct slice text, bool by_super, struct buf *out)
+{
+    struct body body = {0};
+    json_t *root;
+    size_t before = out->size;
+    bool restated = body_parse(text, MIRROR_SOURCE_MAX, &body, &root) == STATUS_OK;
+    if (restated) {
+        json_object_del(root, "bySuper");
+        restated = (!by_super || json_object_set_new(root, "bySuper", json_true()) == 0) &&
+                   json_dump_callback(root, put_text, out, JSON_COMPACT) == 0;
+    }
+    out->size = restated ? out->size : before;
+    body_close(&body);
+    return restated;
 }
 
 bool json_object_restate(struct slice text, struct buf *out)

@@ -11,6 +11,7 @@ enum { MIRROR_NAMESERVERS_MAX = 8 };
 struct mirror_origin {
     bool is_raftmq;
     bool external; /* Another program is the engine. */
+    bool by_super; /* The broker's own mark: a super user has chosen this source. */
     bool tls;
     struct slice tls_trust;
     struct slice nameservers; /* As given, */
@@ -22,6 +23,10 @@ struct mirror_origin {
 /* Returns NULL, or a static sentence that says what is wrong and quotes nothing. Close the body in
  * either case. */
 const char *mirror_origin_decode(struct slice text, struct body *body, struct mirror_origin *out);
+
+/* Appends the source as strict JSON, with the mark `by_super` whatever the text says. False, and
+ * nothing is appended, if it is no object. */
+bool mirror_origin_restate(struct slice text, bool by_super, struct buf *out);
 
 /* Appends the text as strict JSON; false, and nothing is appended, if it is no object. */
 bool json_object_restate(struct slice text, struct buf *out);

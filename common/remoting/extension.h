@@ -17,10 +17,18 @@ enum { LIST_DELAYED_MAX = 1000 };
 /* Of GET_ALL_SUBSCRIPTIONGROUP_CONFIG: list only this consumer group, without creating it. */
 #define FIELD_ONLY_GROUP "rmqOnlyGroup"
 
+/* Of a read with a right on the cluster, which any replica would serve from its own copy: only the
+ * leader may respond. */
+#define FIELD_FROM_LEADER "rmqFromLeader"
+
 /* Of GET_ALL_CONSUMER_OFFSET: respond with one page. It is PAGE_FIRST, or what the last response
  * had in this field; the last page's has none. STATUS_STALE: begin again. */
 #define FIELD_PAGE "raftmqPage"
 #define PAGE_FIRST "*"
+
+/* Of QUERY_MESSAGE: only messages below this position. The response is then a success even if it
+ * has no message, and has the value for the next page in this field; 0 after the last. */
+#define FIELD_BELOW "raftmqBelow"
 
 /* Of forwarded commands: the forwarder's number of the client's connection, and its ip:port. */
 #define FIELD_FORWARD_CHANNEL "rmqChannel"
@@ -49,6 +57,11 @@ enum { LIST_DELAYED_MAX = 1000 };
  * after that time, and deletes it when it is drained. Write queues remove the attribute. */
 #define ATTRIBUTE_WITHDRAW "withdraw.grace"
 enum { WITHDRAW_GRACE_MAX_S = 86400 };
+
+/* A topic has this attribute while `raftmq restore topic` fills it. Feature level 4. */
+#define ATTRIBUTE_RESTORE "restore.source"
+/* Ends its value until the topic is complete. */
+#define RESTORE_FILLING "-filling"
 /* In the response to GET_TOPIC_CONFIG: the read queues of the route, with those that drain. */
 #define FIELD_ROUTED_QUEUES "raftmqRoutedQueues"
 
@@ -62,6 +75,8 @@ enum { WITHDRAW_GRACE_MAX_S = 86400 };
 
 /* On UPDATE_CONSUMER_OFFSET: the offset is a progress report and never lowers the stored one. */
 #define FIELD_PROGRESS "rmqProgress"
+/* On a broadcasting consumer's pull: a number that tells its file from others on its host. */
+#define FIELD_OFFSETS_FILE "rmqOffsetsFile"
 /* In a rejection of REQUEST_RAFTMQ_STATUS: why the replica is not open. */
 #define FIELD_FAULT "fault"
 /* In REQUEST_GET_BROKER_CLUSTER_INFO: the addresses as registered, on either port. */

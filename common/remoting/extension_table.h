@@ -59,6 +59,13 @@
     OTHER(DELETE_ROUTE, 7126, "nameserver",                                                        \
         "`topic`, `brokerName`",                                                                   \
         "Takes one broker group out of a topic's route")                                           \
+    SERVED(ROSTER, 7127, HERE, ACL_GET, QUESTION, NOTHING, 0, process_roster,                      \
+        "",                                                                                        \
+        "Returns `groups[]`, the broker groups that should be running. Any user may ask")          \
+    OTHER(REHEARSE, 7128, "leader",                                                                \
+        "`rmqRehearse`, the code of a change, with the fields and body of that change",            \
+        "Authorizes and checks the change, and responds as it would, but changes nothing. For a "  \
+        "topic's deletion it returns what REMAINS does")                                           \
     SERVED(AUTHORIZE, 7130, HERE, ACL_GET, QUESTION, NOTHING, REQ_IN_RECORD, process_authorize,    \
         "optional `action` (such as Pub; Pub,Sub is either), `topic`, `consumerGroup`",            \
         "Checks the signature and that right, which is on the cluster if neither name is "         \
@@ -109,9 +116,10 @@
         "",                                                                                        \
         "Returns the topology that the node last stored; status `NOT_FOUND` if it has none")       \
     SERVED(CLUSTER_STATUS, 7171, HERE, ACL_GET, CLUSTER, NOTHING, REQ_IN_RECORD, process_record,   \
-        "`topic` (optional)",                                                                      \
+        "optional `topic`, `consumerGroup`",                                                       \
         "Returns `topology`, what the controller has heard from `nodes` and `groups`, `waits`,"    \
-        " `conflicts`, and the topic's `holders`")                                                 \
+        " `conflicts`, the topic's `holders` and `possibleHolders`, and the consumer group's "     \
+        "`groupSettings` by broker group")                                                         \
     SERVED(CLUSTER_CHANGE, 7172, HERE, ACL_UPDATE, CLUSTER, NOTHING, REQ_IN_RECORD,                \
         process_record,                                                                            \
         "`action`, its arguments, `dryRun`, `confirm`",                                            \
@@ -145,8 +153,8 @@
         " all")                                                                                    \
     SERVED(LIST_QUOTAS, 7181, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_list_quotas,           \
         "optional `scope` and `name`",                                                             \
-        "Returns an array of `scope`, `name`, `delayed`, `rejected` and `limits`, each with "      \
-        "`own`, `value` (none: unlimited) and `used`")                                             \
+        "Returns an array of `scope`, `name`, `exists`, `delayed`, `rejected` and `limits`, each " \
+        "with `own`, `value` (none: unlimited) and `used`")                                        \
     SERVED(LIST_DELAYED, 7185, LEADER, ACL_GET, TOPIC, NOTHING, 0, process_list_delayed,           \
         "`topic`, `maxNum` (up to 1,000), optional `beginTimestamp`",                              \
         "Returns `waiting` and, by due time, `messages` with `dueTime`, `storeTime`, `queue`, "    \
@@ -175,8 +183,8 @@
         "Oneway: another client owns it")                                                          \
     SERVED(MIRROR_CONTROL, 7200, LEADER, ACL_UPDATE, CLUSTER, NOTHING, 0, process_mirror_control,  \
         "[Mirrors](protocol.md#mirrors)",                                                          \
-        "From the operator: `action`: start, source, throttle, cutover, abort, promote or "        \
-        "finish")                                                                                  \
+        "From the operator: `action`: start, standby, source, throttle, cutover, abort, "          \
+        "promote or finish")                                                                       \
     SERVED(MIRROR_STATUS, 7201, HERE, ACL_GET, CLUSTER, NOTHING, 0, process_mirror_status,         \
         "[Mirrors](protocol.md#mirrors)",                                                          \
         "From the operator: returns the phase, counts and the engine's report, and never a "       \
@@ -211,6 +219,13 @@
         "[Mirrors](protocol.md#mirrors)",                                                          \
         "From the engine, to a raftmq source: lists half messages, delays, pops or offsets as "    \
         "records for CARRY")                                                                       \
+    SERVED(LOG_READ, 7220, HERE, ACL_GET, CLUSTER_RAW, NOTHING, 0, process_log_read,               \
+        "[Standbys](protocol.md#standbys)",                                                        \
+        "From a standby's engine, to the source's leader: returns committed entries, or an "       \
+        "image of the store. Only for a super user")                                               \
+    SERVED(STANDBY, 7221, HERE, ACL_ALL, NODE, NOTHING, 0, process_standby,                        \
+        "[Standbys](protocol.md#standbys)",                                                        \
+        "From a standby's engine, to its members: reads, extends, checks or ends their copies")    \
     SERVED(REFILL, 7250, LEADER, ACL_UPDATE, CLUSTER_RAW, NOTHING, 0, process_refill,              \
         "`topic`, `queueId`, `offset`; body: stored messages",                                     \
         "Continues a queue of a [restored topic](protocol.md#restored-topics)")                    \
@@ -220,15 +235,17 @@
     SERVED(TOPIC_USAGE, 7261, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_topic_usage,           \
         "optional `topic`",                                                                        \
         "Returns `topics`, each with its retention, messages and bytes")                           \
-    SERVED(SUMMARY, 7280, LEADER, ACL_GET | ACL_LIST, CLUSTER, NOTHING, 0, process_summary,        \
+    SERVED(SUMMARY, 7280, LEADER, ACL_GET | ACL_LIST, STORED, NOTHING, 0, process_summary,         \
         "`table` (topics, groups or lags), optional `raftmqPage`",                                 \
         "Returns one page of `rows`, and in `next` the `raftmqPage` of the following one. "        \
         "`stale`: that row was deleted; begin again. A row of lags is `[group, topic, "            \
-        "messages]`")                                                                              \
+        "messages]`. `filtered`: the user has no right on the cluster, and gets only the rows "    \
+        "on which it has `rights`, with figures if these include Get; `next` then works once, "    \
+        "on this connection")                                                                      \
     SERVED(GROUP_DETAIL, 7281, LEADER, ACL_GET, GROUP, NOTHING, 0, process_group_detail,           \
         "`consumerGroup`",                                                                         \
         "Returns `settings` if the group exists, up to 16,384 `queues` with `lagMs` and "          \
-        "`owner`, and `members` with their `subscriptions`")                                       \
+        "`owner`, `members` with their `subscriptions`, `holdsLocks` and `broadcasting`")          \
     SERVED(TOPIC_DETAIL, 7282, LEADER, ACL_GET, TOPIC, NOTHING, 0, process_topic_detail,           \
         "`topic`",                                                                                 \
         "Returns its settings, and in `consumers` each group's lag per queue, for up to 16,384"    \
@@ -243,6 +260,30 @@
         "position",                                                                                \
         "From another broker group: bans and removes the copies of a recalled timer. "             \
         "ILLEGAL_OPERATION if one has fired")                                                      \
+    SERVED(RIGHTS, 7285, HERE, ACL_GET, QUESTION, NOTHING, 0, process_rights,                      \
+        "`resource`: Topic:NAME, Group:NAME or Cluster:*",                                         \
+        "Returns the signer's own `rights` on it, whether or not it exists")                       \
+    SERVED(TOPIC_RATES, 7286, HERE, ACL_GET, TOPIC, NOTHING, 0, process_topic_rates,               \
+        "`topic`",                                                                                 \
+        "Returns this replica's messages per second: `minute`, `hour` and `day`, each with "       \
+        "`stepMs`, `knownMs` and the steps `in` and `out`, newest first; and the last minute "     \
+        "of up to 1,024 consumer `groups`, as far as the user may see them")                       \
+    SERVED(MESSAGE_STATE, 7290, LEADER, ACL_GET | ACL_SUB, TOPIC, NOTHING, 0,                      \
+        process_message_state,                                                                     \
+        "`topic`, `queueId`, `offset`, `position`, optional `liteTopic`",                          \
+        "Returns what up to 100 consumer `groups` have done with that message. `withheld`: a "     \
+        "group is left out, because the user may not see it")                                      \
+    SERVED(BACKUP_FLUSH, 7291, LEADER, ACL_UPDATE, CLUSTER, NOTHING, REQ_IN_RECORD,                \
+        process_backup_flush,                                                                      \
+        "",                                                                                        \
+        "Uploads the log now. Returns the id of the `backup`, and as its body what STATUS does")   \
+    SERVED(BACKUP_CHECK, 7292, HERE, ACL_GET, CLUSTER, NOTHING, REQ_IN_RECORD,                     \
+        process_backup_check,                                                                      \
+        "",                                                                                        \
+        "Has this replica look at its archive soon. Until then its status has `checking`")         \
+    SERVED(REFILL_LITE, 7293, LEADER, ACL_UPDATE, CLUSTER_RAW, NOTHING, 0, process_refill_lite,    \
+        "`topic`; body: stored messages, each after its offset in its lite topic",                 \
+        "Continues a [restored topic](protocol.md#restored-topics) that has lite topics")          \
     SERVED(NEWS, 7310, HERE, ACL_ALL, NODE, NOTHING, REQ_IN_RECORD, process_news,                  \
         "`recordId`; `number` and `after`, or `user`",                                             \
         "From a broker group that was away: the users, and the deletions that wait for it. "       \

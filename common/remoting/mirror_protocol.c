@@ -8,23 +8,28 @@
 enum { RECORD_NUMBERS_SIZE = 42 };
 
 /* An operator may abort or promote in any phase before the switch. */
-#define WAYS_OUT (STATE_BIT(MIRROR_ABORTING) | STATE_BIT(MIRROR_DONE))
+#define PROMOTION (STATE_BIT(MIRROR_DONE) | STATE_BIT(MIRROR_PROMOTING))
+#define WAYS_OUT (STATE_BIT(MIRROR_ABORTING) | PROMOTION)
 
 const struct state_rule mirror_phases[MIRROR_PHASE_COUNT] = {
     [MIRROR_NONE] = {"none", STATE_BIT(MIRROR_COPYING)},
     [MIRROR_COPYING] = {"copying", STATE_BIT(MIRROR_FENCING) | WAYS_OUT},
     [MIRROR_FENCING] = {"fencing", STATE_BIT(MIRROR_DRAINING) | WAYS_OUT},
-    [MIRROR_DRAINING] = {"draining", STATE_BIT(MIRROR_CARRYING) | WAYS_OUT},
+    [MIRROR_DRAINING] = {"draining",
+                         STATE_BIT(MIRROR_CARRYING) | STATE_BIT(MIRROR_TAKING_OVER) | WAYS_OUT},
     [MIRROR_CARRYING] = {"carrying",
                          STATE_BIT(MIRROR_VERIFYING) | STATE_BIT(MIRROR_DRAINING) | WAYS_OUT},
     [MIRROR_VERIFYING] = {"verifying",
                           STATE_BIT(MIRROR_SWITCHING) | STATE_BIT(MIRROR_DRAINING) | WAYS_OUT},
     [MIRROR_SWITCHING] = {"switching", STATE_BIT(MIRROR_DONE)},
     [MIRROR_DONE] = {"done", STATE_BIT(MIRROR_FINISHED) | STATE_BIT(MIRROR_COPYING)},
-    [MIRROR_ABORTING] = {"aborting", STATE_BIT(MIRROR_COPYING) | STATE_BIT(MIRROR_STOPPED) |
-                                         STATE_BIT(MIRROR_DONE)},
-    [MIRROR_STOPPED] = {"stopped", STATE_BIT(MIRROR_COPYING) | STATE_BIT(MIRROR_DONE)},
+    [MIRROR_ABORTING] = {"aborting",
+                         STATE_BIT(MIRROR_COPYING) | STATE_BIT(MIRROR_STOPPED) | PROMOTION},
+    [MIRROR_STOPPED] = {"stopped", STATE_BIT(MIRROR_COPYING) | PROMOTION},
     [MIRROR_FINISHED] = {"finished", STATE_BIT(MIRROR_COPYING)},
+    [MIRROR_PROMOTING] = {"promoting", STATE_BIT(MIRROR_TAKING_OVER) | STATE_BIT(MIRROR_ABORTING) |
+                                           STATE_BIT(MIRROR_DONE)},
+    [MIRROR_TAKING_OVER] = {"taking-over", 0},
 };
 
 bool mirror_phase_parse(struct slice name, enum mirror_phase *phase)

@@ -34,29 +34,35 @@
  *   start     Body: the source, as below. ext rate (bytes a second; 0 or absent: no limit).
  *             STATUS_EXISTS if the group holds messages, half messages or delays.
  *             Repeated with the same source, it sets the rate. It resumes a stopped mirror.
+ *   standby   The same for a standby, which follows the log of a raftmq source and holds the
+ *             copy beside its own (broker/core/mirror/standby_wire.h). Feature level 4, and only
+ *             for a super user. Start repeats and resumes it too.
  *   source    Body: the source. Replaces its addresses and credentials, not its kind.
  *   throttle  ext rate.
  *   cutover   copying -> fencing. Succeeds in the later phases of a cut-over too.
  *   abort     -> aborting, and from there back to copying; with ext stop=true, to stopped.
- *   promote   -> done, from any phase before it, without a word to the source.
+ *   promote   -> done, from any phase before it, without a word to the source. A standby goes
+ *             through promoting and taking-over.
  *   finish    done -> finished: the group leaves the source's nameservers, unless they are its
  *             own, and forgets the credentials.
  *
  * The source is a JSON object of at most MIRROR_SOURCE_MAX bytes. The broker reads "kind"
  * ("apache" or "raftmq"), "nameservers" (host:port, separated by semicolons), "accessKey",
  * "secretKey", "tls" (boolean) and "tlsTrust" (path of a CA bundle on every node). It keeps
- * other members for the engine. With "external": true another program sends the engine's
- * requests, and SOURCE shows phase "none". Response: as STATUS. */
+ * other members for the engine, and adds "bySuper" if the sender is a super user: only then may
+ * the engine write super users and read secrets. With "external": true another program sends the
+ * engine's requests, and SOURCE shows phase "none". Response: as STATUS. */
 
 /* MIRROR_STATUS:
  * From the leader; with ext here=true from any replica. Body:
  *
  *   {"brokerName", "phase", "id", "phaseMs", "startedMs", "switchedMs", "clockMs", "rate",
- *    "stop", "promoted", "source": {"kind", "nameservers", "accessKey", "tls"},
+ *    "stop", "promoted", "standby", "source": {"kind", "nameservers", "accessKey", "tls"},
  *    "messages", "bytes", "gaps", "gapMessages", "droppedMessages", "lastStoreMs",
  *    "carried": {"halves", "delays", "pops"}, "fence": "none" | "fenced" | "replaced",
- *    "report": the engine's latest or null, "reportAgeMs"}
+ *    "report": the engine's latest or null, "reportAgeMs", "noRoom"}
  *
+ * "noRoom" is empty, or says why the copy of an Apache broker waits and must not be switched to.
  * In phase "none" it has only brokerName, phase and fence. Times are the log's. */
 
 /* MIRROR_SOURCE:
@@ -89,6 +95,7 @@
  *
  * A message for a lite topic or LMQ is dispatched there too. Import the queues of a topic that
  * feeds LMQs in the order of the source's physical offsets, or the LMQs' offsets will differ.
+ * STATUS_DISK_FULL while STATUS has "noRoom".
  * Response, also with STATUS_MIRROR_OFFSET: ext next, the queue's end. */
 
 /* MIRROR_CARRY:
@@ -100,12 +107,14 @@
 /* MIRROR_QUEUES:
  * ext topic, optionally. Body: [{"topic", "queueId", "first", "next", "since", "checksum"}] for
  * each queue that has begun. `checksum` is 16 hex digits: the sum of mirror_checksum() over the
- * offsets [since, next). Without a topic, a page: ext more=true, and ext after continues. */
+ * offsets [since, next). Each also has "expiredMs": retention by age deletes what was stored
+ * before. Without a topic, a page: ext more=true, and ext after continues. */
 
 /* MIRROR_CARRIED:
  * The half messages and delays that were carried and not withdrawn, as WITHDRAW records with
  * time_ms: half messages (0) first, then delays by due time. ext untilMs (inclusive; absent:
- * all), max, after. Response: ext more, and ext after, which continues. */
+ * all), max, after. Response: ext more, and ext after, which continues. With ext lost=true,
+ * only those that the group no longer holds; a page may then be empty. */
 
 /* MIRROR_REPORT:
  * FIELD_MIRROR. Body: a JSON object of at most MIRROR_REPORT_MAX bytes with lag, stalls and
@@ -114,7 +123,12 @@
 /* MIRROR_FENCE, to a raftmq group that is the source:
  * ext state: "fenced" rejects clients' writes, offset commits and pops, and stops check-backs
  * and delays; pulls go on. Once it has succeeded, the group's queues stand still. "none" undoes
- * it. "replaced", after the switch, also takes the group out of its nameservers' routes. */
+ * it. "replaced", after the switch, also takes the group out of its nameservers' routes.
+ *
+ * From feature level 4 on, ext owner, a number, names the cut-over. "fenced" leaves an existing
+ * fence as it is, and STATUS shows whose it is as "fenceOwner". With an owner, "none" undoes
+ * neither another's fence nor "replaced". Both requests succeed anyway, so read STATUS. */
+enum { FENCE_OWNER_UNNAMED = 1 }; /* Of a fence whose request named none. */
 
 /* MIRROR_PENDING, to a raftmq group that is the source:
  * What waits in the group, as records that CARRY takes unchanged. Response: ext more; ext
@@ -153,6 +167,9 @@ enum mirror_phase {
     MIRROR_ABORTING = 8, /* The engine restores the source, and withdraws what it carried. */
     MIRROR_STOPPED = 9,  /* Nothing is copied or served. Start resumes; promote serves. */
     MIRROR_FINISHED = 10,
+    /* Only for a standby that follows the log. */
+    MIRROR_PROMOTING = 11,   /* Its members bring their copies to one entry. */
+    MIRROR_TAKING_OVER = 12, /* The last phase of its own log, which the copy replaces. */
     MIRROR_PHASE_COUNT,
 };
 extern const struct state_rule mirror_phases[MIRROR_PHASE_COUNT];
@@ -164,7 +181,7 @@ bool mirror_phase_parse(struct slice name, enum mirror_phase *phase);
 static inline bool mirror_phase_is_passive(enum mirror_phase phase)
 {
     return (phase >= MIRROR_COPYING && phase <= MIRROR_VERIFYING) || phase == MIRROR_ABORTING ||
-           phase == MIRROR_STOPPED;
+           phase == MIRROR_STOPPED || phase >= MIRROR_PROMOTING;
 }
 
 /* Messages, topics and consumer groups follow the source. */

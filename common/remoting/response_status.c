@@ -38,3 +38,9 @@ enum status response_status(const struct command *response)
         status_is_known(number) && status_response_code((enum status)number) == response->code;
     return fits ? (enum status)number : STATUS_REFUSED;
 }
+
+bool response_lacks_position(const struct command *response)
+{
+    return response->code == RESPONSE_SYSTEM_ERROR &&
+           slice_starts_with(response->remark, "can not find message");
+}

@@ -20,4 +20,8 @@ void response_set_status(struct command *response, enum status status, struct sl
  * that this build knows, as Apache's servers do: then only the response code tells. */
 enum status response_status(const struct command *response);
 
+/* Whether Apache's response to VIEW_MESSAGE_BY_ID says that its commit log lacks the position. Its
+ * code is that of any exception too. */
+bool response_lacks_position(const struct command *response);
+
 #endif
