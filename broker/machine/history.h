@@ -62,6 +62,8 @@ struct topic_usage topic_usage(const struct topic *topic);
 
 /* No message of the topic was deleted from this position on, and those before are due. */
 uint64_t topic_horizon(const struct topic *topic);
+/* Whether an LMQ's entry without a feed may be a retained message of this topic. */
+bool topic_fed_lmqs(const struct topic *topic);
 /* Entries of the topic's lite queues are gone below this; for an empty name, those of the LMQs that
  * have no feed (lmq_feeds.h). */
 uint64_t machine_lite_horizon(const struct machine *machine, struct slice topic);

@@ -89,8 +89,6 @@ struct queue_history *queue_history_of(const struct queue *queue);
 void queue_history_write(struct machine *machine, const struct queue *queue);
 /* Messages of the topic below this position are being deleted. */
 void topic_horizon_raise(struct machine *machine, struct topic *topic, uint64_t position);
-/* Whether an LMQ's entry without a feed may be a retained message of this topic. */
-bool topic_fed_lmqs(const struct topic *topic);
 /* Below this, no such entry is retained by any topic; UINT64_MAX if none is at all. */
 uint64_t topics_lmq_horizon(const struct machine *machine);
 /* From feature level 4 on, the LMQs' horizon is that. */

@@ -31,6 +31,7 @@ enum item_kind {
     ITEM_HOLDER = 'h',    /* Another broker group has said that it holds a topic. */
     ITEM_TALLY = 'q',     /* What counts against a user's quota (broker/core/quota/tally.h). */
     ITEM_LINEAGE = 'n',   /* Its stamp: the id of the group's lineage. From feature level 4 on. */
+    ITEM_FORK = 'F',      /* A watch after a fork (fork.h). From feature level 4 on. */
 };
 
 enum item_class {

@@ -260,6 +260,7 @@ struct operation_result {
         struct machine_cut cut; /* After it. */
         uint64_t locked;        /* LOCK: bit i for place i that was taken, or released. */
         uint64_t pack_id;       /* PACK_BEGIN */
+        bool gone;              /* LITE_SWEEP: the queue is deleted. */
         uint64_t discarded;     /* DISCARD: messages. */
         uint64_t pop_ms;        /* POP, INVISIBLE: names the delivery from now on. */
     };
@@ -416,8 +417,7 @@ struct machine_lock {
     struct slice client; /* Borrowed until the next apply. */
     uint64_t until_ms;
 };
-/* The lock of a group on a queue; false if there is none. Tests alone ask: to a client it shows in
- * what LOCK takes. */
+/* The lock of a group on a queue; false if there is none. */
 bool machine_lock_find(const struct machine *machine, struct slice group, struct slice topic,
                        int32_t queue_id, struct machine_lock *out);
 /* Does a group hold any lock that runs out after now_ms, in the log's time? Then its consumers are
@@ -446,6 +446,8 @@ void machine_modes(const struct machine *machine, struct machine_mode_of *out);
 /* A half message by its position, pending or remembered; NULL. */
 const struct transaction *machine_transaction_find(const struct machine *machine,
                                                    uint64_t position);
+/* The status that a SETTLE with a commit, rollback or recheck would have now. */
+enum status transaction_verdict(const struct transaction *transaction, enum decision decision);
 /* By producer group and transaction id, the newest; NULL. */
 const struct transaction *machine_transaction_find_id(const struct machine *machine,
                                                       struct slice producer_group, struct slice id);
@@ -476,6 +478,7 @@ enum { KEY_FOUND_MAX = 64 };
 struct key_search {
     uint64_t begin_ms;       /* Stored from then */
     uint64_t end_ms;         /* until then, both inclusive. */
+    uint64_t below;          /* Only lower positions; 0: any. */
     uint64_t body_position;  /* Only the message that is stored there; 0: any. */
     uint64_t first_position; /* With body_position: where it was stored before a relocation. */
     uint32_t max;            /* At most KEY_FOUND_MAX. */

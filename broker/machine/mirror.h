@@ -23,9 +23,11 @@ const char *mirror_fence_name(enum mirror_fence fence);
 struct mirror {
     enum mirror_phase phase;
     enum mirror_fence fence;
-    bool stop; /* An abort ends the mirror. */
+    uint64_t fence_owner; /* Of FENCE_FENCED; 0 if that was set below feature level 4. */
+    bool stop;            /* An abort ends the mirror. */
     bool promoted;
-    uint64_t id; /* The index of the entry that started it; 0: the group has never mirrored. */
+    bool standby; /* It follows the source's log, or has taken it over. Feature level 4. */
+    uint64_t id;  /* The index of the entry that started it; 0: the group has never mirrored. */
     uint64_t started_ms;
     uint64_t phase_ms;
     uint64_t switched_ms; /* 0: it has not switched. */
@@ -62,6 +64,12 @@ enum status machine_gate(const struct machine *machine);
 static inline bool mirror_has_switched(const struct mirror *mirror)
 {
     return mirror->phase != MIRROR_NONE && !mirror_phase_is_passive(mirror->phase);
+}
+
+/* Is its state the copy that its members hold beside its log? */
+static inline bool mirror_follows_log(const struct mirror *mirror)
+{
+    return mirror->standby && mirror_phase_is_passive(mirror->phase);
 }
 
 /* Does the group stay out of all routes? */

@@ -1,4 +1,4 @@
-/* The operations of backups (backup.h), both of feature level 3. Integers are little-endian. Pure.
+/* The operations of backups (backup.h), from feature level 3 on. Integers are little-endian. Pure.
  */
 #ifndef BROKER_MACHINE_OPERATION_BACKUP_H
 #define BROKER_MACHINE_OPERATION_BACKUP_H
@@ -51,5 +51,17 @@ struct operation_refill {
     struct slice topic;
     struct slice messages; /* Stored messages with IMPORTED_STORE_PORT; may be empty. */
 };
+
+/* REFILL_LITE, of feature level 4, does that for a topic with lite topics, whose order spans its
+ * queues. Each message names its queue and its offset there. One that the queue has already is
+ * skipped, and one that would leave a gap fails the operation with STATUS_MIRROR_OFFSET.
+ * Body: u16 size and `topic`; `messages`, each after a u64: its offset in its lite topic, which
+ * counts only for that topic's first message, or REFILL_NOT_LITE. */
+struct operation_refill_lite {
+    struct slice topic;
+    struct slice messages;
+};
+
+#define REFILL_NOT_LITE UINT64_MAX
 
 #endif

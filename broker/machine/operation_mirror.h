@@ -1,4 +1,4 @@
-/* The operations of a mirror (mirror.h), all of feature level 3. They share one body:
+/* The operations of a mirror (mirror.h), of feature level 3 but for the last. They share one body:
  *
  *   u8 action, from, to and flags; u64 id, number, expected and extra; u16 size and `name`; `data`.
  *
@@ -12,7 +12,8 @@
  * IMPORT  Appends the stored messages in `data`, from offset `number` on, to queue `extra` of topic
  *         `name`. With MIRROR_OVER_GAP, the queue ends at `expected` instead. Result: message.
  * CARRY   Applies the records in `data` (mirror_protocol.h). A half message waits `number` ms for
- *         its first check. Result: carry. */
+ *         its first check. Result: carry.
+ * STANDBY Does MIRROR_START for a standby that follows the log, or MIRROR_ADOPT. */
 
 enum mirror_action {
     MIRROR_START = 1,      /* `data` is the source and `number` the rate. */
@@ -27,7 +28,11 @@ enum mirror_action {
      * `extra` is its state version. With MIRROR_WITH_NOTES, `data` replaces the notes of revision
      * `expected`. */
     MIRROR_STEP = 9,
-    MIRROR_FENCE = 10, /* `to` is an enum mirror_fence. */
+    /* `to` is an enum mirror_fence. From feature level 4 on, `number` is the owner, or 0. */
+    MIRROR_FENCE = 10,
+    /* The source's log goes on as that of mirror `id`, in phase `to`. `name` and `data` are as
+     * above, `extra` is the time of the start, and `number` that of the switch. */
+    MIRROR_ADOPT = 11,
 };
 
 enum mirror_operation_flag {

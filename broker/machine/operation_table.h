@@ -8,6 +8,7 @@
 
 #include "broker/machine/identity.h"
 #include "broker/machine/operation_backup.h"
+#include "broker/machine/operation_fork.h"
 #include "broker/machine/operation_history.h"
 #include "broker/machine/operation_lite.h"
 #include "broker/machine/operation_mirror.h"
@@ -487,7 +488,7 @@ struct operation_receipts {
         (2, 1, 1, LEADER, PASSES, NONE, LAX), apply_relocate_or_park, delayed_foresee, any_body,   \
         PACKED, LE(relocate.position, 8), REST(relocate.message, 1, ANY_SIZE))                     \
     OWN(CLAIM, 25, claim,                                                                          \
-        "Another broker group asks to deliver a transaction. It must not wait for a mirror.",      \
+        "Another broker group asks to deliver a transaction.",                                     \
         (2, 1, 1, LEADER, PASSES, NONE, LAX), apply_claim, contradiction_foresee, any_body,        \
         MAP, BYTES(claim.identity), INT(claim.outranks), VARIANT(claim.variant))                   \
     OWN(RESOLVE, 26, resolve, "The outcome of this group's own claim.",                            \
@@ -584,6 +585,12 @@ struct operation_receipts {
         PACKED, LE_RANGE(refill.offset, 8, 0, INT64_MAX),                                          \
         LE_RANGE(refill.queue_id, 4, 0, INT32_MAX),                                                \
         SIZED(refill.topic, 2, 0, TOPIC_NAME_DERIVED_MAX), REST(refill.messages, 0, ANY_SIZE))     \
+    OWN(FORK, 68, fork, "The log goes on from an earlier state than clients saw.",                 \
+        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_fork, foresee_nothing, any_body,                 \
+        PACKED, LE_RANGE(fork.time_ms, 8, 0, UINT64_C(1) << 48))                                   \
+    OWN(JOIN, 69, join, "A consumer reads a queue by its offsets from after a fork.",              \
+        (4, 1, 1, CLIENT, HELD, NONE, 0), apply_join, foresee_nothing, any_body,                   \
+        PACKED, LE(join.key, 8), LE_RANGE(join.until_ms, 8, 0, INT64_MAX))                         \
     SHARED(PACK_BEGIN, 70, history, "Opens a pack.",                                               \
         (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_begin, foresee_nothing, any_body,           \
         PACKED, HISTORY_FIELDS)                                                                    \
@@ -630,7 +637,14 @@ struct operation_receipts {
         PACKED, LE(review.position, 8), REST(review.data, 0, MESSAGE_SIZE_MAX))                    \
     SHARED(DISMISS, 85, review, "An operator has dealt with a contradiction.",                     \
         (4, 1, 1, LEADER, PASSES, NONE, 0), apply_contradiction, contradiction_foresee, any_body,  \
-        PACKED, LE(review.position, 8), REST(review.data, 0, 0))
+        PACKED, LE(review.position, 8), REST(review.data, 0, 0))                                   \
+    SHARED(STANDBY, 86, mirror, "Starts a standby, or makes the copy of a log its own.",           \
+        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_mirror, foresee_nothing, mirror_valid,           \
+        PACKED, MIRROR_FIELDS)                                                                     \
+    OWN(REFILL_LITE, 90, refill_lite, "Messages of a restored topic that has lite topics.",        \
+        (4, 1, 1, LEADER, HELD, NONE, 0), apply_refill_lite, refill_lite_foresee, any_body,        \
+        PACKED, SIZED(refill_lite.topic, 2, 1, TOPIC_NAME_DERIVED_MAX),                            \
+        REST(refill_lite.messages, 0, ANY_SIZE))
 
 /* Fields that several rows have. */
 // NOLINTBEGIN(bugprone-macro-parentheses): these are paths of members.

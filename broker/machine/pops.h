@@ -30,7 +30,7 @@ struct machine_popped {
     uint64_t attempt; /* Of its last delivery, as in struct operation_pop. */
     uint32_t excused; /* Deliveries behind an ordered message that failed, which are no attempts. */
 };
-/* One of them; false if it is not. Only tests and injected faults ask. */
+/* One of them; false if it is not. */
 bool machine_popped_find(const struct machine *machine, struct slice group, struct slice topic,
                          int32_t queue_id, int64_t offset, struct machine_popped *out);
 /* Those of a queue that are due at now_ms, soonest first, at most max (POP_OFFSETS_MAX); how many.

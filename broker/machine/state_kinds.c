@@ -1,5 +1,6 @@
 /* The registry of state_kind.h: what each event does to each kind of state. */
 #include "broker/machine/backup_life.h"
+#include "broker/machine/consumers/forks.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/history_table.h"
 #include "broker/machine/lite_life.h"
@@ -427,14 +428,14 @@ KIND(GROUPS,
     .carry = KEEPS(AS_METADATA),
     .remains = KEEPS(NO_MESSAGE))
 
-/* What the cluster record shares: stamps, readers, settings and quotas. */
+/* What the cluster record shares: stamps, readers, settings and quotas; and forks' watches. */
 KIND(ITEMS,
     .checkpoint = RUNS(items_checkpoint),
     .hash = RUNS(items_hash),
     .close = RUNS(items_close),
     .entry_ended = KEEPS(NO_EXPIRY),
-    .topic_deleted = GOES(FOLLOWED),
-    .topic_grown = KEEPS(FOLLOWED),
+    .topic_deleted = DROPS(fork_topic_deleted), /* items_follow() does the rest. */
+    .topic_grown = RUNS(fork_topic_grown),
     .front_deleted = KEEPS(NO_QUEUE),
     .log_trimmed = KEEPS(NO_LOG),
     .offset_reset = KEEPS("A reader stays one."),

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static bool lock(struct broadcast *broadcast, const char *path);
@@ -49,6 +50,10 @@ enum raftmq_status broadcast_open(struct broadcast *broadcast, const char *direc
 static bool lock(struct broadcast *broadcast, const char *path)
 {
     broadcast->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    struct stat file;
+    if (broadcast->lock_fd >= 0 && fstat(broadcast->lock_fd, &file) == 0) {
+        broadcast->file_id = (int64_t)((((uint64_t)file.st_dev << 32) ^ file.st_ino) & INT64_MAX);
+    }
     return broadcast->lock_fd >= 0 && flock(broadcast->lock_fd, LOCK_EX | LOCK_NB) == 0;
 }
 

@@ -16,7 +16,8 @@ struct raftmq_consumer;
 /* A zeroed one is closed. */
 struct broadcast {
     bool open;
-    int lock_fd; /* Holds the file for this process. */
+    int lock_fd;     /* Holds the file for this process. */
+    int64_t file_id; /* Of the lock file, which is never replaced; 0: unknown. */
     struct buf path;
     struct local_offsets offsets;
     bool news; /* Not written yet. */

@@ -265,6 +265,9 @@ static void pull(struct consumed_queue *queue)
     command_add_i64(&request, "suspendTimeoutMillis", HOLD_MS, &scratch);
     command_add(&request, "subscription", buf_slice(&queue->topic->expression));
     command_add_i64(&request, "subVersion", consumer->version, &scratch);
+    if (consumer->broadcast.file_id != 0) {
+        command_add_i64(&request, FIELD_OFFSETS_FILE, consumer->broadcast.file_id, &scratch);
+    }
     command_add(&request, "expressionType", expression_type_name(queue->topic->type));
     enum status status = elsewhere ? connections_call(&consumer->client->connections, follower,
                                                       &request, PULL_TIMEOUT_MS, on_pulled, queue)

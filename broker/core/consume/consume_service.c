@@ -44,7 +44,6 @@ static void on_stop(struct broker *broker)
 static void on_close(struct broker *broker)
 {
     pops_close(&broker->consume->pops); // Those under way have ended with their operations.
-    stale_offsets_close(&broker->consume->stale_offsets);
 }
 
 const struct service consume_service = {on_open, on_turn,   NULL,    on_tick, NULL,

@@ -5,14 +5,12 @@
 #include "broker/core/consume/pop_sweeper.h"
 #include "broker/core/consume/pops.h"
 #include "broker/core/consume/pulls.h"
-#include "broker/core/consume/stale_offsets.h"
 #include "broker/core/service.h"
 
 struct consume_state {
     struct pulls pulls;
     struct pops pops;
     enum pop_sweep pop_sweep;
-    struct stale_offsets stale_offsets;
     uint64_t readers_look_ms; /* Monotonic; see untracked_readers.h. */
 };
 

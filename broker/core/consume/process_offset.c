@@ -6,12 +6,13 @@
 #include "broker/core/consume/offset_commit.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/queue_start.h"
-#include "broker/core/consume/stale_offsets.h"
+#include "broker/core/positions/positions.h"
 #include "broker/core/read/read_index.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/history.h"
 #include "broker/machine/readers.h"
 #include "common/remoting/body_heartbeat.h"
+#include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
@@ -45,6 +46,16 @@ static enum status place_decode(struct request *request, bool group_required,
     return STATUS_OK;
 }
 
+/* For place->group, if the request names one. */
+static void tell(struct broker *broker, struct request *request, const struct place_header *place,
+                 int64_t offset)
+{
+    request_add_i64(request, "offset", offset);
+    const struct position at = {request->channel, place->group, place->topic, place->queue_id,
+                                .offset = offset};
+    position_note_told(broker, &at, request->command->code);
+}
+
 /* An offset that older logs left to a queue that was made anew: the end is where to go on, and what
  * is remembered from now on. */
 static int64_t within(struct broker *broker, const struct place_header *place,
@@ -76,36 +87,23 @@ enum status process_query_offset(struct broker *broker, struct request *request)
     }
     const struct queue *queue = machine_queue_find(broker->machine, place.topic, place.queue_id);
     if (machine_offset_find(broker->machine, place.group, place.topic, place.queue_id, &offset)) {
-        request_add_i64(request, "offset", within(broker, &place, queue, offset));
+        tell(broker, request, &place, within(broker, &place, queue, offset));
         return STATUS_OK;
     }
     // 22 makes a client apply its own rule where to begin.
     bool zero = true;
     status = command_bool(request->command, "setZeroIfNotFound", &zero);
     if (status == STATUS_OK && zero && queue != NULL && queue_is_young(broker, queue)) {
-        request_add_i64(request, "offset", 0);
+        tell(broker, request, &place, 0);
         return STATUS_OK;
     }
     // The topic has expanded under this group, so all that is here is unread.
     if (status == STATUS_OK && zero && queue != NULL &&
         machine_reader_precedes(broker->machine, place.group, queue->topic)) {
-        request_add_i64(request, "offset", queue->offset_first);
+        tell(broker, request, &place, queue->offset_first);
         return STATUS_OK;
     }
     return request_fail(request, STATUS_NOT_FOUND, "the group has no offset for this queue yet");
-}
-
-/* NULL unless the request comes from a member of the consumer group. */
-static const struct client_group *joined_by(const struct request *request, struct slice group)
-{
-    LIST_FOREACH(at, &request->channel->memberships)
-    {
-        const struct client_group *joined = CONTAINER_OF(at, struct membership, in_channel)->group;
-        if (joined->kind == MEMBER_CONSUMER && slice_equals(name_slice(&joined->name), group)) {
-            return joined;
-        }
-    }
-    return NULL;
 }
 
 /* A push consumer cannot seek, so a lower offset from it is an outdated progress report. */
@@ -115,7 +113,7 @@ static bool reports_progress(const struct request *request, struct slice group)
     if (command_find(request->command, FIELD_PROGRESS, &value)) {
         return true;
     }
-    const struct client_group *joined = joined_by(request, group);
+    const struct client_group *joined = channel_consumes_in(request->channel, group);
     return joined != NULL && joined->consume_type != CONSUME_ACTIVELY;
 }
 
@@ -142,12 +140,15 @@ enum status process_update_offset(struct broker *broker, struct request *request
         return request_fail(request, STATUS_TOPIC_UNKNOWN, "topic %.*s has no queue %d here",
                             SLICE_ARGS(place.topic), place.queue_id);
     }
-    if (commit.offset > 0 &&
-        stale_offsets_suspected(broker, place.group, place.topic, place.queue_id) &&
-        (reports_progress(request, place.group) || joined_by(request, place.group) != NULL)) {
-        return STATUS_OK; // An offset of the deleted topic. A tool's commit is meant for this one.
+    const struct position at = position_in_queue(broker, request->channel, place.group, place.topic,
+                                                 place.queue_id, commit.offset);
+    if ((position_commit_is_consumers(request, place.group) ||
+         reports_progress(request, place.group)) &&
+        position_commit_is_stale(broker, &at)) {
+        return STATUS_OK;
     }
-    if (joined_by(request, place.group) != NULL) { // A stuck consumer reports, but does not pull.
+    if (channel_consumes_in(request->channel, place.group) !=
+        NULL) { // A stuck consumer reports, but does not pull.
         queue_owner_note(&broker->traffic, place.group,
                          machine_queue_find(broker->machine, place.topic, place.queue_id),
                          request->channel->id);
@@ -181,7 +182,7 @@ enum status process_search_offset(struct broker *broker, struct request *request
                                          time_ms < 0 ? 0 : (uint64_t)time_ms, upper, &offset);
     }
     if (status == STATUS_OK) {
-        request_add_i64(request, "offset", offset);
+        tell(broker, request, &place, offset);
     }
     return status;
 }
@@ -194,7 +195,7 @@ enum status process_max_offset(struct broker *broker, struct request *request)
         return status;
     }
     const struct queue *queue = machine_queue_find(broker->machine, place.topic, place.queue_id);
-    request_add_i64(request, "offset", queue == NULL ? 0 : queue->offset_next);
+    tell(broker, request, &place, queue == NULL ? 0 : queue->offset_next);
     return STATUS_OK;
 }
 
@@ -206,7 +207,7 @@ enum status process_min_offset(struct broker *broker, struct request *request)
         return status;
     }
     const struct queue *queue = machine_queue_find(broker->machine, place.topic, place.queue_id);
-    request_add_i64(request, "offset", queue == NULL ? 0 : queue->offset_first);
+    tell(broker, request, &place, queue == NULL ? 0 : queue->offset_first);
     return STATUS_OK;
 }
 

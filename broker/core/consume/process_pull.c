@@ -3,6 +3,7 @@
  * Served by any replica from what it has applied, which is committed. Checks are in RocketMQ's
  * order. Source: PullMessageProcessor, PullMessageRequestHeader, PullSysFlag. */
 #include "broker/core/broker.h"
+#include "broker/core/channel/mirror_source.h"
 #include "broker/core/config/settings_addresses.h"
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/offset_commit.h"
@@ -81,20 +82,23 @@ static enum status check_topic(struct broker *broker, struct request *request,
 {
     const struct topic *topic = machine_topic_find(broker->machine, header->topic);
     if (topic == NULL && pull->suspend && header->offset > 0) {
-        stale_offsets_note(broker, header->group, header->topic);
+        positions_on_topic_absent(broker, header->topic);
     }
     if (topic == NULL) {
         return request_fail(request, STATUS_TOPIC_UNKNOWN, "topic %.*s does not exist on %s",
                             SLICE_ARGS(header->topic), broker->group->name.text);
     }
-    if ((topic->perm & PERM_READ) == 0) {
+    // A cut-over also reads back what consumers may not read at present.
+    bool reads_back = mirror_is_asking(broker, request);
+    int32_t count = reads_back ? (int32_t)topic->queue_count : topic_readable_count(topic);
+    if ((topic->perm & PERM_READ) == 0 && !reads_back) {
         return request_fail(request, STATUS_NO_PERMISSION, "topic %s is not readable",
                             topic->name.text);
     }
-    if (header->queue_id < 0 || header->queue_id >= topic_readable_count(topic)) {
+    if (header->queue_id < 0 || header->queue_id >= count) {
         return request_fail(request, STATUS_QUEUE_INVALID,
                             "queue id %d is not within the %d read queues of topic %s",
-                            header->queue_id, topic_readable_count(topic), topic->name.text);
+                            header->queue_id, count, topic->name.text);
     }
     pull->topic_sys_flag = topic->sys_flag;
     return STATUS_OK;
@@ -242,12 +246,32 @@ static void commit_offset(struct broker *broker, const struct pull_header *heade
         .queue_id = header->queue_id,
         .offset = commits ? header->commit_offset : 0,
     };
-    if ((!commits && !begins_queue(broker, header)) ||
-        stale_offsets_suspected(broker, commit.group, commit.topic, commit.queue_id)) {
+    if (!commits && !begins_queue(broker, header)) {
         return;
     }
     enum status status = offset_commit_propose(broker, &commit, NULL);
     (void)status;
+}
+
+static enum status judge(struct broker *broker, struct request *request,
+                         const struct pull_header *header, struct pull *pull)
+{
+    struct position at = position_in_queue(broker, request->channel, header->group, header->topic,
+                                           header->queue_id, header->offset);
+    at.puller = puller_of(request->command, header->sys_flag);
+    bool commits = (header->sys_flag & PULL_COMMIT_OFFSET) != 0;
+    const struct position_judgment judgment =
+        position_judge(broker, &at, commits ? header->commit_offset : -1, pull->suspend);
+    enum status status = judgment.watch.id == 0 ? STATUS_OK : machine_index_status(broker->machine);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    position_note(broker, &at, &judgment);
+    pull->watch_id = judgment.watch.id;
+    pull->may_leave = pull->may_leave && !judgment.only_here;
+    pull->verdict = judgment.verdict;
+    pull->target = judgment.target;
+    return judgment.verdict == POSITION_UNKNOWN ? STATUS_SUBSCRIPTION_UNKNOWN : STATUS_OK;
 }
 
 enum status process_pull(struct broker *broker, struct request *request)
@@ -278,6 +302,7 @@ enum status process_pull(struct broker *broker, struct request *request)
     pull.offset = header.offset;
     set_bounds(broker, request, &header, &pull);
     status = check_topic(broker, request, &header, &pull);
+    status = status == STATUS_OK ? judge(broker, request, &header, &pull) : status;
     if (status == STATUS_OK) {
         status = find_filter(broker, request, &header, group, &pull);
     }
@@ -296,7 +321,7 @@ enum status process_pull(struct broker *broker, struct request *request)
         return status;
     }
     // The commit is never delayed. Repeated later, it would undo a newer one.
-    if (status == STATUS_OK && !request->was_held) {
+    if (status == STATUS_OK && !request->was_held && pull.verdict <= POSITION_TRUSTED) {
         commit_offset(broker, &header);
     }
     if (status == STATUS_OK) {

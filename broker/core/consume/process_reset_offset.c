@@ -137,7 +137,9 @@ static enum status tell_broadcasters(struct broker *broker, const struct reset_c
 static void on_all_reset(struct broker *broker, struct several *several, enum status status)
 {
     struct reset_call *call = CONTAINER_OF(several, struct reset_call, several);
-    status = status == STATUS_OK ? tell_broadcasters(broker, call) : status;
+    status = status == STATUS_OK          ? tell_broadcasters(broker, call)
+             : status == STATUS_REHEARSED ? STATUS_OK
+                                          : status;
     if (status != STATUS_OK) {
         broker_reply_status(broker, &several->to, status, NULL);
     } else {

@@ -1,7 +1,6 @@
 #include "broker/core/consume/pull_look.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/consume/stale_offsets.h"
 #include "broker/core/read/block_fetch.h"
 #include "common/remoting/body_heartbeat.h"
 
@@ -65,6 +64,7 @@ static void look_at_queue(struct broker *broker, const struct pull *pull, struct
                           struct message_ref *refs)
 {
     found->reset = false;
+    found->urgent = false;
     found->status = STATUS_OK;
     found->count = 0;
     found->offset_next = 0;
@@ -121,11 +121,8 @@ static bool broadcasts(struct broker *broker, struct slice group)
 
 bool pull_is_directed(const struct broker *broker, const struct pull *pull, int64_t *target)
 {
-    struct slice group = name_slice(&pull->group);
-    struct slice topic = name_slice(&pull->topic);
-    *target = 0;
-    return machine_offset_held(broker->machine, group, topic, pull->queue_id, target) ||
-           stale_offsets_suspected(broker, group, topic, pull->queue_id);
+    return machine_offset_held(broker->machine, name_slice(&pull->group), name_slice(&pull->topic),
+                               pull->queue_id, target);
 }
 
 /* An operator has put the group elsewhere, and this consumer does not know yet. */
@@ -141,10 +138,28 @@ static void move_where_reset(struct broker *broker, const struct pull *pull,
     }
 }
 
+/* Its offset means other messages by now. One that has waited through a fork must ask again. */
+static void move_before_fork(const struct broker *broker, const struct pull *pull,
+                             struct pull_found *found)
+{
+    uint64_t watch_id = position_watch_id(broker, name_slice(&pull->topic));
+    bool unjudged = watch_id != 0 && watch_id != pull->watch_id && pull->offset > 0;
+    if (!pull->homeward &&
+        (unjudged || pull->verdict == POSITION_MOVED || pull->verdict == POSITION_REWOUND)) {
+        bool moved = !unjudged && pull->verdict == POSITION_MOVED;
+        found->code = moved ? PULL_OFFSET_MOVED : PULL_RETRY_IMMEDIATELY;
+        found->offset_next = unjudged ? pull->offset : pull->target;
+        found->count = 0;
+        found->position = 0;
+        found->urgent = true;
+    }
+}
+
 void pull_look(struct broker *broker, const struct pull *pull, struct pull_found *found,
                struct message_ref *refs)
 {
     look_at_queue(broker, pull, found, refs);
     trust_only_who_knows_all(broker, pull, found);
+    move_before_fork(broker, pull, found);
     move_where_reset(broker, pull, found);
 }

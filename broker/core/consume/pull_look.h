@@ -17,7 +17,8 @@ enum {
 
 struct pull_found {
     int32_t code;
-    bool reset; /* It is PULL_OFFSET_MOVED because an operator has put the group elsewhere. */
+    bool reset;  /* It is PULL_OFFSET_MOVED because an operator has put the group elsewhere. */
+    bool urgent; /* Its consumer must hear this even if it is PULL_RETRY_IMMEDIATELY. */
     enum status status; /* Why it is PULL_UNREADABLE. */
     int64_t offset_next;
     int64_t offset_min;
@@ -31,8 +32,7 @@ struct pull_found {
 void pull_look(struct broker *broker, const struct pull *pull, struct pull_found *found,
                struct message_ref *refs);
 
-/* Whether the pull's group must go on at *target, whatever its members say: it was reset, or its
- * topic was created again. */
+/* Whether the pull's group must go on at *target, whatever its members say: it was reset. */
 bool pull_is_directed(const struct broker *broker, const struct pull *pull, int64_t *target);
 
 #endif

@@ -506,25 +506,6 @@ void pulls_on_queue_grown(struct pulls *pulls, const struct queue *queue)
     }
 }
 
-void pulls_on_topic_deleted(struct pulls *pulls, const struct topic *topic)
-{
-    uint8_t key[NAME_MAX_SIZE + 4];
-    struct slice name = name_slice(&topic->name);
-    for (uint32_t id = 0; id < topic->queue_count; id++) {
-        struct map_node *node = map_find(&pulls->queues, queue_key(name, (int32_t)id, key));
-        if (node == NULL) {
-            continue;
-        }
-        LIST_FOREACH(at, &CONTAINER_OF(node, struct parked_queue, node)->parked)
-        {
-            const struct pull *pull = &CONTAINER_OF(at, struct parked, at_queue)->pull;
-            if (pull->offset > 0) {
-                stale_offsets_note(pulls->broker, name_slice(&pull->group), name);
-            }
-        }
-    }
-}
-
 /* Look at it again once its connection has taken what waits there. */
 static void leave(struct pulls *pulls, struct parked *parked)
 {
@@ -558,7 +539,7 @@ static void try_again(struct pulls *pulls, struct parked *parked)
         pulls_serve(pulls, &cold);
         return;
     }
-    if (found.code == PULL_NOT_FOUND || found.code == PULL_RETRY_IMMEDIATELY) {
+    if (found.code == PULL_NOT_FOUND || (found.code == PULL_RETRY_IMMEDIATELY && !found.urgent)) {
         return;
     }
     struct pull pull = unpark(pulls, parked);

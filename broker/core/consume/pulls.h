@@ -18,6 +18,7 @@
 
 #include "broker/core/channel/message_filter.h"
 #include "broker/core/channel/request.h"
+#include "broker/core/positions/positions.h"
 #include "broker/core/read/read_index.h"
 #include "broker/machine/machine.h"
 
@@ -39,6 +40,9 @@ struct pull {
     struct name topic;
     int32_t queue_id;
     int64_t offset;
+    uint64_t watch_id;             /* Under which its offset was judged (positions.h), */
+    enum position_verdict verdict; /* the result, */
+    int64_t target;                /* and where that sends it. */
     struct read_index read;
     uint32_t messages_max;
     uint32_t bytes_max;
@@ -79,8 +83,6 @@ size_t pulls_parked_at_end(const struct pulls *pulls, const struct name *group,
 
 /* A queue has new messages. */
 void pulls_on_queue_grown(struct pulls *pulls, const struct queue *queue);
-/* A topic is about to go: the offsets of the pulls that wait there become stale. */
-void pulls_on_topic_deleted(struct pulls *pulls, const struct topic *topic);
 /* Look at what was woken; end of the loop turn. */
 void pulls_turn(struct pulls *pulls);
 /* Answer those whose time is over. */

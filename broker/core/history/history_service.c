@@ -41,7 +41,7 @@ bool history_leads(const struct broker *broker)
 
 bool history_archives(const struct broker *broker)
 {
-    return broker->ports->archive.submit != NULL &&
+    return broker->ports->archive.submit != NULL && !broker->ports->archive.read_only &&
            machine_feature_level(broker->machine) >= FEATURE_LEVEL_3;
 }
 
@@ -91,6 +91,9 @@ uint64_t topic_own_retention_ms(const struct broker *broker, const struct topic 
 uint64_t topic_retention_ms(const struct broker *broker, const struct topic *topic)
 {
     uint64_t ms = topic_own_retention_ms(broker, topic);
+    if (live_retention_paused(&broker->live)) {
+        return 0;
+    }
     if (ms == RESERVE_DEFAULT) {
         return live_retention_ms(&broker->live);
     }

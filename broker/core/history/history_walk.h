@@ -27,6 +27,38 @@ struct history_walk {
 WARN_UNUSED enum status history_walk_queue(const struct history_walk *walk,
                                            const struct queue *queue, int64_t offset);
 
+/* The same, one message at a time. Zero it, and set the first two. */
+struct history_cursor {
+    const struct queue *queue;
+    int64_t offset; /* Of the message that was read, or else of the first that is wanted. */
+    struct index_entry entry;
+    uint8_t *message;    /* As for visit(). NULL before the first message, and behind the last. */
+    struct pack_run run; /* private: the one that `bytes` holds, unless its count is 0. */
+    struct buf bytes;    /* private */
+};
+
+/* Errors as above. */
+WARN_UNUSED enum status history_cursor_next(const struct history_walk *walk,
+                                            struct history_cursor *cursor);
+void history_cursor_close(struct history_cursor *cursor);
+
+/* `count` messages that a walk reads together, the first of which is visible at `position`. They
+ * are a part of `run`, or if that is NULL one message whose bytes the log has at `source`. */
+struct history_source {
+    int64_t offset;
+    int64_t count;
+    uint64_t position;
+    const struct pack_run *run;
+    uint64_t source;
+};
+
+/* False ends the survey. */
+typedef bool history_source_cb(void *context, const struct history_source *source);
+
+/* Tells what a walk from `offset` on would read, by the state alone. Errors: those of the store. */
+WARN_UNUSED enum status history_sources(struct machine *machine, const struct queue *queue,
+                                        int64_t offset, history_source_cb *visit, void *context);
+
 /* Reads a whole pack of the archive, and checks it against the state.
  * Errors as archive_get(), always with a reason. */
 WARN_UNUSED enum status history_verify_pack(struct archive *archive, struct object_call *call,

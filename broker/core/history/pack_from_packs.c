@@ -6,6 +6,7 @@
 
 /* While the log waits for a pack, a rewrite ends with what it has after so long. */
 enum { REWRITE_MS = 5000 };
+enum { AHEAD_RUNS_MAX = 64, AHEAD_SIZE = 8 * PACK_BLOCK_TARGET };
 
 static int run_compare(const void *left, const void *right)
 {
@@ -117,9 +118,11 @@ static void read_block(struct pack_job *job)
         return;
     }
     const struct pack_run *run = &runs[job->next];
-    if (job->next + 1 < count) {
-        pack_prefetch(broker->pack_cache, run[1].pack_id, run[1].block);
+    for (size_t i = 1, size = 0; job->next + i < count && i <= AHEAD_RUNS_MAX && size < AHEAD_SIZE;
+         size += run[i++].block.size) {
+        pack_prefetch(broker->pack_cache, run[i].pack_id, run[i].block);
     }
+    pack_cache_start(broker->pack_cache);
     job->block = (struct block_read){.topic_id = run->topic_id,
                                      .queue_id = run->queue_id,
                                      .offset = pack_run_end(run) - 1,

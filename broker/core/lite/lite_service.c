@@ -1,5 +1,7 @@
 /* The lite service's life, and its requests that wait. */
 #include "broker/core/lite/lite_parts.h"
+#include "broker/core/metadata/topic_attributes.h"
+#include "broker/core/positions/positions.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/lmq_feeds.h"
 #include "common/remoting/extension.h"
@@ -164,8 +166,26 @@ static void wake_pulls(struct lite_service *service, struct slice topic, struct 
     buf_close(&key);
 }
 
-void lite_on_result(struct broker *broker, const struct operation *operation)
+static void note_gone(struct broker *broker, struct lite_place place)
 {
+    if (machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+        positions_on_queue_gone(broker, place.topic, place.name);
+    }
+}
+
+void lite_on_topic_deleted(struct broker *broker, const struct topic *topic)
+{
+    if (topic_attributes_have(buf_slice(&topic->attributes), TOPIC_TYPE_LITE)) {
+        note_gone(broker, (struct lite_place){name_slice(&topic->name), slice_text("")});
+    }
+}
+
+void lite_on_result(struct broker *broker, const struct operation *operation,
+                    const struct operation_result *result)
+{
+    if (operation->type == OPERATION_LITE_SWEEP && result->status == STATUS_OK && result->gone) {
+        note_gone(broker, (struct lite_place){operation->lite.topic, operation->lite.names});
+    }
     if (operation->type == OPERATION_LITE_MESSAGE ||
         (operation->type == OPERATION_LITE_SEEK && operation->lite.action == LITE_SEEK_RESET)) {
         wake_pulls(broker->lite, operation->lite.topic, operation->lite.names);

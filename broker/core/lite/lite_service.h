@@ -10,7 +10,9 @@ struct lite_service *lite_service_new(void);
 void lite_service_free(struct broker *broker);
 
 /* From apply. */
-void lite_on_result(struct broker *broker, const struct operation *operation);
+void lite_on_result(struct broker *broker, const struct operation *operation,
+                    const struct operation_result *result);
+void lite_on_topic_deleted(struct broker *broker, const struct topic *topic);
 void lite_on_lost(void *broker, const struct lite_client *client, struct slice name);
 /* This replica has begun or ceased to lead. */
 void lite_on_role(struct broker *broker);

@@ -29,7 +29,7 @@ static uint64_t expiration_ms(const struct broker *broker, const struct lite_spa
     const struct topic *topic = machine_topic_find(broker->machine, name_slice(&space->topic));
     // Apply would count a step of the clock that is not logged yet as age.
     int64_t minutes =
-        topic == NULL || broker->timekeeper.unlogged_ms != 0
+        topic == NULL || broker->timekeeper.unlogged_ms != 0 || live_retention_paused(&broker->live)
             ? 0
             : topic_attributes_number(buf_slice(&topic->attributes), TOPIC_LITE_EXPIRATION);
     return minutes > 0 ? (uint64_t)minutes * MINUTE_MS : 0;

@@ -142,6 +142,10 @@ static void on_read_for_burial(struct broker *broker, void *context, enum status
         proposer_add(&broker->proposer,
                      &(struct waiter){.done = on_buried, .context = burial->lane});
     } else {
+        if (status == STATUS_NOT_FOUND && !broker->stopping) { // Retention has taken it.
+            burial->settle.action = LITE_SETTLE_ACK;
+            (void)lite_propose(broker, OPERATION_LITE_SETTLE, &burial->settle, NULL);
+        }
         lane_leave(broker, burial->lane);
     }
     buf_close(&letter);
@@ -297,18 +301,54 @@ static void respond(struct broker *broker, struct lite_pop *pop, bool has_some)
     pop_free(broker, pop);
 }
 
-/* No consumer has seen them. If this fails, the deliveries count as attempts. */
-static void release_all(struct broker *broker, const struct lite_pop *pop, uint64_t after_ms)
+/* No consumer has seen them. If a suspension fails, the deliveries count as attempts. True if the
+ * last one was proposed, with the waiter `last`. */
+static bool settle_all(struct broker *broker, const struct lite_pop *pop, uint8_t action,
+                       uint64_t after_ms, const struct waiter *last)
 {
     const struct taking *taking = pop->taking;
+    enum status status = STATUS_SHUTTING_DOWN;
     for (uint32_t i = 0; i < taking->count && !broker->stopping; i++) {
         const struct part *part = &taking->parts[taking->messages[i].part];
         struct operation_lite settle = operation_of(pop, slice_of(part->name, part->name_size));
-        settle.action = LITE_SETTLE_SUSPEND;
+        settle.action = action;
         settle.offset = taking->refs[i].queue_offset;
         settle.token = taking->pop_ms;
         settle.duration_ms = after_ms;
-        (void)lite_propose(broker, OPERATION_LITE_SETTLE, &settle, NULL);
+        status = lite_propose(broker, OPERATION_LITE_SETTLE, &settle,
+                              i + 1 == taking->count ? last : NULL);
+    }
+    return status == STATUS_PENDING;
+}
+
+static void try_again(struct broker *broker, struct lite_pop *pop)
+{
+    if (++pop->refusals == REFUSALS_MAX) {
+        respond(broker, pop, false);
+        return;
+    }
+    response_promise_end(&broker->channels, &pop->taking->promise);
+    free(pop->taking);
+    pop->taking = NULL;
+    lite_wait_soon(broker, &pop->wait);
+}
+
+static void on_stepped(struct broker *broker, const struct waiter *waiter,
+                       const struct operation *operation, const struct operation_result *result)
+{
+    (void)operation;
+    (void)result;
+    try_again(broker, waiter->context);
+}
+
+/* Retention has taken one of the messages, perhaps above the horizon. Only a single read tells
+ * which, and that one must not hold up its queue. */
+static void step_over_missing(struct broker *broker, struct lite_pop *pop)
+{
+    pop->messages_max = 1;
+    if (!settle_all(broker, pop, pop->taking->count == 1 ? LITE_SETTLE_ACK : LITE_SETTLE_SUSPEND, 0,
+                    &(struct waiter){.done = on_stepped, .context = pop})) {
+        respond(broker, pop, false);
     }
 }
 
@@ -318,13 +358,13 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     enum { NUMBERS_SIZE = 3 * 24 };
     struct lite_pop *pop = context;
     const struct taking *taking = pop->taking;
+    if (status == STATUS_NOT_FOUND) {
+        step_over_missing(broker, pop);
+        return;
+    }
     if (status != STATUS_OK || channels_find(&broker->channels, pop->wait.to.channel_id) == NULL) {
-        release_all(broker, pop, status == STATUS_OK || status == STATUS_NOT_FOUND ? 0 : PAUSE_MS);
-        if (status == STATUS_NOT_FOUND) { // Retention has cut them.
-            respond(broker, pop, false);
-        } else {
-            fail(broker, pop, status);
-        }
+        settle_all(broker, pop, LITE_SETTLE_SUSPEND, status == STATUS_OK ? 0 : PAUSE_MS, NULL);
+        fail(broker, pop, status);
         return;
     }
     uint8_t *message = data;
@@ -382,13 +422,8 @@ static void on_popped(struct broker *broker, const struct waiter *waiter,
         read_messages(broker, taking->refs, taking->count, on_read, pop);
     } else if (taking->failure != STATUS_STALE) {
         fail(broker, pop, taking->failure);
-    } else if (++pop->refusals == REFUSALS_MAX) {
-        respond(broker, pop, false);
     } else {
-        response_promise_end(&broker->channels, &taking->promise);
-        free(taking);
-        pop->taking = NULL;
-        lite_wait_soon(broker, &pop->wait);
+        try_again(broker, pop);
     }
 }
 

@@ -5,6 +5,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/lite/lite_parts.h"
 #include "broker/core/metadata/auto_create.h"
+#include "broker/core/positions/positions.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/read_index.h"
 #include "broker/core/read/reader.h"
@@ -34,6 +35,7 @@ struct lmq_pull {
     struct name guarded; /* Whose rights and quotas count: the parent, or else the LMQ. */
     struct name group;
     int64_t offset;
+    struct puller puller;
     struct read_index read;
     uint32_t messages_max;
     uint32_t bytes_max;
@@ -45,6 +47,7 @@ struct lmq_pull {
     int64_t next;
     uint32_t count;
     int64_t *offsets;
+    bool unfed[READ_MESSAGES_MAX]; /* The entry of an LMQ does not name its topic. */
 };
 
 static bool is_from_a_tool(const struct command *command)
@@ -107,6 +110,24 @@ static enum status propose_commit(struct broker *broker, struct operation_lite c
     return lite_propose(broker, OPERATION_LITE_SEEK, &commit, waiter);
 }
 
+static struct position position_in_lmq(const struct channel *channel, struct slice group,
+                                       struct slice topic, int64_t offset,
+                                       const struct lite_cursor *cursor)
+{
+    return (struct position){channel, group, topic, .offset = offset,
+                             .stored = cursor->stored ? cursor->offset : -1};
+}
+
+static bool commit_is_stale(struct broker *broker, const struct request *request,
+                            const struct operation_lite *commit, const struct lite_cursor *cursor)
+{
+    struct slice topic = {0};
+    (void)command_find(request->command, "topic", &topic);
+    const struct position at =
+        position_in_lmq(request->channel, commit->group, topic, commit->offset, cursor);
+    return position_commit_is_stale(broker, &at);
+}
+
 /* --- Pulls -------------------------------------------------------------------------------- */
 
 static void pull_free(struct lmq_pull *pull)
@@ -140,12 +161,14 @@ static void respond(struct broker *broker, struct lmq_pull *pull, int32_t code, 
     pull_free(pull);
 }
 
-/* An entry from before feature level 4 does not name its topic, but its message does. */
-static bool is_deleted(const struct machine *machine, const struct message *message)
+/* An entry from before feature level 4 does not name its topic, but its message does. A topic of
+ * that name which fed no LMQ back then is a later one. */
+static bool is_deleted(const struct machine *machine, const struct message *message, bool unfed)
 {
     const struct topic *topic = machine_topic_find(machine, message->topic);
     return machine_feature_level(machine) >= FEATURE_LEVEL_4 &&
-           (topic == NULL || (uint64_t)message->physical_offset < topic_horizon(topic));
+           (topic == NULL || (uint64_t)message->physical_offset < topic_horizon(topic) ||
+            (unfed && !topic_fed_lmqs(topic)));
 }
 
 /* rocketmq-mqtt finds its offset by the place of its LMQ in one list, so both lists name only that.
@@ -193,7 +216,7 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
         struct message message;
         bool whole = message_decode(rest, &message, &size) == STATUS_OK;
         ASSERT(whole); // The reader has checked its checksum.
-        if (!is_deleted(broker->machine, &message) &&
+        if (!is_deleted(broker->machine, &message, pull->unfed[i]) &&
             (pull->filter == NULL || tag_filter_accepts(&pull->filter->tags, rest))) {
             put_message(message, name_slice(&pull->topic), pull->offsets[i], &body);
         } else {
@@ -244,6 +267,7 @@ static enum status scan(const struct broker *broker, struct lmq_pull *pull, stru
         }
         refs[pull->count] = (struct message_ref){
             .entry = *entry, .queue_offset = entries[i].parent_offset, .lite = true};
+        pull->unfed[pull->count] = place.topic.size == 0 && entries[i].feed == 0;
         offsets[pull->count++] = pull->next;
     }
     return status;
@@ -317,14 +341,32 @@ static bool attempt_pull(struct broker *broker, void *context)
     if (status == STATUS_OK && pull->offset >= pull->first && pull->offset < pull->end) {
         status = scan(broker, pull, place, refs, offsets);
     }
+    struct position at =
+        position_in_lmq(channels_find(&broker->channels, pull->wait.to.channel_id),
+                        name_slice(&pull->group), name_slice(&pull->topic), pull->offset, &cursor);
+    at.first = pull->first;
+    at.puller = pull->puller;
+    const struct position_judgment judgment =
+        at.channel == NULL ? (struct position_judgment){0}
+                           : position_judge(broker, &at, -1, pull->deadline_ms != 0);
     if (store_missed(broker)) {
         return false;
+    }
+    position_note(broker, &at, &judgment);
+    if (status == STATUS_OK && judgment.verdict == POSITION_UNKNOWN) {
+        status = STATUS_SUBSCRIPTION_UNKNOWN;
     }
     if (status != STATUS_OK ||
         !access_may_still_consume(broker, &pull->wait.to, &pull->guarded, &pull->group)) {
         fail(broker, pull, status != STATUS_OK ? status : STATUS_DENIED);
     } else if (cursor.moved) {
         follow_reset(broker, pull, place, cursor.offset);
+    } else if (judgment.verdict > POSITION_TRUSTED) {
+        pull->next = judgment.target;
+        respond(broker, pull,
+                judgment.verdict == POSITION_MOVED ? RESPONSE_PULL_OFFSET_MOVED
+                                                   : RESPONSE_PULL_RETRY_IMMEDIATELY,
+                slice_text(""));
     } else if (pull->offset == pull->end ||
                (pull->offset > pull->end &&
                 read_index_state(broker, &pull->read) != READ_INDEX_APPLIED)) {
@@ -381,7 +423,8 @@ static enum status find_filter(struct broker *broker, struct request *request, b
 }
 
 /* What a pull says of its group's progress never lowers the offset. */
-static enum status note_progress(struct broker *broker, const struct operation_lite *seek)
+static enum status note_progress(struct broker *broker, const struct request *request,
+                                 const struct operation_lite *seek)
 {
     struct lite_queue queue;
     struct lite_cursor cursor;
@@ -389,7 +432,7 @@ static enum status note_progress(struct broker *broker, const struct operation_l
         lite_cursor_read(broker->machine, (struct lite_place){seek->topic, seek->names},
                          seek->group, &queue, &cursor);
     if (status == STATUS_OK && !cursor.moved && seek->offset > cursor.offset &&
-        seek->offset <= queue.next) {
+        seek->offset <= queue.next && !commit_is_stale(broker, request, seek, &cursor)) {
         (void)propose_commit(broker, *seek, NULL); // The next pull repeats it.
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
@@ -438,7 +481,7 @@ static enum status serve_pull(struct broker *broker, struct request *request, st
                             "the topic is not readable, or the consumer group may not consume");
     }
     enum status status = (flags & PULL_COMMIT_OFFSET) != 0 && !request->was_held
-                             ? note_progress(broker, seek)
+                             ? note_progress(broker, request, seek)
                              : STATUS_OK;
     status = status == STATUS_OK
                  ? quota_admit_fetch(broker, request, seek->group, name_slice(&pull.guarded))
@@ -452,6 +495,7 @@ static enum status serve_pull(struct broker *broker, struct request *request, st
     pull.messages_max = at_most(messages_max, 1,
                                 at_most((int32_t)broker->settings->pull_messages_max, 1, SCAN_MAX));
     pull.bytes_max = at_most(bytes_max, UINT32_MAX, broker->settings->pull_bytes_max);
+    pull.puller = puller_of(request->command, flags);
     pull.deadline_ms =
         (flags & PULL_SUSPEND) != 0 ? lite_deadline_ms(broker, request, suspend_ms) : 0;
     struct lmq_pull *kept = mem_alloc(sizeof *kept);
@@ -484,14 +528,19 @@ static enum status query_offset(struct broker *broker, struct request *request,
 static enum status update_offset(struct broker *broker, struct request *request,
                                  struct operation_lite *on)
 {
+    const struct lite_place place = {on->topic, on->names};
     struct lite_queue queue;
+    struct lite_cursor cursor;
     if (command_i64(request->command, "commitOffset", true, &on->offset) != STATUS_OK) {
         return request_fail(request, STATUS_FIELD_MISSING, "commitOffset is required");
     }
-    enum status status =
-        lite_queue_read(broker->machine, (struct lite_place){on->topic, on->names}, &queue);
+    enum status status = lite_cursor_read(broker->machine, place, on->group, &queue, &cursor);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
+    }
+    if (position_commit_is_consumers(request, on->group) &&
+        commit_is_stale(broker, request, on, &cursor)) {
+        return STATUS_OK; // A tool's commit is meant for the new queue, and a consumer's is not.
     }
     if (on->offset > queue.next) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
@@ -518,8 +567,16 @@ static enum status find_offset(struct broker *broker, struct request *request,
     bool upper = slice_equals_text(boundary, "UPPER") || slice_equals_text(boundary, "upper");
     enum status status =
         read_bounds(broker, place, time_ms > 0 ? (uint64_t)time_ms + upper : 0, &first, &end);
-    request_add_i64(request, "offset",
-                    command->code == REQUEST_GET_MAX_OFFSET ? end : first - (upper && first > 0));
+    int64_t lowest = 0;
+    status = status == STATUS_OK && upper ? read_bounds(broker, place, 0, &lowest, &end) : status;
+    struct position told = {
+        .channel = request->channel,
+        .offset = command->code == REQUEST_GET_MAX_OFFSET ? end : first - (upper && first > lowest),
+    };
+    request_add_i64(request, "offset", told.offset);
+    if (status == STATUS_OK && command_find(command, "topic", &told.topic)) {
+        position_note_told(broker, &told, command->code);
+    }
     return status;
 }
 

@@ -7,6 +7,7 @@
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/lite_names.h"
+#include "common/remoting/rehearsal.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -155,6 +156,9 @@ static enum status reset(struct broker *broker, struct request *request,
                         body);
     status = lite_propose(broker, OPERATION_LITE_SEEK, &seek,
                           &(struct waiter){.done = on_reset, .to = request->to, .context = body});
+    if (status == STATUS_REHEARSED) {
+        buf_put_slice(&request->body, buf_slice(body));
+    }
     if (status != STATUS_PENDING) {
         buf_close(body);
         free(body);
@@ -208,11 +212,16 @@ static void sweep_more(struct broker *broker, struct lite_wait *wait)
     }
 }
 
-static enum status delete_queue(struct broker *broker, const struct request *request,
+static enum status delete_queue(struct broker *broker, struct request *request,
                                 const struct subject *subject)
 {
     if (subject->queue.next == 0) {
         return STATUS_OK; // As for a topic: the caller wanted it gone.
+    }
+    if (command_is_rehearsal(request->command)) {
+        buf_printf(&request->body, "{\"messages\":%" PRId64 "}",
+                   subject->queue.next - subject->first);
+        return machine_gate(broker->machine);
     }
     struct deletion *deletion = mem_alloc(sizeof *deletion);
     *deletion = (struct deletion){.wait = {.resume = sweep_more, .to = request->to},

@@ -5,7 +5,12 @@
 
 #include <stdlib.h>
 
-enum { AHEAD_RUNS_MAX = 8, AHEAD_SIZE = 4 * PACK_BLOCK_TARGET };
+enum {
+    /* Of one queue. */
+    AHEAD_RUNS_MAX = LIMITS_PICK(32, 8),
+    AHEAD_SIZE_MAX = LIMITS_PICK(16, 4) * PACK_BLOCK_TARGET,
+    NEIGHBOURS_SIZE = 4 * PACK_BLOCK_TARGET,
+};
 
 struct held_entries {
     struct map_node node;
@@ -127,23 +132,65 @@ struct ahead {
     int64_t offset;
 };
 
-/* Nobody waits for it. */
+/* A consumer that begins on many queues asks for them one after the other, and each first block
+ * would cost it a round trip. Those of the following queues lie right behind this one. */
+static void prefetch_neighbours(struct broker *broker, const struct pack_run *run)
+{
+    struct pack_cache *cache = broker->pack_cache;
+    const struct held_pack *held = machine_pack_find(broker->machine, run->pack_id);
+    struct slice bytes;
+    struct pack_head head;
+    struct pack_run other;
+    if (!pack_cached(cache, run->pack_id, held->pack.head, &bytes)) {
+        pack_prefetch(cache, run->pack_id, held->pack.head);
+        return;
+    }
+    struct buf blocks = {0}; // A prefetch may evict the head.
+    int32_t queue_id = run->queue_id;
+    bool valid = pack_head_read(bytes, &head);
+    for (uint32_t i = 0; valid && i < head.run_count && pack_head_run(&head, i, &other) &&
+                         other.block.at < run->block.at + NEIGHBOURS_SIZE;
+         i++) {
+        if (other.topic_id == run->topic_id && other.queue_id > queue_id) {
+            queue_id = other.queue_id;
+            buf_put(&blocks, &other.block, sizeof other.block);
+        }
+    }
+    for (size_t at = 0; at < blocks.size; at += sizeof other.block) {
+        memcpy(&other.block, blocks.data + at, sizeof other.block);
+        pack_prefetch(cache, run->pack_id, other.block);
+    }
+    buf_close(&blocks);
+}
+
+/* Nobody waits for it. The queues of a topic share half of the cache, or the first ones would push
+ * out what the others are about to read. */
 static bool attempt_ahead(struct broker *broker, void *context)
 {
     const struct ahead *ahead = context;
     const struct queue *queue =
         machine_queue_by_id(broker->machine, ahead->topic_id, ahead->queue_id);
+    if (queue == NULL) {
+        return true;
+    }
+    uint64_t share = broker->settings->history_cache_size / 2 / queue->topic->queue_count;
+    share = share < AHEAD_SIZE_MAX ? share : AHEAD_SIZE_MAX;
     int64_t offset = ahead->offset;
     struct pack_run run;
     size_t size = 0;
-    for (uint32_t i = 0; i <= AHEAD_RUNS_MAX && size < AHEAD_SIZE && queue != NULL &&
+    for (uint32_t i = 0; i <= AHEAD_RUNS_MAX && (i < 2 || size < share) &&
                          offset >= queue->offset_first && offset < queue_local_first(queue) &&
                          machine_run_find(broker->machine, queue, offset, &run) == STATUS_OK;
          i++) {
-        pack_prefetch(broker->pack_cache, run.pack_id, run.block);
-        size += i == 0 ? 0 : run.block.size;
+        if (pack_prefetch(broker->pack_cache, run.pack_id, run.block) && i == 0 &&
+            run.block.size < PACK_BLOCK_TARGET / 2 &&
+            (uint32_t)queue->id + 1 < queue->topic->queue_count) {
+            prefetch_neighbours(broker, &run);
+        }
+        size += run.block.size;
         offset = pack_run_end(&run);
     }
+    pack_cache_start(broker->pack_cache);
     return !store_missed(broker);
 }
 

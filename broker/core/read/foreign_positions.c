@@ -1,6 +1,7 @@
 #include "broker/core/read/foreign_positions.h"
 
 #include "broker/machine/contradictions.h"
+#include "broker/machine/fork.h"
 #include "broker/machine/mirror.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/body_mirror.h"
@@ -49,13 +50,22 @@ static bool is_member(const struct broker *broker, struct host host)
     return false;
 }
 
+/* A standby has its source's log, up to the promotion. */
+static bool shares_position(const struct broker *broker, uint64_t position)
+{
+    const struct mirror *mirror = machine_mirror(broker->machine);
+    return mirror->standby &&
+           (!mirror->promoted || position < machine_group_fork(broker->machine).position);
+}
+
 bool offset_id_is_foreign(const struct broker *broker, struct slice id)
 {
     struct slice rest = buf_slice(&machine_mirror(broker->machine)->displace);
     struct slice address;
     struct host named;
     int64_t position;
-    if (offset_message_id_parse(id, &named, &position) != STATUS_OK) {
+    if (offset_message_id_parse(id, &named, &position) != STATUS_OK ||
+        shares_position(broker, (uint64_t)position)) {
         return false;
     }
     while (config_next_item(&rest, ';', &address)) {
@@ -73,8 +83,13 @@ bool message_is_meant(const struct broker *broker, const struct message *message
     struct slice unique_key = {0};
     struct host host;
     int64_t position;
-    if (!mirror_has_switched(mirror) ||
-        machine_clock_ms(broker->machine) > mirror->switched_ms + FOREIGN_POSITIONS_MS) {
+    uint64_t now_ms = machine_clock_ms(broker->machine);
+    const struct group_fork fork = machine_group_fork(broker->machine);
+    bool switched = mirror_has_switched(mirror) && !mirror->standby &&
+                    now_ms <= mirror->switched_ms + FOREIGN_POSITIONS_MS;
+    bool forked = now_ms <= fork.time_ms + FOREIGN_POSITIONS_MS && fork.position != 0 &&
+                  (uint64_t)message->physical_offset >= fork.position;
+    if (!switched && (!forked || id.size == 0)) {
         return true;
     }
     if (id.size == 0) {
@@ -96,7 +111,7 @@ uint64_t recall_translate(const struct broker *broker, uint64_t position, uint64
     return is_carried ? carried.position : position;
 }
 
-static bool source_is_apache(const struct mirror *mirror)
+bool mirror_source_is_apache(const struct mirror *mirror)
 {
     struct body body = {0};
     struct mirror_origin origin;
@@ -115,6 +130,6 @@ bool recall_is_in_doubt(const struct broker *broker, uint64_t position)
         return false;
     }
     // Apache's handles end with the unique key, whose end may look like a position.
-    return mirror->phase == MIRROR_FINISHED || source_is_apache(mirror) ||
+    return mirror->phase == MIRROR_FINISHED || mirror_source_is_apache(mirror) ||
            machine_carried_find(broker->machine, position, &carried) != STATUS_NOT_FOUND;
 }

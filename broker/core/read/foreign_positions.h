@@ -29,4 +29,7 @@ uint64_t recall_translate(const struct broker *broker, uint64_t position, uint64
 /* May a carried message wait although recall_translate() no longer knows it? */
 bool recall_is_in_doubt(const struct broker *broker, uint64_t position);
 
+struct mirror;
+bool mirror_source_is_apache(const struct mirror *mirror);
+
 #endif

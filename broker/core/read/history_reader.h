@@ -36,6 +36,7 @@ struct history_search {
     uint64_t end_ms;
     uint64_t below;    /* and at a lower position. */
     uint64_t position; /* With topic_id 0: the message that has, or first had, this position. */
+    uint64_t floor;    /* Lower positions are left out. visit() may set it. */
     size_t held;
     /* The message is borrowed until it returns. False ends the search. */
     bool (*visit)(struct broker *broker, struct history_search *search, struct slice message);

@@ -120,6 +120,7 @@ static void next_pack(struct searching *searching)
         list_packs(searching);
     }
     bool more = pop_last(&searching->packs, &searching->pack, sizeof searching->pack);
+    more = more && searching->pack.position_high >= searching->search->floor;
     searching->step = more ? STEP_HEAD : STEP_OVER;
     buf_clear(&searching->pages);
     buf_clear(&searching->hits);
@@ -129,6 +130,7 @@ static void next_pack(struct searching *searching)
     for (uint32_t i = 0; i < HEADS_AHEAD && pop_last(&rest, &ahead, sizeof ahead); i++) {
         pack_prefetch(searching->broker->pack_cache, ahead.id, ahead.head);
     }
+    pack_cache_start(searching->broker->pack_cache);
 }
 
 /* --- The key index of one pack ------------------------------------------------------------ */
@@ -248,7 +250,9 @@ static void on_block(struct broker *broker, struct block_read *read, enum status
         !pack_message_read(&read->run, block, read->offset, &entry, &message)) {
         status = STATUS_HISTORY_CORRUPT;
     }
-    if (status == STATUS_OK && is_wanted(searching, &entry, message)) {
+    if (status == STATUS_OK && entry.position < searching->search->floor) {
+        searching->step = STEP_PACK; // Its further hits are older still.
+    } else if (status == STATUS_OK && is_wanted(searching, &entry, message)) {
         buf_put_le64(&searching->visited, entry.position);
         if (!searching->search->visit(broker, searching->search, message)) {
             searching->failure = STATUS_OK;

@@ -7,8 +7,12 @@
 #include <stdlib.h>
 
 enum {
-    LOADS_MAX = 256,
-    PREFETCHES_MAX = 2 * ARCHIVE_READERS, /* A client's load waits behind them. */
+    LOADS_MAX = LIMITS_PICK(4096, 256),
+    PREFETCHES_MAX = LOADS_MAX / 2,
+    /* Ranges that wait for a reader and lie next to each other share a request. */
+    TRANSFER_RANGES_MAX = LIMITS_PICK(256, 4),
+    TRANSFER_SIZE_MAX = 4 * PACK_BLOCK_TARGET,
+    TRANSFER_GAP_MAX = ARCHIVE_CHUNK_SIZE,
     WAITING_SIZE_MAX = LIMITS_PICK(64 * 1024, 512) * 1024,
     FAILURE_KEPT_MS = 1000,
     IDLE_MS = 5000, /* Unused for so long, a range may make room for a prefetch. */
@@ -33,7 +37,18 @@ struct cached_range {
     uint64_t used_ms; /* Monotonic; 0: its reader has finished. If it has failed: when. */
     struct list waits;
     struct buf bytes;
+    struct list queued; /* In `wanted` or `foreseen` until its transfer begins. */
+    uint64_t lineage;
+    uint32_t pack_size;
+};
+
+/* One request to the archive. Its job owns the `bytes` and the `failure` of its ranges. */
+struct transfer {
     struct archive_job job;
+    struct pack_cache *cache;
+    struct archive_range span;
+    size_t count;
+    struct cached_range *ranges[TRANSFER_RANGES_MAX];
     char name[PACK_NAME_SIZE];
 };
 
@@ -42,6 +57,9 @@ struct pack_cache {
     struct map ranges;
     struct list idle; /* Least recently used first. */
     struct list loading;
+    struct list wanted;   /* Loads of the archive that somebody waits for. They go first. */
+    struct list foreseen; /* The others. */
+    size_t transfer_count;
     size_t load_count;
     size_t loading_size;
     size_t waiting_size;
@@ -62,6 +80,8 @@ struct pack_cache *pack_cache_new(struct broker *broker)
     cache->broker = broker;
     list_init(&cache->idle);
     list_init(&cache->loading);
+    list_init(&cache->wanted);
+    list_init(&cache->foreseen);
     return cache;
 }
 
@@ -145,19 +165,35 @@ static void loaded(struct cached_range *cached, enum status status)
     list_append(&cache->idle, &cached->link);
 }
 
-static enum status run_read(struct archive_job *job, struct archive *archive)
+static enum status run_transfer(struct archive_job *job, struct archive *archive)
 {
-    struct cached_range *cached = CONTAINER_OF(job, struct cached_range, job);
-    job->call.hurried = true;
-    enum status status =
-        pack_object_read(archive, &job->call, cached->name, cached->range, &cached->bytes);
-    buf_shrink(&cached->bytes);
-    return status;
+    struct transfer *transfer = CONTAINER_OF(job, struct transfer, job);
+    struct buf bytes = {0};
+    enum status status = archive_read(archive, &job->call, transfer->name, transfer->span, &bytes);
+    enum status worst = status;
+    for (size_t i = 0; i < transfer->count; i++) {
+        struct cached_range *cached = transfer->ranges[i];
+        struct pack_range range = cached->range;
+        cached->failure = status;
+        if (status == STATUS_OK) {
+            struct slice own =
+                slice_of(bytes.data + (range.at - transfer->span.offset), range.size);
+            cached->failure = pack_object_check(&job->call, transfer->name, range, own);
+            buf_put_slice(&cached->bytes, own);
+        } else if (status == STATUS_CORRUPT && transfer->count > 1) { // Perhaps only its neighbour.
+            cached->failure = pack_object_read(archive, &job->call, transfer->name,
+                                               cached->pack_size, range, &cached->bytes);
+        }
+        buf_shrink(&cached->bytes);
+        worst = worst == STATUS_OK ? cached->failure : worst;
+    }
+    buf_close(&bytes);
+    return worst;
 }
 
-static enum status note_failure(struct pack_cache *cache, const struct cached_range *cached,
-                                enum status status)
+static enum status note_failure(const struct transfer *transfer, enum status status)
 {
+    struct pack_cache *cache = transfer->cache;
     bool corrupt = status == STATUS_CORRUPT || status == STATUS_NOT_FOUND;
     cache->counters.failures++;
     cache->counters.corrupt += corrupt;
@@ -165,25 +201,97 @@ static enum status note_failure(struct pack_cache *cache, const struct cached_ra
     if (cache->logged_ms == 0 || now_of(cache) - cache->logged_ms >= PACK_WAIT_MAX_MS) {
         cache->logged_ms = now_of(cache);
         log_error(cache->broker->log, "history cannot be read", "object=%s status=%s reason=%s",
-                  cached->name, status_name(status), cached->job.call.error);
+                  transfer->name, status_name(status), transfer->job.call.error);
     }
     return corrupt ? STATUS_HISTORY_CORRUPT : STATUS_HISTORY_UNAVAILABLE;
 }
 
-static void on_read(struct archive_job *job, enum status status)
+static struct cached_range *next_queued(const struct pack_cache *cache)
 {
-    struct cached_range *cached = CONTAINER_OF(job, struct cached_range, job);
-    struct pack_cache *cache = cached->cache;
-    if (status == STATUS_OK) {
-        cache->down_ms = 0;
-    } else if (status == STATUS_CANCELED) {
-        status = STATUS_SHUTTING_DOWN;
-    } else if (machine_pack_find(cache->broker->machine, cached->key.pack_id) == NULL) {
-        status = STATUS_NOT_FOUND;
-    } else {
-        status = note_failure(cache, cached, status);
+    const struct list *queue = list_empty(&cache->wanted) ? &cache->foreseen : &cache->wanted;
+    return list_empty(queue) ? NULL : CONTAINER_OF(queue->next, struct cached_range, queued);
+}
+
+static void on_transferred(struct archive_job *job, enum status outcome)
+{
+    struct transfer *transfer = CONTAINER_OF(job, struct transfer, job);
+    struct pack_cache *cache = transfer->cache;
+    bool ran = outcome != STATUS_CANCELED;
+    for (size_t i = 0; i < transfer->count; i++) {
+        struct cached_range *cached = transfer->ranges[i];
+        enum status status = cached->failure == STATUS_PENDING ? outcome : cached->failure;
+        if (!ran) {
+            status = STATUS_SHUTTING_DOWN;
+        } else if (status == STATUS_OK) {
+            cache->down_ms = 0;
+        } else if (machine_pack_find(cache->broker->machine, cached->key.pack_id) == NULL) {
+            status = STATUS_NOT_FOUND;
+        } else {
+            status = note_failure(transfer, status);
+        }
+        loaded(cached, status);
     }
-    loaded(cached, status);
+    free(transfer);
+    cache->transfer_count--;
+    // After a failure, the whole backlog would time out one request after the other.
+    for (struct cached_range *cached;
+         (!ran || cache->down_ms != 0) && (cached = next_queued(cache)) != NULL;) {
+        list_remove(&cached->queued);
+        loaded(cached, ran ? STATUS_HISTORY_UNAVAILABLE : STATUS_SHUTTING_DOWN);
+    }
+    pack_cache_start(cache);
+}
+
+/* Adds the range if it lies next to those that the transfer has. */
+static bool transfer_takes(struct transfer *transfer, struct cached_range *cached)
+{
+    struct archive_range *span = &transfer->span;
+    uint64_t at = cached->range.at;
+    uint64_t end = at + cached->range.size;
+    uint64_t span_end = span->offset + span->size;
+    uint64_t low = at < span->offset ? at : span->offset;
+    uint64_t high = end > span_end ? end : span_end;
+    if (transfer->count > 0 &&
+        (transfer->count == TRANSFER_RANGES_MAX || high - low > TRANSFER_SIZE_MAX ||
+         cached->key.pack_id != transfer->ranges[0]->key.pack_id ||
+         at > span_end + TRANSFER_GAP_MAX || end + TRANSFER_GAP_MAX < span->offset)) {
+        return false;
+    }
+    *span = (struct archive_range){low, high - low, cached->pack_size};
+    transfer->ranges[transfer->count++] = cached;
+    cached->failure = STATUS_PENDING;
+    list_remove(&cached->queued);
+    return true;
+}
+
+static void gather(struct transfer *transfer, struct list *queue)
+{
+    LIST_FOREACH(link, queue)
+    {
+        (void)transfer_takes(transfer, CONTAINER_OF(link, struct cached_range, queued));
+    }
+}
+
+void pack_cache_start(struct pack_cache *cache)
+{
+    const struct broker *broker = cache->broker;
+    // Some readers are kept for clients that wait.
+    while (next_queued(cache) != NULL &&
+           cache->transfer_count <
+               (list_empty(&cache->wanted) ? ARCHIVE_READERS * 3 / 4 : ARCHIVE_READERS)) {
+        struct cached_range *first = next_queued(cache);
+        struct transfer *transfer = mem_zalloc(sizeof *transfer);
+        transfer->cache = cache;
+        transfer->span.offset = first->range.at;
+        (void)transfer_takes(transfer, first);
+        gather(transfer, &cache->wanted);
+        gather(transfer, &cache->foreseen);
+        pack_name(first->lineage, broker->group->name.text, first->key.pack_id, transfer->name);
+        transfer->job = (struct archive_job){
+            .lane = ARCHIVE_LANE_READ, .run = run_transfer, .done = on_transferred};
+        cache->transfer_count++;
+        broker->ports->archive.submit(broker->ports->archive.context, &transfer->job);
+    }
 }
 
 static bool attempt_read(struct broker *broker, void *context)
@@ -216,9 +324,9 @@ static struct cached_range *load(struct pack_cache *cache, const struct pack *pa
         store_attempt(broker, attempt_read, cached, 0, range.size);
         return cached;
     }
-    pack_name(pack->lineage, broker->group->name.text, pack->id, cached->name);
-    cached->job = (struct archive_job){.lane = ARCHIVE_LANE_READ, .run = run_read, .done = on_read};
-    broker->ports->archive.submit(broker->ports->archive.context, &cached->job);
+    cached->lineage = pack->lineage;
+    cached->pack_size = pack->size;
+    list_append(&cache->foreseen, &cached->queued);
     return cached;
 }
 
@@ -276,6 +384,11 @@ enum status pack_fetch(struct pack_cache *cache, uint64_t pack_id, struct pack_r
     if (cached->state != RANGE_LOADING) {
         return pack_cached(cache, pack_id, range, bytes) ? STATUS_OK : cached->failure;
     }
+    if (list_linked(&cached->queued) && list_empty(&cached->waits)) {
+        list_remove(&cached->queued);
+        list_append(&cache->wanted, &cached->queued);
+    }
+    pack_cache_start(cache);
     if (remote && cache->down_ms != 0) {
         return STATUS_HISTORY_UNAVAILABLE;
     }
@@ -289,23 +402,24 @@ enum status pack_fetch(struct pack_cache *cache, uint64_t pack_id, struct pack_r
     return STATUS_PENDING;
 }
 
-void pack_prefetch(struct pack_cache *cache, uint64_t pack_id, struct pack_range range)
+bool pack_prefetch(struct pack_cache *cache, uint64_t pack_id, struct pack_range range)
 {
     const struct held_pack *held = machine_pack_find(cache->broker->machine, pack_id);
     if (cache->load_count >= PREFETCHES_MAX || cache->down_ms != 0 ||
         may_load(cache, held) != STATUS_OK || held->pack.lineage == 0 ||
         find(cache, pack_id, range) != NULL) {
-        return;
+        return false;
     }
     while (cache->counters.size + cache->loading_size + range.size >
            cache->broker->settings->history_cache_size) {
         struct cached_range *victim = oldest(cache);
         if (victim == NULL || (victim->used_ms != 0 && now_of(cache) - victim->used_ms < IDLE_MS)) {
-            return;
+            return false;
         }
         drop(cache, victim);
     }
     load(cache, &held->pack, range);
+    return true;
 }
 
 void pack_finished(struct pack_cache *cache, uint64_t pack_id, struct pack_range range)

@@ -37,8 +37,11 @@ bool pack_cached(struct pack_cache *cache, uint64_t pack_id, struct pack_range r
 WARN_UNUSED enum status pack_fetch(struct pack_cache *cache, uint64_t pack_id,
                                    struct pack_range range, struct pack_wait *wait,
                                    struct slice *bytes);
-/* Loads a range of the archive, unless that would evict one which is in use. */
-void pack_prefetch(struct pack_cache *cache, uint64_t pack_id, struct pack_range range);
+/* Queues the load of a range of the archive. False if the cache has it or its load, or would have
+ * to evict one which is in use. */
+bool pack_prefetch(struct pack_cache *cache, uint64_t pack_id, struct pack_range range);
+/* Must follow a series of prefetches. Ranges that lie next to each other share a request. */
+void pack_cache_start(struct pack_cache *cache);
 /* A reader has reached the end of this range: it is the first to go. */
 void pack_finished(struct pack_cache *cache, uint64_t pack_id, struct pack_range range);
 

@@ -29,17 +29,26 @@ bool pack_name_parse(const char *rest, uint64_t *id)
     return valid;
 }
 
+enum status pack_object_check(struct object_call *call, const char *name, struct pack_range range,
+                              struct slice bytes)
+{
+    return pack_range_intact(range, bytes)
+               ? STATUS_OK
+               : object_fail(call, STATUS_CORRUPT, "%s is not the pack that the log records", name);
+}
+
 enum status pack_object_read(struct archive *archive, struct object_call *call, const char *name,
-                             struct pack_range range, struct buf *out)
+                             uint32_t pack_size, struct pack_range range, struct buf *out)
 {
     size_t begin = out->size;
-    enum status status = archive_read(archive, call, name, range.at, range.size, out);
+    enum status status =
+        archive_read(archive, call, name, pack_archive_range(range, pack_size), out);
     if (status == STATUS_NOT_FOUND) {
         return object_fail(call, status, "%s is missing", name);
     }
-    if (status == STATUS_OK && !pack_range_intact(range, slice_from(buf_slice(out), begin))) {
-        out->size = begin;
-        return object_fail(call, STATUS_CORRUPT, "%s is not the pack that the log records", name);
+    if (status == STATUS_OK) {
+        status = pack_object_check(call, name, range, slice_from(buf_slice(out), begin));
+        out->size = status == STATUS_OK ? out->size : begin;
     }
     return status;
 }

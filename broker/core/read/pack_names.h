@@ -14,9 +14,18 @@ void pack_name(uint64_t lineage, const char *group, uint64_t id, char name[PACK_
 /* The id in what follows the folder; false if that is no pack's name. */
 bool pack_name_parse(const char *rest, uint64_t *id);
 
+static inline struct archive_range pack_archive_range(struct pack_range range, uint32_t pack_size)
+{
+    return (struct archive_range){range.at, range.size, pack_size};
+}
+
+/* Errors: STATUS_CORRUPT, with a reason. */
+WARN_UNUSED enum status pack_object_check(struct object_call *call, const char *name,
+                                          struct pack_range range, struct slice bytes);
+
 /* Appends a range, or nothing. Blocks. Errors as archive_read(), always with a reason. */
 WARN_UNUSED enum status pack_object_read(struct archive *archive, struct object_call *call,
-                                         const char *name, struct pack_range range,
-                                         struct buf *out);
+                                         const char *name, uint32_t pack_size,
+                                         struct pack_range range, struct buf *out);
 
 #endif

@@ -7,6 +7,7 @@
 #include "broker/core/read/position_reader.h"
 #include "broker/core/read/processors.h"
 #include "broker/core/read/read_service.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/properties.h"
 
 #include <inttypes.h>
@@ -14,7 +15,8 @@
 
 enum {
     QUERY_MAX = KEY_FOUND_MAX,
-    UNIQUE_QUERY_MAX = 32, /* defaultQueryMaxNum */
+    UNIQUE_QUERY_MAX = 32,    /* defaultQueryMaxNum */
+    PAGE_MAX = 4 * QUERY_MAX, /* With what overlapping packs add. */
 };
 
 struct query {
@@ -31,7 +33,14 @@ struct query {
     uint32_t count;
     int64_t last_time;
     int64_t last_position;
+    uint64_t lowest;     /* Position in the body. */
+    uint64_t next_below; /* Of a paged query; 0: nothing is left. */
 };
+
+static bool is_paged(const struct query *query)
+{
+    return query->job.search.below != 0;
+}
 
 /* The index finds by hash: what it found must have the topic and the key. */
 static bool has_key(const struct query *query, const struct message *message)
@@ -79,7 +88,9 @@ static bool locate(struct broker *broker, const struct message *message, uint8_t
 
 static void add(struct query *query, const struct message *message)
 {
-    query->count++;
+    if (query->count++ == 0 || (uint64_t)message->physical_offset < query->lowest) {
+        query->lowest = (uint64_t)message->physical_offset;
+    }
     if (message->store_time_ms > query->last_time) {
         query->last_time = message->store_time_ms;
     }
@@ -92,17 +103,22 @@ static void respond(struct broker *broker, struct query *query, enum status stat
 {
     if (status != STATUS_OK) {
         broker_reply_status(broker, &query->to, status, NULL);
-    } else if (query->count == 0) {
+    } else if (query->count == 0 && !is_paged(query)) {
         broker_reply_status(broker, &query->to, STATUS_NOT_FOUND, "no message has that key");
     } else {
         struct command response;
         char time[24];
         char position[24];
+        char below[24];
         snprintf(time, sizeof time, "%" PRId64, query->last_time);
         snprintf(position, sizeof position, "%" PRId64, query->last_position);
         reply_init(&response, &query->to, 0);
         command_add(&response, "indexLastUpdateTimestamp", slice_text(time));
         command_add(&response, "indexLastUpdatePhyoffset", slice_text(position));
+        if (is_paged(query)) {
+            snprintf(below, sizeof below, "%" PRIu64, query->next_below);
+            command_add(&response, FIELD_BELOW, slice_text(below));
+        }
         response.body = buf_slice(&query->body);
         broker_reply(broker, &query->to, &response);
     }
@@ -117,20 +133,56 @@ static bool wants_more(const struct query *query)
     return query->count < (query->unique ? 1 : query->job.search.max);
 }
 
+static bool has_room(const struct query *query, size_t size)
+{
+    return query->body.size + size <= READ_BYTES_MAX && query->count < PAGE_MAX;
+}
+
+/* Leaves the lower positions to the next page. */
+static void end_page_at(struct query *query, uint64_t position)
+{
+    struct slice rest = buf_slice(&query->body);
+    struct message message;
+    size_t kept = 0;
+    query->count = 0;
+    for (size_t size; message_decode(rest, &message, &size) == STATUS_OK;) {
+        if ((uint64_t)message.physical_offset >= position) {
+            add(query, &message);
+            memmove(query->body.data + kept, rest.data, size);
+            kept += size;
+        }
+        rest = slice_from(rest, size);
+    }
+    query->body.size = kept;
+    query->history.floor = query->next_below = position;
+}
+
 static bool on_packed(struct broker *broker, struct history_search *search, struct slice bytes)
 {
     struct query *query = CONTAINER_OF(search, struct query, history);
+    uint64_t position = be64_get(bytes.data + MESSAGE_AT_PHYSICAL_OFFSET);
     struct message message;
     size_t size;
-    if (query->body.size + bytes.size > READ_BYTES_MAX) {
-        return false;
+    if (is_paged(query) && !has_room(query, bytes.size)) {
+        end_page_at(query, position);
+    }
+    if (!has_room(query, bytes.size)) {
+        search->floor = query->next_below = position + 1;
+        return is_paged(query);
     }
     if (message_decode(bytes, &message, &size) == STATUS_OK && has_key(query, &message)) {
         packed_message_copy(broker, bytes, buf_extend(&query->body, bytes.size));
         search->held += bytes.size;
         add(query, &message);
     }
-    return wants_more(query);
+    if (!is_paged(query) || query->unique) {
+        return wants_more(query);
+    }
+    // Packs overlap, so a full page still takes what other packs have above its end.
+    if (!wants_more(query) && search->floor == 0) {
+        search->floor = query->next_below = query->lowest;
+    }
+    return true;
 }
 
 /* The archive's failure does not take away what was found. */
@@ -138,18 +190,24 @@ static void on_history_searched(struct broker *broker, struct history_search *se
                                 enum status status)
 {
     struct query *query = CONTAINER_OF(search, struct query, history);
+    if (status != STATUS_OK && query->count > 0) {
+        query->next_below = query->lowest; // The next page meets the failure, or gets further.
+    }
     respond(broker, query, query->count > 0 ? STATUS_OK : status);
 }
 
 static void search_history(struct broker *broker, struct query *query, const struct topic *topic)
 {
+    uint64_t cut = machine_cut_done(broker->machine).position;
+    uint64_t below = query->job.search.below;
     buf_close(&query->found);
+    query->next_below = 0;
     query->history = (struct history_search){
         .topic_id = topic->id,
         .key = slice_of(query->key, query->key_size),
         .begin_ms = query->job.search.begin_ms,
         .end_ms = query->job.search.end_ms,
-        .below = machine_cut_done(broker->machine).position,
+        .below = is_paged(query) && below < cut ? below : cut,
         .held = sizeof *query + query->body.capacity,
         .visit = on_packed,
         .done = on_history_searched,
@@ -184,9 +242,11 @@ static bool attempt_response(struct broker *broker, void *context)
     }
     status = status == STATUS_OK ? machine_index_status(broker->machine) : status;
     const struct topic *topic = machine_topic_find(broker->machine, name_slice(&query->topic));
+    bool log_has_more = is_paged(query) && status == STATUS_OK &&
+                        query->next_below > machine_cut_done(broker->machine).position;
     // STATUS_NOT_FOUND: a trim has overtaken the read.
     if ((status == STATUS_OK || status == STATUS_NOT_FOUND) && topic != NULL &&
-        topic_has_history(topic) && wants_more(query)) {
+        topic_has_history(topic) && wants_more(query) && !log_has_more) {
         search_history(broker, query, topic);
     } else {
         respond(broker, query, status);
@@ -215,6 +275,9 @@ static void on_searched(struct broker *broker, struct key_job *job, enum status 
         refs[taken] = (struct message_ref){.entry = search->entries[taken]}; // Offset: locate().
         taken++;
     }
+    if (taken > 0 && (taken < search->count || search->count == search->max)) {
+        query->next_below = search->entries[taken - 1].position;
+    }
     if (status != STATUS_OK || taken == 0) {
         on_found(broker, query, status, NULL, 0);
         return;
@@ -230,6 +293,7 @@ enum status process_query_message(struct broker *broker, struct request *request
     int32_t max = QUERY_MAX;
     int64_t begin = 0;
     int64_t end = INT64_MAX;
+    int64_t below = 0;
     bool unique = false;
     enum status status = command_text(command, "topic", TOPIC_NAME_DERIVED_MAX, &topic);
     if (status == STATUS_OK) {
@@ -243,6 +307,9 @@ enum status process_query_message(struct broker *broker, struct request *request
     }
     if (status == STATUS_OK) {
         status = command_i64(command, "endTimestamp", false, &end);
+    }
+    if (status == STATUS_OK) {
+        status = command_i64(command, FIELD_BELOW, false, &below);
     }
     if (status == STATUS_OK) {
         status = command_bool(command, "_UNIQUE_KEY_QUERY", &unique);
@@ -261,6 +328,7 @@ enum status process_query_message(struct broker *broker, struct request *request
     query->job = (struct key_job){.channel_id = request->to.channel_id, .done = on_searched};
     query->job.search.begin_ms = begin < 0 ? 0 : (uint64_t)begin;
     query->job.search.end_ms = end < 0 ? 0 : (uint64_t)end;
+    query->job.search.below = below < 0 ? 0 : (uint64_t)below;
     query->job.search.max = wanted < QUERY_MAX ? wanted : QUERY_MAX;
     status = key_searches_start(&broker->reads->key_searches, topic, key, &query->job);
     if (status != STATUS_OK) {

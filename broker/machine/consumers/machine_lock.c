@@ -2,7 +2,9 @@
  *
  * A lease that ran out is anybody's, but is kept for a while: after a time without a leader, in
  * which its holder could not renew it, the new one extends it first (LOCK_EXTEND). */
+#include "broker/machine/feature.h"
 #include "broker/machine/machine_internal.h"
+#include "common/remoting/lite_names.h"
 
 #include <stdlib.h>
 
@@ -137,8 +139,12 @@ static bool take(struct machine *machine, const struct operation_lock *operation
     int32_t queue_id = operation->places[place].queue_id;
     const struct topic *topic = topic_find(machine, name);
     struct lock *lock = find(machine, operation->group, name, queue_id);
-    if (topic == NULL || queue_id < 0 || (uint32_t)queue_id >= topic->queue_count ||
-        (lock == NULL && machine->locks.count >= LOCKS_MAX)) {
+    struct slice parent;
+    struct slice lite;
+    bool exists = topic != NULL ? queue_id >= 0 && (uint32_t)queue_id < topic->queue_count
+                                : machine->feature_level >= FEATURE_LEVEL_4 && queue_id == 0 &&
+                                      lmq_topic_parse(name, &parent, &lite);
+    if (!exists || (lock == NULL && machine->locks.count >= LOCKS_MAX)) {
         return false;
     }
     if (lock == NULL) {

@@ -1,4 +1,5 @@
 /* What a CUT does to queues that have history, and to the bytes of topics. */
+#include "broker/machine/feature.h"
 #include "broker/machine/history_table.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged.h"
@@ -25,6 +26,21 @@ static void gap_add(struct machine *machine, const struct queue *queue, int64_t 
     queue_history_of(queue)->packed = end;
 }
 
+/* Lite topics and LMQs lose all entries below the horizon, so it must not pass retained history.
+ * Their readers step over what the trim has taken. */
+static void raise_horizon(struct machine *machine, struct topic *topic, uint64_t position)
+{
+    bool kept = false;
+    for (uint32_t i = 0; machine->feature_level >= FEATURE_LEVEL_4 && !kept &&
+                         position > topic_horizon(topic) && i < topic->queue_count;
+         i++) {
+        kept = queue_packed_end(&topic->queues[i]) > topic->queues[i].offset_first;
+    }
+    if (!kept) {
+        topic_horizon_raise(machine, topic, position);
+    }
+}
+
 uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, uint64_t segment)
 {
     int64_t local = queue_local_first(queue);
@@ -35,7 +51,7 @@ uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, u
         return 0; // They were discarded, or a mirror's queue has stepped over them.
     }
     if (lost > 0) {
-        topic_horizon_raise(machine, queue->topic, (segment + 1) * SEGMENT_SIZE);
+        raise_horizon(machine, queue->topic, (segment + 1) * SEGMENT_SIZE);
     }
     if (packed == queue->offset_first) {
         queue_cut(machine, queue, end);

@@ -29,7 +29,8 @@ struct slice deletion_subject(struct slice key)
 
 bool item_needs_level_4(struct slice key)
 {
-    return key.data[0] == ITEM_READER || key.data[0] == ITEM_DELETION || key.data[0] == ITEM_LIFE;
+    return key.data[0] == ITEM_READER || key.data[0] == ITEM_DELETION || key.data[0] == ITEM_LIFE ||
+           key.data[0] == ITEM_FORK;
 }
 
 enum item_class item_class_of(struct slice key)
@@ -55,6 +56,7 @@ enum item_class item_class_of(struct slice key)
     case ITEM_HOLDER:
     case ITEM_TALLY:
     case ITEM_LINEAGE:
+    case ITEM_FORK:
         return ITEMS_PRIVATE;
     default:
         return ITEM_CLASSES;

@@ -227,7 +227,8 @@ static bool delete_cursors(struct machine *machine, struct lite_place place)
     return true;
 }
 
-static enum status queue_sweep(struct machine *machine, const struct operation_lite *sweep)
+static enum status queue_sweep(struct machine *machine, const struct operation_lite *sweep,
+                               bool *gone)
 {
     const struct lite_place place = {sweep->topic, sweep->names};
     struct lite_queue queue;
@@ -266,11 +267,13 @@ static enum status queue_sweep(struct machine *machine, const struct operation_l
     struct key key = lite_key_queue(place);
     paged_delete(machine, key_slice(&key));
     lite_space_count(machine, place.topic, -1, 0);
+    *gone = true;
     return STATUS_OK;
 }
 
 void apply_lite_sweep(struct machine *machine, const struct operation *operation,
                       struct operation_result *result)
 {
-    result->status = queue_sweep(machine, &operation->lite);
+    result->gone = false;
+    result->status = queue_sweep(machine, &operation->lite, &result->gone);
 }

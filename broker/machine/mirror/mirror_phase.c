@@ -1,11 +1,9 @@
 /* MIRROR: the phases of a mirror, and which operations each admits. */
+#include "broker/machine/consumers/forks.h"
 #include "broker/machine/lite.h"
 #include "broker/machine/mirror/mirror_internal.h"
 
 enum {
-    /* Half offsets begin at the start's time, at 2^21 a second. A source that has counted from 0,
-     * or from an earlier start, stays below; and JavaScript can still hold the number. */
-    HALVES_PER_SECOND_BITS = 21,
     /* Elections that the source may still hold after its version was read. */
     VERSION_HEADROOM = 1 << 20,
     SOURCE_VERSION_BITS = 62,
@@ -28,6 +26,11 @@ enum status machine_gate(const struct machine *machine)
 enum status mirror_gate(const struct machine *machine, enum operation_type type)
 {
     enum status status = machine_gate(machine);
+    // Each member reads these for the same takeover, at a time of its own.
+    if (machine->mirror.phase == MIRROR_TAKING_OVER &&
+        (type == OPERATION_ITEM || type == OPERATION_USER_PUT)) {
+        return status;
+    }
     return status == STATUS_OK || operation_row_of(type)->gate == GATE_PASSES ? STATUS_OK : status;
 }
 
@@ -81,15 +84,17 @@ static bool is_empty(const struct machine *machine)
            lite_totals(machine).queues == 0;
 }
 
-static enum status start(struct machine *machine, const struct operation_mirror *start)
+static enum status start(struct machine *machine, const struct operation_mirror *start,
+                         bool standby)
 {
     struct mirror *mirror = &machine->mirror;
     if (mirror_phase_follows(machine->mirror.phase)) {
-        bool repeats = slice_equals(buf_slice(&mirror->source), start->data);
+        bool repeats =
+            slice_equals(buf_slice(&mirror->source), start->data) && (mirror->standby || !standby);
         mirror->rate = repeats ? start->number : mirror->rate;
         return repeats ? STATUS_OK : STATUS_MIRROR_PHASE;
     }
-    if (!is_empty(machine)) {
+    if (!is_empty(machine) || mirror_follows_log(mirror)) {
         return STATUS_EXISTS;
     }
     enum status status = enter(machine, MIRROR_COPYING);
@@ -99,12 +104,13 @@ static enum status start(struct machine *machine, const struct operation_mirror 
     if (mirror->id != 0) {
         mirror_rows_delete(machine);
     }
-    int64_t half_first = (int64_t)(machine->meta.clock_ms / 1000 << HALVES_PER_SECOND_BITS);
+    int64_t half_first = half_offset_floor(machine->meta.clock_ms);
     if (half_first > machine->meta.half_offset_next) {
         machine->meta.half_offset_next = half_first;
     }
     *mirror = (struct mirror){
         .phase = MIRROR_COPYING,
+        .standby = standby,
         .id = machine->entry_index,
         .started_ms = machine->meta.clock_ms,
         .phase_ms = machine->meta.clock_ms,
@@ -124,7 +130,7 @@ static enum status start(struct machine *machine, const struct operation_mirror 
 static enum status resume(struct machine *machine, const struct operation_mirror *resume)
 {
     if (machine->mirror.phase != MIRROR_STOPPED) {
-        return start(machine, resume);
+        return start(machine, resume, false);
     }
     machine->mirror.rate = resume->number;
     mirror_set_text(machine, ROW_SOURCE, resume->data);
@@ -134,8 +140,8 @@ static enum status resume(struct machine *machine, const struct operation_mirror
 static enum status cut_over(struct machine *machine)
 {
     enum mirror_phase phase = machine->mirror.phase;
-    return phase >= MIRROR_FENCING && phase <= MIRROR_DONE ? STATUS_OK
-                                                           : enter(machine, MIRROR_FENCING);
+    bool begun = (phase >= MIRROR_FENCING && phase <= MIRROR_DONE) || phase == MIRROR_TAKING_OVER;
+    return begun ? STATUS_OK : enter(machine, MIRROR_FENCING);
 }
 
 static enum status abort_mirror(struct machine *machine, bool stop)
@@ -147,7 +153,7 @@ static enum status abort_mirror(struct machine *machine, bool stop)
     return status;
 }
 
-static enum status promote(struct machine *machine)
+static enum status serve_as_is(struct machine *machine)
 {
     struct mirror *mirror = &machine->mirror;
     if (mirror->phase == MIRROR_DONE) {
@@ -156,7 +162,36 @@ static enum status promote(struct machine *machine)
     bool was_passive = mirror_phase_is_passive(mirror->phase);
     enum status status = enter(machine, MIRROR_DONE);
     mirror->promoted = mirror->promoted || was_passive;
+    if (status == STATUS_OK && was_passive) {
+        fork_group(machine, machine->meta.clock_ms);
+    }
     return status;
+}
+
+static enum status promote(struct machine *machine)
+{
+    if (!mirror_follows_log(&machine->mirror)) {
+        return serve_as_is(machine);
+    }
+    return machine->mirror.phase >= MIRROR_PROMOTING ? STATUS_OK : enter(machine, MIRROR_PROMOTING);
+}
+
+/* What the source knew as a mirror stays, for the messages that it has carried. */
+static void adopt(struct machine *machine, const struct operation_mirror *adopt)
+{
+    struct mirror *mirror = &machine->mirror;
+    mirror->phase = (enum mirror_phase)adopt->to;
+    mirror->fence = FENCE_NONE;
+    mirror->fence_owner = 0;
+    mirror->stop = false;
+    mirror->promoted = mirror->phase == MIRROR_DONE;
+    mirror->standby = true;
+    mirror->id = adopt->id;
+    mirror->started_ms = adopt->extra;
+    mirror->phase_ms = mirror->switched_ms = adopt->number;
+    mirror->notes_revision = 0;
+    mirror_set_text(machine, ROW_SOURCE, adopt->data);
+    mirror_set_text(machine, ROW_DISPLACE, adopt->name);
 }
 
 static enum status finish(struct machine *machine)
@@ -181,9 +216,17 @@ static bool is_engine_step(const struct mirror *mirror, enum mirror_phase to)
         return to == (mirror->stop ? MIRROR_STOPPED : MIRROR_COPYING);
     case MIRROR_SWITCHING:
         return to == MIRROR_DONE;
+    case MIRROR_PROMOTING: // To done only if no member has a copy.
+        return true;
     default:
-        return mirror_phase_follows(mirror->phase) && to != MIRROR_DONE && to != MIRROR_FENCING;
+        break;
     }
+    if (mirror->standby) {
+        return to == MIRROR_DRAINING || to == MIRROR_TAKING_OVER ||
+               (to == MIRROR_ABORTING && mirror_phase_follows(mirror->phase));
+    }
+    return mirror_phase_follows(mirror->phase) && to != MIRROR_DONE && to != MIRROR_FENCING &&
+           to < MIRROR_PROMOTING;
 }
 
 static enum status step(struct machine *machine, const struct operation_mirror *step)
@@ -201,7 +244,9 @@ static enum status step(struct machine *machine, const struct operation_mirror *
     if (step->extra >> SOURCE_VERSION_BITS != 0) {
         return STATUS_INVALID_ARGUMENT;
     }
-    enum status status = to == mirror->phase ? STATUS_OK : enter(machine, to);
+    enum status status = to == mirror->phase ? STATUS_OK
+                         : to == MIRROR_DONE ? serve_as_is(machine)
+                                             : enter(machine, to);
     if (status != STATUS_OK) {
         return status;
     }
@@ -218,18 +263,31 @@ static enum status step(struct machine *machine, const struct operation_mirror *
     return STATUS_OK;
 }
 
-static enum status fence(struct machine *machine, uint8_t to)
+static bool changes_fence(const struct mirror *mirror, uint8_t to, uint64_t owner)
+{
+    if (to == FENCE_FENCED) { // A deposed engine's request may arrive late.
+        return mirror->fence == FENCE_NONE;
+    }
+    // Whoever says "replaced" serves already.
+    return to == FENCE_REPLACED || owner == 0 ||
+           (mirror->fence == FENCE_FENCED &&
+            (mirror->fence_owner == owner || mirror->fence_owner == 0));
+}
+
+static enum status fence(struct machine *machine, uint8_t to, uint64_t owner)
 {
     struct mirror *mirror = &machine->mirror;
+    bool has_owners = machine->feature_level >= FEATURE_LEVEL_4;
     if (to > FENCE_REPLACED) {
         return STATUS_INVALID_ARGUMENT;
     }
     if (mirror_phase_is_passive(mirror->phase)) {
         return STATUS_MIRRORING;
     }
-    // A deposed engine's request may arrive late.
-    if (mirror->fence != FENCE_REPLACED || to != FENCE_FENCED) {
+    if (changes_fence(mirror, to, has_owners ? owner : 0)) {
+        owner = owner == 0 ? FENCE_OWNER_UNNAMED : owner;
         mirror->fence = (enum mirror_fence)to;
+        mirror->fence_owner = has_owners && to == FENCE_FENCED ? owner : 0;
     }
     return STATUS_OK;
 }
@@ -237,6 +295,10 @@ static enum status fence(struct machine *machine, uint8_t to)
 /* The actions that name their mirror. */
 static enum status steer(struct machine *machine, const struct operation_mirror *operation)
 {
+    if (machine->mirror.phase == MIRROR_TAKING_OVER && operation->action != MIRROR_CUT_OVER &&
+        operation->action != MIRROR_PROMOTE) {
+        return STATUS_MIRROR_PHASE;
+    }
     switch ((enum mirror_action)operation->action) {
     case MIRROR_RESUME:
         return resume(machine, operation);
@@ -269,12 +331,14 @@ void apply_mirror(struct machine *machine, const struct operation *operation,
 {
     const struct operation_mirror *given = &operation->mirror;
     if (given->action == MIRROR_START) {
-        result->status = start(machine, given);
+        result->status = start(machine, given, operation->type == OPERATION_STANDBY);
+    } else if (given->action == MIRROR_ADOPT) {
+        adopt(machine, given);
     } else if (given->action == MIRROR_FENCE) {
-        result->status = fence(machine, given->to);
+        result->status = fence(machine, given->to, given->number);
     } else if (given->id == 0 || given->id != machine->mirror.id ||
                (operation->type != OPERATION_MIRROR &&
-                !mirror_phase_follows(machine->mirror.phase))) {
+                (!mirror_phase_follows(machine->mirror.phase) || machine->mirror.standby))) {
         result->status = STATUS_MIRROR_PHASE;
     } else if (operation->type == OPERATION_IMPORT) {
         apply_import(machine, operation, result);

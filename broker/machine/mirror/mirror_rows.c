@@ -3,6 +3,7 @@
 
 enum { STATE_FLAGS_SIZE = 4, QUEUE_VALUE_SIZE = 24, CARRIED_VALUE_SIZE = 25 };
 enum { BY_TIME_KEY_SIZE = 18 };
+enum { FLAG_PROMOTED = 1, FLAG_STANDBY = 2 };
 
 /* In the order of the state's row. */
 static const size_t numbers[] = {
@@ -31,6 +32,7 @@ static const size_t numbers[] = {
 enum {
     NUMBER_COUNT = sizeof numbers / sizeof numbers[0],
     STATE_SIZE = STATE_FLAGS_SIZE + (8 * NUMBER_COUNT),
+    OWNED_STATE_SIZE = STATE_SIZE + 8, /* While the fence has an owner. */
 };
 
 static struct key key_of(enum key_family family, uint8_t kind)
@@ -78,30 +80,34 @@ void mirror_set_text(struct machine *machine, enum mirror_row row, struct slice 
     mirror_touch(machine);
 }
 
-static struct slice state_encode(const struct mirror *mirror, uint8_t to[STATE_SIZE])
+static struct slice state_encode(const struct mirror *mirror, uint8_t to[OWNED_STATE_SIZE])
 {
     to[0] = (uint8_t)mirror->phase;
     to[1] = (uint8_t)mirror->fence;
     to[2] = mirror->stop;
-    to[3] = mirror->promoted;
+    to[3] = (mirror->promoted ? FLAG_PROMOTED : 0) | (mirror->standby ? FLAG_STANDBY : 0);
     for (size_t i = 0; i < NUMBER_COUNT; i++) {
         uint64_t number;
         memcpy(&number, (const uint8_t *)mirror + numbers[i], sizeof number);
         le64_put(to + STATE_FLAGS_SIZE + (8 * i), number);
     }
-    return slice_of(to, STATE_SIZE);
+    le64_put(to + STATE_SIZE, mirror->fence_owner);
+    return slice_of(to, mirror->fence_owner != 0 ? OWNED_STATE_SIZE : STATE_SIZE);
 }
 
 static enum status state_decode(struct slice value, struct mirror *mirror)
 {
-    if (value.size != STATE_SIZE || value.data[0] >= MIRROR_PHASE_COUNT ||
+    bool owned = value.size == OWNED_STATE_SIZE;
+    if ((value.size != STATE_SIZE && !owned) || value.data[0] >= MIRROR_PHASE_COUNT ||
         value.data[1] > FENCE_REPLACED) {
         return STATUS_CORRUPT;
     }
     mirror->phase = (enum mirror_phase)value.data[0];
     mirror->fence = (enum mirror_fence)value.data[1];
+    mirror->fence_owner = owned ? le64_get(value.data + STATE_SIZE) : 0;
     mirror->stop = value.data[2] != 0;
-    mirror->promoted = value.data[3] != 0;
+    mirror->promoted = (value.data[3] & FLAG_PROMOTED) != 0;
+    mirror->standby = (value.data[3] & FLAG_STANDBY) != 0;
     for (size_t i = 0; i < NUMBER_COUNT; i++) {
         uint64_t number = le64_get(value.data + STATE_FLAGS_SIZE + (8 * i));
         memcpy((uint8_t *)mirror + numbers[i], &number, sizeof number);
@@ -124,7 +130,7 @@ enum status mirror_load(struct machine *machine, struct slice key, struct slice 
 void mirror_checkpoint(struct machine *machine, struct kv_batch *batch)
 {
     struct mirror *mirror = &machine->mirror;
-    uint8_t state[STATE_SIZE];
+    uint8_t state[OWNED_STATE_SIZE];
     for (unsigned row = ROW_STATE; row < MIRROR_ROWS; row++) {
         if ((mirror->dirty >> row & 1) == 0) {
             continue;
@@ -145,7 +151,7 @@ void mirror_checkpoint(struct machine *machine, struct kv_batch *batch)
 uint64_t mirror_hash(const struct machine *machine)
 {
     const struct mirror *mirror = &machine->mirror;
-    uint8_t state[STATE_SIZE];
+    uint8_t state[OWNED_STATE_SIZE];
     if (mirror->phase == MIRROR_NONE && mirror->fence == FENCE_NONE) {
         return 0;
     }

@@ -112,6 +112,11 @@ static bool mirror_valid(enum operation_type type, const void *body)
         mirror->to >= MIRROR_PHASE_COUNT) {
         return false;
     }
+    if (type == OPERATION_STANDBY) {
+        bool adopts = mirror->action == MIRROR_ADOPT && mirror->id != 0 &&
+                      (mirror->to == MIRROR_SWITCHING || mirror->to == MIRROR_DONE);
+        return (adopts || mirror->action == MIRROR_START) && mirror->data.size <= MIRROR_SOURCE_MAX;
+    }
     if (type != OPERATION_MIRROR) {
         return mirror->action == 0 && mirror->name.size <= TOPIC_NAME_DERIVED_MAX;
     }

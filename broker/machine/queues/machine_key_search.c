@@ -77,6 +77,7 @@ static bool search_add(struct key_search *search, const struct key_entry *entry)
         return entry->position < search->import_end;
     }
     if (entry->hash == search->hash && entry->store_time_ms <= search->end_ms &&
+        (search->below == 0 || entry->position < search->below) &&
         (search->body_position == 0 || search->body_position == entry->body_position ||
          search->first_position == entry->body_position)) {
         search->entries[search->count++] = (struct index_entry){

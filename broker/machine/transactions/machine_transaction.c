@@ -469,6 +469,21 @@ static void expire(struct machine *machine, struct transaction *transaction, boo
     machine->meta.counters.expirations++;
 }
 
+enum status transaction_verdict(const struct transaction *transaction, enum decision decision)
+{
+    bool open = transaction_is_open(transaction);
+    bool commits = transaction->state == TRANSACTION_COMMITTED ||
+                   transaction->claim == CLAIM_LOST ||
+                   (transaction->claim == CLAIM_OPEN && transaction->state == TRANSACTION_PENDING);
+    if (decision != DECISION_COMMIT) {
+        bool late = decision == DECISION_RECHECK ? !open : commits;
+        return late ? STATUS_TRANSACTION_DECIDED : STATUS_OK;
+    }
+    return !open                        ? (commits ? STATUS_OK : STATUS_TRANSACTION_DECIDED)
+           : transaction->topic == NULL ? STATUS_TOPIC_UNKNOWN
+                                        : STATUS_OK;
+}
+
 void apply_settle(struct machine *machine, const struct operation *operation,
                   struct operation_result *result)
 {
@@ -480,10 +495,13 @@ void apply_settle(struct machine *machine, const struct operation *operation,
     }
     if (settle->decision != DECISION_RECHECK) {
         bool claims = settle->decision == DECISION_CLAIM;
+        enum status verdict =
+            transaction_verdict(transaction, claims ? DECISION_COMMIT : settle->decision);
         if (!claims || !claim_open(machine, transaction, result)) {
             decide(machine, transaction, claims ? DECISION_COMMIT : settle->decision,
                    machine->entry_position + operation->offset, result);
         }
+        ASSERT(result->status == verdict); // A dry run has promised it.
         if (result->transaction.changed) {
             transaction->settled_by_hand = true;
         }
