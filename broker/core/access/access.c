@@ -450,6 +450,13 @@ bool access_allows_group(const struct broker *broker, const struct principal *pr
     return allows(broker, principal, code, need_of(broker, actions, RESOURCE_GROUP, group));
 }
 
+bool access_allows_cluster(const struct broker *broker, const struct principal *principal,
+                           int32_t code, unsigned actions)
+{
+    return allows(broker, principal, code,
+                  need_of(broker, actions, RESOURCE_CLUSTER, (struct slice){0}));
+}
+
 enum status access_check_stored(struct broker *broker, const struct principal *principal,
                                 int32_t code, unsigned actions, struct slice topic)
 {
@@ -470,6 +477,32 @@ enum status access_deny(struct broker *broker, struct request *request, const ch
     record_denial(broker, name_slice(&request->channel->principal.user), request->channel->host,
                   request->command->code, request->remark);
     return status;
+}
+
+static enum status check_loss(struct broker *broker, struct request *request, struct need need,
+                              const char *loss)
+{
+    char reason[2 * NAME_MAX_SIZE];
+    const struct channel *channel = request->channel;
+    if (channel->has_cluster_key ||
+        allows(broker, &channel->principal, request->command->code, need)) {
+        return STATUS_OK;
+    }
+    snprintf(reason, sizeof reason, "needs Delete on %s:%.*s, because %s can delete messages",
+             resource_type_name(need.type), SLICE_ARGS(need.name), loss);
+    return access_deny(broker, request, reason);
+}
+
+enum status access_check_topic_loss(struct broker *broker, struct request *request,
+                                    struct slice topic, const char *loss)
+{
+    return check_loss(broker, request, need_of(broker, ACL_DELETE, RESOURCE_TOPIC, topic), loss);
+}
+
+enum status access_check_group_loss(struct broker *broker, struct request *request,
+                                    struct slice group, const char *loss)
+{
+    return check_loss(broker, request, need_of(broker, ACL_DELETE, RESOURCE_GROUP, group), loss);
 }
 
 bool access_may_still_consume(const struct broker *broker, const struct reply_to *to,

@@ -38,10 +38,21 @@ bool access_allows_topic(const struct broker *broker, const struct principal *pr
 bool access_allows_group(const struct broker *broker, const struct principal *principal,
                          int32_t code, unsigned actions, struct slice group);
 
+/* The same for the cluster. */
+bool access_allows_cluster(const struct broker *broker, const struct principal *principal,
+                           int32_t code, unsigned actions);
+
 /* The same for the topic of a stored message. Errors: STATUS_DENIED, counted and logged. */
 WARN_UNUSED enum status access_check_stored(struct broker *broker,
                                             const struct principal *principal, int32_t code,
                                             unsigned actions, struct slice topic);
+
+/* For a request that passed its rule, but whose effect needs Delete on that topic or consumer group
+ * too. `loss` names the part of it that can delete messages. Errors: as access_deny(). */
+WARN_UNUSED enum status access_check_topic_loss(struct broker *broker, struct request *request,
+                                                struct slice topic, const char *loss);
+WARN_UNUSED enum status access_check_group_loss(struct broker *broker, struct request *request,
+                                                struct slice group, const char *loss);
 
 /* Deny a request that passed its rule. Returns STATUS_DENIED, counted and logged. */
 enum status access_deny(struct broker *broker, struct request *request, const char *reason);

@@ -76,7 +76,7 @@ bool acl_address_parse(struct slice text, uint32_t *address)
     return true;
 }
 
-static bool network_parse(struct slice text, struct acl_network *network)
+bool acl_network_parse(struct slice text, struct acl_network *network)
 {
     const uint8_t *slash = text.size == 0 ? NULL : memchr(text.data, '/', text.size);
     size_t size = slash == NULL ? text.size : (size_t)(slash - text.data);
@@ -129,7 +129,7 @@ static const char *entry_decode(const json_t *json, struct arena *arena, struct 
     entry->networks =
         valid ? arena_array(arena, entry->network_count + 1, sizeof *entry->networks) : NULL;
     for (size_t i = 0; valid && i < entry->network_count; i++) {
-        valid = network_parse(json_as_text(json_array_get(networks, i)), &entry->networks[i]);
+        valid = acl_network_parse(json_as_text(json_array_get(networks, i)), &entry->networks[i]);
     }
     return valid ? NULL : "sourceIps are at most 64 IPv4 addresses or CIDR blocks";
 }

@@ -57,6 +57,8 @@ const char *acl_action_name(unsigned actions);
 
 /* A dotted IPv4 address; false otherwise. */
 bool acl_address_parse(struct slice text, uint32_t *address);
+/* The same, optionally with /BITS. */
+bool acl_network_parse(struct slice text, struct acl_network *network);
 bool acl_word_equals(struct slice text, const char *word);
 
 /* Read {username, password, userType, userStatus, policies}, or only an array of policies, into a

@@ -1,5 +1,7 @@
 #include "broker/core/access/user_merge.h"
 
+#include "broker/core/access/entry_edit.h"
+#include "broker/core/access/policy.h"
 #include "broker/core/access/user_record.h"
 #include "broker/core/access/user_stamps.h"
 #include "broker/machine/users.h"
@@ -8,6 +10,8 @@ struct side {
     struct user_copy copy;
     json_t *record; /* NULL: deleted. */
     json_t *stamps;
+    json_t *by_action;
+    json_t *partial_grants;
     bool stamped;
 };
 
@@ -16,6 +20,8 @@ static struct side side_open(struct user_copy copy)
     struct side side = {.copy = copy, .record = user_record_parse(copy.record)};
     side.stamped = json_object_get(side.record, USER_STAMPS) != NULL;
     side.stamps = user_stamps_take(side.record, copy.stamp);
+    side.by_action = user_stamps_by_action(side.stamps);
+    side.partial_grants = user_stamps_partial_grants(side.stamps);
     return side;
 }
 
@@ -23,6 +29,8 @@ static void side_close(struct side *side)
 {
     json_decref(side->record);
     json_decref(side->stamps);
+    json_decref(side->by_action);
+    json_decref(side->partial_grants);
 }
 
 static bool is_later(const struct side *side, const struct side *other, const char *part,
@@ -32,7 +40,120 @@ static bool is_later(const struct side *side, const struct side *other, const ch
            user_stamp_of(other->stamps, part, resource);
 }
 
-/* False if `other` has no later part. */
+/* 0 for NULL. */
+static uint64_t number_in(const json_t *grant, const char *name)
+{
+    return (uint64_t)json_integer_value(json_object_get(grant, name));
+}
+
+/* A grant of any action replaces the Allow entry. */
+static uint64_t granted_at(const struct side *side, const struct user_entry *at)
+{
+    const json_t *grants = user_partial_grants_on(side->partial_grants, at);
+    uint64_t latest = number_in(json_array_get(grants, json_array_size(grants) - 1), "stamp");
+    for (unsigned action = 1; action <= ACL_ALL; action <<= 1) {
+        uint64_t stamp = user_stamp_of_edit(side->by_action, at, EDIT_GRANT, action);
+        latest = stamp > latest ? stamp : latest;
+    }
+    return latest;
+}
+
+/* The actions of a Deny of `side` that `other` has not lifted for all addresses since. */
+static unsigned still_denied(const struct side *side, const struct side *other,
+                             const struct user_entry *at, bool wins_ties)
+{
+    unsigned actions = 0;
+    for (unsigned action = 1; action <= ACL_ALL; action <<= 1) {
+        uint64_t denied = user_stamp_of_edit(side->by_action, at, EDIT_DENY, action);
+        uint64_t granted = user_stamp_of_edit(side->by_action, at, EDIT_GRANT, action);
+        uint64_t written = denied > granted ? denied : granted;
+        uint64_t lifted = user_stamp_of_edit(other->by_action, at, EDIT_GRANT, action);
+        actions |= written > lifted || (written == lifted && wins_ties) ? action : 0;
+    }
+    return actions & entry_actions(at->entry);
+}
+
+/* A new array: what the changes of `other` leave of a Deny of `side`. */
+static json_t *rest_of_deny(const struct side *side, const struct side *other,
+                            const struct user_entry *at, bool wins_ties)
+{
+    json_t *denies = json_array();
+    unsigned actions = entry_denies(at->entry) ? still_denied(side, other, at, wins_ties) : 0;
+    if (actions == 0) {
+        return denies;
+    }
+    json_array_append_new(denies, entry_copy(at->entry, actions));
+    const json_t *grants = user_partial_grants_on(other->partial_grants, at);
+    for (size_t i = 0; i < json_array_size(grants); i++) {
+        const json_t *grant = json_array_get(grants, i);
+        unsigned lifted = 0;
+        for (unsigned left = actions & (unsigned)number_in(grant, "bits"); left != 0;
+             left &= left - 1) {
+            unsigned action = left & -left;
+            uint64_t denied = user_stamp_of_edit(side->by_action, at, EDIT_DENY, action);
+            lifted |= number_in(grant, "stamp") > denied ? action : 0;
+        }
+        if (lifted != 0) {
+            json_t *allow = entry_copy(grant, lifted);
+            denies_lift(denies, allow);
+            json_decref(allow);
+        }
+    }
+    return denies;
+}
+
+/* The actions that a record denies for the resource of an entry, at all its addresses. */
+static unsigned denied_alike(const json_t *record, const struct user_entry *like)
+{
+    unsigned actions = 0;
+    for (struct user_entry at = {0}; user_record_next(record, &at);) {
+        if (json_equal(at.resource, like->resource) && strcmp(at.type, like->type) == 0 &&
+            entry_denies(at.entry) && entry_covers(at.entry, like->entry)) {
+            actions |= entry_actions(at.entry);
+        }
+    }
+    return actions;
+}
+
+/* Returns whether `other` has a Deny that still holds, and that `base` lacks. */
+static bool add_entries(json_t *record, const struct side *base, const struct side *other,
+                        bool adds)
+{
+    bool lacks = false;
+    for (struct user_entry at = {0}; user_record_next(base->record, &at);) {
+        if (!entry_denies(at.entry) && granted_at(base, &at) >= granted_at(other, &at)) {
+            user_record_add(record, &at);
+        }
+    }
+    for (struct user_entry at = {0}; adds && user_record_next(other->record, &at);) {
+        if (!entry_denies(at.entry) && granted_at(other, &at) > granted_at(base, &at)) {
+            user_record_add(record, &at);
+        }
+    }
+    for (struct user_entry at = {0}; user_record_next(base->record, &at);) {
+        json_t *rest = rest_of_deny(base, other, &at, true);
+        struct user_entry part = at;
+        for (size_t i = 0; (part.entry = json_array_get(rest, i)) != NULL; i++) {
+            user_record_add_deny(record, &part, entry_actions(part.entry));
+        }
+        json_decref(rest);
+    }
+    for (struct user_entry at = {0}; user_record_next(other->record, &at);) {
+        json_t *rest = rest_of_deny(other, base, &at, false);
+        struct user_entry part = at;
+        for (size_t i = 0; (part.entry = json_array_get(rest, i)) != NULL; i++) {
+            unsigned actions = entry_actions(part.entry) & ~denied_alike(record, &part);
+            lacks |= actions != 0;
+            if (actions != 0 && adds) {
+                user_record_add_deny(record, &part, actions);
+            }
+        }
+        json_decref(rest);
+    }
+    return lacks;
+}
+
+/* False if `other` has nothing to add. */
 static bool put_combined(const struct side *base, const struct side *other, bool adds,
                          struct buf *out)
 {
@@ -45,16 +166,7 @@ static bool put_combined(const struct side *base, const struct side *other, bool
         }
     }
     json_object_set_new(record, "policies", json_array());
-    for (struct user_entry at = {0}; user_record_next(base->record, &at);) {
-        if (!is_later(other, base, at.type, at.resource)) {
-            user_record_add(record, &at);
-        }
-    }
-    for (struct user_entry at = {0}; adds && user_record_next(other->record, &at);) {
-        if (is_later(other, base, at.type, at.resource)) {
-            user_record_add(record, &at);
-        }
-    }
+    bool lacks = add_entries(record, base, other, adds);
     if (!adds) { // What it lacks may be a Deny.
         json_object_set_new(record, "userStatus", json_string("disable"));
     }
@@ -63,7 +175,7 @@ static bool put_combined(const struct side *base, const struct side *other, bool
         const char *part = json_object_iter_key(at);
         user_stamp_raise(stamps, part, NULL, user_stamp_of(other->stamps, part, NULL));
     }
-    bool changed = !json_equal(stamps, base->stamps);
+    bool changed = lacks || !json_equal(stamps, base->stamps);
     if (changed) {
         user_stamps_dump(record, stamps, out);
     }

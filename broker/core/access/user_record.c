@@ -1,5 +1,6 @@
 #include "broker/core/access/user_record.h"
 
+#include "broker/core/access/entry_edit.h"
 #include "broker/core/access/policy.h"
 #include "broker/machine/users.h"
 #include "common/remoting/body_json.h"
@@ -107,6 +108,21 @@ void user_record_add(json_t *record, const struct user_entry *at)
     json_array_append(entries_of(record, strcmp(at->type, "Default") == 0), at->entry);
 }
 
+void user_record_add_deny(json_t *record, const struct user_entry *at, unsigned actions)
+{
+    json_t *entries = entries_of(record, strcmp(at->type, "Default") == 0);
+    json_t *combined = json_copy(entries);
+    json_t *deny = entry_copy(at->entry, actions);
+    if (entries_combine(combined, deny) == NULL) {
+        json_array_clear(entries);
+        json_array_extend(entries, combined);
+    } else { // Too many entries disable the user.
+        json_array_append(entries, deny);
+    }
+    json_decref(deny);
+    json_decref(combined);
+}
+
 static void remove_entry(json_t *entries, const json_t *resource)
 {
     for (size_t i = json_array_size(entries); i-- > 0;) {
@@ -117,26 +133,45 @@ static void remove_entry(json_t *entries, const json_t *resource)
     }
 }
 
-const char *user_record_grant(json_t *record, const json_t *policies)
+static const char *add_entries(json_t *record, const json_t *policies, bool replaces)
 {
     struct arena arena = {0};
     struct acl_user decoded = {0};
     const char *error = acl_policies_decode(policies, &arena, &decoded);
     const struct acl_entry *next = decoded.entries;
+    for (size_t i = 0; error == NULL && replaces && i < decoded.entry_count; i++) {
+        json_t *resource = resource_of(&next[i].resource);
+        remove_entry(entries_of(record, next[i].fallback), resource);
+        json_decref(resource);
+    }
     for (size_t i = 0; error == NULL && i < json_array_size(policies); i++) {
         const json_t *given = json_object_get(json_array_get(policies, i), "entries");
-        for (size_t k = 0; k < json_array_size(given); k++, next++) {
+        for (size_t k = 0; error == NULL && k < json_array_size(given); k++, next++) {
             json_t *entries = entries_of(record, next->fallback);
             json_t *entry = json_pack("{s:o, s:[], s:s}", "resource", resource_of(&next->resource),
                                       "sourceIps", "decision", next->allow ? "Allow" : "Deny");
             copy_member(entry, json_array_get(given, k), "actions", "", "");
             copy_member(entry, json_array_get(given, k), "sourceIps", "", "");
-            remove_entry(entries, json_object_get(entry, "resource"));
-            json_array_append_new(entries, entry);
+            if (replaces) {
+                json_array_append(entries, entry);
+            } else {
+                error = entries_combine(entries, entry);
+            }
+            json_decref(entry);
         }
     }
     arena_close(&arena);
     return error;
+}
+
+const char *user_record_grant(json_t *record, const json_t *policies)
+{
+    return add_entries(record, policies, false);
+}
+
+const char *user_record_replace(json_t *record, const json_t *policies)
+{
+    return add_entries(record, policies, true);
 }
 
 const char *user_record_revoke(json_t *record, struct slice type, struct slice resource)

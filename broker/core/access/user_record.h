@@ -17,10 +17,12 @@ void user_record_dump(const json_t *json, struct buf *out);
 /* Take password, userType and userStatus from a UserInfo, as far as it has them. */
 void user_record_update(json_t *record, const json_t *info);
 
-/* Add entries; each replaces the entry for the same resource in the same policy. */
+/* Add entries, each by the rules of entry_edit.h. */
 const char *user_record_grant(json_t *record, const json_t *policies);
+/* Add entries in place of all earlier ones for the same resources in the same policy. */
+const char *user_record_replace(json_t *record, const json_t *policies);
 
-/* Remove the entry for a resource, or all entries if `resource` is empty. An empty `type` means
+/* Remove the entries for a resource, or all entries if `resource` is empty. An empty `type` means
  * Custom with a resource, and both policies without. */
 const char *user_record_revoke(json_t *record, struct slice type, struct slice resource);
 
@@ -40,6 +42,8 @@ struct user_entry {
 bool user_record_next(const json_t *record, struct user_entry *at);
 /* Append another record's entry, for a resource that this one lacks. */
 void user_record_add(json_t *record, const struct user_entry *at);
+/* Add these actions of another record's Deny entry, by the rules of entry_edit.h. */
+void user_record_add_deny(json_t *record, const struct user_entry *at, unsigned actions);
 
 /* Append what the body of a management request changes, without its password. */
 void user_record_summarize(struct slice body, struct buf *out);

@@ -46,7 +46,7 @@ const char *live_source_name(enum live_source source)
 
 /* --- Values ------------------------------------------------------------------------------- */
 
-static const struct config_key *declaration(const struct settings *node, enum live_key key)
+const struct config_key *live_key_declaration(const struct settings *node, enum live_key key)
 {
     const struct config_key *declared = config_key_find(node->config, slice_text(rows[key].name));
     ASSERT(declared != NULL);
@@ -80,7 +80,7 @@ static bool take_rule(struct live_value *value)
 bool live_value_parse(const struct settings *node, enum live_key key, struct slice text,
                       struct live_value *value)
 {
-    const struct config_key *declared = declaration(node, key);
+    const struct config_key *declared = live_key_declaration(node, key);
     struct buf canonical = {0};
     bool valid = config_value_parse(declared, text, &canonical) && canonical.size < LIVE_TEXT_SIZE;
     memset(value->text, 0, sizeof value->text);
@@ -100,7 +100,7 @@ void live_value_describe(const struct settings *node, enum live_key key, struct 
     } else if (key == LIVE_TRACING_PROPERTIES) {
         buf_put_text(out, IDENTITY_RULE_SYNTAX);
     } else {
-        config_value_describe(declaration(node, key), out);
+        config_value_describe(live_key_declaration(node, key), out);
     }
 }
 
@@ -115,15 +115,22 @@ struct item_key live_item_key(enum live_key key, enum live_source source)
 
 /* The group's value wins a tie. A value that only a later release allows counts as absent. */
 static struct live_value stored_value(const struct settings *node, const struct machine *machine,
-                                      enum live_key key)
+                                      enum live_key key, const struct live_change *change)
 {
     struct live_value latest = {.source = LIVE_FROM_NODE};
     uint64_t stamp = 0;
+    bool named = change != NULL && change->named[key];
+    if (named && change->values[key].text[0] != '\0') {
+        latest = change->values[key];
+        latest.source = change->scope;
+        return latest;
+    }
     for (enum live_source source = LIVE_FROM_CLUSTER; source <= LIVE_FROM_GROUP; source++) {
         const struct item_key name = live_item_key(key, source);
         const struct item *item = machine_item_find(machine, item_key_slice(&name));
         struct live_value value = {.source = source};
-        if (item != NULL && item->present && item->stamp >= stamp &&
+        bool removed = named && source == change->scope;
+        if (!removed && item != NULL && item->present && item->stamp >= stamp &&
             live_value_parse(node, key, item->value, &value)) {
             latest = value;
             stamp = item->stamp;
@@ -132,12 +139,13 @@ static struct live_value stored_value(const struct settings *node, const struct 
     return latest;
 }
 
-uint32_t live_settings_read(struct live_settings *live, const struct machine *machine)
+uint32_t live_settings_read(struct live_settings *live, const struct machine *machine,
+                            const struct live_change *change)
 {
     struct live_value values[LIVE_KEYS];
     uint32_t changed = 0;
     for (enum live_key key = 0; key < LIVE_KEYS; key++) {
-        values[key] = stored_value(live->node, machine, key);
+        values[key] = stored_value(live->node, machine, key, change);
     }
     // Otherwise a fileReservedTimeMs in the file would beat the run-time value.
     if (values[LIVE_RESERVED_MS].source == LIVE_FROM_NODE &&
@@ -161,6 +169,8 @@ struct listing {
     const struct live_settings *live;
     struct buf *out;
     size_t count;
+    live_annotator *annotate;
+    const void *context;
 };
 
 static void put_line(void *context, const char *name, const char *value, const char *origin)
@@ -179,6 +189,19 @@ void live_settings_print(const struct live_settings *live, struct buf *out)
     config_visit(live->node->config, put_line, &(struct listing){.live = live, .out = out});
 }
 
+static void put_meaning(const struct config_key *declared, const char *value, struct buf *out)
+{
+    const char *unit = config_type_unit(declared->type);
+    int64_t number;
+    buf_printf(out, ",\"unit\":\"%s\",\"description\":", unit[0] == '\0' ? "" : unit + 1);
+    json_put_string(out, slice_text(declared->help));
+    if (unit[0] != '\0' && decimal_parse(slice_text(value), &number) && number > 0) {
+        buf_put_text(out, ",\"inWords\":\"");
+        config_value_words(declared->type, number, out);
+        buf_put_u8(out, '"');
+    }
+}
+
 static void put_object(void *context, const char *name, const char *value, const char *origin)
 {
     struct listing *listing = context;
@@ -190,14 +213,22 @@ static void put_object(void *context, const char *name, const char *value, const
     }
     buf_printf(listing->out, "%s{\"key\":\"%s\",\"value\":", listing->count++ > 0 ? "," : "", name);
     json_put_string(listing->out, slice_text(value));
-    buf_printf(listing->out, ",\"source\":\"%s\",\"changeable\":%s}", source,
+    buf_printf(listing->out, ",\"source\":\"%s\",\"changeable\":%s", source,
                key < LIVE_KEYS ? "true" : "false");
+    put_meaning(config_key_find(listing->live->node->config, slice_text(name)), value,
+                listing->out);
+    if (key < LIVE_KEYS && listing->annotate != NULL) {
+        listing->annotate(listing->context, key, listing->out);
+    }
+    buf_put_u8(listing->out, '}');
 }
 
-void live_settings_list(const struct live_settings *live, struct buf *out)
+void live_settings_list(const struct live_settings *live, live_annotator *annotate,
+                        const void *context, struct buf *out)
 {
+    struct listing listing = {.live = live, .out = out, .annotate = annotate, .context = context};
     buf_put_u8(out, '[');
-    config_visit(live->node->config, put_object, &(struct listing){.live = live, .out = out});
+    config_visit(live->node->config, put_object, &listing);
     buf_put_u8(out, ']');
 }
 

@@ -42,19 +42,33 @@ const char *live_source_name(enum live_source source);
 /* Check a value as a file's is checked, and fill the number and the canonical text of *value. */
 WARN_UNUSED bool live_value_parse(const struct settings *node, enum live_key key, struct slice text,
                                   struct live_value *value);
+/* The key's row of the table. */
+const struct config_key *live_key_declaration(const struct settings *node, enum live_key key);
 /* Append the values that a key allows. */
 void live_value_describe(const struct settings *node, enum live_key key, struct buf *out);
 
 /* The key of the item that holds a group's or the cluster's value. */
 struct item_key live_item_key(enum live_key key, enum live_source source);
 
-/* Take the values from the machine. Returns the keys that changed, each as the bit 1 << key. */
-uint32_t live_settings_read(struct live_settings *live, const struct machine *machine);
+/* New values of one scope. */
+struct live_change {
+    enum live_source scope;
+    bool named[LIVE_KEYS];
+    struct live_value values[LIVE_KEYS]; /* An empty text: remove. */
+};
+
+/* Take the values from the machine, as they will be after `change` unless that is NULL. Returns the
+ * keys that changed, each as the bit 1 << key. */
+uint32_t live_settings_read(struct live_settings *live, const struct machine *machine,
+                            const struct live_change *change);
 
 /* Append the effective values of all keys as "key=value" lines. */
 void live_settings_print(const struct live_settings *live, struct buf *out);
-/* The same as a JSON array of objects with key, value, source and changeable. */
-void live_settings_list(const struct live_settings *live, struct buf *out);
+/* The same as a JSON array of objects; see docs/protocol.md. Unless it is NULL, `annotate` may
+ * append members, each after a comma, to the object of a key that can change. */
+typedef void live_annotator(const void *context, enum live_key key, struct buf *out);
+void live_settings_list(const struct live_settings *live, live_annotator *annotate,
+                        const void *context, struct buf *out);
 
 static inline bool live_is_set(const struct live_settings *live, enum live_key key)
 {

@@ -130,6 +130,7 @@ enum status settings_read(struct settings *settings, const struct settings_sourc
     *settings = (struct settings){0};
     settings->config = config_new(keys, sizeof keys / sizeof keys[0], log);
     config_ignore(settings->config, settings_rocketmq_ignored);
+    config_cap(settings->config, settings_rocketmq_capped);
     enum status status =
         sources->path == NULL ? STATUS_OK : config_load(settings->config, sources->path);
     if (status == STATUS_OK && sources->environment != NULL) {

@@ -11,6 +11,19 @@ static enum status read_style(const struct config *config, enum s3_style *style)
                : config_reject(config, "archiveS3AddressStyle", "use auto, path or virtual");
 }
 
+static enum status check_encryption(const struct config *config,
+                                    const struct object_store_options *store)
+{
+    bool kms =
+        strcmp(store->encryption, "aws:kms") == 0 || strcmp(store->encryption, "aws:kms:dsse") == 0;
+    if (!kms && object_option_set(store->encryption) && strcmp(store->encryption, "AES256") != 0) {
+        return config_reject(config, "archiveS3Encryption", "use AES256, aws:kms or aws:kms:dsse");
+    }
+    return !kms && object_option_set(store->kms_key)
+               ? config_reject(config, "archiveS3KmsKeyId", "it needs archiveS3Encryption=aws:kms")
+               : STATUS_OK;
+}
+
 enum status settings_read_archive(struct settings *settings)
 {
     static const char *const paths[] = {"archiveKeyFile", "archiveS3CredentialsFile",
@@ -29,8 +42,11 @@ enum status settings_read_archive(struct settings *settings)
         .region = config_text(config, "archiveS3Region"),
         .credentials_file = config_text(config, "archiveS3CredentialsFile"),
         .trust_file = config_text(config, "archiveS3TrustFile"),
+        .encryption = config_text(config, "archiveS3Encryption"),
+        .kms_key = config_text(config, "archiveS3KmsKeyId"),
         .write_rate = (uint64_t)config_integer(config, "archiveBytesPerSecond"),
     };
+    archive->options.read_only = config_boolean(config, "archiveReadOnly");
     archive->enabled = object_option_set(archive->options.store.url);
     archive->interval_ms = (uint64_t)config_integer(config, "archiveIntervalMs");
     archive->restore_window_ms = (uint64_t)config_integer(config, "archiveRestoreWindowMs");
@@ -45,5 +61,6 @@ enum status settings_read_archive(struct settings *settings)
         return config_reject(config, "archiveBytesPerSecond",
                              "use at least 1MiB, or 0 for no limit");
     }
-    return read_style(config, &archive->options.store.style);
+    enum status status = check_encryption(config, &archive->options.store);
+    return status == STATUS_OK ? read_style(config, &archive->options.store.style) : status;
 }

@@ -36,6 +36,13 @@ const char settings_rocketmq_ignored[] =
     "transientStorePoolSize useEpollNativeSelector useReentrantLockWhenPutMessage "
     "waitTimeMillsInPullQueue waitTimeMillsInSendQueue warmMapedFileEnable";
 
+const char settings_rocketmq_capped[] =
+    "accessMessageInMemoryMaxRatio channelExpiredTimeout defaultTopicQueueNums "
+    "diskMaxUsedSpaceRatio diskSpaceCleanForciblyRatio fileReservedTime lockMaxLiveTime "
+    "maxTransferBytesOnMessageInMemory maxTransferCountOnMessageInMemory "
+    "registerNameServerPeriod transactionCheckInterval transactionCheckMax "
+    "transactionTimeOut";
+
 struct translation {
     struct config *config;
     bool (*exists)(const char *path);

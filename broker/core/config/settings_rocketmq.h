@@ -13,6 +13,10 @@
 /* RocketMQ's tuning keys that have no effect here, for config_ignore(). */
 extern const char settings_rocketmq_ignored[];
 
+/* Those that have an effect, and a lower maximum than RocketMQ's, for config_cap(). A key that
+ * promises to accept certain messages, such as maxMessageSize, is no tuning. */
+extern const char settings_rocketmq_capped[];
+
 /* Update settings->config and set settings->style. `exists` may be NULL: there is no data.
  * Errors: STATUS_INVALID_ARGUMENT  logged, with the lines to write instead. */
 WARN_UNUSED enum status settings_translate_rocketmq(struct settings *settings,

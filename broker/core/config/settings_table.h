@@ -2,6 +2,7 @@
  * run-time changes, --settings and docs/settings.md follow from SETTINGS_TABLE.
  *
  * Every row ends with the fields of struct config_key: name, type, default, range and description.
+ * The type gives the unit. A limit beyond which data is deleted has a type CONFIG_KEPT_*.
  *
  *   FIXED(type, member, ...)   a number or boolean, which struct settings has as that member
  *   LIVE(ID, level, reload, type, member, ...)
@@ -82,7 +83,7 @@
         "transactionCheckMax", CONFIG_INTEGER, "15", 1, 100000,                                    \
         "Checks delivered to a producer before a transaction expires.")                            \
     LIVE(TRANSACTION_AGE_MAX, 3, ONCE, uint64_t, transaction_age_max_ms,                           \
-        "transactionAgeMax", CONFIG_MS, "259200000", 1000, 365LL * 24 * HOUR_MS,                   \
+        "transactionAgeMax", CONFIG_KEPT_MS, "259200000", 1000, 365LL * 24 * HOUR_MS,              \
         "Age at which an undecided transaction expires.")                                          \
     LIVE(ROLLBACK_GRACE, 4, ONCE, uint64_t, transaction_rollback_grace_ms,                         \
         "transactionRollbackGrace", CONFIG_MS, "66000", 0, 24LL * HOUR_MS,                         \
@@ -120,7 +121,7 @@
         "Size limit of one pull response. A single larger message is still delivered.")            \
     FIXED(bool, slave_read, "slaveReadEnable", CONFIG_BOOLEAN, "false", 0, 0,                      \
         "Redirect consumers with a large backlog to followers.")                                   \
-    FIXED(uint32_t, lag_ratio, "accessMessageInMemoryMaxRatio", CONFIG_INTEGER, "40", 1, 100,      \
+    FIXED(uint32_t, lag_ratio, "accessMessageInMemoryMaxRatio", CONFIG_PERCENT, "40", 1, 100,      \
         "Backlog that counts as large, in percent of memory, divided among the node's broker "     \
         "groups.")                                                                                 \
     FIXED(uint64_t, lag_size, "slaveReadLagSize", CONFIG_BYTES, "0", 0, 1024LL * 1024 * MIB,       \
@@ -178,24 +179,35 @@
         "variables.")                                                                              \
     KEY("archiveS3TrustFile", CONFIG_TEXT, "", 0, 0,                                               \
         "CA bundle for the object store, PEM. Empty: the system's.")                               \
+    KEY("archiveS3Encryption", CONFIG_TEXT, "", 0, 0,                                              \
+        "Server-side encryption that each upload asks for: AES256, aws:kms or aws:kms:dsse. "      \
+        "Empty: the bucket's default.")                                                            \
+    KEY("archiveS3KmsKeyId", CONFIG_TEXT, "", 0, 0,                                                \
+        "Id, ARN or alias of the key for aws:kms. Empty: the store's default.")                    \
+    KEY("archiveReadOnly", CONFIG_BOOLEAN, "false", 0, 0,                                          \
+        "Only read history from the archive, and make no backup. For a restore drill.")            \
     KEY("archiveBytesPerSecond", CONFIG_BYTES, "134217728", 0, 1024LL * 1024 * MIB,                \
         "Rate limit of each broker group's uploads, at least 1 MiB. 0: no limit.")                 \
     KEY("archiveIntervalMs", CONFIG_MS, "10000", 100, HOUR_MS,                                     \
         "Longest time before an upload of new log entries begins. It bounds what a restore "       \
         "loses.")                                                                                  \
-    KEY("archiveRestoreWindowMs", CONFIG_MS, "259200000", 1000, 100LL * 365 * 24 * HOUR_MS,        \
+    KEY("archiveRestoreWindowMs", CONFIG_KEPT_MS, "259200000", 1000, 100LL * 365 * 24 * HOUR_MS,   \
         "How far back in time a restore can go.")                                                  \
     LIVE(RESERVED_HOURS, 3, RELOADS, uint64_t, reserved_hours,                                     \
         "fileReservedTime", CONFIG_HOURS, "72", 0, 100LL * 365 * 24,                               \
         "Age at which messages are deleted. 0: no age limit. logSizeMax and "                      \
         "cleanFileForciblyEnable can delete them earlier.")                                        \
     LIVE_KEY(RESERVED_MS, 3, RELOADS,                                                              \
-        "fileReservedTimeMs", CONFIG_MS, "0", 0, 100LL * 365 * 24 * HOUR_MS,                       \
+        "fileReservedTimeMs", CONFIG_KEPT_MS, "0", 0, 100LL * 365 * 24 * HOUR_MS,                  \
         "Overrides fileReservedTime unless 0.")                                                    \
     LIVE(LOG_SIZE_MAX, 3, RELOADS, uint64_t, log_size_max,                                         \
-        "logSizeMax", CONFIG_BYTES, "0", 0, 1024LL * 1024 * 1024 * MIB,                            \
+        "logSizeMax", CONFIG_KEPT_BYTES, "0", 0, 1024LL * 1024 * 1024 * MIB,                       \
         "Log size per broker group above which the oldest messages are deleted, or with an "       \
         "archive are kept only there. 0: no limit.")                                               \
+    LIVE(RETENTION_PAUSED, 4, RELOADS, bool, retention_paused,                                     \
+        "retentionPaused", CONFIG_BOOLEAN, "false", 0, 0,                                          \
+        "Delete no message by age or by logSizeMax. A restore of the cluster sets it. "            \
+        "cleanFileForciblyEnable and purges still delete.")                                        \
     LIVE(LOCAL_RESERVED_MS, 3, RELOADS, uint64_t, local_retention_ms,                              \
         "localReservedTimeMs", CONFIG_MS, "0", 0, 100LL * 365 * 24 * HOUR_MS,                      \
         "Age from which messages are kept only in the archive. It needs archiveUrl. 0: no limit.") \
@@ -206,13 +218,13 @@
         "Delete the oldest messages, whatever their age, when disk usage reaches "                 \
         "diskSpaceCleanForciblyRatio.")                                                            \
     LIVE(FORCED_RATIO, 3, RELOADS, uint32_t, disk_ratio,                                           \
-        "diskSpaceCleanForciblyRatio", CONFIG_INTEGER, "85", 10, 99,                               \
+        "diskSpaceCleanForciblyRatio", CONFIG_PERCENT, "85", 10, 99,                               \
         "Disk usage that triggers forced deletion, in percent.")                                   \
     KEY("deleteWhen", CONFIG_TEXT, "04", 0, 0,                                                     \
         "No effect: expired messages are deleted at any hour.")                                    \
-    KEY("diskMaxUsedSpaceRatio", CONFIG_INTEGER, "75", 1, 100,                                     \
+    KEY("diskMaxUsedSpaceRatio", CONFIG_PERCENT, "75", 1, 100,                                     \
         "No effect: expired messages are deleted at any disk usage.")                              \
-    FIXED(uint32_t, disk_stall_ms, "diskStallTimeoutMs", CONFIG_INTEGER, "2000", 200, 600000,      \
+    FIXED(uint32_t, disk_stall_ms, "diskStallTimeoutMs", CONFIG_MS, "2000", 200, 600000,           \
         "A replica gives up leadership when a log sync takes this long (ms), or when its syncs "   \
         "take an eighth of this and the others are much faster.")                                  \
     FIXED(uint32_t, feature_level_max, "featureLevelMax", CONFIG_INTEGER, "255", 1, 255,           \

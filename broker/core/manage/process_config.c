@@ -2,21 +2,18 @@
  * run-time value of that key. */
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
+#include "broker/core/manage/setting_effects.h"
 #include "broker/core/replication/several.h"
 #include "broker/machine/feature.h"
 #include "common/base/config.h"
 #include "common/base/config_syntax.h"
+#include "common/base/config_value.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/rehearsal.h"
 
 #include <stdlib.h>
 
 enum { NAME_SHOWN_MAX = 64, OPERATION_SIZE_MAX = 128 };
-
-struct change {
-    enum live_source scope;
-    bool named[LIVE_KEYS];
-    struct live_value values[LIVE_KEYS]; /* An empty text: remove. */
-};
 
 static enum status reject_key(const struct broker *broker, struct request *request,
                               struct slice name)
@@ -37,6 +34,7 @@ static enum status take_value(const struct broker *broker, struct request *reque
                               enum live_key key, struct slice escaped, struct live_value *value)
 {
     struct buf text = {0};
+    struct buf doubt = {0};
     enum status status = STATUS_OK;
     *value = (struct live_value){0};
     if (escaped.size > 0 && !(config_unescape(escaped, &text) &&
@@ -45,6 +43,10 @@ static enum status take_value(const struct broker *broker, struct request *reque
         live_value_describe(broker->settings, key, &text);
         status = request_fail(request, STATUS_INVALID_ARGUMENT, "bad value for %s; allowed: %s",
                               live_key_name(key), buf_text(&text));
+    } else if (config_value_doubt(live_key_declaration(broker->settings, key), buf_slice(&text),
+                                  &doubt)) {
+        status = request_fail(request, STATUS_INVALID_ARGUMENT, "bad value for %s: %s",
+                              live_key_name(key), buf_text(&doubt));
     } else if (live_key_level(key) > FEATURE_LEVEL_3 &&
                machine_feature_level(broker->machine) < live_key_level(key)) {
         status = request_fail(request, STATUS_NO_PERMISSION,
@@ -55,12 +57,13 @@ static enum status take_value(const struct broker *broker, struct request *reque
         status = request_fail(request, STATUS_INVALID_ARGUMENT,
                               "%s needs an archive: set archiveUrl", live_key_name(key));
     }
+    buf_close(&doubt);
     buf_close(&text);
     return status;
 }
 
 static enum status take_lines(const struct broker *broker, struct request *request,
-                              struct change *change)
+                              struct live_change *change)
 {
     struct config_reader reader = {.rest = request->command->body};
     struct config_line line;
@@ -122,7 +125,7 @@ static void answer_with_sources(struct broker *broker, struct several *several, 
         several_answer(broker, several, status);
         return;
     }
-    live_settings_list(&broker->live, &body);
+    setting_effects_list(broker, NULL, &body);
     reply_init(&response, &several->to, 0);
     response.body = buf_slice(&body);
     broker_reply(broker, &several->to, &response);
@@ -132,7 +135,7 @@ static void answer_with_sources(struct broker *broker, struct several *several, 
 
 /* In one entry, so that all keys change or none. */
 static enum status propose(struct broker *broker, const struct request *request,
-                           const struct change *change, several_done *done)
+                           const struct live_change *change, several_done *done)
 {
     struct buf *entry;
     enum status status =
@@ -160,7 +163,7 @@ static enum status propose(struct broker *broker, const struct request *request,
 
 enum status process_update_config(struct broker *broker, struct request *request)
 {
-    struct change change = {.scope = LIVE_FROM_GROUP};
+    struct live_change change = {.scope = LIVE_FROM_GROUP};
     struct slice scope;
     bool scoped = command_find(request->command, FIELD_SETTINGS, &scope);
     if (scoped && slice_equals_text(scope, live_source_name(LIVE_FROM_CLUSTER))) {
@@ -177,6 +180,9 @@ enum status process_update_config(struct broker *broker, struct request *request
         return request_fail(request, STATUS_NO_PERMISSION,
                             "run-time settings need feature level 3: upgrade all nodes of this "
                             "broker group, or change broker.conf");
+    }
+    if (command_is_rehearsal(request->command)) {
+        setting_effects_list(broker, &change, &request->body);
     }
     return propose(broker, request, &change, scoped ? answer_with_sources : several_answer);
 }

@@ -179,6 +179,12 @@ enum status process_group_detail(struct broker *broker, struct request *request)
     json_begin(json, '[');
     put_members(&detail);
     json_end(json, ']');
+    const struct client_group *consumers =
+        channels_group(&broker->channels, MEMBER_CONSUMER, detail.name);
+    json_member_bool(json, "holdsLocks",
+                     machine_group_holds_lock(broker->machine, detail.name, broker_now_ms(broker)));
+    json_member_bool(json, "broadcasting",
+                     consumers != NULL && consumers->message_model == MODEL_BROADCASTING);
     json_end(json, '}');
     return STATUS_OK;
 }

@@ -2,6 +2,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/rehearsal.h"
 
 #include <inttypes.h>
 
@@ -40,9 +41,14 @@ enum status process_member(struct broker *broker, struct request *request)
     }
     const struct member_ports *members = &broker->ports->members;
     const char *why = NULL;
-    status = members->change(members->context, (uint64_t)id, action, &why);
-    log_info(broker->log, "membership change asked for", "member=%" PRId64 " action=%.*s result=%s",
-             id, SLICE_ARGS(text), status_name(status));
+    if (command_is_rehearsal(request->command)) {
+        status = members->rehearse(members->context, (uint64_t)id, action, &why);
+    } else {
+        status = members->change(members->context, (uint64_t)id, action, &why);
+        log_info(broker->log, "membership change asked for",
+                 "member=%" PRId64 " action=%.*s result=%s", id, SLICE_ARGS(text),
+                 status_name(status));
+    }
     return status == STATUS_OK || why == NULL ? status : request_fail(request, status, "%s", why);
 }
 

@@ -3,10 +3,12 @@
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/manage/summary.h"
+#include "broker/core/manage/viewer.h"
 #include "broker/core/stats/delivered.h"
 #include "broker/core/stats/meters.h"
 #include "broker/machine/backlog.h"
 #include "broker/machine/history.h"
+#include "common/base/decimal.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
@@ -15,29 +17,60 @@ enum { PAGE_BUDGET = LIMITS_PICK(32768, 256), ROW_COST = 32 };
 
 struct page {
     struct broker *broker;
+    struct request *request;
+    bool filtered; /* The user sees only the rows on which it has a right. */
     struct json_writer json;
     struct buf cursor; /* Where this page begins, and afterwards the next. Empty: at either end. */
 };
 
-/* Both write one row and return its cost. */
-static size_t put_topic(struct page *page, const struct map_node *node)
+/* Opens the row if the user has a right on it. Returns those rights. */
+static unsigned begin_row(struct page *page, enum resource_type type, struct slice name)
 {
-    const struct topic *topic = CONTAINER_OF(node, struct topic, node);
+    unsigned rights =
+        page->filtered ? viewer_rights(page->broker, page->request, ACL_ALL, type, name) : ACL_ALL;
+    if (rights != 0) {
+        json_begin(&page->json, '{');
+    }
+    if (rights != 0 && page->filtered) {
+        viewer_put_rights(&page->json, rights);
+    }
+    return rights;
+}
+
+static void put_figures(struct page *page, const struct topic *topic)
+{
     struct json_writer *json = &page->json;
+    struct slice name = name_slice(&topic->name);
     struct rate_view put;
+    struct rate_view got;
     struct topic_usage usage = topic_usage(topic);
     int64_t messages = 0;
     for (uint32_t i = 0; i < topic->queue_count; i++) {
         messages += topic->queues[i].offset_next - topic->queues[i].offset_first;
     }
-    (void)rates_find(&page->broker->rates, RATE_TOPIC_PUT_NUMS, node->key, &put); // Or zeros.
-    json_begin(json, '{');
-    summary_put_topic(json, topic);
+    (void)rates_find(&page->broker->rates, RATE_TOPIC_PUT_NUMS, name, &put); // Or zeros.
+    (void)rates_find(&page->broker->rates, RATE_TOPIC_GET_NUMS, name, &got);
     json_member_int(json, "messages", messages);
     json_member_int(json, "bytes", (int64_t)(usage.log + usage.store + usage.archive));
     json_key(json, "rate");
     json_double(json, put.minute.per_second);
-    json_end(json, '}');
+    json_key(json, "consumeRate");
+    json_double(json, got.minute.per_second);
+}
+
+/* Both write one row and return its cost. */
+static size_t put_topic(struct page *page, const struct map_node *node)
+{
+    const struct topic *topic = CONTAINER_OF(node, struct topic, node);
+    unsigned rights = begin_row(page, RESOURCE_TOPIC, node->key);
+    if (rights == 0) {
+        return ROW_COST;
+    }
+    summary_put_topic(&page->json, topic);
+    if ((rights & ACL_GET) != 0) {
+        put_figures(page, topic);
+    }
+    json_end(&page->json, '}');
     return ROW_COST + topic->queue_count + topic->attributes.size / 8;
 }
 
@@ -46,11 +79,22 @@ static size_t put_group(struct page *page, const struct map_node *node)
     const struct group_spec *spec = &CONTAINER_OF(node, struct group, node)->config;
     const struct client_group *consumers =
         channels_group(&page->broker->channels, MEMBER_CONSUMER, node->key);
-    json_begin(&page->json, '{');
+    unsigned rights = begin_row(page, RESOURCE_GROUP, node->key);
+    if (rights == 0) {
+        return ROW_COST;
+    }
     summary_put_group(&page->json, spec);
-    json_member_bool(&page->json, "online", consumers != NULL);
+    if ((rights & ACL_READ) != 0) {
+        json_member_bool(&page->json, "online", consumers != NULL);
+    }
     json_end(&page->json, '}');
     return ROW_COST + spec->attributes.size / 8;
+}
+
+/* Each row of a filtered page costs a search of the user's policies for each action. */
+static size_t budget_of(const struct page *page)
+{
+    return page->filtered ? PAGE_BUDGET / 8 : PAGE_BUDGET;
 }
 
 /* Returns what machine_backlog_scan() would. */
@@ -63,7 +107,7 @@ static enum status put_table(struct page *page, const struct map *table,
         return STATUS_STALE;
     }
     buf_clear(&page->cursor);
-    for (size_t cost = 0; node != NULL && cost < PAGE_BUDGET;) {
+    for (size_t cost = 0; node != NULL && cost < budget_of(page);) {
         cost += put(page, node);
         const struct list *next = node->order.next;
         node = next == &table->order ? NULL : CONTAINER_OF(next, struct map_node, order);
@@ -77,7 +121,9 @@ static enum status put_table(struct page *page, const struct map *table,
 static void put_lag(void *context, struct slice group, struct slice topic, uint64_t messages)
 {
     struct page *page = context;
-    if (!delivered_topic_left(page->broker, group, topic)) {
+    bool hidden = page->filtered &&
+                  viewer_rights(page->broker, page->request, ACL_GET, RESOURCE_GROUP, group) == 0;
+    if (!hidden && !delivered_topic_left(page->broker, group, topic)) {
         json_begin(&page->json, '[');
         json_text(&page->json, group);
         json_text(&page->json, topic);
@@ -94,9 +140,38 @@ static void replace_byte(struct buf *text, uint8_t from, uint8_t to)
     }
 }
 
+/* A cursor is a row's name, so that of a filtered list stays with the connection. False: stale. */
+static bool take_cursor(struct page *page, struct slice given)
+{
+    const struct channel *channel = page->request->channel;
+    int64_t number;
+    if (!page->filtered || given.size == 0) {
+        buf_put_slice(&page->cursor, given);
+        replace_byte(&page->cursor, '@', 0);
+        return true;
+    }
+    buf_put_slice(&page->cursor, buf_slice(&channel->list_cursor));
+    return page->cursor.size > 0 && decimal_parse(given, &number) && number == channel->list_pages;
+}
+
+static void put_cursor(struct page *page)
+{
+    struct channel *channel = page->request->channel;
+    if (page->filtered) {
+        buf_put_slice(&channel->list_cursor, buf_slice(&page->cursor));
+        buf_clear(&page->cursor);
+        buf_printf(&page->cursor, "%u", (unsigned)++channel->list_pages);
+    }
+    replace_byte(&page->cursor, 0, '@');
+    json_member_text(&page->json, "next", buf_slice(&page->cursor));
+}
+
 enum status process_summary(struct broker *broker, struct request *request)
 {
-    struct page page = {.broker = broker, .json = {.out = &request->body}};
+    struct page page = {.broker = broker,
+                        .request = request,
+                        .filtered = !viewer_sees_all(broker, request),
+                        .json = {.out = &request->body}};
     struct slice table = {0};
     struct slice cursor = {0};
     (void)command_find(request->command, "table", &table);
@@ -106,19 +181,22 @@ enum status process_summary(struct broker *broker, struct request *request)
     if (!topics && !groups && !slice_equals_text(table, "lags")) {
         return request_fail(request, STATUS_FIELD_MISSING, "table must be topics, groups or lags");
     }
-    buf_put_slice(&page.cursor, cursor);
-    replace_byte(&page.cursor, '@', 0);
+    bool current = take_cursor(&page, cursor);
+    buf_close(&request->channel->list_cursor);
     json_begin(&page.json, '{');
     json_key(&page.json, "rows");
     json_begin(&page.json, '[');
-    enum status status =
-        topics   ? put_table(&page, machine_topics(broker->machine), put_topic)
-        : groups ? put_table(&page, machine_groups(broker->machine), put_group)
-                 : machine_backlog_scan(broker->machine, &page.cursor, PAGE_BUDGET, put_lag, &page);
+    enum status status = !current ? STATUS_STALE
+                         : topics ? put_table(&page, machine_topics(broker->machine), put_topic)
+                         : groups ? put_table(&page, machine_groups(broker->machine), put_group)
+                                  : machine_backlog_scan(broker->machine, &page.cursor,
+                                                         budget_of(&page), put_lag, &page);
     json_end(&page.json, ']');
-    replace_byte(&page.cursor, 0, '@');
     if (status == STATUS_PENDING) {
-        json_member_text(&page.json, "next", buf_slice(&page.cursor));
+        put_cursor(&page);
+    }
+    if (page.filtered) {
+        json_member_bool(&page.json, "filtered", true);
     }
     json_member_bool(&page.json, "stale", status == STATUS_STALE);
     json_end(&page.json, '}');

@@ -8,6 +8,7 @@
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/several.h"
 #include "common/remoting/json_text.h"
+#include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -139,6 +140,11 @@ enum status process_clone_offsets(struct broker *broker, struct request *request
         return request_fail(request, status, "srcGroup and destGroup are required");
     }
     command_find(request->command, "topic", &cloned.topic);
+    if (slice_starts_with(cloned.topic, LMQ_PREFIX) &&
+        machine_topic_find(broker->machine, cloned.topic) == NULL) {
+        return request_fail(request, STATUS_NOT_SUPPORTED,
+                            "offsets in an LMQ are not cloned; reset the other group's offset");
+    }
     if (!group_name_valid(cloned.to)) {
         return request_fail(request, STATUS_GROUP_INVALID, "%.*s is no name of a group",
                             SLICE_ARGS(cloned.to));

@@ -8,6 +8,7 @@
 #include "broker/core/access/user_stamps.h"
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
+#include "broker/core/channel/mirror_source.h"
 #include "broker/core/manage/processors.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
@@ -15,6 +16,7 @@
 #include "common/remoting/body_json.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/rehearsal.h"
 
 #include <stdlib.h>
 
@@ -153,7 +155,13 @@ static const char *apply_edit(const struct command *command, struct edit *edit)
         user_record_update(edit->record, edit->given);
         return NULL;
     }
-    return user_record_grant(edit->record, json_object_get(edit->given, "policies"));
+    // An update, as in RocketMQ, and a copy of a user state a resource's entries in full.
+    const json_t *policies = json_object_get(edit->given, "policies");
+    if (command->code == REQUEST_RAFTMQ_PUT_USER && policies == NULL) {
+        return NULL;
+    }
+    return command->code == REQUEST_AUTH_CREATE_ACL ? user_record_grant(edit->record, policies)
+                                                    : user_record_replace(edit->record, policies);
 }
 
 static enum status check_target(struct broker *broker, struct request *request,
@@ -197,11 +205,15 @@ static void stamp_named(const struct edit *edit, json_t *stamps, uint64_t stamp)
         }
         json_decref(resource);
     } else if (is_about_policies(code)) {
-        user_record_grant(named, json_object_get(edit->given, "policies"));
+        user_record_replace(named, json_object_get(edit->given, "policies"));
     } else {
         user_record_update(named, edit->given);
     }
-    user_stamps_raise_present(stamps, named, stamp);
+    if (code == REQUEST_AUTH_CREATE_ACL) {
+        user_stamps_raise_edits(stamps, named, stamp);
+    } else {
+        user_stamps_raise_present(stamps, named, stamp);
+    }
     json_decref(named);
 }
 
@@ -286,6 +298,19 @@ static void on_put(struct broker *broker, const struct waiter *waiter,
     }
 }
 
+/* The response of a rehearsal: the resulting policies. */
+static void put_plan(const struct broker *broker, struct edit *edit, struct buf *out)
+{
+    struct buf text = {0};
+    json_t *record =
+        encode_edited(broker, edit, &text) == NULL ? user_record_parse(buf_slice(&text)) : NULL;
+    if (record != NULL) {
+        user_record_dump(json_object_get(record, "policies"), out);
+    }
+    json_decref(record);
+    buf_close(&text);
+}
+
 enum status process_change_user(struct broker *broker, struct request *request)
 {
     const struct principal *principal = &request->channel->principal;
@@ -300,10 +325,15 @@ enum status process_change_user(struct broker *broker, struct request *request)
     *edit = (struct edit){.given = user_record_parse(request->command->body),
                           .by_super = !broker->settings->security.authentication ||
                                       principal->kind == PRINCIPAL_EXEMPT ||
-                                      access_is_super(broker, principal),
+                                      access_is_super(broker, principal) ||
+                                      mirror_acts_as_super(broker, request),
                           .command = command_copy(request->command)};
     edit->name = name_in(edit->command);
     status = check_target(broker, request, edit);
+    if (status == STATUS_OK && is_about_policies(edit->command->code) &&
+        command_is_rehearsal(request->command)) {
+        put_plan(broker, edit, &request->body);
+    }
     if (status == STATUS_OK) {
         status = propose(
             broker, &(struct waiter){.done = on_put, .to = request->to, .context = edit}, &error);
@@ -348,7 +378,7 @@ static void add_acl(const struct command *command, json_t *record, json_t *found
 }
 
 static void add_user(struct broker *broker, const struct request *request, struct slice name,
-                     json_t *found)
+                     bool reads_secrets, json_t *found)
 {
     json_t *record =
         contains(name, field(request->command, "filter")) ? load_record(broker, name) : NULL;
@@ -357,7 +387,7 @@ static void add_user(struct broker *broker, const struct request *request, struc
         add_acl(request->command, record, found);
     } else if (record != NULL) {
         bool replicated = machine_user_find(broker->machine, name) != NULL;
-        if (!replicated || !access_is_super(broker, &request->channel->principal)) {
+        if (!replicated || !reads_secrets) {
             json_object_del(record, "password");
         }
         json_object_set_new(record, "source",
@@ -378,19 +408,21 @@ enum status process_read_users(struct broker *broker, struct request *request)
     if (status != STATUS_OK) {
         return status;
     }
+    bool reads_secrets = access_is_super(broker, &request->channel->principal) ||
+                         mirror_acts_as_super(broker, request);
     json_t *found = json_array();
     if (one) {
-        add_user(broker, request, name, found);
+        add_user(broker, request, name, reads_secrets, found);
     } else {
         for (size_t i = 0; i < security->admin_count; i++) {
             name = name_slice(&security->admins[i].access_key);
             if (machine_user_find(broker->machine, name) == NULL) {
-                add_user(broker, request, name, found);
+                add_user(broker, request, name, reads_secrets, found);
             }
         }
         MAP_FOREACH(node, machine_users(broker->machine))
         {
-            add_user(broker, request, node->key, found);
+            add_user(broker, request, node->key, reads_secrets, found);
         }
     }
     if (!one || json_array_size(found) > 0) {

@@ -5,6 +5,9 @@
 
 #include "broker/core/channel/request.h"
 
+/* process_backup.c: extension.h */
+enum status process_backup_flush(struct broker *broker, struct request *request);
+enum status process_backup_check(struct broker *broker, struct request *request);
 /* process_config.c */
 enum status process_update_config(struct broker *broker, struct request *request);
 /* process_tools.c */
@@ -40,7 +43,12 @@ enum status process_producer_connections(struct broker *broker, struct request *
 /* process_summary.c */
 enum status process_summary(struct broker *broker, struct request *request);
 enum status process_timeline(struct broker *broker, struct request *request);
+/* process_topic_rates.c */
+enum status process_topic_rates(struct broker *broker, struct request *request);
+/* viewer.c */
+enum status process_rights(struct broker *broker, struct request *request);
 /* process_detail.c */
+enum status process_message_state(struct broker *broker, struct request *request);
 enum status process_group_detail(struct broker *broker, struct request *request);
 enum status process_topic_detail(struct broker *broker, struct request *request);
 

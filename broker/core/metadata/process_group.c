@@ -1,10 +1,12 @@
 /* Consumer groups: create and change (200), delete (207), read (201, 352).
  * Source: AdminBrokerProcessor, SubscriptionGroupManager. */
+#include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/convert.h"
 #include "broker/core/metadata/processors.h"
 #include "broker/core/quota/quotas.h"
+#include "broker/core/replication/relay.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/group_attributes.h"
@@ -14,7 +16,24 @@
 
 enum { RETRY_QUEUES_MAX = 1024 };
 
-enum status group_config_check(const struct broker *broker, struct request *request,
+/* Without retry queues, a message that a consumer sends back is dropped. */
+static enum status check_rights(struct broker *broker, struct request *request,
+                                const struct group_config *config)
+{
+    if (config->retry_queues > 0 || !broker->settings->security.authentication) {
+        return STATUS_OK;
+    }
+    if (!broker_leads(broker)) { // It may not know the group yet.
+        return request->channel->via != NULL ? STATUS_NOT_LEADER
+                                             : relay_request(broker->relay, request, RELAY_REQUEST);
+    }
+    const struct group *known = machine_group_find(broker->machine, config->name);
+    return known == NULL || known->config.retry_queue_count <= 0
+               ? STATUS_OK
+               : access_check_group_loss(broker, request, config->name, "retryQueueNums=0");
+}
+
+enum status group_config_check(struct broker *broker, struct request *request,
                                const struct group_config *config)
 {
     if (!group_name_valid(config->name)) {
@@ -46,7 +65,7 @@ enum status group_config_check(const struct broker *broker, struct request *requ
         machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
         trouble = "attributes of consumer groups need feature level 3; upgrade all nodes";
     }
-    return trouble == NULL ? STATUS_OK
+    return trouble == NULL ? check_rights(broker, request, config)
                            : request_fail(request, STATUS_INVALID_ARGUMENT, "%s", trouble);
 }
 

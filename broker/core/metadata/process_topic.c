@@ -2,19 +2,25 @@
  *
  * The answer comes once the change is applied and registered. Source: AdminBrokerProcessor,
  * TopicConfigManager. */
+#include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/convert.h"
+#include "broker/core/metadata/hidden_lmq.h"
 #include "broker/core/metadata/processors.h"
 #include "broker/core/metadata/queue_drains.h"
+#include "broker/core/metadata/remains_requests.h"
 #include "broker/core/metadata/route_replies.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/metadata/topic_changes.h"
+#include "broker/core/metadata/topic_losses.h"
 #include "broker/core/metadata/topic_tables.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/several.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
+#include "common/base/config_syntax.h"
+#include "common/base/config_value.h"
 #include "common/remoting/body_list.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
@@ -54,7 +60,40 @@ static bool changes_retention(const struct broker *broker, const struct topic_sp
            (known == NULL || ms != reserve_time_of(buf_slice(&known->attributes)));
 }
 
-static enum status check_spec(const struct broker *broker, struct request *request,
+static enum status check_rights(struct broker *broker, struct request *request,
+                                const struct topic_spec *spec)
+{
+    const struct topic *known = machine_topic_find(broker->machine, spec->name);
+    if (known == NULL) {
+        enum status status = new_topic_check_lmq(broker->machine, spec->name);
+        return status == STATUS_EXISTS ? access_check_topic_loss(broker, request, spec->name,
+                                                                 "hiding the LMQ of that name")
+                                       : status;
+    }
+    const char *loss = topic_change_loss(known, spec, live_retention_ms(&broker->live));
+    return loss == NULL ? STATUS_OK : access_check_topic_loss(broker, request, spec->name, loss);
+}
+
+static enum status check_restore_mark(struct broker *broker, struct request *request,
+                                      const struct topic_spec *spec)
+{
+    if (!topic_attributes_have(spec->attributes, "\"" ATTRIBUTE_RESTORE "\"")) {
+        return STATUS_OK;
+    }
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            ATTRIBUTE_RESTORE " needs feature level 4; upgrade all nodes");
+    }
+    if (spec->perm != 0 && topic_attributes_have(spec->attributes, RESTORE_FILLING "\"")) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "%.*s is being restored; run `raftmq restore topic` again to complete "
+                            "it, or delete it",
+                            SLICE_ARGS(spec->name));
+    }
+    return STATUS_OK;
+}
+
+static enum status check_spec(struct broker *broker, struct request *request,
                               const struct topic_spec *spec)
 {
     if (!topic_name_valid(spec->name)) {
@@ -94,6 +133,10 @@ static enum status check_spec(const struct broker *broker, struct request *reque
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "unique.key.author needs feature level 4; upgrade all nodes");
     }
+    enum status status = check_restore_mark(broker, request, spec);
+    if (status != STATUS_OK) {
+        return status;
+    }
     if (changes_retention(broker, spec) &&
         machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
@@ -116,7 +159,7 @@ static enum status check_spec(const struct broker *broker, struct request *reque
                             "0 to 7",
                             QUEUES_PER_TOPIC_MAX);
     }
-    return STATUS_OK;
+    return check_rights(broker, request, spec);
 }
 
 /* Write queues cancel a withdrawal. The spec may borrow from the buffer, before and after. */
@@ -192,8 +235,15 @@ static enum status refuse_now(struct request *request, struct slice topic)
                         SLICE_ARGS(topic));
 }
 
-static enum status refuse_attributes(struct request *request, enum status why)
+static enum status refuse_attributes(struct request *request, enum status why, struct slice changes)
 {
+    for (struct slice change; config_next_item(&changes, ',', &change);) {
+        if (slice_starts_with(change, "+" TOPIC_RESERVE_TIME "=") &&
+            change.data[change.size - 1] == 'M') {
+            return request_fail(request, STATUS_INVALID_ARGUMENT,
+                                TOPIC_RESERVE_TIME ": " CONFIG_MONTHS_OR_MINUTES);
+        }
+    }
     if (why == STATUS_NOT_SUPPORTED) {
         return request_fail(
             request, STATUS_INVALID_ARGUMENT,
@@ -248,7 +298,7 @@ enum status process_put_topic(struct broker *broker, struct request *request)
     }
     if (status != STATUS_OK) {
         buf_close(&attributes);
-        return refuse_attributes(request, status);
+        return refuse_attributes(request, status, text);
     }
     follow_write_queues(&spec, &attributes);
     mark_ignored_retention(broker, &spec, &attributes);
@@ -286,12 +336,12 @@ static enum status listed_spec(struct broker *broker, struct request *request,
         status = topic_attributes_change(now, buf_slice(&changes), attributes);
         now = buf_slice(attributes);
     }
+    status = status == STATUS_OK ? status : refuse_attributes(request, status, buf_slice(&changes));
     buf_close(&changes);
     *spec = topic_spec_of(config, now);
     follow_write_queues(spec, attributes);
     mark_ignored_retention(broker, spec, attributes);
-    return status == STATUS_OK ? check_spec(broker, request, spec)
-                               : refuse_attributes(request, status);
+    return status == STATUS_OK ? check_spec(broker, request, spec) : status;
 }
 
 static void propose_all(struct broker *broker, struct request *request,
@@ -366,6 +416,9 @@ enum status process_delete_topic(struct broker *broker, struct request *request)
                             SLICE_ARGS(name));
     }
     status = proposer_begin(&broker->proposer, 256, &entry);
+    if (status == STATUS_REHEARSED && machine_topic_find(broker->machine, name) != NULL) {
+        return process_remains(broker, request);
+    }
     if (status != STATUS_OK) {
         return status;
     }

@@ -15,7 +15,7 @@ enum status process_system_topics(struct broker *broker, struct request *request
 /* process_group.c */
 struct group_config;
 /* May a group be so? Errors: STATUS_GROUP_INVALID, STATUS_INVALID_ARGUMENT. */
-enum status group_config_check(const struct broker *broker, struct request *request,
+enum status group_config_check(struct broker *broker, struct request *request,
                                const struct group_config *config);
 /* Append the operation for a configuration that has passed that check. */
 enum { GROUP_PUT_SIZE_MAX = 1536 };

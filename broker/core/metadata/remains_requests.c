@@ -90,14 +90,13 @@ static void put_lags(struct json_writer *writer, const struct remains_scan *scan
     json_member_bool(writer, "more", scan->lag_count > REMAINS_LAGS_MAX);
 }
 
-static bool retains_messages(const struct topic *topic)
+static int64_t retained_messages(const struct topic *topic)
 {
+    int64_t count = 0;
     for (uint32_t id = 0; id < topic->queue_count; id++) {
-        if (topic->queues[id].offset_first < topic->queues[id].offset_next) {
-            return true;
-        }
+        count += topic->queues[id].offset_next - topic->queues[id].offset_first;
     }
-    return false;
+    return count;
 }
 
 static void respond(struct broker *broker, const struct remains_request *request)
@@ -105,8 +104,8 @@ static void respond(struct broker *broker, const struct remains_request *request
     const struct remains *found = &request->scan.found;
     const struct topic *topic =
         machine_topic_find(broker->machine, name_slice(&request->scan.topic));
-    const struct name *untracked =
-        topic != NULL && retains_messages(topic) ? untracked_consumers(broker, topic) : NULL;
+    int64_t messages = topic == NULL ? 0 : retained_messages(topic);
+    const struct name *untracked = messages > 0 ? untracked_consumers(broker, topic) : NULL;
     struct buf body = {0};
     struct json_writer writer = {.out = &body};
     json_begin(&writer, '{');
@@ -121,6 +120,9 @@ static void respond(struct broker *broker, const struct remains_request *request
     json_member_int(&writer, "claims", (int64_t)found->claims);
     json_member_int(&writer, "arrived", (int64_t)found->arrived);
     json_member_int(&writer, "deadLetters", (int64_t)found->dead_letters);
+    if (topic != NULL) {
+        json_member_int(&writer, "messages", messages);
+    }
     if (untracked != NULL) {
         json_member_text(&writer, "untracked", name_slice(untracked));
     }

@@ -1,12 +1,14 @@
 #include "broker/core/metadata/retention.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/channel/mirror_source.h"
 #include "broker/core/history/history_service.h"
 #include "broker/machine/backup.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/relocation.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 enum {
     /* An age counts once it has been reached for a while: the sixtieth part of it, at most: */
@@ -75,16 +77,23 @@ static bool attempt_look(struct broker *broker, void *context)
     return true;
 }
 
+/* The bytes by which the disk is beyond `ratio`; negative if it is not filling up. */
+static int64_t disk_excess(const struct storage_view *storage, uint32_t ratio)
+{
+    uint64_t used = storage->disk_total - storage->disk_available;
+    uint64_t allowed = storage->disk_total / 100 * ratio;
+    return ratio != 0 && storage->disk_total != 0 && used >= allowed && !storage->others_have_space
+               ? (int64_t)(used - allowed)
+               : -1;
+}
+
 /* How many segments the disk wants back: none if it has not felt the last cut yet. All groups of
  * the node see the same disk. */
 static uint64_t forced_segments(struct retention *retention, const struct storage_view *storage)
 {
     const struct broker *broker = retention->broker;
-    uint64_t used = storage->disk_total - storage->disk_available;
-    uint32_t ratio = live_disk_ratio_forced(&broker->live); // Read once: a reload may change it.
-    uint64_t allowed = storage->disk_total / 100 * ratio;
-    bool filling =
-        ratio != 0 && storage->disk_total != 0 && used >= allowed && !storage->others_have_space;
+    int64_t excess = disk_excess(storage, live_disk_ratio_forced(&broker->live));
+    bool filling = excess >= 0 && (!mirror_copies_apache(broker) || history_archives(broker));
     if (filling && !retention->forced) {
         log_warn(broker->log, "disk filling up, deleting messages early",
                  "available=%" PRIu64 " total=%" PRIu64 "; free disk space, or lower logSizeMax",
@@ -94,8 +103,13 @@ static uint64_t forced_segments(struct retention *retention, const struct storag
     if (!filling || storage->log_first < machine_cut_done(broker->machine).log_first) {
         return 0;
     }
-    uint64_t count = (used - allowed) / SEGMENT_SIZE / broker->hosted_count + 1;
+    uint64_t count = (uint64_t)excess / SEGMENT_SIZE / broker->hosted_count + 1;
     return count < FORCED_MAX ? count : FORCED_MAX;
+}
+
+static uint64_t kept_by_age_ms(const struct broker *broker)
+{
+    return live_retention_paused(&broker->live) ? 0 : live_retention_ms(&broker->live);
 }
 
 /* Up to which segment all are old, by a majority of clocks that has said so for a while: one that
@@ -103,7 +117,7 @@ static uint64_t forced_segments(struct retention *retention, const struct storag
 static uint64_t old_until(struct retention *retention, uint64_t first, uint64_t end)
 {
     const struct broker *broker = retention->broker;
-    uint64_t kept_ms = live_retention_ms(&broker->live);
+    uint64_t kept_ms = kept_by_age_ms(broker);
     uint64_t passed_ms = log_clock_passed_ms(&broker->log_clock);
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
     uint64_t doubt =
@@ -124,11 +138,11 @@ static uint64_t old_until(struct retention *retention, uint64_t first, uint64_t 
 }
 
 /* Up to which segment the log is to go for it to be no larger than it may. */
-static uint64_t beyond_size_until(const struct retention *retention, uint64_t first, uint64_t end)
+static uint64_t beyond_size_until(const struct broker *broker, uint64_t first, uint64_t end)
 {
-    const struct broker *broker = retention->broker;
     // With an archive the size deletes nothing, and below level 3 nothing can move there.
-    if (broker->ports->archive.submit != NULL && !history_archives(broker)) {
+    if (!history_archives(broker) &&
+        (broker->ports->archive.submit != NULL || live_retention_paused(&broker->live))) {
         return first;
     }
     uint64_t size_max = live_log_size_max(&broker->live);
@@ -136,6 +150,34 @@ static uint64_t beyond_size_until(const struct retention *retention, uint64_t fi
     uint64_t relocated = machine_relocated_size(broker->machine);
     uint64_t kept = size_max / SEGMENT_SIZE + (relocated + SEGMENT_SIZE / 2) / SEGMENT_SIZE;
     return size_max == 0 || end - first <= kept ? first : end - kept;
+}
+
+bool retention_halts_copy(const struct broker *broker, char why[NO_ROOM_TEXT_SIZE])
+{
+    if (!broker_leads(broker) || !mirror_copies_apache(broker)) {
+        return false;
+    }
+    uint32_t ratio = live_disk_ratio_forced(&broker->live);
+    uint64_t first = machine_cut_done(broker->machine).log_first / SEGMENT_SIZE;
+    uint64_t end = machine_segment_newest(broker->machine) + 1;
+    struct storage_view storage;
+    broker->ports->storage(broker->ports->context, &storage);
+    if (broker->disk_full) {
+        snprintf(why, NO_ROOM_TEXT_SIZE, "the target's disks are full; add disk space");
+    } else if (disk_excess(&storage, ratio) >= 0) {
+        snprintf(why, NO_ROOM_TEXT_SIZE,
+                 "the target's disks are over %u %% full, where retention deletes unread messages; "
+                 "add disk space, or raise diskSpaceCleanForciblyRatio",
+                 ratio);
+    } else if (!history_archives(broker) && end - first > RETENTION_SEGMENTS_MIN &&
+               beyond_size_until(broker, first, end) > first) {
+        snprintf(why, NO_ROOM_TEXT_SIZE,
+                 "the target's log is beyond logSizeMax, where retention deletes unread messages; "
+                 "raise logSizeMax");
+    } else {
+        return false;
+    }
+    return true;
 }
 
 static uint64_t higher(uint64_t a, uint64_t b)
@@ -146,6 +188,21 @@ static uint64_t higher(uint64_t a, uint64_t b)
 static uint64_t lower(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
+}
+
+uint64_t retention_due_size(const struct broker *broker, uint64_t age_ms, uint64_t size)
+{
+    uint64_t first = machine_cut_done(broker->machine).position / SEGMENT_SIZE;
+    uint64_t end = machine_segment_newest(broker->machine) + 1;
+    uint64_t at = first;
+    struct machine_segment segment;
+    while (at + RETENTION_SEGMENTS_MIN < end &&
+           ((size != 0 && end - at > size / SEGMENT_SIZE) ||
+            (age_ms != 0 && machine_segment_find(broker->machine, at, &segment) &&
+             timekeeper_age_ms(broker, segment.last_ms) >= age_ms))) {
+        at++;
+    }
+    return (at - first) * SEGMENT_SIZE;
 }
 
 /* Up to which segment all are past the local age. A wrong clock costs no message here. */
@@ -222,7 +279,7 @@ static bool awaits_expired(struct retention *retention, uint64_t end)
     struct relocator *relocator = &retention->relocator;
     struct index_entry entry;
     relocator->expired_end = end * SEGMENT_SIZE;
-    relocator->expired_since_ms = history_cutoff_ms(broker, live_retention_ms(&broker->live));
+    relocator->expired_since_ms = history_cutoff_ms(broker, kept_by_age_ms(broker));
     return machine_expired_messages(broker->machine, relocator->expired_end,
                                     relocator->expired_since_ms, 1, &entry) > 0;
 }
@@ -267,7 +324,9 @@ static struct operation_cut wanted_cut(struct retention *retention)
     struct storage_view storage;
     broker->ports->storage(broker->ports->context, &storage);
     uint64_t old = old_until(retention, first, end);
-    uint64_t beyond = beyond_size_until(retention, kept, end);
+    bool copies = mirror_copies_apache(broker);
+    uint64_t beyond =
+        copies && !history_archives(broker) ? kept : beyond_size_until(broker, kept, end);
     uint64_t forced = forced_segments(retention, &storage);
 
     uint64_t sparse = sparse_until(broker, first, last);
@@ -289,8 +348,9 @@ static struct operation_cut wanted_cut(struct retention *retention)
     uint64_t limit = awaits_expired(retention, keeps ? plan.end : 0) ? 0 : safe;
     // Beyond this, messages are lost, so a trim goes further only if that frees a segment.
     uint64_t harmless = lower(age.end, limit);
-    if (broker->disk_full ||
-        clock_monotonic_ms(broker->ports->clock) - retention->advanced_ms >= FORCED_WAIT_MS) {
+    if (!copies &&
+        (broker->disk_full ||
+         clock_monotonic_ms(broker->ports->clock) - retention->advanced_ms >= FORCED_WAIT_MS)) {
         limit = higher(limit, space.end);
     }
     uint64_t available = storage.disk_total == 0 ? UINT64_MAX : storage.disk_available;

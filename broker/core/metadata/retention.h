@@ -8,7 +8,10 @@
  *
  * A segment is also trimmed by its local age (localReservedTimeMs), or if it is mostly discarded.
  * A trim waits for the packs of the messages that outlast it, and with an archive for the backup.
- * Only the rule for full disks gives up waiting. Loop thread only. */
+ * Only the rule for full disks gives up waiting.
+ *
+ * A group that copies an Apache broker loses nothing to the last two rules: its copy waits instead.
+ * Loop thread only. */
 #ifndef BROKER_CORE_METADATA_RETENTION_H
 #define BROKER_CORE_METADATA_RETENTION_H
 
@@ -41,5 +44,14 @@ struct retention {
 
 void retention_init(struct retention *retention, struct broker *broker);
 void retention_tick(struct retention *retention);
+
+enum { NO_ROOM_TEXT_SIZE = 256 };
+
+/* Whether the group copies an Apache broker, and is so full that retention would delete messages
+ * before their age. Then `why` is a sentence for the operator. Only a leader knows. */
+bool retention_halts_copy(const struct broker *broker, char why[NO_ROOM_TEXT_SIZE]);
+
+/* The bytes of the log that are beyond an age or a size now; 0 is no limit. */
+uint64_t retention_due_size(const struct broker *broker, uint64_t age_ms, uint64_t size);
 
 #endif

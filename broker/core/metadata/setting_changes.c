@@ -5,7 +5,23 @@
 #include "broker/core/metadata/metadata_service.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/system_topics.h"
+#include "common/base/config_value.h"
 #include "common/remoting/names.h"
+
+/* Release 0.3 stored a slip of the unit as readily as a value that was meant. */
+static void warn_if_small(const struct broker *broker, enum live_key key)
+{
+    const struct config_key *declared = live_key_declaration(broker->settings, key);
+    const struct live_value *value = &broker->live.values[key];
+    struct buf text = {0};
+    if (config_value_doubt(declared, slice_text(value->text), &text)) {
+        buf_clear(&text);
+        config_value_words(declared->type, value->number, &text);
+        log_warn(broker->log, "run-time setting is unusually small", "key=%s: it is only %s",
+                 declared->name, buf_text(&text));
+    }
+    buf_close(&text);
+}
 
 static void announce(struct broker *broker, enum live_key key)
 {
@@ -13,6 +29,7 @@ static void announce(struct broker *broker, enum live_key key)
     struct name template;
     log_info(broker->log, "run-time setting changed", "key=%s source=%s%s%s", live_key_name(key),
              live_source_name(value->source), value->text[0] == '\0' ? "" : " value=", value->text);
+    warn_if_small(broker, key);
     if (key == LIVE_PERMISSION || key == LIVE_ROUTE_PERMISSION) {
         broker->ports->register_soon(broker->ports->context);
     } else if (key == LIVE_AUTO_CREATE_TOPIC && name_set(&template, slice_text(TOPIC_DEFAULT))) {
@@ -23,7 +40,7 @@ static void announce(struct broker *broker, enum live_key key)
 
 static void read_values(struct broker *broker)
 {
-    uint32_t changed = live_settings_read(&broker->live, broker->machine);
+    uint32_t changed = live_settings_read(&broker->live, broker->machine, NULL);
     for (enum live_key key = 0; key < LIVE_KEYS; key++) {
         if ((changed >> key & 1) != 0) {
             announce(broker, key);

@@ -14,7 +14,7 @@ static const char *const known_keys[] = {
     "queue.type",          "cleanup.policy",  "message.type",
     TOPIC_RESERVE_TIME,    unique_window_key, ATTRIBUTE_WITHDRAW,
     TOPIC_LITE_EXPIRATION, TOPIC_LITE_QUOTA,  TOPIC_RESERVE_EXTEND_ONLY,
-    unique_author_key};
+    unique_author_key,     ATTRIBUTE_RESTORE};
 enum { KNOWN_COUNT = sizeof known_keys / sizeof known_keys[0], VALUE_SIZE_MAX = 1024 };
 
 const struct text_pair *topic_attributes_read(struct slice json, struct body *body, size_t *count)

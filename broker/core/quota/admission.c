@@ -16,6 +16,7 @@ struct obstacle {
     const struct subject *subject; /* NULL: none does. */
     enum quota_limit limit;
     uint64_t wait_ms; /* For a rate. */
+    bool next;        /* Only the debt of the last request is left. */
 };
 
 static uint64_t monotonic_ms(const struct broker *broker)
@@ -48,12 +49,14 @@ static struct obstacle longest_wait(struct broker *broker, const struct subject 
     for (const struct subject *subject = subjects; subject < subjects + count; subject++) {
         for (enum quota_limit limit = first; limit <= first + 1; limit++) {
             int64_t rate = subject_limit(subject, limit);
-            uint64_t wait_ms = rate == QUOTA_UNLIMITED
-                                   ? 0
-                                   : bucket_wait_ms(&account_of(broker, subject)->buckets[limit],
-                                                    (uint64_t)rate, monotonic_ms(broker));
+            if (rate == QUOTA_UNLIMITED) {
+                continue;
+            }
+            struct bucket *bucket = &account_of(broker, subject)->buckets[limit];
+            uint64_t wait_ms = bucket_wait_ms(bucket, (uint64_t)rate, monotonic_ms(broker));
             if (wait_ms > longest.wait_ms) {
-                longest = (struct obstacle){subject, limit, wait_ms};
+                longest =
+                    (struct obstacle){subject, limit, wait_ms, wait_ms <= bucket_latest_ms(bucket)};
             }
         }
     }
@@ -77,12 +80,13 @@ static void charge(struct broker *broker, const struct subject *subjects, size_t
 /* --- Waiting and rejecting ---------------------------------------------------------------- */
 
 /* How long a request may be held in all. A follower waits for a bounded time for what it relays. */
-static uint64_t patience_ms(const struct broker *broker, const struct request *request)
+static uint64_t patience_ms(const struct broker *broker, const struct request *request, bool next)
 {
-    uint64_t ms = QUOTA_DELAY_MAX_MS;
+    uint64_t ms = next ? QUOTA_NEXT_DELAY_MAX_MS : QUOTA_DELAY_MAX_MS;
+    uint64_t relayed_ms = (next ? 2 : 1) * broker->settings->hold_ms;
     int64_t stated = -1;
-    if (request->channel->via != NULL && broker->settings->hold_ms < ms) {
-        ms = broker->settings->hold_ms;
+    if (request->channel->via != NULL && relayed_ms < ms) {
+        ms = relayed_ms;
     }
     bool valid = command_i64(request->command, FIELD_DELAY_MAX, true, &stated) == STATUS_OK;
     return valid && stated >= 0 && (uint64_t)stated < ms ? (uint64_t)stated : ms;
@@ -107,7 +111,7 @@ static enum status describe(struct broker *broker, struct request *request, enum
 static enum status reject_late(struct broker *broker, struct request *request, enum status status,
                                struct obstacle obstacle, uint64_t delay_ms)
 {
-    uint64_t patience = patience_ms(broker, request);
+    uint64_t patience = patience_ms(broker, request, false);
     uint64_t due_ms = arrival_ms(broker, request) + (delay_ms < patience ? delay_ms : patience);
     return throttle_reject(broker, &broker->quotas->throttle, request,
                            describe(broker, request, status, obstacle), due_ms);
@@ -141,7 +145,7 @@ static bool take_names(struct broker *broker, const struct subject *user, enum q
     if (fresh > 0 && held + fresh > (uint64_t)subject_limit(user, limit)) {
         return false;
     }
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && !broker->proposer.rehearsing; i++) {
         if (is_new(broker, limit, names[i])) {
             tally_add_name(broker, tallies, tally_of(broker, tallies, user->name), limit, names[i]);
         }
@@ -268,7 +272,7 @@ static enum status pace_send(struct broker *broker, struct request *request,
     struct throttle *throttle = &broker->quotas->throttle;
     struct obstacle rate = longest_wait(broker, subjects, SEND_SUBJECTS, QUOTA_MESSAGES_IN);
     bool waits = rate.wait_ms > 0 || throttle_is_behind(throttle, request, send->topic);
-    if (waits && (rate.wait_ms > patience_ms(broker, request) ||
+    if (waits && (rate.wait_ms > patience_ms(broker, request, rate.next) ||
                   !throttle_hold(broker, throttle, request, send->topic,
                                  monotonic_ms(broker) + rate.wait_ms))) {
         return rate.subject == NULL
@@ -307,7 +311,8 @@ enum status quota_admit_send(struct broker *broker, struct request *request,
     if (count.subject != NULL) {
         return reject_late(broker, request, STATUS_THROTTLED, count, QUOTA_REJECTION_DELAY_MS);
     }
-    enum status status = request->was_held ? STATUS_OK : pace_send(broker, request, send, subjects);
+    bool pays = !request->was_held && !broker->proposer.rehearsing;
+    enum status status = pays ? pace_send(broker, request, send, subjects) : STATUS_OK;
     return status == STATUS_OK && creates
                ? quota_admit_creation(broker, request, QUOTA_TOPICS, &send->topic, 1)
                : status;
@@ -409,7 +414,7 @@ enum status quota_admit_fetch(struct broker *broker, struct request *request, st
     // At least a tick, which bounds how often one request is dispatched.
     uint64_t wait_ms = rate.wait_ms > BROKER_TICK_MS ? rate.wait_ms : BROKER_TICK_MS;
     uint64_t due_ms = monotonic_ms(broker) + wait_ms;
-    if (due_ms > arrival_ms(broker, request) + patience_ms(broker, request) ||
+    if (due_ms > arrival_ms(broker, request) + patience_ms(broker, request, false) ||
         !throttle_hold(broker, &broker->quotas->throttle, request, (struct slice){0}, due_ms)) {
         return reject_late(broker, request, STATUS_FETCH_THROTTLED, rate, QUOTA_DELAY_MAX_MS);
     }

@@ -46,4 +46,10 @@ void bucket_charge(struct bucket *bucket, uint64_t rate, uint64_t now_ms, uint64
     refill(bucket, rate, now_ms);
     bucket->used += amount * SECOND_MS;
     bucket->amounts[0] += amount;
+    bucket->latest = amount;
+}
+
+uint64_t bucket_latest_ms(const struct bucket *bucket)
+{
+    return bucket->latest == 0 ? 0 : (bucket->latest * SECOND_MS - 1) / bucket->rate + 1;
 }

@@ -1,4 +1,5 @@
 /* RAFTMQ_SET_QUOTA (7180) and RAFTMQ_LIST_QUOTAS (7181); see docs/protocol.md. */
+#include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/quota/accounts.h"
 #include "broker/core/quota/quotas.h"
@@ -8,6 +9,7 @@
 #include "common/base/utf8.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/names.h"
+#include "common/remoting/rehearsal.h"
 
 #include <inttypes.h>
 
@@ -48,7 +50,7 @@ static enum status read_subject(struct request *request, enum quota_scope *scope
                                 quota_scope_name(*scope));
 }
 
-/* --- Setting ------------------------------------------------------------------------------ */
+/* --- Changes ------------------------------------------------------------------------------ */
 
 static enum status reject_limit(struct request *request, enum quota_scope scope)
 {
@@ -90,7 +92,7 @@ static enum status read_assignment(struct request *request, struct slice text,
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "%s of a %s must be %" PRId64 " to %" PRId64 "%s, or unlimited",
                             quota_limit_name(limit), quota_scope_name(change->scope), min, max,
-                            bytes ? " (KiB, MiB or GiB may follow)" : "");
+                            bytes ? " (a unit such as MiB may follow)" : "");
     }
     return STATUS_OK;
 }
@@ -120,14 +122,20 @@ static enum status read_change(struct request *request, struct change *change)
     return any ? status : reject_limit(request, change->scope);
 }
 
-static enum status check_change(const struct broker *broker, struct request *request,
-                                const struct change *change)
+static bool sets_any(const struct change *change)
 {
-    const struct quota_table *table = &broker->quotas->table;
     bool sets = false;
     for (size_t i = 0; i < QUOTA_LIMITS; i++) {
         sets |= change->values[i] != QUOTA_UNSET;
     }
+    return sets;
+}
+
+static enum status check_change(const struct broker *broker, struct request *request,
+                                const struct change *change)
+{
+    const struct quota_table *table = &broker->quotas->table;
+    bool sets = sets_any(change);
     if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
         return request_fail(request, STATUS_NO_PERMISSION,
                             "quotas need feature level 3: upgrade all nodes of this broker group");
@@ -143,33 +151,6 @@ static enum status check_change(const struct broker *broker, struct request *req
                             QUOTAS_MAX);
     }
     return STATUS_OK;
-}
-
-enum status process_set_quota(struct broker *broker, struct request *request)
-{
-    struct change change = {0};
-    struct buf *entry;
-    enum status status = read_change(request, &change);
-    status = status == STATUS_OK ? check_change(broker, request, &change) : status;
-    if (status == STATUS_OK) { // In one entry, so that all limits change or none.
-        status =
-            proposer_begin(&broker->proposer, (size_t)QUOTA_LIMITS * OPERATION_SIZE_MAX, &entry);
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    const struct quota_key key = quota_key(change.scope, change.name);
-    struct several *several = mem_alloc(sizeof *several);
-    several_begin(several, &request->to, several_answer);
-    for (enum quota_limit limit = 0; limit < QUOTA_LIMITS; limit++) {
-        if (change.named[limit]) {
-            const struct waiter waiter = several_waiter(several);
-            quota_put_operation(entry, &key, limit, change.values[limit]);
-            proposer_add(&broker->proposer, &waiter);
-        }
-    }
-    several_proposed(broker, several, STATUS_OK);
-    return STATUS_PENDING;
 }
 
 /* --- Listing ------------------------------------------------------------------------------ */
@@ -210,15 +191,31 @@ static void put_limit(struct broker *broker, const struct subject *subject,
     json_end(json, '}');
 }
 
+static bool exists(const struct broker *broker, enum quota_scope scope, struct slice name)
+{
+    return name.size == 0 ||
+           (scope == QUOTA_USER    ? access_find_user(broker, name) != NULL
+            : scope == QUOTA_TOPIC ? machine_topic_find(broker->machine, name) != NULL
+                                   : machine_group_find(broker->machine, name) != NULL);
+}
+
+/* As it will be after `change`, unless that is NULL. */
 static void put_subject(struct broker *broker, enum quota_scope scope, struct slice name,
-                        struct json_writer *json)
+                        const struct change *change, struct json_writer *json)
 {
     struct subject subject = subject_named(broker, scope, name);
+    struct quota changed = {0};
     subject.own = quota_table_find(&broker->quotas->table, scope, name); // Of a default, too.
+    for (size_t i = 0; change != NULL && i < QUOTA_LIMITS; i++) {
+        bool kept = !change->named[i] && subject.own != NULL;
+        changed.limits[i] = kept ? subject.own->limits[i] : change->values[i];
+    }
+    subject.own = change != NULL ? &changed : subject.own;
     const struct account *account = account_find(broker, &subject);
     json_begin(json, '{');
     json_member_text(json, "scope", slice_text(quota_scope_name(scope)));
     json_member_text(json, "name", name);
+    json_member_bool(json, "exists", exists(broker, scope, name));
     json_member_int(json, "delayed", account == NULL ? 0 : (int64_t)account->delayed);
     json_member_int(json, "rejected", account == NULL ? 0 : (int64_t)account->rejected);
     json_key(json, "limits");
@@ -237,14 +234,14 @@ static void put_all(struct broker *broker, struct json_writer *json)
     size_t listed = 0;
     MAP_FOREACH(node, &quotas->table.quotas)
     {
-        put_subject(broker, node->key.data[0], slice_from(node->key, 1), json);
+        put_subject(broker, node->key.data[0], slice_from(node->key, 1), NULL, json);
     }
     MAP_FOREACH(node, &quotas->accounts)
     {
         const struct account *account = CONTAINER_OF(node, struct account, node);
         if (account->delayed + account->rejected > 0 && listed < LISTED_BY_DEFAULT_MAX &&
             map_find(&quotas->table.quotas, node->key) == NULL) {
-            put_subject(broker, node->key.data[0], slice_from(node->key, 1), json);
+            put_subject(broker, node->key.data[0], slice_from(node->key, 1), NULL, json);
             listed++;
         }
     }
@@ -267,8 +264,49 @@ enum status process_list_quotas(struct broker *broker, struct request *request)
     if (any && scope == QUOTA_SCOPES) {
         put_all(broker, &json);
     } else if (any) {
-        put_subject(broker, scope, name, &json);
+        put_subject(broker, scope, name, NULL, &json);
     }
     json_end(&json, ']');
     return STATUS_OK;
+}
+
+/* --- Setting ------------------------------------------------------------------------------ */
+
+/* The response of a rehearsal. */
+static void put_plan(struct broker *broker, const struct change *change, struct buf *out)
+{
+    struct json_writer json = {.out = out};
+    json_begin(&json, '[');
+    put_subject(broker, change->scope, change->name, change, &json);
+    json_end(&json, ']');
+}
+
+enum status process_set_quota(struct broker *broker, struct request *request)
+{
+    struct change change = {0};
+    struct buf *entry;
+    enum status status = read_change(request, &change);
+    status = status == STATUS_OK ? check_change(broker, request, &change) : status;
+    if (status == STATUS_OK && sets_any(&change) && command_is_rehearsal(request->command)) {
+        put_plan(broker, &change, &request->body);
+    }
+    if (status == STATUS_OK) { // In one entry, so that all limits change or none.
+        status =
+            proposer_begin(&broker->proposer, (size_t)QUOTA_LIMITS * OPERATION_SIZE_MAX, &entry);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    const struct quota_key key = quota_key(change.scope, change.name);
+    struct several *several = mem_alloc(sizeof *several);
+    several_begin(several, &request->to, several_answer);
+    for (enum quota_limit limit = 0; limit < QUOTA_LIMITS; limit++) {
+        if (change.named[limit]) {
+            const struct waiter waiter = several_waiter(several);
+            quota_put_operation(entry, &key, limit, change.values[limit]);
+            proposer_add(&broker->proposer, &waiter);
+        }
+    }
+    several_proposed(broker, several, STATUS_OK);
+    return STATUS_PENDING;
 }

@@ -3,6 +3,7 @@
 
 #include "broker/machine/operation.h"
 #include "common/base/bytes.h"
+#include "common/base/config_value.h"
 #include "common/base/decimal.h"
 
 #include <stdlib.h>
@@ -86,32 +87,18 @@ static bool is_valid(enum quota_scope scope, enum quota_limit limit, int64_t val
            (value == QUOTA_UNLIMITED || (value >= min && value <= max));
 }
 
-/* Takes a binary unit off the end of the text, and returns its exponent. */
-static unsigned take_unit(struct slice *text)
-{
-    static const char *const units[] = {"KiB", "MiB", "GiB"};
-    enum { UNIT_SIZE = 3 };
-    for (unsigned i = 0; text->size > UNIT_SIZE && i < sizeof units / sizeof units[0]; i++) {
-        if (slice_equals_text(slice_from(*text, text->size - UNIT_SIZE), units[i])) {
-            text->size -= UNIT_SIZE;
-            return 10 * (i + 1);
-        }
-    }
-    return 0;
-}
-
 bool quota_value_parse(enum quota_scope scope, enum quota_limit limit, struct slice text,
                        int64_t *value)
 {
+    bool bytes = limit == QUOTA_BYTES_IN || limit == QUOTA_BYTES_OUT;
+    const struct config_key key = {.type = bytes ? CONFIG_BYTES : CONFIG_INTEGER, .max = BYTES_MAX};
+    struct buf canonical = {0};
     *value = QUOTA_UNLIMITED;
-    if (!slice_equals_text(text, "unlimited")) {
-        unsigned shift = limit == QUOTA_BYTES_IN || limit == QUOTA_BYTES_OUT ? take_unit(&text) : 0;
-        if (!decimal_parse(text, value) || *value < 0 || *value > BYTES_MAX >> shift) {
-            return false;
-        }
-        *value <<= shift;
-    }
-    return is_valid(scope, limit, *value);
+    bool read =
+        slice_equals_text(text, "unlimited") ||
+        (config_value_parse(&key, text, &canonical) && decimal_parse(buf_slice(&canonical), value));
+    buf_close(&canonical);
+    return read && is_valid(scope, limit, *value);
 }
 
 void quota_put_operation(struct buf *entry, const struct quota_key *key, enum quota_limit limit,

@@ -16,6 +16,8 @@ enum {
     /* A client's three attempts, two of them rejected, take 2 s of its 3 s. */
     QUOTA_DELAY_MAX_MS = 1000,
     QUOTA_REJECTION_DELAY_MS = 500,
+    /* For the send that is next after a large one. Three attempts then take the whole 3 s. */
+    QUOTA_NEXT_DELAY_MAX_MS = 2000,
 };
 
 struct quotas *quotas_new(void);

@@ -7,7 +7,10 @@
 #include <stdio.h>
 
 enum {
-    EXPANSION_MAX = 1024 * 1024,
+    /* A short property takes 10 bytes on the wire and about 200 while it is decoded. */
+    EXPANSION_FACTOR = 24,
+    EXPANSION_MIN = 1024 * 1024,
+    EXPANSION_MAX = 8 * 1024 * 1024,
     ALLOCATION_OVERHEAD = 16,
     STATUS_TEXT_SIZE = 512,
     NS_PER_MS = 1000000
@@ -42,7 +45,10 @@ static void leave_to_arena(void *context, void *memory)
 void *proto_decode(struct arena *arena, const ProtobufCMessageDescriptor *type, struct slice bytes,
                    size_t *used)
 {
-    struct allowance allowance = {.arena = arena, .limit = bytes.size + EXPANSION_MAX};
+    size_t expansion = EXPANSION_MIN + (EXPANSION_FACTOR * bytes.size);
+    struct allowance allowance = {.arena = arena,
+                                  .limit = bytes.size +
+                                           (expansion < EXPANSION_MAX ? expansion : EXPANSION_MAX)};
     ProtobufCAllocator allocator = {allocate, leave_to_arena, &allowance};
     void *message = protobuf_c_message_unpack(type, &allocator, bytes.size, bytes.data);
     *used = allowance.used;

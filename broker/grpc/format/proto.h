@@ -11,8 +11,8 @@
 #define PROTO_NEW(arena, type) proto_new(arena, &pb__##type##__descriptor)
 void *proto_new(struct arena *arena, const ProtobufCMessageDescriptor *type);
 
-/* NULL if the bytes are malformed, or would expand to more than 1 MiB above their own size.
- * *used is the memory taken. */
+/* NULL if the bytes are malformed, or would expand by more than 1 MiB plus 24 times their size, or
+ * by more than 8 MiB. *used is the memory taken. */
 void *proto_decode(struct arena *arena, const ProtobufCMessageDescriptor *type, struct slice bytes,
                    size_t *used);
 

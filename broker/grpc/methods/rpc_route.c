@@ -18,19 +18,33 @@ static bool require_endpoints(struct call *call, const Pb__Endpoints *endpoints)
     return false;
 }
 
-static int32_t queue_count(const struct topic_view *view, const struct target *target)
+static int32_t queue_count(const struct topic_view *view, const struct target *target, bool closed)
 {
-    int32_t readable = view->shards[target->index].readable;
+    const struct shard *shard = &view->shards[target->index];
+    int32_t readable = closed ? shard->configured : shard->readable;
     return readable > topic_writable(view, target) ? readable : topic_writable(view, target);
+}
+
+/* Such a topic's queues are listed without a permission, as by Apache's proxy. A push consumer then
+ * starts, and asks for its assignment until the topic opens. */
+static bool is_closed(const struct catalog *catalog, const struct topic_view *view)
+{
+    for (size_t i = 0; i < catalog->count; i++) {
+        if (queue_count(view, catalog->groups[i], false) > 0) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* The number of queues; 0 if the call has failed. */
 static size_t require_queues(struct call *call, const struct topic_view *view)
 {
     const struct catalog *catalog = &call->gateway->catalog;
+    bool closed = is_closed(catalog, view);
     size_t count = 0;
     for (size_t i = 0; i < catalog->count; i++) {
-        count += (size_t)queue_count(view, catalog->groups[i]);
+        count += (size_t)queue_count(view, catalog->groups[i], closed);
     }
     if (count == 0) {
         CALL_FAIL(call, FORBIDDEN, "topic %s is neither readable nor writable", view->name.text);
@@ -52,9 +66,10 @@ static Pb__MessageQueue *describe(struct call *call, struct topic_view *view,
     Pb__MessageQueue *queue = PROTO_NEW(&call->arena, message_queue);
     queue->topic = topic;
     queue->id = id;
-    queue->permission = id >= shard->readable                ? PB__PERMISSION__WRITE
-                        : id >= topic_writable(view, target) ? PB__PERMISSION__READ
-                                                             : PB__PERMISSION__READ_WRITE;
+    bool writable = id < topic_writable(view, target);
+    queue->permission = id < shard->readable
+                            ? (writable ? PB__PERMISSION__READ_WRITE : PB__PERMISSION__READ)
+                            : (writable ? PB__PERMISSION__WRITE : PB__PERMISSION__NONE);
     queue->broker = PROTO_NEW(&call->arena, broker);
     queue->broker->name = proto_bytes(name_slice(&target->name));
     queue->broker->endpoints = endpoints;
@@ -73,13 +88,14 @@ static void reply_route(struct call *call)
     if (count == 0) {
         return;
     }
+    bool closed = is_closed(catalog, view);
     Pb__QueryRouteResponse *response = PROTO_NEW(&call->arena, query_route_response);
     response->status = proto_ok(&call->arena);
     response->message_queues = arena_array(&call->arena, count, sizeof(Pb__MessageQueue *));
     for (int32_t id = 0; response->n_message_queues < count; id++) {
         for (size_t i = 0; i < catalog->count; i++) {
             const struct target *target = catalog->groups[i];
-            if (id < queue_count(view, target)) {
+            if (id < queue_count(view, target, closed)) {
                 response->message_queues[response->n_message_queues++] =
                     describe(call, view, target, id, request->topic, request->endpoints);
             }

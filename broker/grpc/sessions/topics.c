@@ -65,6 +65,9 @@ static void on_config(void *context, enum status status, const struct command *r
             .state = SHARD_PRESENT,
             .readable = usable(config.read_queues, config.perm & PERM_READ),
             .writable = usable(config.write_queues, config.perm & PERM_WRITE),
+            .configured = usable(config.read_queues > config.write_queues ? config.read_queues
+                                                                          : config.write_queues,
+                                 1),
             .type = type_of(&config, &body.arena),
         };
         body_close(&body);

@@ -15,6 +15,7 @@ struct shard {
     enum shard_state state;
     int32_t readable;
     int32_t writable;
+    int32_t configured;   /* Whatever the permission. */
     Pb__MessageType type; /* UNSPECIFIED: all types. */
 };
 
