@@ -11,11 +11,12 @@ enum archive_lane {
     ARCHIVE_LANE_LOG,        /* One at a time: the log, whose delay bounds the loss. */
     ARCHIVE_LANE_CHECKPOINT, /* One at a time: checkpoints, and the expiry of backups. */
     ARCHIVE_LANE_HISTORY,    /* One at a time: history is written and expired. */
+    ARCHIVE_LANE_STATEMENT,  /* One at a time: how far the backup is complete. */
     ARCHIVE_LANE_READ,       /* ARCHIVE_READERS at a time: clients read history. */
     ARCHIVE_LANES,
 };
 
-enum { ARCHIVE_READERS = 4 };
+enum { ARCHIVE_READERS = LIMITS_PICK(32, 4) };
 
 /* Embedded by its owner, who keeps it until done() is called and bounds how many wait. */
 struct archive_job {
@@ -41,6 +42,12 @@ struct archive_ports {
     /* NULL: this node has no archive. Once the group is stopping, every job is canceled. */
     void (*submit)(void *context, struct archive_job *job);
     void (*health)(void *context, struct archive_health *health);
+    bool read_only; /* Only ARCHIVE_LANE_READ is used. */
+};
+
+enum backup_wish {
+    BACKUP_WISH_FLUSH, /* Upload what has been applied, without waiting for the interval. */
+    BACKUP_WISH_CHECK, /* Compare the archive with the state soon. */
 };
 
 #endif

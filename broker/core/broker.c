@@ -14,6 +14,7 @@
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/setting_changes.h"
+#include "broker/core/positions/positions.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/block_fetch.h"
 #include "broker/core/read/pack_cache.h"
@@ -256,7 +257,7 @@ static void on_result(void *context, uint32_t ordinal, const struct operation *o
     setting_changes_on_result(broker, operation);
     catch_up_on_result(broker, operation);
     quotas_on_result(broker, operation);
-    lite_on_result(broker, operation);
+    lite_on_result(broker, operation, result);
     if (broker->applying != NULL && broker->traffic.meters != NULL) {
         meters_count_stored(broker->traffic.meters, operation, result);
     }
@@ -298,9 +299,9 @@ static void on_queue_grown(void *context, const struct queue *queue, int64_t fir
 static void on_topic_changed(void *context, const struct topic *topic, bool deleted)
 {
     struct broker *broker = context;
-    stale_offsets_on_topic_changed(broker, topic, deleted);
+    positions_on_topic_changed(broker, topic, deleted);
     if (deleted) {
-        pulls_on_topic_deleted(&broker->consume->pulls, topic);
+        lite_on_topic_deleted(broker, topic);
     }
     count_grown(broker); // It may be about to go.
     queue_drains_on_topic_changed(broker, topic, deleted);

@@ -52,6 +52,8 @@ struct storage_view {
 /* The answer of a nameserver, borrowed until this returns; NULL: none answers. */
 typedef void nameserver_cb(void *context, const struct command *response);
 
+struct standby_call;
+
 struct broker_ports {
     void *context;
     const struct clock *clock;
@@ -102,6 +104,11 @@ struct broker_ports {
                        nameserver_cb *done, void *done_context);
     /* There is more to do: end another turn soon, though nothing else happens. */
     void (*turn_again)(void *context);
+    /* Its progress shows in describe(). May be NULL. */
+    void (*wish_backup)(void *context, enum backup_wish wish);
+    /* Respond to a request of standby_wire.h later: STATUS_PENDING, or an error. May be NULL. */
+    enum status (*standby)(void *context, struct request *request, const struct standby_call *call,
+                           struct slice bytes);
     struct transport_ports transport;
     struct archive_ports archive;
 };
@@ -179,6 +186,7 @@ struct broker {
     struct cluster_state *cluster;
     struct produce_state *produce;
     struct lite_service *lite;
+    struct positions *positions;
     struct consume_state *consume;
     struct manage_state *manage;
     struct mirror_service *mirror;
@@ -190,6 +198,7 @@ struct broker {
     struct route_changes *route_changes;
     struct controller *controller; /* NULL in a broker group. */
     enum group_state group_state;  /* As of the last tick; active without a record. */
+    bool went_back;                /* An unsafe recovery may have lost entries: a FORK is due. */
     bool readers_finished;         /* See untracked_readers.h. */
     bool tick_stepped;             /* The last tick took a step of a job that takes one in each. */
     unsigned record_node;          /* The metadata group's replica to ask first. */

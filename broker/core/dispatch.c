@@ -8,6 +8,7 @@
 #include "broker/core/cluster/cluster_service.h"
 #include "broker/core/cluster/peer_news.h"
 #include "broker/core/cluster/processors.h"
+#include "broker/core/cluster/roster.h"
 #include "broker/core/cluster/user_inquiry.h"
 #include "broker/core/config/permission.h"
 #include "broker/core/consume/processors.h"
@@ -30,6 +31,7 @@
 #include "common/remoting/body.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/rehearsal.h"
 #include "common/remoting/signature.h"
 
 #include <inttypes.h>
@@ -117,7 +119,8 @@ static enum status process(struct broker *broker, const struct processor *proces
 {
     bool follower = !broker_leads(broker) && request->channel->via == NULL;
     bool lmq = lmq_is_meant(broker, request->command);
-    if ((processor->place == PLACE_LEADER || lmq) && !broker_leads(broker)) {
+    bool rehearsal = command_is_rehearsal(request->command);
+    if ((processor->place == PLACE_LEADER || lmq || rehearsal) && !broker_leads(broker)) {
         // A relayed request is not relayed again: two replicas that name each other would play
         // ball.
         return follower ? relay_request(broker->relay, request, RELAY_REQUEST) : STATUS_NOT_LEADER;
@@ -125,7 +128,11 @@ static enum status process(struct broker *broker, const struct processor *proces
     if (processor->place == PLACE_BOTH && follower) {
         copy_to_leader(broker, request);
     }
+    bool outer = broker->proposer.rehearsing;
+    broker->proposer.rehearsing = rehearsal;
     enum status status = lmq ? process_lmq(broker, request) : processor->process(broker, request);
+    broker->proposer.rehearsing = outer;
+    status = status == STATUS_REHEARSED ? STATUS_OK : status;
     bool maybe_behind = status == STATUS_TOPIC_UNKNOWN || status == STATUS_QUEUE_INVALID ||
                         status == STATUS_GROUP_UNKNOWN;
     if (follower && maybe_behind) {
@@ -259,6 +266,12 @@ static enum status admit_and_process(struct broker *broker, const struct process
     return status;
 }
 
+static bool asks_for_leader(const struct processor *processor, const struct command *command)
+{
+    return processor->resource == ON_CLUSTER && (processor->actions & ACL_GET) != 0 &&
+           command_find(command, FIELD_FROM_LEADER, &(struct slice){0});
+}
+
 /* A request, which is processed again if it needs index entries from the store. */
 struct dispatch {
     const struct command *command;
@@ -303,7 +316,9 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
                               "request code %d (%s) is not supported by raftmq %s", command->code,
                               request_code_name(command->code), RAFTMQ_VERSION);
     } else {
-        status = admit_and_process(broker, processor, &request, dispatch->copy != NULL);
+        struct processor placed = *processor;
+        placed.place = asks_for_leader(processor, command) ? PLACE_LEADER : processor->place;
+        status = admit_and_process(broker, &placed, &request, dispatch->copy != NULL);
     }
     if (status != STATUS_PENDING && machine_index_status(broker->machine) != STATUS_OK) {
         status = store_missed(broker) ? STATUS_PENDING : machine_index_status(broker->machine);
@@ -342,6 +357,11 @@ static bool attempt(struct broker *broker, void *context)
 
 void dispatch_request(struct broker *broker, struct channel *channel, const struct command *command)
 {
+    struct command unwrapped;
+    if (command->code == REQUEST_RAFTMQ_REHEARSE) {
+        unwrapped = *command;
+        command = rehearsal_unwrap(&unwrapped) ? &unwrapped : command;
+    }
     struct dispatch dispatch = {.command = command, .channel = channel};
     broker->counters.requests++;
     // A drain need not wait for gRPC clients: they move when the node tells them to.

@@ -8,6 +8,7 @@
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/metadata/metadata_service.h"
 #include "broker/core/mirror/mirror_service.h"
+#include "broker/core/positions/positions.h"
 #include "broker/core/produce/produce_service.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/read_service.h"
@@ -58,9 +59,9 @@ static const struct service history = {open_history, history_turn, NULL, history
 
 /* The first two release requests that have waited, so that the others finish them in this turn. */
 const struct service *const services[] = {
-    &cluster_service,  &quotas, &read_service, &txn_service, &produce_service,
-    &consume_service,  &lite,   &mirror,       &history,     &manage_service,
-    &metadata_service, NULL};
+    &cluster_service,   &quotas,           &read_service, &txn_service, &produce_service,
+    &positions_service, &consume_service,  &lite,         &mirror,      &history,
+    &manage_service,    &metadata_service, NULL};
 
 void services_free(struct broker *broker)
 {
@@ -74,6 +75,8 @@ void services_free(struct broker *broker)
     broker->cluster = NULL;
     free(broker->produce);
     broker->produce = NULL;
+    free(broker->positions);
+    broker->positions = NULL;
     free(broker->consume);
     broker->consume = NULL;
     free(broker->metadata);

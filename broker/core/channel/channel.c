@@ -164,6 +164,7 @@ static void channel_free(struct channels *channels, struct channel *channel)
     }
     unname(channels, channel);
     buf_close(&channel->heartbeat);
+    buf_close(&channel->list_cursor);
     map_remove(&channels->by_id, &channel->node);
     free(channel);
 }
@@ -585,4 +586,16 @@ bool channel_send_request(const struct channels *channels, struct channel *chann
     command_encode(request, out);
     channels->transport->flush(transport);
     return true;
+}
+
+const struct client_group *channel_consumes_in(const struct channel *channel, struct slice group)
+{
+    LIST_FOREACH(at, &channel->memberships)
+    {
+        const struct client_group *joined = CONTAINER_OF(at, struct membership, in_channel)->group;
+        if (joined->kind == MEMBER_CONSUMER && slice_equals(name_slice(&joined->name), group)) {
+            return joined;
+        }
+    }
+    return NULL;
 }

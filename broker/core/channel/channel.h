@@ -96,6 +96,8 @@ struct channel {
     struct name client_id;       /* Of a producer; empty. */
     struct map_node client_node; /* In channels.by_client, if `named`. */
     bool named;
+    struct buf list_cursor; /* Of a filtered SUMMARY: the name of a row that it may not see. */
+    uint32_t list_pages;    /* Stands for list_cursor on the wire. */
     struct buf
         heartbeat; /* The last one it sent, for a new leader; bounded by HEARTBEAT_KEPT_MAX. */
 };
@@ -254,5 +256,8 @@ void channel_flush(const struct channels *channels, struct channel *channel);
  * connection is closing or congested: nothing was sent. */
 bool channel_send_request(const struct channels *channels, struct channel *channel,
                           struct command *request);
+
+/* The consumer group of that name, if the channel is a member of it; else NULL. */
+const struct client_group *channel_consumes_in(const struct channel *channel, struct slice group);
 
 #endif

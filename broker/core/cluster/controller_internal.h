@@ -76,6 +76,12 @@ enum status controller_node_report(struct controller *controller, struct request
 enum status controller_group_sync(struct controller *controller, struct request *request);
 enum status controller_spread(struct controller *controller, struct request *request);
 enum status controller_topic_holders(struct controller *controller, struct request *request);
+/* Has the record all of the group's topics and consumer groups, as it last reported them? */
+bool controller_knows_items(const struct controller *controller,
+                            const struct topology_group *group);
+/* May the group have the topic although the record's mirror of it does not? */
+bool controller_cannot_tell(const struct controller *controller, const struct topology_group *group,
+                            struct slice topic);
 enum status controller_status(struct controller *controller, struct request *request);
 enum status controller_change(struct controller *controller, struct request *request);
 

@@ -1,6 +1,8 @@
 /* RAFTMQ_CLUSTER_STATUS: the topology, and what the controller has heard. */
 #include "broker/core/cluster/controller_internal.h"
 #include "broker/core/cluster/planner.h"
+#include "broker/core/metadata/convert.h"
+#include "broker/machine/state/rows.h"
 
 static void put_word(struct json_writer *json, const char *name, const char *word)
 {
@@ -92,6 +94,46 @@ static void put_holders(struct json_writer *json, const struct controller *contr
         }
     }
     json_end(json, ']');
+    json_key(json, "possibleHolders");
+    json_begin(json, '[');
+    for (size_t i = 1; i < controller->topology->group_count; i++) {
+        const struct topology_group *group = &controller->topology->groups[i];
+        if (controller_cannot_tell(controller, group, topic) ||
+            record_group_keeps(controller->broker->machine, group->number, item_key_slice(&key))) {
+            json_text(json, name_slice(&group->name));
+        }
+    }
+    json_end(json, ']');
+}
+
+/* By broker group: the settings, or false if it has none. One that is not known is left out. */
+static void put_group_settings(struct json_writer *json, const struct controller *controller,
+                               struct slice name)
+{
+    struct item_key key = item_key(ITEM_CONSUMER_GROUP, name);
+    json_key(json, "groupSettings");
+    json_begin(json, '{');
+    for (size_t i = 1; i < controller->topology->group_count; i++) {
+        const struct topology_group *group = &controller->topology->groups[i];
+        struct slice value =
+            record_group_value(controller->broker->machine, group->number, item_key_slice(&key));
+        struct group_spec spec = {0};
+        if (!controller_knows_items(controller, group)) {
+            continue;
+        }
+        if (value.size == 0) {
+            json_member_bool(json, group->name.text, false);
+        } else if (group_row_decode(value, &spec) == STATUS_OK) {
+            struct arena arena = {0};
+            struct buf text = {0};
+            const struct group_config config = group_config_of(&spec, &arena);
+            group_config_encode(&config, &text);
+            json_member_text(json, group->name.text, buf_slice(&text));
+            buf_close(&text);
+            arena_close(&arena);
+        }
+    }
+    json_end(json, '}');
 }
 
 enum status controller_status(struct controller *controller, struct request *request)
@@ -102,6 +144,11 @@ enum status controller_status(struct controller *controller, struct request *req
     struct slice topic = {0};
     if (command_find(request->command, "topic", &topic) && topic.size > NAME_MAX_SIZE) {
         return STATUS_TOPIC_INVALID;
+    }
+    struct slice consumers = {0};
+    if (command_find(request->command, "consumerGroup", &consumers) &&
+        consumers.size > NAME_MAX_SIZE) {
+        return STATUS_GROUP_INVALID;
     }
     json_begin(&json, '{');
     json_key(&json, "topology");
@@ -129,6 +176,9 @@ enum status controller_status(struct controller *controller, struct request *req
     put_conflicts(&json, &controller->conflicts);
     if (topic.size > 0) {
         put_holders(&json, controller, topic);
+    }
+    if (consumers.size > 0) {
+        put_group_settings(&json, controller, consumers);
     }
     json_end(&json, '}');
     return STATUS_OK;

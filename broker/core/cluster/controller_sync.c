@@ -151,6 +151,19 @@ static void count(struct exchange *exchange, enum status status)
     exchange->status = status == STATUS_OK ? exchange->status : status;
 }
 
+/* Claims ask the group again, whatever topics it has reported. */
+static void forget_group(struct exchange *exchange)
+{
+    const struct item *known = record_mirror(exchange->controller->broker->machine,
+                                             exchange->sighting->number, record_known_key());
+    if (known != NULL) {
+        const struct operation_item drop = {ITEM_DROP, known->sequence, known->node.key, {0}};
+        count(exchange,
+              controller_write(exchange->controller, &drop,
+                               &(struct waiter){.done = on_applied, .context = exchange}));
+    }
+}
+
 static void mirror(struct exchange *exchange, const struct operation_item *reported)
 {
     struct item_key key = record_key(ITEM_MIRROR, exchange->sighting->number, reported->key);
@@ -276,8 +289,10 @@ enum status controller_group_sync(struct controller *controller, struct request 
         adopt(exchange, &item);
     }
     // Claims may skip the group from here on, so all its items must be in the log.
-    if (report.complete && report.guards && exchange->status == STATUS_OK &&
-        exchange->unapplied == 1) {
+    if (report.standby) {
+        forget_group(exchange);
+    } else if (report.complete && report.guards && exchange->status == STATUS_OK &&
+               exchange->unapplied == 1) {
         mirror(exchange, &(struct operation_item){.stamp = STAMP_WEAK + epoch_of(controller->term),
                                                   .key = record_known_key(),
                                                   .value = slice_text("1")});
@@ -376,6 +391,18 @@ static bool may_have_lost_entries(const struct controller *controller)
         unheard |= controller->sightings.nodes[id].seen_ms == 0;
     }
     return controller->loss != LOSS_NONE || (unheard && !sightings_settled(&controller->sightings));
+}
+
+bool controller_knows_items(const struct controller *controller, const struct topology_group *group)
+{
+    return !may_have_lost_entries(controller) && !is_unconfirmed(controller, group) &&
+           record_knows_group(controller->broker->machine, group->number);
+}
+
+bool controller_cannot_tell(const struct controller *controller, const struct topology_group *group,
+                            struct slice topic)
+{
+    return !topic_has_item(topic) || !controller_knows_items(controller, group);
 }
 
 enum status controller_topic_holders(struct controller *controller, struct request *request)

@@ -77,13 +77,26 @@ static bool has_moves(const struct topology *topology, uint32_t operation)
 
 /* --- Decommissioning a node --------------------------------------------------------------- */
 
+/* An operator may decommission the node again before the canceled operation has ended. */
+static bool is_leaving_again(const struct topology *topology, unsigned id)
+{
+    bool found = false;
+    for (size_t i = 0; i < topology->operation_count; i++) {
+        const struct topology_operation *other = &topology->operations[i];
+        found |= other->kind == KIND_DECOMMISSION && other->subject == (int32_t)id &&
+                 other->state == OPERATION_RUNNING;
+    }
+    return found;
+}
+
 static void decommission(struct driving *driving, struct topology_operation *operation)
 {
     struct topology *topology = driving->topology;
     unsigned id = (unsigned)operation->subject;
     struct topology_node *node = &topology->nodes[id];
-    if (operation->state == OPERATION_CANCELING) {
-        driving->changed |= node->state == NODE_LEAVING;
+    if (operation->state == OPERATION_CANCELING && node->state == NODE_LEAVING &&
+        !is_leaving_again(topology, id)) {
+        driving->changed = true;
         node->state = NODE_ACTIVE;
     }
     if (has_moves(topology, operation->id)) {

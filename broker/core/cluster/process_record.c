@@ -114,8 +114,9 @@ static enum status put_spread_item(const struct broker *broker, struct request *
 static bool copy_fields(const struct command *from, struct command *to)
 {
     static const char *const names[] = {
-        "action",     "group",    "node", "to",    "nodes",   "replicas", "operation", "graceMs",
-        "clientAddr", "raftAddr", "rack", "force", "confirm", "dryRun",   "topic",     "kind"};
+        "action",    "group",   "node",       "to",       "nodes",        "replicas",
+        "operation", "graceMs", "clientAddr", "raftAddr", "rack",         "force",
+        "confirm",   "dryRun",  "topic",      "kind",     "consumerGroup"};
     size_t size = 0;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         struct slice value;

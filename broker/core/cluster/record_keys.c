@@ -40,6 +40,17 @@ bool record_group_keeps(const struct machine *machine, int32_t number, struct sl
     return item != NULL && item->present && !doomed;
 }
 
+struct slice record_group_value(const struct machine *machine, int32_t number, struct slice inner)
+{
+    const struct item_key key = record_key(ITEM_INTENT, number, inner);
+    const struct item *intent = machine_item_find(machine, item_key_slice(&key));
+    if (!record_group_keeps(machine, number, inner)) {
+        return (struct slice){0};
+    }
+    return intent != NULL && intent->present ? slice_from(intent->value, 1)
+                                             : record_mirror(machine, number, inner)->value;
+}
+
 struct slice record_known_key(void)
 {
     static const uint8_t key[] = {ITEM_PUBLISHED};

@@ -17,6 +17,8 @@ bool record_key_parse(struct slice key, enum item_kind kind, int32_t *number, st
 struct item *record_mirror(const struct machine *machine, int32_t number, struct slice inner);
 /* Has the group reported this topic or consumer group, and is no deletion of it pending? */
 bool record_group_keeps(const struct machine *machine, int32_t number, struct slice inner);
+/* Its value there once the pending change is made; empty unless record_group_keeps(). Borrows. */
+struct slice record_group_value(const struct machine *machine, int32_t number, struct slice inner);
 /* The mirror of this key exists once a group has reported all its items. */
 struct slice record_known_key(void);
 bool record_knows_group(const struct machine *machine, int32_t number);

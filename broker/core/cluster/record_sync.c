@@ -353,6 +353,8 @@ static void ask(struct record_sync *sync)
     describe_remains(sync, &report);
     struct item_key published = item_key(ITEM_PUBLISHED, (struct slice){0});
     report.guards = machine_item_find(broker->machine, item_key_slice(&published)) != NULL;
+    report.standby = mirror_follows_log(machine_mirror(broker->machine));
+    report.unread += report.standby; // Retiring it would delete the copy.
     report.level = machine_feature_level(broker->machine);
     report.session = sync->session;
     report.round = ++sync->round;

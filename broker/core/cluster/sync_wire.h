@@ -44,8 +44,9 @@ struct group_report {
     uint64_t guards;         /* 1: it acknowledges half messages only for published topics. */
     uint64_t readers_behind; /* 1: a consumer without stored offsets may still be reading. */
     uint64_t lineage_id;
-    uint64_t change; /* Index of the membership. */
-    uint64_t level;  /* Its feature level; 0 from release 0.3. */
+    uint64_t change;  /* Index of the membership. */
+    uint64_t level;   /* Its feature level; 0 from release 0.3. */
+    uint64_t standby; /* 1: a copy with any topics and messages will replace its state. */
 };
 
 enum member_order { ORDER_NONE, ORDER_ADD, ORDER_PROMOTE, ORDER_HAND_OVER, ORDER_REMOVE };

@@ -1,7 +1,10 @@
 #include "broker/core/mirror/mirror_service.h"
 
+#include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/channel/request_table.h"
+#include "broker/core/metadata/retention.h"
+#include "common/remoting/body_json.h"
 #include "common/remoting/body_mirror.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -9,6 +12,8 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+
+enum { REPORT_RECENT_MS = 5000 };
 
 struct mirror_service *mirror_service_new(void)
 {
@@ -77,6 +82,43 @@ enum status mirror_id_read(const struct broker *broker, struct request *request,
     }
     *id = (uint64_t)given;
     return STATUS_OK;
+}
+
+bool mirror_is_by_super(const struct broker *broker, const struct request *request)
+{
+    const struct principal *principal = &request->channel->principal;
+    return !broker->settings->security.authentication || principal->kind == PRINCIPAL_EXEMPT ||
+           access_is_super(broker, principal);
+}
+
+static struct node_set members_listed(const json_t *ids)
+{
+    struct node_set set = {0};
+    for (size_t i = 0; i < json_array_size(ids); i++) {
+        json_int_t id = json_integer_value(json_array_get(ids, i));
+        if (id > 0 && id <= NODE_ID_MAX) {
+            node_set_put(&set, (uint64_t)id, true);
+        }
+    }
+    return set;
+}
+
+bool mirror_copy_holders(const struct broker *broker, struct node_set *holders,
+                         struct node_set *behind)
+{
+    const struct mirror_service *service = broker->mirror;
+    struct body body = {0};
+    json_t *root = NULL;
+    bool recent =
+        service->report_id == machine_mirror(broker->machine)->id &&
+        service->report_term == broker->state.term &&
+        clock_monotonic_ms(broker->ports->clock) < service->report_ms + REPORT_RECENT_MS &&
+        body_parse(buf_slice(&service->report), MIRROR_REPORT_MAX, &body, &root) == STATUS_OK;
+    const json_t *ids = recent ? json_object_get(root, "holders") : NULL;
+    *holders = members_listed(ids);
+    *behind = members_listed(recent ? json_object_get(root, "behind") : NULL);
+    body_close(&body);
+    return ids != NULL;
 }
 
 enum status mirror_outcome(const struct operation *operation, const struct operation_result *result)
@@ -161,12 +203,18 @@ void mirror_describe(const struct broker *broker, enum mirror_detail detail, str
     json_member_text(&json, "brokerName", name_slice(&broker->group->name));
     json_member_text(&json, "phase", slice_text(mirror_phases[phase].name));
     json_member_text(&json, "fence", slice_text(mirror_fence_name(mirror->fence)));
+    if (mirror->fence_owner != 0) {
+        json_member_int(&json, "fenceOwner", (int64_t)mirror->fence_owner);
+    }
     if (phase != MIRROR_NONE) {
         json_member_bool(&json, "stop", mirror->stop);
         json_member_bool(&json, "promoted", mirror->promoted);
+        json_member_bool(&json, "standby", mirror->standby);
         put_numbers(broker, mirror, &json);
         put_source(mirror, detail, &json);
         put_report(broker, mirror, &json);
+        char why[NO_ROOM_TEXT_SIZE];
+        json_member_text(&json, "noRoom", slice_text(retention_halts_copy(broker, why) ? why : ""));
     }
     if (phase != MIRROR_NONE && detail != MIRROR_FOR_OPERATORS) {
         json_member_text(&json, "notes", buf_slice(&mirror->notes));

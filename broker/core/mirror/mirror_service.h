@@ -5,6 +5,7 @@
 
 #include "broker/core/replication/proposer.h"
 #include "broker/machine/mirror.h"
+#include "common/remoting/topology.h"
 
 struct mirror_service {
     /* As of the last turn. */
@@ -43,6 +44,14 @@ void mirror_describe(const struct broker *broker, enum mirror_detail detail, str
 WARN_UNUSED enum status mirror_id_read(const struct broker *broker, struct request *request,
                                        uint64_t *id);
 
+/* Whether the request is a super user's, or needs no user. */
+bool mirror_is_by_super(const struct broker *broker, const struct request *request);
+
+/* The members of a standby whose copies keep up, and those that are known to be behind, by the
+ * engine's report. False if none is recent. */
+bool mirror_copy_holders(const struct broker *broker, struct node_set *holders,
+                         struct node_set *behind);
+
 /* The outcome for a waiter: a success needs the operation, for its details. */
 enum status mirror_outcome(const struct operation *operation,
                            const struct operation_result *result);
@@ -60,6 +69,10 @@ enum status process_mirror_import(struct broker *broker, struct request *request
 enum status process_mirror_carry(struct broker *broker, struct request *request);
 enum status process_mirror_queues(struct broker *broker, struct request *request);
 enum status process_mirror_carried(struct broker *broker, struct request *request);
+
+/* process_standby.c */
+enum status process_log_read(struct broker *broker, struct request *request);
+enum status process_standby(struct broker *broker, struct request *request);
 
 /* process_pending.c */
 enum status process_mirror_pending(struct broker *broker, struct request *request);

@@ -3,10 +3,13 @@
  *
  * None is checked against the queue's end or the phase here: earlier ones may be on their way. */
 #include "broker/core/broker.h"
+#include "broker/core/history/history_service.h"
+#include "broker/core/metadata/retention.h"
 #include "broker/core/mirror/mirror_service.h"
 #include "broker/core/produce/send_lite.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/mirror_lite.h"
+#include "broker/machine/pending.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/remoting/json_text.h"
@@ -20,6 +23,7 @@ enum {
     /* The largest message, and the fields of its record. */
     SINGLE_BODY_MAX = MESSAGE_SIZE_MAX + 1024,
     QUEUES_PAGE = 4096,
+    LOST_PAGE = LIMITS_PICK(512, 4), /* Each costs several paged rows. */
     NUMBER_TEXT_SIZE = 24,
 };
 
@@ -150,9 +154,13 @@ enum status process_mirror_import(struct broker *broker, struct request *request
 {
     struct slice messages = request->command->body;
     struct operation_mirror import = {0};
+    char why[NO_ROOM_TEXT_SIZE];
     struct buf *entry;
     enum status status = decode_import(broker, request, &import);
     status = status == STATUS_OK ? check_import(request, &import) : status;
+    if (status == STATUS_OK && messages.size > 0 && retention_halts_copy(broker, why)) {
+        return request_fail(request, STATUS_DISK_FULL, "%s", why);
+    }
     status = status == STATUS_OK ? begin(broker, messages.size, &entry) : status;
     if (status != STATUS_OK) {
         return status;
@@ -278,14 +286,16 @@ enum status process_mirror_carry(struct broker *broker, struct request *request)
 
 /* --- QUEUES and CARRIED ------------------------------------------------------------------- */
 
-static void put_queue(const struct machine *machine, const struct mirrored_queue *row,
+static void put_queue(const struct broker *broker, const struct mirrored_queue *row,
                       struct json_writer *json)
 {
-    const struct queue *queue = machine_queue_find(machine, row->topic, row->queue_id);
+    const struct queue *queue = machine_queue_find(broker->machine, row->topic, row->queue_id);
     char checksum[NUMBER_TEXT_SIZE];
     if (queue == NULL) {
         return;
     }
+    uint64_t kept_ms = topic_retention_ms(broker, queue->topic);
+    uint64_t now_ms = broker_now_ms(broker);
     snprintf(checksum, sizeof checksum, "%016" PRIx64, row->checksum);
     json_begin(json, '{');
     json_member_text(json, "topic", row->topic);
@@ -293,6 +303,8 @@ static void put_queue(const struct machine *machine, const struct mirrored_queue
     json_member_int(json, "first", queue->offset_first);
     json_member_int(json, "next", queue->offset_next);
     json_member_int(json, "since", row->since);
+    json_member_int(json, "expiredMs",
+                    kept_ms == 0 || kept_ms > now_ms ? 0 : (int64_t)(now_ms - kept_ms));
     json_member_text(json, "checksum", slice_text(checksum));
     json_end(json, '}');
 }
@@ -332,7 +344,7 @@ enum status process_mirror_queues(struct broker *broker, struct request *request
         // A page ends between two topics.
         more = count >= QUEUES_PAGE && !slice_equals(row.topic, name_slice(&last));
         if (!more && name_set(&last, row.topic)) {
-            put_queue(broker->machine, &row, &json);
+            put_queue(broker, &row, &json);
         }
     }
     json_end(&json, ']');
@@ -356,16 +368,40 @@ static bool parse_place(struct slice text, struct carried_place *place)
     return text.size == 0;
 }
 
+/* A half message that has given way to a commit is not lost. A miss shows in the scope. */
+static bool is_lost(const struct machine *machine, uint64_t key)
+{
+    struct carried carried;
+    struct pending_message message;
+    if (machine_carried_find(machine, key, &carried) != STATUS_OK) {
+        return true;
+    }
+    const struct transaction *half =
+        carried.kind == MIRROR_HALF ? machine_transaction_find(machine, carried.position) : NULL;
+    return !(half != NULL && half->claim == CLAIM_LOST) &&
+           !machine_pending_find(machine, carried.position, &message);
+}
+
+/* Until the switch all delays are carried ones, so equal counts save reading them. */
+static bool holds_all_delays(const struct machine *machine)
+{
+    struct machine_counters counters;
+    machine_counters(machine, &counters);
+    return counters.delayed_waiting == machine_mirror(machine)->delays;
+}
+
 enum status process_mirror_carried(struct broker *broker, struct request *request)
 {
     struct slice after = {0};
     struct carried_place place;
     int64_t until_ms = INT64_MAX;
     int32_t max = MIRROR_RECORDS_MAX;
+    bool lost = false;
     command_find(request->command, "after", &after);
     if (command_i64(request->command, "untilMs", false, &until_ms) != STATUS_OK || until_ms < 0 ||
         command_i32(request->command, "max", false, &max) != STATUS_OK || max < 1 ||
-        max > MIRROR_RECORDS_MAX || !parse_place(after, &place)) {
+        max > MIRROR_RECORDS_MAX || command_bool(request->command, "lost", &lost) != STATUS_OK ||
+        !parse_place(after, &place)) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "max must be from 1 to %d, untilMs from 0 on, and after as the last "
                             "response gave it",
@@ -373,13 +409,17 @@ enum status process_mirror_carried(struct broker *broker, struct request *reques
     }
     struct paged_walk walk;
     bool more = false;
+    if (lost) {
+        max = max < LOST_PAGE ? max : LOST_PAGE;
+        until_ms = holds_all_delays(broker->machine) ? 0 : until_ms;
+    }
     carried_begin(&walk, broker->machine, place, (uint32_t)max + 1);
     for (int32_t count = 0;
          machine_mirror(broker->machine)->id != 0 && !more &&
          carried_next(&walk, &place) == STATUS_OK && place.due_ms <= (uint64_t)until_ms;
          count++) {
         more = count == max;
-        if (!more) {
+        if (!more && (!lost || is_lost(broker->machine, place.key))) {
             mirror_record_put(&(struct mirror_record){.kind = MIRROR_WITHDRAW,
                                                       .key = place.key,
                                                       .time_ms = place.due_ms},

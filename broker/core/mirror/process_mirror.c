@@ -1,4 +1,5 @@
 /* The requests that steer a mirror and read its state (common/remoting/mirror_protocol.h). */
+#include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/mirror/mirror_service.h"
 #include "broker/core/replication/relay.h"
@@ -14,7 +15,11 @@ static void reply_rejected(struct broker *broker, const struct waiter *waiter,
     char remark[NAME_MAX_SIZE + 192] = "";
     const char *group = broker->group->name.text;
     const char *phase = mirror_phases[machine_mirror(broker->machine)->phase].name;
-    if (status == STATUS_EXISTS) {
+    if (status == STATUS_EXISTS && mirror_follows_log(machine_mirror(broker->machine))) {
+        snprintf(remark, sizeof remark,
+                 "%s is the standby of another source; `raftmq migrate set` changes its addresses",
+                 group);
+    } else if (status == STATUS_EXISTS) {
         snprintf(remark, sizeof remark,
                  "%s holds messages, half messages or delays; a mirror needs an empty broker "
                  "group, so delete its topics or its data first",
@@ -43,8 +48,8 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
     buf_close(&body);
 }
 
-static enum status propose(struct broker *broker, struct request *request,
-                           const struct operation_mirror *operation)
+static enum status propose_as(struct broker *broker, struct request *request,
+                              enum operation_type type, const struct operation_mirror *operation)
 {
     struct buf *entry;
     if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
@@ -57,13 +62,19 @@ static enum status propose(struct broker *broker, struct request *request,
     if (status != STATUS_OK) {
         return status;
     }
-    entry_put_mirror(entry, OPERATION_MIRROR, operation);
+    entry_put_mirror(entry, type, operation);
     const struct waiter waiter = {
         .done = on_applied,
         .to = request->to,
         .number = operation->action == MIRROR_STEP ? MIRROR_WITH_NOTES_TOO : MIRROR_FOR_OPERATORS};
     proposer_add(&broker->proposer, &waiter);
     return STATUS_PENDING;
+}
+
+static enum status propose(struct broker *broker, struct request *request,
+                           const struct operation_mirror *operation)
+{
+    return propose_as(broker, request, OPERATION_MIRROR, operation);
 }
 
 /* --- Operators ---------------------------------------------------------------------------- */
@@ -80,20 +91,29 @@ static bool share_a_nameserver(const struct mirror_origin *a, const struct mirro
 
 /* Checks the source that a request gives, and restates it as the operation's data. */
 static enum status take_source(const struct broker *broker, struct request *request,
-                               struct operation_mirror *operation, struct buf *text)
+                               struct operation_mirror *operation, bool standby, struct buf *text)
 {
     const struct mirror *mirror = machine_mirror(broker->machine);
     struct body bodies[2] = {0};
     struct mirror_origin given;
     struct mirror_origin known;
     const char *trouble = mirror_origin_decode(request->command->body, &bodies[0], &given);
-    if (trouble == NULL &&
-        (!json_object_restate(request->command->body, text) || text->size > MIRROR_SOURCE_MAX)) {
-        trouble = "the source is too large";
-    }
     bool alike = trouble == NULL &&
                  mirror_origin_decode(buf_slice(&mirror->source), &bodies[1], &known) == NULL &&
-                 given.is_raftmq == known.is_raftmq;
+                 given.is_raftmq == known.is_raftmq && (mirror->standby || !standby);
+    if (trouble == NULL && standby && !given.is_raftmq) {
+        trouble = "only a raftmq source has a log that a standby can follow";
+    }
+    // A start of a mirror that runs must repeat its source, whoever sends it.
+    bool repeats =
+        alike && operation->action == MIRROR_START && mirror_phase_follows(mirror->phase);
+    if (trouble == NULL &&
+        (!mirror_origin_restate(request->command->body,
+                                repeats ? known.by_super : mirror_is_by_super(broker, request),
+                                text) ||
+         text->size > MIRROR_SOURCE_MAX)) {
+        trouble = "the source is too large";
+    }
     if (trouble == NULL && operation->action == MIRROR_SET_SOURCE && !alike &&
         mirror->source.size > 0) {
         trouble = "the kind of a mirror's source cannot change";
@@ -120,12 +140,27 @@ static uint8_t action_named(const struct command *command)
     };
     struct slice name = {0};
     command_find(command, "action", &name);
+    name = slice_equals_text(name, "standby") ? slice_text("start") : name;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (names[i] != NULL && slice_equals_text(name, names[i])) {
             return (uint8_t)i;
         }
     }
     return 0;
+}
+
+/* The source's log brings its super users. */
+static enum status check_standby(const struct broker *broker, struct request *request)
+{
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+        return request_fail(request, STATUS_NOT_SUPPORTED,
+                            "a standby needs feature level 4; upgrade all nodes of %s",
+                            broker->group->name.text);
+    }
+    return mirror_is_by_super(broker, request)
+               ? STATUS_OK
+               : request_fail(request, STATUS_NO_PERMISSION,
+                              "only a super user chooses the source of a standby");
 }
 
 enum status process_mirror_control(struct broker *broker, struct request *request)
@@ -139,15 +174,26 @@ enum status process_mirror_control(struct broker *broker, struct request *reques
         command_i64(command, "rate", operation.action == MIRROR_THROTTLE, &rate) != STATUS_OK ||
         rate < 0 || command_bool(command, "stop", &stop) != STATUS_OK) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
-                            "action must be start, source, throttle, cutover, abort, promote or "
-                            "finish, and rate a number from 0 on");
+                            "action must be start, standby, source, throttle, cutover, abort, "
+                            "promote or finish, and rate a number from 0 on");
     }
     operation.number = (uint64_t)rate;
     operation.flags = stop ? MIRROR_THEN_STOP : 0;
     struct buf source = {0};
     bool has_source = operation.action == MIRROR_START || operation.action == MIRROR_SET_SOURCE;
-    enum status status = has_source ? take_source(broker, request, &operation, &source) : STATUS_OK;
-    status = status == STATUS_OK ? propose(broker, request, &operation) : status;
+    struct slice action = {0};
+    command_find(command, "action", &action);
+    bool standby = slice_equals_text(action, "standby");
+    enum status status =
+        has_source && (standby || mirror_follows_log(machine_mirror(broker->machine)))
+            ? check_standby(broker, request)
+            : STATUS_OK;
+    if (status == STATUS_OK && has_source) {
+        status = take_source(broker, request, &operation, standby, &source);
+    }
+    enum operation_type type =
+        standby && operation.action == MIRROR_START ? OPERATION_STANDBY : OPERATION_MIRROR;
+    status = status == STATUS_OK ? propose_as(broker, request, type, &operation) : status;
     buf_close(&source);
     return status;
 }
@@ -167,12 +213,17 @@ enum status process_mirror_status(struct broker *broker, struct request *request
 enum status process_mirror_fence(struct broker *broker, struct request *request)
 {
     struct slice name = {0};
+    int64_t owner = 0;
     command_find(request->command, "state", &name);
+    if (command_i64(request->command, "owner", false, &owner) != STATUS_OK || owner < 0) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT, "owner must be a number from 0 on");
+    }
     for (int fence = FENCE_NONE; fence <= FENCE_REPLACED; fence++) {
         if (slice_equals_text(name, mirror_fence_name((enum mirror_fence)fence))) {
-            return propose(
-                broker, request,
-                &(struct operation_mirror){.action = MIRROR_FENCE, .to = (uint8_t)fence});
+            return propose(broker, request,
+                           &(struct operation_mirror){.action = MIRROR_FENCE,
+                                                      .to = (uint8_t)fence,
+                                                      .number = (uint64_t)owner});
         }
     }
     return request_fail(request, STATUS_INVALID_ARGUMENT, "state must be none, fenced or replaced");

@@ -13,6 +13,7 @@
 #include "broker/machine/delays.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/names.h"
+#include "common/remoting/rehearsal.h"
 
 #include <stdlib.h>
 
@@ -109,7 +110,8 @@ enum status process_recall(struct broker *broker, struct request *request)
         status = machine_index_status(broker->machine);
     }
     if (status == STATUS_OK) {
-        status = propose(broker, request, topic, &handle);
+        status = command_is_rehearsal(request->command) ? STATUS_REHEARSED
+                                                        : propose(broker, request, topic, &handle);
     }
     buf_close(&scratch);
     return status;

@@ -1,4 +1,4 @@
-/* RAFTMQ_REFILL: `raftmq restore topic` brings the messages of one queue. */
+/* RAFTMQ_REFILL and RAFTMQ_REFILL_LITE: `raftmq restore topic` brings a topic's messages. */
 #include "broker/core/broker.h"
 #include "broker/core/produce/processors.h"
 #include "broker/machine/feature.h"
@@ -37,19 +37,10 @@ static enum status decode(struct request *request, struct operation_refill *refi
     return STATUS_OK;
 }
 
-enum status process_refill(struct broker *broker, struct request *request)
+static enum status begin(struct broker *broker, struct request *request, struct slice name,
+                         struct buf **entry)
 {
-    struct operation_refill refill = {0};
-    struct buf *entry;
-    uint64_t count = 0;
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
-        return request_fail(request, STATUS_NOT_SUPPORTED, "a refill needs feature level 3");
-    }
-    enum status status = decode(request, &refill, &count);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    const struct topic *topic = machine_topic_find(broker->machine, refill.topic);
+    const struct topic *topic = machine_topic_find(broker->machine, name);
     if (topic == NULL) {
         return STATUS_TOPIC_UNKNOWN;
     }
@@ -58,11 +49,24 @@ enum status process_refill(struct broker *broker, struct request *request)
         return request_fail(request, STATUS_NO_PERMISSION,
                             "only a topic that is neither readable nor writable can be refilled");
     }
-    status = broker_accepts_writes(broker);
-    if (status == STATUS_OK) {
-        size_t size = REFILL_PREFIX_SIZE + refill.topic.size + refill.messages.size;
-        status = proposer_begin(&broker->proposer, size, &entry);
+    enum status status = broker_accepts_writes(broker);
+    size_t size = REFILL_PREFIX_SIZE + name.size + request->command->body.size;
+    return status == STATUS_OK ? proposer_begin(&broker->proposer, size, entry) : status;
+}
+
+enum status process_refill(struct broker *broker, struct request *request)
+{
+    struct operation_refill refill = {0};
+    struct buf *entry = NULL;
+    uint64_t count = 0;
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+        return request_fail(request, STATUS_NOT_SUPPORTED, "a refill needs feature level 3");
     }
+    enum status status = decode(request, &refill, &count);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = begin(broker, request, refill.topic, &entry);
     if (status != STATUS_OK) {
         return status;
     }
@@ -70,5 +74,38 @@ enum status process_refill(struct broker *broker, struct request *request)
     proposer_add(&broker->proposer, &(struct waiter){.done = on_refilled,
                                                      .to = request->to,
                                                      .number = (uint64_t)refill.offset + count});
+    return STATUS_PENDING;
+}
+
+static void on_refilled_lite(struct broker *broker, const struct waiter *waiter,
+                             const struct operation *operation,
+                             const struct operation_result *result)
+{
+    (void)operation;
+    broker_reply_status(broker, &waiter->to, result->status, NULL);
+}
+
+enum status process_refill_lite(struct broker *broker, struct request *request)
+{
+    struct operation_refill_lite refill = {.messages = request->command->body};
+    struct buf *entry = NULL;
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+        return request_fail(request, STATUS_NOT_SUPPORTED,
+                            "a refill of lite topics needs feature level 4");
+    }
+    if (command_text(request->command, "topic", TOPIC_NAME_DERIVED_MAX, &refill.topic) !=
+        STATUS_OK) {
+        return request_fail(request, STATUS_FIELD_MISSING, "a refill needs topic");
+    }
+    if (refill.messages.size > MESSAGE_SIZE_MAX + sizeof(uint64_t)) {
+        return request_fail(request, STATUS_MESSAGE_ILLEGAL, "a refill takes up to %d bytes",
+                            MESSAGE_SIZE_MAX);
+    }
+    enum status status = begin(broker, request, refill.topic, &entry);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    entry_put_refill_lite(entry, &refill);
+    proposer_add(&broker->proposer, &(struct waiter){.done = on_refilled_lite, .to = request->to});
     return STATUS_PENDING;
 }

@@ -6,6 +6,7 @@
  */
 #include "broker/core/broker.h"
 #include "broker/core/metadata/auto_create.h"
+#include "broker/core/metadata/hidden_lmq.h"
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/core/produce/processors.h"
 #include "broker/core/produce/produce_service.h"
@@ -209,6 +210,14 @@ static enum status check_queue(struct broker *broker, struct request *request, s
             return request_fail(request, STATUS_TOPIC_UNKNOWN,
                                 "topic %.*s does not exist on %s and may not be created by a send",
                                 SLICE_ARGS(header->topic), broker->group->name.text);
+        }
+        enum status status = new_topic_check_lmq(broker->machine, header->topic);
+        if (status != STATUS_OK) {
+            return status != STATUS_EXISTS
+                       ? status
+                       : request_fail(request, STATUS_TOPIC_UNKNOWN,
+                                      "%.*s is an LMQ; send to a topic, and name it in %s",
+                                      SLICE_ARGS(header->topic), PROPERTY_MULTI_DISPATCH);
         }
         read_count = send->created.read_queue_count;
         write_count = send->created.write_queue_count;

@@ -17,5 +17,6 @@ enum status process_list_delayed(struct broker *broker, struct request *request)
 enum status process_send_reply(struct broker *broker, struct request *request);
 /* process_refill.c */
 enum status process_refill(struct broker *broker, struct request *request);
+enum status process_refill_lite(struct broker *broker, struct request *request);
 
 #endif

@@ -75,6 +75,9 @@ enum status send_cancel(struct broker *broker, struct request *request,
         return request_fail(request, STATUS_MESSAGE_ILLEGAL,
                             "TIMER_DEL_UNIQKEY needs feature level 4; upgrade all nodes");
     }
+    if (broker->proposer.rehearsing) {
+        return STATUS_REHEARSED;
+    }
     struct cancelling *cancelling = mem_alloc(sizeof *cancelling);
     *cancelling = (struct cancelling){request->to, cancellation->queue_id};
     recaller_start(broker, &timer, on_cancelled, cancelling);

@@ -39,6 +39,9 @@ struct member_ports {
      * STATUS_REFUSED (no majority of what would be left is well),
      * STATUS_INVALID_ARGUMENT (the leader itself). */
     enum status (*change)(void *context, uint64_t id, enum member_action action, const char **why);
+    /* What change() would return for an addition, or for a removal after a leader transfer. */
+    enum status (*rehearse)(void *context, uint64_t id, enum member_action action,
+                            const char **why);
     /* Could this member take leadership over at once: a voter, connected, heard of, caught up, and
      * not being drained? */
     bool (*ready)(void *context, uint64_t id);

@@ -92,6 +92,9 @@ enum status proposer_begin(struct proposer *proposer, size_t size, struct buf **
     if (full && !overdraw(proposer, size)) {
         return STATUS_OVERLOADED;
     }
+    if (proposer->rehearsing) {
+        return STATUS_REHEARSED;
+    }
     struct batch *batch = list_empty(&proposer->ready)
                               ? NULL
                               : CONTAINER_OF(proposer->ready.prev, struct batch, link);

@@ -56,6 +56,7 @@ struct batch {
 struct proposer {
     struct broker *broker;
     struct channel *requester; /* Of the request that is being processed; or NULL. */
+    bool rehearsing;           /* That request must change nothing (rehearsal.h). */
     struct list ready;         /* Closed or open batches not yet handed on, oldest first. */
     struct list proposed;      /* With the replica. */
     struct list forwarded;     /* With the leader. */
@@ -77,7 +78,8 @@ void proposer_close(struct proposer *proposer);
 /* Start adding operations of `size` bytes (about): the buffer to use with entry_operation_begin()
  * and friends. Each operation added must be followed by proposer_add() at once.
  * Errors: STATUS_OVERLOADED  inflight_max operations or PROPOSER_READY_MAX bytes are waiting;
- *         STATUS_DISK_FULL   we lead, and the log has no room. */
+ *         STATUS_DISK_FULL   we lead, and the log has no room;
+ *         STATUS_REHEARSED   the request is a rehearsal, and has succeeded. */
 WARN_UNUSED enum status proposer_begin(struct proposer *proposer, size_t size, struct buf **entry);
 /* Who waits for the operation just added. Copies. */
 void proposer_add(struct proposer *proposer, const struct waiter *waiter);

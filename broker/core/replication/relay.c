@@ -6,6 +6,7 @@
 #include "broker/core/channel/response_room.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/rehearsal.h"
 #include "common/remoting/response_status.h"
 
 #include <inttypes.h>
@@ -233,6 +234,7 @@ static void send(struct relay *relay, struct relayed *relayed, const struct comm
     relayed->connection = broker->leader_connection;
     relayed->refused_ms = 0;
     copy.opaque = relayed->opaque;
+    copy.code = command_is_rehearsal(request) ? REQUEST_RAFTMQ_REHEARSE : request->code;
     command_add(&copy, FIELD_FORWARD_CHANNEL, slice_text(channel));
     command_add(&copy, FIELD_FORWARD_HOST, buf_slice(&host));
     if (relayed->principal.size > 0) {

@@ -27,6 +27,7 @@ void delivered_count(struct broker *broker, struct slice group, struct slice top
     struct slice both = key_of(group, topic, key);
     rates_add(&broker->rates, RATE_GROUP_GET_NUMS, both, count);
     rates_add(&broker->rates, RATE_GROUP_GET_SIZE, both, bytes);
+    rates_add(&broker->rates, RATE_TOPIC_GET_NUMS, topic, count);
     rates_add(&broker->rates, RATE_BROKER_GET_NUMS, cluster, count);
     if (broker->traffic.meters != NULL) {
         meters_count_delivered(broker->traffic.meters, group, topic, count, bytes);

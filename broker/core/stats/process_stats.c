@@ -386,7 +386,7 @@ enum status process_broker_config(struct broker *broker, struct request *request
     struct slice view = slice_text("");
     (void)command_find(request->command, FIELD_SETTINGS, &view);
     if (slice_equals_text(view, "sources")) {
-        live_settings_list(&broker->live, &request->body);
+        live_settings_list(&broker->live, NULL, NULL, &request->body);
         return STATUS_OK;
     }
     if (slice_equals_text(view, "node")) {

@@ -14,6 +14,8 @@ enum {
     LONG_SAMPLES = 25,
 };
 
+_Static_assert(LONG_SAMPLES - 1 <= RATE_STEPS_MAX, "a trend holds the longest ring");
+
 struct sample {
     uint64_t sum;
     uint64_t times;
@@ -180,4 +182,66 @@ bool rates_find(const struct rates *rates, enum rate_kind kind, struct slice key
         sum_of(rates, rate, rate->middles, MIDDLE_SAMPLES, MIDDLE_STEP, MIDDLE_SAMPLES - 1);
     view->day = sum_of(rates, rate, rate->longs, LONG_SAMPLES, LONG_STEP, LONG_SAMPLES - 1);
     return true;
+}
+
+/* The total at a sample. Between those that a ring has kept, it is taken to have grown evenly. */
+static double total_at(const struct rates *rates, const struct rate *rate,
+                       const struct sample *ring, uint64_t size, uint64_t step, uint64_t number)
+{
+    if (number <= rate->since) {
+        return 0;
+    }
+    uint64_t from = number / step * step;
+    uint64_t to = from + step;
+    double before = from > rate->since ? (double)ring[from / step % size].sum : 0;
+    double after = (double)(to > rates->samples ? rate->shorts[rates->samples % SHORT_SAMPLES].sum
+                                                : ring[to / step % size].sum);
+    from = from > rate->since ? from : rate->since;
+    to = to < rates->samples ? to : rates->samples;
+    return number == from
+               ? before
+               : before + (after - before) * (double)(number - from) / (double)(to - from);
+}
+
+void rates_trend(const struct rates *rates, enum rate_kind kind, struct slice key,
+                 enum rate_span span, struct rate_trend *trend)
+{
+    static const struct rate idle;
+    const struct rate *rate = find(rates, kind, key);
+    rate = rate == NULL ? &idle : rate;
+    const struct {
+        const struct sample *samples;
+        uint64_t size;
+        uint64_t step;
+    } rings[] = {[RATE_MINUTE] = {rate->shorts, SHORT_SAMPLES, 1},
+                 [RATE_HOUR] = {rate->middles, MIDDLE_SAMPLES, MIDDLE_STEP},
+                 [RATE_DAY] = {rate->longs, LONG_SAMPLES, LONG_STEP}};
+    const struct sample *ring = rings[span].samples;
+    uint64_t size = rings[span].size;
+    uint64_t step = rings[span].step;
+    *trend =
+        (struct rate_trend){.step_ms = step * SAMPLE_MS, .known_ms = rates->samples * SAMPLE_MS};
+    for (uint64_t to = rates->samples; to > 0 && trend->count < size - 1;) {
+        uint64_t from = to > step ? to - step : 0;
+        double counted = total_at(rates, rate, ring, size, step, to) -
+                         total_at(rates, rate, ring, size, step, from);
+        trend->per_second[trend->count++] = counted * 1000 / (double)((to - from) * SAMPLE_MS);
+        to = from;
+    }
+}
+
+void rates_visit_readers(const struct rates *rates, struct slice topic, rate_visit *visit,
+                         void *context)
+{
+    MAP_FOREACH(node, &rates->by_key)
+    {
+        const struct rate *rate = CONTAINER_OF(node, struct rate, node);
+        if (rate->key[0] == RATE_GROUP_GET_NUMS && rate->key_size > topic.size + 2 &&
+            rate->key[1 + topic.size] == '@' &&
+            slice_equals(slice_of(rate->key + 1, topic.size), topic)) {
+            visit(
+                context, slice_from(node->key, topic.size + 2),
+                sum_of(rates, rate, rate->shorts, SHORT_SAMPLES, 1, SHORT_SAMPLES - 1).per_second);
+        }
+    }
 }

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 enum {
-    RATES_MAX = 16384, /* Keys; one more is not counted. Some 700 bytes each. */
+    RATES_MAX = 20480, /* Keys; one more is not counted. Some 700 bytes each. */
     RATE_KEY_MAX = 511,
 };
 
@@ -26,6 +26,7 @@ enum rate_kind {
     RATE_BROKER_GET_NUMS,
     RATE_PULLS_FOUND, /* Key: cluster; not RocketMQ's names from here on. */
     RATE_PULLS_MISSED,
+    RATE_TOPIC_GET_NUMS, /* Key: topic */
 };
 
 struct rates {
@@ -48,6 +49,17 @@ struct rate_view {
     struct rate_sum day;
 };
 
+enum rate_span { RATE_MINUTE, RATE_HOUR, RATE_DAY };
+enum { RATE_STEPS_MAX = 24 };
+
+/* Newest step first, as of the last sample. The time before the first sample has no steps. */
+struct rate_trend {
+    uint64_t step_ms;
+    uint64_t known_ms; /* Since the first sample; the oldest step may be shorter for that. */
+    size_t count;
+    double per_second[RATE_STEPS_MAX];
+};
+
 /* Totals as a day (UTC) began: of this process, or as it started. */
 struct day_totals {
     uint64_t day; /* Days since 1970; 0: none was seen yet. */
@@ -68,6 +80,15 @@ void rates_add(struct rates *rates, enum rate_kind kind, struct slice key, uint6
 /* As of the last sample. False if nothing of it was counted in the last day. */
 bool rates_find(const struct rates *rates, enum rate_kind kind, struct slice key,
                 struct rate_view *view);
+
+/* Zeros if nothing of it was counted. */
+void rates_trend(const struct rates *rates, enum rate_kind kind, struct slice key,
+                 enum rate_span span, struct rate_trend *trend);
+
+/* Visit the consumer groups that were given messages of a topic, with the last minute's rate. */
+typedef void rate_visit(void *context, struct slice group, double per_second);
+void rates_visit_readers(const struct rates *rates, struct slice topic, rate_visit *visit,
+                         void *context);
 
 /* Take a sample when it is time; forgets what stood still for a day. */
 void rates_tick(struct rates *rates, uint64_t now_ms);

@@ -68,6 +68,7 @@ struct round {
     struct name silent;    /* The last group that gave no answer, */
     struct name searcher;  /* that is still searching, */
     struct name doubter;   /* and that has lost commits. */
+    struct name switching; /* The last one that is fenced, or a standby. */
     struct name dissenter; /* The last one that has another rule, and waits for that reason. */
 };
 
@@ -160,7 +161,12 @@ static void report(struct round *round)
     struct claimer *claimer = &broker->txn->claimer;
     bool was_blocked = claimer->blocked[0] != '\0';
     claimer->blocked[0] = '\0';
-    if (round->silent.size > 0) {
+    if (round->switching.size > 0) {
+        snprintf(claimer->blocked, sizeof claimer->blocked,
+                 "committed; broker group %s serves at the other site, and can rule out a "
+                 "duplicate once both groups are at one site; see raftmq migrate status",
+                 round->switching.text);
+    } else if (round->silent.size > 0) {
         snprintf(claimer->blocked, sizeof claimer->blocked,
                  "committed; waiting for broker group %s to rule out a duplicate; if that group is "
                  "gone for good, run txn forget %s",
@@ -328,6 +334,13 @@ static void asking_done(struct round *round)
     commit_search_start(broker, &round->search, OWN_SEARCH_WAIT_MS, on_searched);
 }
 
+static bool is_gated(const struct command *response)
+{
+    int64_t status = 0;
+    return command_i64(response, FIELD_STATUS, true, &status) == STATUS_OK &&
+           (status == STATUS_MIRRORING || status == STATUS_FENCED);
+}
+
 static void on_verdicts(void *context, const struct command *response)
 {
     struct peer_call *call = context;
@@ -347,6 +360,9 @@ static void on_verdicts(void *context, const struct command *response)
     } else if (response == NULL || response->code != status_response_code(STATUS_NOT_SUPPORTED)) {
         note_no_answer(round); // Only a broker that has no claims at all abstains.
         round->silent = call->name;
+        if (response != NULL && is_gated(response)) {
+            round->switching = call->name;
+        }
         twin_holders_failed(round->broker->txn->twin_holders, &call->name);
     }
     free(call);

@@ -1,8 +1,10 @@
 /* An operator sends a lost commit anew, or dismisses a contradiction. Apply takes only the first.
  */
 #include "broker/core/read/position_reader.h"
+#include "broker/core/txn/claim_rehearsal.h"
 #include "broker/core/txn/contradiction_requests.h"
 #include "broker/core/txn/settle_waits.h"
+#include "common/remoting/rehearsal.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -15,6 +17,7 @@ struct resending {
     struct reply_to to;
     uint64_t position;
     bool force;
+    bool rehearsal;
 };
 
 static enum status find_open(const struct broker *broker, struct request *request,
@@ -70,6 +73,13 @@ static enum status propose_resend(struct broker *broker, const struct resending 
     if (topic == NULL || topic->read_queue_count <= 0) {
         return STATUS_TOPIC_UNKNOWN;
     }
+    if (resending->rehearsal && !resending->force) {
+        claim_rehearse(broker, &resending->to, &topic->name);
+        return STATUS_OK;
+    }
+    if (resending->rehearsal) {
+        return STATUS_REHEARSED;
+    }
     message.queue_id %= topic->read_queue_count; // The topic may have fewer queues by now.
     message.queue_offset = message.physical_offset = message.prepared_offset = 0;
     message.store_time_ms = 0;
@@ -106,7 +116,8 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     status = status == STATUS_OK ? message_decode(slice_of(data, size), &message, &size) : status;
     status = status == STATUS_OK ? propose_resend(broker, resending, message) : status;
     if (status != STATUS_OK) {
-        broker_reply_status(broker, &resending->to, status, remark_of(status));
+        broker_reply_status(broker, &resending->to, status == STATUS_REHEARSED ? STATUS_OK : status,
+                            remark_of(status));
     }
     free(resending);
 }
@@ -127,10 +138,13 @@ enum status contradiction_resend(struct broker *broker, struct request *request,
         return request_fail(request, STATUS_TRANSACTION_IN_DOUBT,
                             "consumers may have it already; if they do not, use --force");
     }
-    log_info(broker->log, "operator sends a transaction anew", "position=%" PRIu64 "%s", position,
-             force ? " force=true" : "");
+    bool rehearsal = command_is_rehearsal(request->command);
+    if (!rehearsal) {
+        log_info(broker->log, "operator sends a transaction anew", "position=%" PRIu64 "%s",
+                 position, force ? " force=true" : "");
+    }
     struct resending *resending = mem_alloc(sizeof *resending);
-    *resending = (struct resending){request->to, position, force};
+    *resending = (struct resending){request->to, position, force, rehearsal};
     read_position(broker, position, on_read, resending);
     return STATUS_PENDING;
 }

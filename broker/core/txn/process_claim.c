@@ -5,6 +5,7 @@
  *
  * RAFTMQ_TXN_CLOCK, node-only: how far this group's log has come (peer_groups.h). */
 #include "broker/core/broker.h"
+#include "broker/core/read/foreign_positions.h"
 #include "broker/core/replication/several.h"
 #include "broker/core/txn/commit_search.h"
 #include "broker/core/txn/processors.h"
@@ -13,6 +14,7 @@
 #include "broker/core/txn/txn_service.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/mirror.h"
 #include "broker/machine/topic_birth.h"
 #include "common/base/base64url.h"
 
@@ -83,6 +85,20 @@ static void on_all_applied(struct broker *broker, struct several *several, enum 
     }
 }
 
+static bool follows_raftmq(const struct mirror *mirror)
+{
+    return mirror_phase_is_passive(mirror->phase) && !mirror_source_is_apache(mirror);
+}
+
+/* Between the sites of a switch, only the group that serves knows the twins' outcomes. A mirror of
+ * Apache grants claims, because its source would abstain. */
+static enum status check_serves(const struct machine *machine)
+{
+    const struct mirror *mirror = machine_mirror(machine);
+    return mirror->fence != FENCE_NONE || follows_raftmq(mirror) ? machine_gate(machine)
+                                                                 : STATUS_OK;
+}
+
 static void on_applied(struct broker *broker, const struct waiter *waiter,
                        const struct operation *operation, const struct operation_result *result)
 {
@@ -101,7 +117,8 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
         reviewer_wake(broker->txn->reviewer);
     }
     // Unless this replica applied it, its key index may lack earlier commits.
-    several_result(broker, &call->several, operation != NULL ? STATUS_OK : STATUS_NOT_LEADER);
+    several_result(broker, &call->several,
+                   operation != NULL ? check_serves(broker->machine) : STATUS_NOT_LEADER);
 }
 
 static enum status propose(struct broker *broker, struct claim_call *call, bool outranks)
@@ -163,6 +180,9 @@ enum status process_txn_claim(struct broker *broker, struct request *request)
     if (!slice_equals(target, self) || slice_equals(claimant, self)) {
         return request_fail(request, STATUS_INVALID_ARGUMENT, "this claim is not for %s",
                             broker->group->name.text);
+    }
+    if (check_serves(broker->machine) != STATUS_OK) {
+        return check_serves(broker->machine);
     }
     struct claim_call *call = mem_zalloc(sizeof *call);
     if (!name_set(&call->search.topic, topic)) {

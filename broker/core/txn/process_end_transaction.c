@@ -51,13 +51,8 @@ static enum status authorize(struct broker *broker, struct request *request, uin
         return STATUS_OK;
     }
     const struct transaction *half = machine_transaction_find(broker->machine, position);
-    if (half == NULL && broker_leads(broker)) {
-        return authorize_forgotten(broker, request, position);
-    }
     if (half == NULL) {
-        // A follower acknowledges a forwarded half message before it has applied it.
-        return request->channel->via == NULL ? relay_request(broker->relay, request, RELAY_REQUEST)
-                                             : STATUS_NOT_LEADER;
+        return authorize_forgotten(broker, request, position);
     }
     // Once its topic is deleted, no decision delivers it.
     return half->topic == NULL
@@ -66,18 +61,18 @@ static enum status authorize(struct broker *broker, struct request *request, uin
                                      ACL_PUB, name_slice(&half->topic->name));
 }
 
-/* Only the leader is sure to have applied all that was carried. */
+/* A follower acknowledges a forwarded half message before it has applied it. If it lags further, it
+ * does not even know that the position is one of a mirror's source. */
 static enum status translate(struct broker *broker, struct request *request,
                              struct operation_end *end)
 {
-    if (!end_is_foreign(broker, end)) {
-        return STATUS_OK;
-    }
-    if (!broker_leads(broker)) {
+    bool foreign = end_is_foreign(broker, end);
+    if (!broker_leads(broker) &&
+        (foreign || machine_transaction_find(broker->machine, end->half_position) == NULL)) {
         return request->channel->via == NULL ? relay_request(broker->relay, request, RELAY_REQUEST)
                                              : STATUS_NOT_LEADER;
     }
-    return end_translate(broker, end);
+    return foreign ? end_translate(broker, end) : STATUS_OK;
 }
 
 enum status process_end_transaction(struct broker *broker, struct request *request)

@@ -1,5 +1,6 @@
 /* An operator's word on transactions: RAFTMQ_TXN_SETTLE and RAFTMQ_TXN_FORGET (extension.h). */
 #include "broker/core/broker.h"
+#include "broker/core/txn/claim_rehearsal.h"
 #include "broker/core/txn/contradiction_requests.h"
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/twin_holders.h"
@@ -57,6 +58,23 @@ static enum decision decision_of(struct slice action)
     return slice_equals_text(action, "recheck") ? DECISION_RECHECK : DECISION_UNKNOWN;
 }
 
+static enum status rehearse(struct broker *broker, const struct request *request,
+                            const struct transaction *half, enum decision decision, bool force)
+{
+    enum status status = transaction_verdict(half, decision);
+    if (status != STATUS_OK || decision != DECISION_COMMIT) {
+        return status;
+    }
+    if (half->state != TRANSACTION_PENDING && half->state != TRANSACTION_EXPIRED) {
+        settle_waits_add(broker, &request->to, half->position); // It responds at once.
+    } else if (force) {
+        settle_respond(broker, &request->to, CLAIM_NONE, "");
+    } else {
+        claim_rehearse(broker, &request->to, &half->topic->name);
+    }
+    return STATUS_PENDING;
+}
+
 enum status process_txn_settle(struct broker *broker, struct request *request)
 {
     struct slice action = {0};
@@ -88,7 +106,8 @@ enum status process_txn_settle(struct broker *broker, struct request *request)
     struct buf *entry = NULL;
     enum status status = proposer_begin(&broker->proposer, SETTLE_SIZE_ABOUT, &entry);
     if (status != STATUS_OK) {
-        return status;
+        return status == STATUS_REHEARSED ? rehearse(broker, request, half, decision, force)
+                                          : status;
     }
     if (decision == DECISION_COMMIT && !force) {
         put_claim(broker, entry, half);

@@ -1,12 +1,13 @@
 #include "broker/core/txn/settle_waits.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/txn/claim_rehearsal.h"
 #include "broker/core/txn/txn_service.h"
 #include "common/remoting/json_text.h"
 
 #include <stdlib.h>
 
-enum { WAITS_MAX = 1024, WAIT_MS = 2000 /* Below the request timeout of every admin tool. */ };
+enum { WAITS_MAX = 1024 };
 
 struct settle_wait {
     struct list link;
@@ -19,6 +20,7 @@ void settle_waits_init(struct settle_waits *waits)
 {
     *waits = (struct settle_waits){0};
     list_init(&waits->waits);
+    list_init(&waits->rehearsals);
 }
 
 static void respond(struct broker *broker, const struct reply_to *to,
@@ -63,7 +65,7 @@ void settle_waits_add(struct broker *broker, const struct reply_to *to, uint64_t
     *wait = (struct settle_wait){
         .to = *to,
         .position = position,
-        .deadline_ms = clock_monotonic_ms(broker->ports->clock) + WAIT_MS,
+        .deadline_ms = clock_monotonic_ms(broker->ports->clock) + SETTLE_WAIT_MS,
     };
     list_append(&waits->waits, &wait->link);
     waits->count++;
@@ -72,6 +74,7 @@ void settle_waits_add(struct broker *broker, const struct reply_to *to, uint64_t
 void settle_waits_turn(struct broker *broker)
 {
     struct settle_waits *waits = &broker->txn->settle_waits;
+    claim_rehearsals_turn(broker);
     LIST_FOREACH(at, &waits->waits)
     {
         struct settle_wait *wait = CONTAINER_OF(at, struct settle_wait, link);

@@ -6,9 +6,13 @@
 #include "broker/core/channel/request.h"
 #include "broker/machine/machine.h"
 
+enum { SETTLE_WAIT_MS = 2000 }; /* Below the request timeout of every admin tool. */
+
 struct settle_waits {
     struct list waits; /* Owned. */
     size_t count;
+    struct list rehearsals; /* Of claim_rehearsal.c. */
+    size_t rehearsal_count;
 };
 
 void settle_waits_init(struct settle_waits *waits);

@@ -11,6 +11,7 @@
 #include "common/base/config_syntax.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/rehearsal.h"
 
 #include <stdlib.h>
 
@@ -326,6 +327,13 @@ void twin_holders_failed(struct twin_holders *holders, const struct name *group)
     holders->list_soon = true;
 }
 
+struct host twin_holders_next_host(struct twin_holders *holders, const struct name *group)
+{
+    twin_holders_failed(holders, group);
+    const struct peer_group *known = peer_groups_find(&holders->groups, name_slice(group));
+    return known == NULL ? (struct host){0} : peer_group_host(known);
+}
+
 static void on_forgotten(struct broker *broker, const struct waiter *waiter,
                          const struct operation *operation, const struct operation_result *result)
 {
@@ -356,6 +364,9 @@ enum status twin_holders_forget(struct twin_holders *holders, const struct name 
     if (known->configured) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "%s is in the groups setting; remove it there first", group->text);
+    }
+    if (command_is_rehearsal(request->command)) {
+        return STATUS_REHEARSED;
     }
     log_warn(broker->log, "operator removes a broker group from claims", "group=%s", group->text);
     if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {

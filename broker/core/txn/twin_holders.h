@@ -45,6 +45,8 @@ void twin_holders_find_all(struct twin_holders *holders, const struct name *topi
 
 /* The group gave no usable response: name another of its replicas next time. */
 void twin_holders_failed(struct twin_holders *holders, const struct name *group);
+/* The same, and returns that replica; port 0 if none is known. */
+struct host twin_holders_next_host(struct twin_holders *holders, const struct name *group);
 
 /* An operator says that a group is gone for good. Returns as a processor does.
  * Errors: STATUS_NOT_FOUND  it is not among them; STATUS_INVALID_ARGUMENT  it is in the `groups`
