@@ -20,7 +20,12 @@ enum status archived_log_open(struct archived_log *log, struct archive *archive,
                                  .call = call,
                                  .signature = *signature,
                                  .inventory = {.on_log = on_object, .context = log}};
-    enum status status = inventory_take(archive, call, &signature->place, &log->inventory);
+    enum status status = statement_get(archive, call, &signature->place, &log->statement);
+    // Without it, less is known to be complete. The listing tells whether access is denied.
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_CORRUPT ||
+        status == STATUS_DENIED) {
+        status = inventory_take(archive, call, &signature->place, &log->inventory);
+    }
     if (status == STATUS_OK && log->inventory.partial) {
         return object_fail(call, STATUS_LIMIT, "the backup has more than %d checkpoints or gaps",
                            INVENTORY_MAX);
@@ -33,6 +38,32 @@ void archived_log_close(struct archived_log *log)
     inventory_close(&log->inventory);
     free(log->objects);
     *log = (struct archived_log){0};
+}
+
+bool archived_log_lacks_end(const struct archived_log *log)
+{
+    const struct inventory *inventory = &log->inventory;
+    return log->statement.index >
+           (inventory->run_count == 0 ? 0 : inventory->runs[inventory->run_count - 1].last);
+}
+
+uint64_t archived_log_complete_ms(const struct archived_log *log)
+{
+    uint64_t newest_ms = inventory_newest_ms(&log->inventory);
+    return archived_log_lacks_end(log) || log->statement.time_ms < newest_ms
+               ? newest_ms
+               : log->statement.time_ms;
+}
+
+void archived_log_expect(const struct archived_log *log, size_t ordinal)
+{
+    const struct log_object *object = &log->objects[ordinal];
+    // The next object begins about where this one ends, unless they overlap.
+    uint64_t size = ordinal + 1 < log->object_count && object[1].first > object->last
+                        ? object[1].position - object->position
+                        : LOG_OBJECT_TARGET;
+    archive_expect_object(log->archive, log_key(&log->signature.place, object).text, LOG_OBJECT_MAX,
+                          size < LOG_OBJECT_TARGET ? size : LOG_OBJECT_TARGET);
 }
 
 /* Takes a frame from the front of *rest. */
@@ -115,7 +146,7 @@ static enum status load_holder(const struct archived_log *log, uint64_t index, s
                                index);
 }
 
-enum status archived_log_walk(const struct archived_log *log, uint64_t first, uint64_t last,
+enum status archived_log_scan(const struct archived_log *log, uint64_t first, uint64_t last,
                               entry_visit_cb *visit, void *context)
 {
     struct buf frames = {0};
@@ -133,6 +164,22 @@ enum status archived_log_walk(const struct archived_log *log, uint64_t first, ui
         }
     }
     buf_close(&frames);
+    return status;
+}
+
+enum status archived_log_walk(const struct archived_log *log, uint64_t first, uint64_t last,
+                              entry_visit_cb *visit, void *context)
+{
+    for (uint64_t next = first; next <= last && inventory_run_of(&log->inventory, next) != NULL;) {
+        size_t holder = archived_log_rank(log, next) - 1;
+        while (log->objects[holder].last < next) {
+            holder--;
+        }
+        archived_log_expect(log, holder);
+        next = log->objects[holder].last + 1;
+    }
+    enum status status = archived_log_scan(log, first, last, visit, context);
+    archive_expect_nothing(log->archive);
     return status;
 }
 

@@ -5,11 +5,13 @@
 
 #include "broker/host/backup/inventory.h"
 #include "broker/host/backup/signatures.h"
+#include "broker/host/backup/statement.h"
 
 struct archived_log {
     struct archive *archive; /* Borrowed, as is the call. */
     struct object_call *call;
     struct signature signature;
+    struct statement statement; /* Read before the listing; zero if it is missing or corrupt. */
     struct inventory inventory;
     struct log_object *objects; /* Ascending by first entry. */
     size_t object_count;
@@ -22,6 +24,13 @@ WARN_UNUSED enum status archived_log_open(struct archived_log *log, struct archi
                                           const struct signature *signature);
 void archived_log_close(struct archived_log *log);
 
+/* Every change until this time is archived: by the statement, or because a later one is. */
+uint64_t archived_log_complete_ms(const struct archived_log *log);
+/* Has the archive lost the last entries that the statement names? */
+bool archived_log_lacks_end(const struct archived_log *log);
+
+/* Announces that an object will be loaded (archive_expect_object()). */
+void archived_log_expect(const struct archived_log *log, size_t ordinal);
 /* Replaces `frames` by those of an object, each verified. */
 WARN_UNUSED enum status archived_log_load(const struct archived_log *log, size_t ordinal,
                                           struct buf *frames);
@@ -34,8 +43,12 @@ size_t archived_log_rank_at(const struct archived_log *log, uint64_t position);
 typedef enum status entry_visit_cb(void *context, const struct log_frame *frame,
                                    struct slice payload);
 
-/* Visits the entries from first to last. STATUS_NOT_FOUND: one is missing. */
+/* Visits the entries from first to last, and reads ahead. STATUS_NOT_FOUND: one is missing. */
 WARN_UNUSED enum status archived_log_walk(const struct archived_log *log, uint64_t first,
+                                          uint64_t last, entry_visit_cb *visit, void *context);
+
+/* The same without reading ahead, for a visitor that ends the walk soon. */
+WARN_UNUSED enum status archived_log_scan(const struct archived_log *log, uint64_t first,
                                           uint64_t last, entry_visit_cb *visit, void *context);
 
 /* The lowest entry from `position` on and up to `last` of which two writers have uploaded different

@@ -61,7 +61,7 @@ enum status overdue_find(struct machine *machine, const struct settings *setting
 {
     struct live_settings live = {.node = settings};
     enum status status = STATUS_OK;
-    (void)live_settings_read(&live, machine);
+    (void)live_settings_read(&live, machine, NULL);
     MAP_FOREACH(node, machine_topics(machine))
     {
         if (status == STATUS_OK && topic_has_item(node->key)) {

@@ -41,7 +41,7 @@ static enum status find_command(const struct archived_log *log, uint64_t time_ms
         // An earlier object may reach further than this one.
         uint64_t last = inventory_run_of(&log->inventory, object->first)->last;
         last = last < limit ? last : limit;
-        enum status status = archived_log_walk(log, object->first, last, on_entry, &search);
+        enum status status = archived_log_scan(log, object->first, last, on_entry, &search);
         if (status != STATUS_OK && status != STATUS_PENDING) {
             return status;
         }
@@ -74,7 +74,14 @@ static bool ends_before_gap(const struct inventory *inventory, const struct log_
 enum status restore_point_find(const struct archived_log *log, uint64_t time_ms,
                                struct restore_point *point)
 {
-    return restore_point_find_up_to(log, time_ms, UINT64_MAX, point);
+    enum status status = restore_point_find_up_to(log, time_ms, UINT64_MAX, point);
+    if (status == STATUS_OK && point->shortfall == SHORTFALL_NONE &&
+        time_ms > archived_log_complete_ms(log)) {
+        point->shortfall = archived_log_lacks_end(log) ? SHORTFALL_GAP
+                           : time_ms == RESTORE_NEWEST ? SHORTFALL_NONE
+                                                       : SHORTFALL_END;
+    }
+    return status;
 }
 
 enum status restore_point_find_up_to(const struct archived_log *log, uint64_t time_ms,

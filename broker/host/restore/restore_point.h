@@ -11,6 +11,7 @@ enum shortfall {
     SHORTFALL_NONE,
     SHORTFALL_GAP,  /* Entries, or the checkpoint that they need, are missing. */
     SHORTFALL_FORK, /* Two copies of the group have written different entries. */
+    SHORTFALL_END,  /* The backup is not known to be complete that far. */
 };
 
 struct restore_point {

@@ -25,6 +25,10 @@ enum status checkpoint_read(const struct archived_log *log,
     struct image_sink sink = store_image_sink(&store);
     struct object_key name = checkpoint_key(place, checkpoint);
     struct buf bytes = {0};
+    for (uint64_t part = 0; part < checkpoint->parts && part < INVENTORY_MAX; part++) {
+        archive_expect_object(log->archive, image_key(place, checkpoint, part).text,
+                              IMAGE_PART_SIZE, IMAGE_PART_SIZE);
+    }
     enum status status = archive_get(log->archive, log->call, name.text, IMAGE_PART_SIZE, &bytes);
     uint64_t left = bytes.size >= sizeof left ? le64_get(bytes.data) : 0;
     for (uint64_t part = 0; status == STATUS_OK && part < checkpoint->parts; part++) {
@@ -39,6 +43,7 @@ enum status checkpoint_read(const struct archived_log *log,
     if (status == STATUS_OK && (left != 0 || store.partial.size > 0)) {
         status = object_fail(log->call, STATUS_CORRUPT, "the parts of %s do not add up", name.text);
     }
+    archive_expect_nothing(log->archive);
     buf_close(&store.partial);
     buf_close(&bytes);
     return status;
@@ -66,6 +71,22 @@ static enum status load(struct restored_state *state, const struct archived_log 
     if (status == STATUS_OK) {
         paged_set_cache_size(state->machine, CACHE_SIZE);
     }
+    return status;
+}
+
+enum status restored_state_resume(struct restored_state *state, const char *path, size_t cache_size,
+                                  struct object_call *call)
+{
+    char *error = NULL;
+    *state = (struct restored_state){.call = call};
+    enum status status = kv_open_rocksdb(path, cache_size, &state->kv, &error);
+    status = status == STATUS_OK ? machine_open(state->kv, NULL, &state->machine, &error) : status;
+    if (status == STATUS_OK) {
+        paged_set_cache_size(state->machine, cache_size);
+    } else {
+        status = object_fail(call, status, "%s", error != NULL ? error : status_text(status));
+    }
+    free(error);
     return status;
 }
 
@@ -97,7 +118,7 @@ struct replay {
     const struct checkpoint_object *checkpoint;
 };
 
-static bool is_readable(struct slice payload)
+bool entry_is_readable(struct slice payload)
 {
     struct entry_reader reader;
     struct operation operation;
@@ -119,7 +140,7 @@ static enum status on_entry(void *context, const struct log_frame *frame, struct
     if (frame->type != LOG_FRAME_COMMAND || frame->index <= machine_applied_index(state->machine)) {
         return STATUS_OK;
     }
-    if (!is_readable(payload)) {
+    if (!entry_is_readable(payload)) {
         return object_fail(state->call, STATUS_NOT_SUPPORTED,
                            "a later release of raftmq wrote entry %" PRIu64, frame->index);
     }
@@ -160,4 +181,19 @@ void restored_state_close(struct restored_state *state)
         kv_close(state->kv);
     }
     *state = (struct restored_state){0};
+}
+
+enum status restored_state_survey(const struct restored_state *state,
+                                  const struct archived_log *log, struct pack_losses *losses)
+{
+    const char *group = log->signature.place.group.text;
+    struct pack_survey survey;
+    pack_survey_begin(&survey, state->machine);
+    enum status status = pack_survey_run(&survey, log->archive, log->call, group);
+    *losses = (struct pack_losses){0};
+    if (status == STATUS_OK) {
+        pack_survey_judge(&survey, state->machine, group, losses);
+    }
+    pack_survey_close(&survey);
+    return status;
 }

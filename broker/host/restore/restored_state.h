@@ -3,6 +3,7 @@
 #ifndef BROKER_HOST_RESTORE_RESTORED_STATE_H
 #define BROKER_HOST_RESTORE_RESTORED_STATE_H
 
+#include "broker/host/backup/pack_survey.h"
 #include "broker/host/restore/restore_point.h"
 #include "broker/machine/machine.h"
 
@@ -18,8 +19,19 @@ struct restored_state {
 WARN_UNUSED enum status restored_state_open(struct restored_state *state,
                                             const struct archived_log *log,
                                             const struct restore_point *point, const char *path);
+/* Opens the store in `path` as it is, and borrows `call` for its errors. Close it after an error
+ * too. Errors: STATUS_CORRUPT, STATUS_IO, STATUS_DISK_FULL. */
+WARN_UNUSED enum status restored_state_resume(struct restored_state *state, const char *path,
+                                              size_t cache_size, struct object_call *call);
 void restored_state_close(struct restored_state *state);
 
+/* Looks for the history that the state lists. Errors: those of archive.h. */
+WARN_UNUSED enum status restored_state_survey(const struct restored_state *state,
+                                              const struct archived_log *log,
+                                              struct pack_losses *losses);
+
+/* Whether this release knows all operations of an entry. */
+bool entry_is_readable(struct slice payload);
 /* As machine_apply(), and writes a checkpoint when one is due. Errors as above. */
 WARN_UNUSED enum status restored_state_apply(struct restored_state *state, uint64_t index,
                                              uint64_t position, struct slice payload);
