@@ -342,7 +342,9 @@ int main(int argc, char **argv)
         return EXIT_FAILURE;
     }
     if (options.action != ACTION_RUN) {
-        status = report(&settings, options.action);
+        status = node_check_archive(&settings, &log) == STATUS_OK
+                     ? report(&settings, options.action)
+                     : EXIT_FAILURE;
         settings_close(&settings);
         return status;
     }

@@ -1,6 +1,9 @@
+#include "broker/host/backup/final_upload.h"
 #include "broker/host/backup/uploader.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/node_view.h"
+#include "broker/host/standby/shadow.h"
+#include "broker/host/standby/standby_host.h"
 #include "broker/machine/mirror.h"
 
 #include <inttypes.h>
@@ -182,6 +185,15 @@ static void open_and_run(struct group_host *host)
     loop_seat_run(host->seat, on_loop_ended, host);
 }
 
+static enum status replace_data(struct group_host *host)
+{
+    if (host->recovery == RECOVERY_SUPERSEDED && shadow_is_ready(host->directory)) {
+        log_info(&host->log, "taking over the copy of the source's log", "");
+        return shadow_take_over(host->directory);
+    }
+    return host->recovery == RECOVERY_REOPEN ? STATUS_OK : group_get_copy(host);
+}
+
 /* All is closed. Open again if that was to get a copy. */
 static void after_run(void *argument)
 {
@@ -190,11 +202,15 @@ static void after_run(void *argument)
     broker_close(&host->broker);
     uploader_free(host->uploader);
     host->uploader = NULL;
+    standby_host_free(host->standby);
+    host->standby = NULL;
     group_close_store(host);
+    final_upload_run(host->final_upload);
+    host->final_upload = NULL;
     log_info(&host->log, "stopped", "");
     bool again = recovery_closes(host->recovery) && !host->stop_wanted;
     if (again || host->recovery == RECOVERY_SUPERSEDED) {
-        enum status status = host->recovery == RECOVERY_REOPEN ? STATUS_OK : group_get_copy(host);
+        enum status status = replace_data(host);
         status = status == STATUS_DISK_FULL ? STATUS_OK : status; // Opening waits for space.
         tell_started(host, status);
         again = again && status == STATUS_OK;
@@ -278,6 +294,7 @@ void group_on_tick(uv_timer_t *timer)
     registrar_tick(host->registrar);
     host->checkpointer.short_of_space = host->pressure.over_ratio || host->broker.disk_full;
     uploader_tick(host->uploader);
+    standby_host_tick(host->standby, now);
     checkpointer_tick(&host->checkpointer);
     apply_gate_tick(host);
     store_scrub_tick(host, now);
@@ -355,6 +372,7 @@ static void close_network(struct group_host *host)
     stopping_move(&host->stopping, CLOSING_NETWORK);
     host->broker.stopping = true;
     archive_lanes_stop(host->archive);
+    standby_host_stop(host->standby);
     group_forget_leader(host);
     group_monitor_closing(host);
     leader_link_close(&host->leader);
@@ -391,5 +409,6 @@ static void on_clients_gone(struct group_host *host)
 {
     stopping_move(&host->stopping, CLOSING_REPLICA);
     group_remember_for_copy(host);
+    host->final_upload = host->stop_wanted ? final_upload_plan(host->uploader) : NULL;
     replica_host_close(host->replica, on_replica_closed, host);
 }

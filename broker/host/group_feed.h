@@ -46,6 +46,7 @@ struct group_sample {
     bool disk_slow;
     bool clock_skew;
     bool retention_blocked;
+    bool retention_paused;
     bool name_taken;
 };
 

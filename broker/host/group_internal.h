@@ -87,8 +87,10 @@ struct group_host {
     struct checkpointer checkpointer;
     struct apply_gate apply_gate;
     struct store_scrub scrub;
-    struct archive_lanes *archive; /* NULL: there is no archive. */
-    struct uploader *uploader;     /* The same; also while the group is closed. */
+    struct archive_lanes *archive;     /* NULL: there is no archive. */
+    struct uploader *uploader;         /* The same; also while the group is closed. */
+    struct final_upload *final_upload; /* Planned while the group stops. */
+    struct standby_host *standby;      /* NULL until first used. */
 
     struct group_tls tls;
     struct leader_link leader;

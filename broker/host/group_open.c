@@ -187,6 +187,7 @@ static enum status try_open(struct group_host *host, struct replica_setup *setup
         *damage = DAMAGE_STORE;
     }
     if (status == STATUS_OK) {
+        host->broker.went_back = host->data.went_back;
         catch_up_begin(&host->broker);
         host->registrar = registrar_new(&host->loop, &host->broker,
                                         group_tls_to_nameserver(&host->tls), host->tls.made);
@@ -203,6 +204,7 @@ static enum status try_open(struct group_host *host, struct replica_setup *setup
         close_again(host);
         return status;
     }
+    host->data.went_back = false;
     group_access_open(host);
     group_open_vip(host);
     start_checkpointer(host);

@@ -1,6 +1,8 @@
 /* How the broker core reaches the world: each port is a call into the host's parts. */
+#include "broker/host/backup/uploader.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/monitor/group_describe.h"
+#include "broker/host/standby/standby_host.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>
@@ -242,6 +244,12 @@ static void port_turn_again(void *context)
     }
 }
 
+static void port_wish_backup(void *context, enum backup_wish wish)
+{
+    const struct group_host *host = context;
+    uploader_wish(host->uploader, wish);
+}
+
 static struct buf *transport_out(void *transport)
 {
     return transport == NULL ? NULL : conn_out(transport);
@@ -291,6 +299,8 @@ void group_ports_init(struct group_host *host)
         .ask_peer = port_ask_peer,
         .ask_broker = port_ask_broker,
         .turn_again = port_turn_again,
+        .wish_backup = port_wish_backup,
+        .standby = standby_host_serve,
         .transport = {transport_out, transport_flush, transport_congested, transport_affords},
         .archive = archive_lanes_ports(host->archive),
     };

@@ -135,6 +135,18 @@ enum status node_check(const struct settings *settings, const struct log *log)
     return status;
 }
 
+enum status node_check_archive(const struct settings *settings, const struct log *log)
+{
+    struct object_call call = {0};
+    enum status status = settings->archive.enabled
+                             ? object_store_check_files(&settings->archive.options.store, &call)
+                             : STATUS_OK;
+    if (status != STATUS_OK) {
+        log_error(log, "the archive's settings are not valid", "cause=\"%s\"", call.error);
+    }
+    return status;
+}
+
 void node_reloaded(struct node *node)
 {
     steward_reloaded(node->steward);

@@ -17,6 +17,8 @@ struct node_board;
 /* Check the files that the settings name (certificates and keys) without touching any data.
  * Errors: STATUS_INVALID_ARGUMENT  logged. */
 WARN_UNUSED enum status node_check(const struct settings *settings, const struct log *log);
+/* The same for the archive's credentials and CA bundle. A node serves without them. */
+WARN_UNUSED enum status node_check_archive(const struct settings *settings, const struct log *log);
 
 /* Call after settings_reload(). */
 void node_reloaded(struct node *node);

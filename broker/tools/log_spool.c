@@ -17,8 +17,11 @@ enum status log_spool_open(struct log_spool *spool, const struct archived_log *l
     struct buf path = {0};
     buf_printf(&path, "%s/log-XXXXXX", directory);
     buf_text(&path);
-    *spool = (struct log_spool){log, first_position, archived_log_rank(log, last),
+    *spool = (struct log_spool){log,
+                                first_position,
+                                archived_log_rank(log, last),
                                 mem_zalloc((log->object_count + 1) * sizeof *spool->sizes),
+                                mem_zalloc(log->object_count + 1),
                                 mkstemp((char *)path.data)};
     enum status status =
         spool->file >= 0 && unlink(buf_text(&path)) == 0 ? STATUS_OK : file_failed(spool);
@@ -32,6 +35,7 @@ void log_spool_close(struct log_spool *spool)
         close(spool->file);
     }
     free(spool->sizes);
+    free(spool->expected);
     *spool = (struct log_spool){0};
 }
 
@@ -49,6 +53,17 @@ static enum status fetch(struct log_spool *spool, size_t ordinal)
     spool->sizes[ordinal] = status == STATUS_OK ? (uint32_t)frames.size : 0;
     buf_close(&frames);
     return status;
+}
+
+size_t log_spool_foresee(struct log_spool *spool, uint64_t position)
+{
+    size_t end = archived_log_rank_at(spool->log, position);
+    end = end < spool->object_count ? end : spool->object_count;
+    if (end == 0 || spool->expected[end - 1]) {
+        return SIZE_MAX;
+    }
+    spool->expected[end - 1] = true;
+    return end - 1;
 }
 
 enum status log_spool_read(struct log_spool *spool, uint64_t position, size_t size, uint8_t *to)

@@ -9,6 +9,7 @@ struct log_spool {
     uint64_t first_position; /* Where the file begins. */
     size_t object_count;     /* Later objects are beyond the restore point. */
     uint32_t *sizes;         /* By ordinal; 0: not fetched. */
+    bool *expected;          /* The same: announced, or fetched. */
     int file;
 };
 
@@ -18,6 +19,10 @@ WARN_UNUSED enum status log_spool_open(struct log_spool *spool, const struct arc
                                        const char *directory, uint64_t first_position,
                                        uint64_t last);
 void log_spool_close(struct log_spool *spool);
+
+/* The ordinal of the object that a read there will fetch, the first time that it is asked for;
+ * otherwise SIZE_MAX. */
+size_t log_spool_foresee(struct log_spool *spool, uint64_t position);
 
 /* Errors: as above, and those of archived_log.h. */
 WARN_UNUSED enum status log_spool_read(struct log_spool *spool, uint64_t position, size_t size,

@@ -1,5 +1,6 @@
 #include "broker/tools/restore_plan.h"
 
+#include "broker/host/restore/restored_replica.h"
 #include "broker/host/restore/restored_state.h"
 #include "broker/machine/items.h"
 #include "common/base/clock.h"
@@ -9,8 +10,6 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-
-/* For elections after the last upload, should the clock be no help. */
 
 void restore_plan_close(struct restore_plan *plan)
 {
@@ -43,10 +42,11 @@ static enum cli_exit add_group(struct source *source, struct restore_plan *plan,
                                const struct signature *signature)
 {
     struct planned_group *group = &plan->groups[plan->count++];
-    enum cli_exit code =
-        source_fail(source, signature->place.group.text,
-                    archived_log_open(&group->log, source->archive, &source->call, signature));
-    return code == CLI_OK ? source_find_point(source, &group->log, &group->point) : code;
+    enum cli_exit code = source_fail(source, signature->place.group.text,
+                                     source_open_log(source, signature, &group->log));
+    code = code == CLI_OK ? source_find_point(source, &group->log, &group->point) : code;
+    group->complete_ms = source_complete_ms(source, &group->log, &group->point);
+    return code;
 }
 
 enum status recorded_topology(const struct machine *machine, struct object_call *call,
@@ -139,6 +139,7 @@ static enum cli_exit add_groups(struct source *source, struct restore_plan *plan
 {
     struct topology *topology = topology_copy(NULL);
     enum cli_exit code = CLI_OK;
+    source_open_logs(source);
     plan->groups = mem_zalloc(source->count * sizeof *plan->groups);
     for (size_t i = 0; i < source->count && !list_has(source->options->skip, METADATA_GROUP); i++) {
         if (strcmp(source->signatures[i].place.group.text, METADATA_GROUP) == 0) {
@@ -164,8 +165,8 @@ static enum cli_exit add_groups(struct source *source, struct restore_plan *plan
 static uint32_t fingerprint(const struct settings *settings, const struct restore_plan *plan)
 {
     struct buf facts = {0};
-    buf_printf(&facts, "%s %d %d %" PRIu64, settings->cluster.text, settings->port_step,
-               settings->metadata_offset, plan->term);
+    buf_printf(&facts, "%s %d %d %d %" PRIu64, settings->cluster.text, settings->port_step,
+               settings->metadata_offset, restore_forks(settings), plan->term);
     for (size_t i = 0; i < settings->node_count; i++) {
         buf_put_le64(&facts, settings->nodes[i].id);
         host_format(settings->nodes[i].raft_host, &facts);

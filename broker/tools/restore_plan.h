@@ -8,6 +8,7 @@
 struct planned_group {
     struct archived_log log;
     struct restore_point point;
+    uint64_t complete_ms; /* See source_complete_ms(). */
 };
 
 struct restore_plan {

@@ -2,14 +2,18 @@
 
 #include "admin/format/time_text.h"
 #include "broker/host/storage/tree.h"
+#include "common/base/config.h"
 #include "common/base/config_syntax.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
+
+enum { THREADS_MAX = 32 };
 
 static atomic_bool interrupted;
 
@@ -80,9 +84,21 @@ static enum cli_exit read_options(struct source *source)
     return code;
 }
 
+/* The file names the cluster that the archive belongs to, unless the operator has named one. */
+static enum cli_exit follow_nameservers(struct source *source)
+{
+    struct cli *cli = source->cli;
+    const struct config *config = source->settings.config;
+    if (cli->client == NULL || !cli->default_nameservers || !config_is_set(config, "namesrvAddr")) {
+        return CLI_OK;
+    }
+    return cli_reconnect(cli, config_text(config, "namesrvAddr"));
+}
+
 static enum cli_exit open_archive(struct source *source)
 {
     const char *path = source->options->config;
+    const struct archive_options *options = &source->settings.archive.options;
     const struct settings_sources sources = {
         .path = path, .environment = environ, .exists = exists};
     if (settings_read(&source->settings, &sources, &source->log) != STATUS_OK) {
@@ -92,32 +108,91 @@ static enum cli_exit open_archive(struct source *source)
     if (!source->settings.archive.enabled) {
         return cli_fail(source->cli, CLI_FAILED, "%s has no archiveUrl", path);
     }
-    return source_fail(
-        source, path,
-        archive_open(&source->settings.archive.options, &source->call, &source->archive));
+    enum status status = archive_open(options, &source->call, &source->archive);
+    status =
+        status == STATUS_OK ? object_store_check_files(&options->store, &source->call) : status;
+    if (status != STATUS_OK) {
+        return source_fail(source, path, status);
+    }
+    archive_read_ahead(source->archive, &interrupted);
+    return follow_nameservers(source);
 }
 
-static enum cli_exit read_signatures(struct source *source)
+struct parallel {
+    struct source *source;
+    size_t count;
+    source_job *run;
+    void *context;
+    atomic_size_t next;
+};
+
+static void *run_jobs(void *context)
+{
+    struct parallel *parallel = context;
+    for (size_t number; (number = parallel->next++) < parallel->count;) {
+        struct object_call call = {.canceled = &interrupted};
+        parallel->run(parallel->source, number, &call, parallel->context);
+    }
+    return NULL;
+}
+
+void source_in_parallel(struct source *source, size_t count, source_job *run, void *context)
+{
+    struct parallel parallel = {source, count, run, context, 0};
+    pthread_t threads[THREADS_MAX];
+    size_t started = 0;
+    while (started + 1 < count && started < THREADS_MAX &&
+           pthread_create(&threads[started], NULL, run_jobs, &parallel) == 0) {
+        started++;
+    }
+    run_jobs(&parallel);
+    while (started > 0) {
+        pthread_join(threads[--started], NULL);
+    }
+}
+
+struct signature_read {
+    struct signature signature;
+    enum status status;
+    struct object_call call;
+};
+
+static void read_signature(struct source *source, size_t number, struct object_call *call,
+                           void *context)
+{
+    struct signature_read *read = (struct signature_read *)context + number;
+    read->status =
+        signature_get(source->archive, call, read->signature.place.lineage, &read->signature);
+    read->call = *call;
+}
+
+enum cli_exit source_list(struct source *source)
 {
     struct buf lineages = {0};
-    enum status unreadable = STATUS_OK;
     enum status status = lineages_list(source->archive, &source->call, &lineages);
-    size_t count = lineages.size / sizeof(uint64_t);
+    size_t count = status == STATUS_OK ? lineages.size / sizeof(uint64_t) : 0;
+    struct signature_read *reads = mem_zalloc((count + 1) * sizeof *reads);
     source->signatures = mem_zalloc((count + 1) * sizeof *source->signatures);
-    for (size_t i = 0; status == STATUS_OK && i < count; i++) {
-        uint64_t lineage;
-        memcpy(&lineage, lineages.data + i * sizeof lineage, sizeof lineage);
-        status = signature_get(source->archive, &source->call, lineage,
-                               &source->signatures[source->count]);
-        source->count += status == STATUS_OK;
-        if (status == STATUS_DENIED || status == STATUS_CORRUPT || status == STATUS_NOT_SUPPORTED) {
-            cli_fail(source->cli, CLI_OK, "cannot read the backup %s: %s", id_text(lineage).text,
-                     source->call.error);
-            source->unreadable++;
-            unreadable = status;
-        }
-        status = status == unreadable || status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    for (size_t i = 0; i < count; i++) {
+        memcpy(&reads[i].signature.place.lineage, lineages.data + i * sizeof(uint64_t),
+               sizeof(uint64_t));
     }
+    source_in_parallel(source, count, read_signature, reads);
+    for (size_t i = 0; status == STATUS_OK && i < count; i++) {
+        const struct signature_read *read = &reads[i];
+        if (read->status == STATUS_OK) {
+            source->signatures[source->count++] = read->signature;
+        } else if (read->status == STATUS_DENIED || read->status == STATUS_CORRUPT ||
+                   read->status == STATUS_NOT_SUPPORTED) {
+            cli_fail(source->cli, CLI_OK, "cannot read the backup %s: %s",
+                     id_text(read->signature.place.lineage).text, read->call.error);
+            source->unreadable++;
+        } else if (read->status != STATUS_NOT_FOUND) {
+            status = read->status;
+            source->call = read->call;
+        }
+    }
+    free(reads);
     buf_close(&lineages);
     if (status == STATUS_OK && source->count == 0 && source->unreadable > 0) {
         return cli_fail(source->cli, CLI_FAILED, "no backup can be read; check archiveKeyFile");
@@ -125,8 +200,40 @@ static enum cli_exit read_signatures(struct source *source)
     return source_fail(source, "cannot list the archive", status);
 }
 
-enum cli_exit source_begin(struct cli *cli, const struct archive_tool_options *options,
-                           struct source **out)
+/* One that fails is opened again when it is needed, and reported then. */
+static void open_log(struct source *source, size_t number, struct object_call *call, void *context)
+{
+    const struct signature *signature = &source->signatures[number];
+    struct archived_log *log = &source->opened[number];
+    (void)context;
+    if (source_wants(source, signature->place.group.text) &&
+        archived_log_open(log, source->archive, call, signature) != STATUS_OK) {
+        archived_log_close(log);
+    }
+}
+
+void source_open_logs(struct source *source)
+{
+    source->opened = mem_zalloc(source->count * sizeof *source->opened);
+    source_in_parallel(source, source->count, open_log, NULL);
+}
+
+enum status source_open_log(struct source *source, const struct signature *signature,
+                            struct archived_log *log)
+{
+    struct archived_log *opened =
+        source->opened == NULL ? NULL : &source->opened[signature - source->signatures];
+    if (opened == NULL || opened->archive == NULL) {
+        return archived_log_open(log, source->archive, &source->call, signature);
+    }
+    *log = *opened;
+    log->call = &source->call;
+    *opened = (struct archived_log){0};
+    return STATUS_OK;
+}
+
+enum cli_exit source_prepare(struct cli *cli, const struct archive_tool_options *options,
+                             struct source **out)
 {
     struct source *source = *out = mem_zalloc(sizeof *source);
     // A second signal ends the process at once.
@@ -140,8 +247,14 @@ enum cli_exit source_begin(struct cli *cli, const struct archive_tool_options *o
     source->call.canceled = &interrupted;
     log_init(&source->log, stderr, LOG_ERROR, "raftmq");
     enum cli_exit code = read_options(source);
-    code = code == CLI_OK ? open_archive(source) : code;
-    return code == CLI_OK ? read_signatures(source) : code;
+    return code == CLI_OK ? open_archive(source) : code;
+}
+
+enum cli_exit source_begin(struct cli *cli, const struct archive_tool_options *options,
+                           struct source **out)
+{
+    enum cli_exit code = source_prepare(cli, options, out);
+    return code == CLI_OK ? source_list(*out) : code;
 }
 
 enum cli_exit source_end(struct source *source, enum cli_exit code)
@@ -152,6 +265,10 @@ enum cli_exit source_end(struct source *source, enum cli_exit code)
     if (code == CLI_OK && !output_written(source->cli)) {
         code = cli_fail(source->cli, CLI_FAILED, "done, but the output could not be written");
     }
+    for (size_t i = 0; source->opened != NULL && i < source->count; i++) {
+        archived_log_close(&source->opened[i]);
+    }
+    free(source->opened);
     archive_close(source->archive);
     if (source->settings.config != NULL) {
         settings_close(&source->settings);
@@ -176,30 +293,4 @@ enum cli_exit source_make_work(struct source *source)
     }
     source->work = (char *)buf_take(&path);
     return CLI_OK;
-}
-
-enum cli_exit source_find_point(struct source *source, const struct archived_log *log,
-                                struct restore_point *point)
-{
-    const char *group = log->signature.place.group.text;
-    enum status status = restore_point_find(log, source->time_ms, point);
-    const struct stored_checkpoint *oldest = inventory_oldest(&log->inventory);
-    if (status == STATUS_STALE && oldest == NULL) {
-        return cli_fail(source->cli, CLI_FAILED,
-                        "%s: the backup has no checkpoint with the log that it needs", group);
-    }
-    if (status == STATUS_STALE) {
-        return cli_fail(source->cli, CLI_FAILED, "%s: the backup reaches back only to %s", group,
-                        time_text(oldest->name.time_ms).text);
-    }
-    if (status != STATUS_OK || point->shortfall == SHORTFALL_NONE) {
-        return source_fail(source, group, status);
-    }
-    bool accepted = source->options->accept_loss;
-    return cli_fail(source->cli, accepted ? CLI_OK : CLI_FAILED, "%s: after %s, %s%s", group,
-                    time_text(point->time_ms).text,
-                    point->shortfall == SHORTFALL_GAP
-                        ? "the backup has a gap"
-                        : "two copies of the group have written to the backup",
-                    accepted ? "; stopping there" : "; choose another time, or use --accept-loss");
 }

@@ -187,5 +187,9 @@ enum cli_exit source_choose(struct source *source)
                         source->settings.cluster.text);
     }
     qsort(source->signatures, source->count, sizeof *source->signatures, compare_groups);
-    return check_unique(source);
+    enum cli_exit code = check_unique(source);
+    if (code == CLI_OK) {
+        source_await_statements(source);
+    }
+    return code;
 }

@@ -8,7 +8,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* A plan has no hashes. */
+static const struct column plan_columns[] = {
+    {"BROKER", "group"},
+    {"BACKUP", "backup"},
+    {"ENTRY", "index"},
+    {"TIME", "pointTime"},
+    {"COMPLETE THROUGH", "completeTime"},
+};
+
 static const struct column columns[] = {
     {"BROKER", "group"},   {"BACKUP", "backup"},        {"ENTRY", "index"},
     {"TIME", "pointTime"}, {"STATE HASH", "stateHash"},
@@ -46,7 +53,10 @@ static void print_plan(struct source *source, const struct restore_plan *plan)
     struct buf from = {0};
     json_t *rows = json_array();
     for (size_t i = 0; i < plan->count; i++) {
-        json_array_append_new(rows, row_of(&plan->groups[i]));
+        json_t *row = row_of(&plan->groups[i]);
+        json_object_set_new(row, "completeTime",
+                            json_integer((json_int_t)plan->groups[i].complete_ms));
+        json_array_append_new(rows, row);
     }
     // The first nodes may be running before the last is restored, and have begun backups too.
     uint64_t cluster_id = source->signatures[0].cluster_id;
@@ -62,7 +72,7 @@ static void print_plan(struct source *source, const struct restore_plan *plan)
         output_json(cli, json_pack("{s:O, s:s, s:o}", "groups", rows, "point", plan->point,
                                    "command", json_slice(buf_slice(&command))));
     } else {
-        output_table(cli->out, rows, columns, OUTPUT_COUNT(columns) - 1);
+        output_table(cli->out, rows, plan_columns, OUTPUT_COUNT(plan_columns));
         fprintf(cli->out,
                 "\nNothing was changed. Run this on every node, with the same point:\n\n");
         output_line(cli->out, "  %s", buf_text(&command));
@@ -94,11 +104,28 @@ static void warn_of_retention(struct cli *cli, const char *group,
 static void warn_of_start(struct cli *cli, const struct replica_restore *restore)
 {
     const char *name = restore->group->name.text;
+    if (restore->losses.count > 0) {
+        cli_fail(cli, CLI_OK, "%s: %s; consumers stop at those messages until they are purged",
+                 name, restore->losses.text);
+    }
     if (restore->migrating) {
         cli_fail(cli, CLI_OK,
                  "%s was part of a migration, which continues when it starts, and may fence or "
                  "reconfigure the same source; keep a drill off that network",
                  name);
+    }
+    if (restore_forks(restore->settings)) {
+        const struct overdue *overdue = &restore->overdue;
+        const struct overdue_topics *topics =
+            overdue->by_node.count > 0 ? &overdue->by_node : &overdue->by_state;
+        if (topics->count > 0) {
+            cli_fail(cli, CLI_OK,
+                     "%s: once retention resumes, it deletes old messages of %.*s (topics "
+                     "affected: %" PRIu64 ")",
+                     name, SLICE_ARGS(buf_slice(&topics->example)),
+                     overdue->by_node.count + overdue->by_state.count);
+        }
+        return;
     }
     warn_of_retention(cli, name, &restore->overdue.by_node,
                       "to keep them, set fileReservedTime=0 on all nodes first");
@@ -140,11 +167,19 @@ static enum cli_exit restore_node(struct source *source, const struct restore_pl
     json_t *rows = json_array();
     enum cli_exit code = data_root_open(&root, source->cli, source->settings.store_path.text);
     bool begun = code == CLI_OK;
+    struct buf groups = {0};
+    // Groups without a record may have peers in other configurations.
+    for (size_t i = 0; source->signatures[0].cluster_id != 0 && i < source->settings.listed_count;
+         i++) {
+        buf_printf(&groups, "%s;", source->settings.listed[i].name.text);
+    }
     for (size_t i = 0; i < replicas->count && code == CLI_OK; i++) {
         struct replica_restore restore = {.settings = &source->settings,
                                           .group = &replicas->replicas[i].group,
                                           .log = &source->log,
+                                          .accept_loss = source->options->accept_loss,
                                           .term = plan->term,
+                                          .groups = buf_slice(&groups),
                                           .now_ms = clock_wall_ms(clock_system())};
         const struct planned_group *group = restore_plan_find(plan, restore.group->name.text);
         code = group == NULL ? CLI_OK : restore_group(source, &root, &restore, group, rows);
@@ -157,6 +192,12 @@ static enum cli_exit restore_node(struct source *source, const struct restore_pl
                  "the restore is incomplete, and this node will not start until one succeeds; "
                  "`raftmq backup verify` finds all faults of a backup");
     }
+    if (code == CLI_OK && restore_forks(&source->settings) && !source->cli->json) {
+        cli_fail(source->cli, CLI_OK,
+                 "retention is paused; once the cluster runs, resume it with `raftmq config set "
+                 "retentionPaused=false`");
+    }
+    buf_close(&groups);
     data_root_close(&root);
     json_decref(rows);
     return code;

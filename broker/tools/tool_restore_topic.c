@@ -1,7 +1,11 @@
 /* raftmq restore topic: finds each broker group's part of the topic, and then copies them all. */
 #include "admin/cluster/topic_places.h"
+#include "broker/machine/fork.h"
 #include "broker/machine/items.h"
+#include "broker/machine/lmq_feeds.h"
+#include "broker/tools/running_cluster.h"
 #include "broker/tools/topic_refill.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
 #include <inttypes.h>
@@ -18,6 +22,7 @@ struct topic_restore {
     struct source *source;
     struct slice name;
     struct topic_places places; /* Of the new topic. */
+    struct running_cluster running;
     struct topic_part *parts;
     size_t count;
 };
@@ -129,17 +134,71 @@ static bool began_later(const struct archived_log *log, uint64_t time_ms)
            point.shortfall == SHORTFALL_NONE;
 }
 
+static const struct topic_place *place_of(const struct topic_restore *restore, const char *group)
+{
+    const char *into = restore->source->options->into;
+    return topic_places_find(&restore->places, into != NULL ? into : group);
+}
+
+/* The entry from whose state an interrupted restore was copying this part, or 0. */
+static uint64_t index_begun(const struct topic_restore *restore, const struct topic_part *part)
+{
+    const struct backup_place *backup = &part->log.signature.place;
+    const struct topic_place *place = place_of(restore, backup->group.text);
+    return place == NULL || place->state != PLACE_PRESENT
+               ? 0
+               : restore_mark_index(topic_attribute(&place->config, ATTRIBUTE_RESTORE),
+                                    backup->lineage, restore->name);
+}
+
+/* Another state could have other messages at the offsets that are copied already. */
+static enum cli_exit resume_part(struct topic_restore *restore, struct topic_part *part,
+                                 uint64_t index)
+{
+    struct source *source = restore->source;
+    const char *group = part->log.signature.place.group.text;
+    struct restore_point wanted = {.index = index};
+    enum status status = restore_point_find_up_to(&part->log, RESTORE_NEWEST, index, &part->point);
+    if (status == STATUS_OK && source->time_ms != RESTORE_NEWEST) {
+        status = restore_point_find(&part->log, source->time_ms, &wanted);
+    }
+    if (status == STATUS_STALE || (status == STATUS_OK && part->point.index != index)) {
+        return cli_fail(source->cli, CLI_FAILED,
+                        "%s: the backup lacks the state that %s was begun from; delete that topic",
+                        group, source->options->as);
+    }
+    if (status == STATUS_OK && wanted.index != index) {
+        return cli_fail(
+            source->cli, CLI_FAILED,
+            "%s: %s was begun from the state at %s; leave out --to, or delete that topic", group,
+            source->options->as, time_text(part->point.time_ms).text);
+    }
+    part->begun = part->marked = true;
+    part->published = !restore_mark_is_filling(
+        topic_attribute(&place_of(restore, group)->config, ATTRIBUTE_RESTORE));
+    status = status == STATUS_OK ? open_state(restore, part) : status;
+    if (status == STATUS_OK) {
+        cli_fail(source->cli, CLI_OK, "%s: continuing the restore of the state at %s", group,
+                 time_text(part->point.time_ms).text);
+    }
+    return source_fail(source, group, status);
+}
+
 static enum cli_exit find_part(struct topic_restore *restore, const struct signature *signature)
 {
     struct source *source = restore->source;
     struct topic_part *part = &restore->parts[restore->count++];
     const char *group = signature->place.group.text;
-    enum cli_exit code = source_fail(
-        source, group, archived_log_open(&part->log, source->archive, &source->call, signature));
+    enum cli_exit code = source_fail(source, group, source_open_log(source, signature, &part->log));
     if (code != CLI_OK || began_later(&part->log, source->time_ms)) {
         return code;
     }
-    code = source_find_point(source, &part->log, &part->point);
+    uint64_t begun_index = index_begun(restore, part);
+    if (begun_index != 0) {
+        return resume_part(restore, part, begun_index);
+    }
+    code = running_cluster_check(&restore->running, source, &part->log);
+    code = code == CLI_OK ? source_find_point(source, &part->log, &part->point) : code;
     return code == CLI_OK ? source_fail(source, group, open_state(restore, part)) : code;
 }
 
@@ -157,6 +216,7 @@ static enum cli_exit find_parts(struct topic_restore *restore)
     struct source *source = restore->source;
     const char *broker = source->options->broker;
     enum cli_exit code = CLI_OK;
+    source_open_logs(source);
     restore->parts = mem_zalloc(source->count * sizeof *restore->parts);
     for (size_t i = 0; i < source->count && code == CLI_OK; i++) {
         const char *group = source->signatures[i].place.group.text;
@@ -169,7 +229,7 @@ static enum cli_exit find_parts(struct topic_restore *restore)
     }
     for (size_t i = 0; i < restore->count && code == CLI_OK; i++) {
         struct topic_part *part = &restore->parts[i];
-        if (part->topic == NULL && source->time_ms == RESTORE_NEWEST) {
+        if (part->topic == NULL && !part->begun && source->time_ms == RESTORE_NEWEST) {
             code = go_before_deletion(restore, part);
         }
     }
@@ -182,6 +242,21 @@ static enum cli_exit find_parts(struct topic_restore *restore)
 
 /* ---- Copying ---- */
 
+static bool is_resumed(const struct topic_restore *restore, const struct topic_place *place)
+{
+    bool found = false;
+    if (restore->parts == NULL) {
+        return topic_attribute(&place->config, ATTRIBUTE_RESTORE).size > 0;
+    }
+    for (size_t i = 0; i < restore->count; i++) {
+        const struct topic_part *part = &restore->parts[i];
+        found |= part->begun && part->target == place->broker &&
+                 index_begun(restore, part) == part->point.index;
+    }
+    return found;
+}
+
+/* Before the parts are found, any interrupted restore may be this one. */
 static enum cli_exit check_new(struct topic_restore *restore)
 {
     const struct archive_tool_options *options = restore->source->options;
@@ -194,7 +269,7 @@ static enum cli_exit check_new(struct topic_restore *restore)
             continue;
         }
         code = topic_place_read(cli, options->as, place);
-        if (code == CLI_OK && place->state != PLACE_ABSENT) {
+        if (code == CLI_OK && place->state != PLACE_ABSENT && !is_resumed(restore, place)) {
             code = cli_fail(cli, CLI_FAILED,
                             "%s exists on %.*s; a restore changes no topic, so choose another name",
                             options->as, SLICE_ARGS(place->broker->name));
@@ -236,27 +311,55 @@ static json_t *row_of(const struct topic_part *part)
                      "undecided", undecided, "delayed", delayed);
 }
 
+static bool has_fed_lmqs(const struct topic_part *part)
+{
+    bool found = topic_fed_lmqs(part->topic);
+    MAP_FOREACH(node, lmq_feeds(part->state.machine))
+    {
+        const struct lmq_feed *feed = CONTAINER_OF(node, struct lmq_feed, node);
+        found |= feed->topic_id == part->topic->id && feed->entries > 0;
+    }
+    return found;
+}
+
 static void report(const struct topic_restore *restore)
 {
     struct cli *cli = restore->source->cli;
     json_t *rows = json_array();
     json_int_t left_out = 0;
     uint64_t renumbered = 0;
+    uint64_t return_ms = 0;
+    bool fed_lmqs = false;
     for (size_t i = 0; i < restore->count; i++) {
         if (restore->parts[i].topic != NULL) {
             json_t *row = row_of(&restore->parts[i]);
             left_out += json_member_number(row, "undecided") + json_member_number(row, "delayed");
             renumbered += restore->parts[i].renumbered;
+            fed_lmqs |= has_fed_lmqs(&restore->parts[i]);
+            uint64_t own_ms =
+                machine_topic_return_ms(restore->parts[i].state.machine, restore->name);
+            return_ms = own_ms > return_ms ? own_ms : return_ms;
             json_array_append_new(rows, row);
         }
     }
     output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
     fflush(cli->out);
+    if (return_ms != 0 && restore->source->time_ms == RESTORE_NEWEST && !cli->json) {
+        cli_fail(cli, CLI_OK,
+                 "%.*s was deleted, and created again at %s; for its earlier messages, use --to "
+                 "with a time before the deletion",
+                 SLICE_ARGS(restore->name), time_text(return_ms).text);
+    }
     if (left_out > 0 && !cli->json) {
         cli_fail(cli, CLI_OK,
                  "%lld undecided or delayed messages were left out; only `raftmq restore cluster` "
                  "brings those back",
                  (long long)left_out);
+    }
+    if (fed_lmqs && !cli->json) {
+        cli_fail(cli, CLI_OK,
+                 "the messages have not entered their LMQs again, which other topics "
+                 "and their consumers share");
     }
     if (renumbered > 0 && !cli->json) {
         cli_fail(cli, CLI_OK,
@@ -266,26 +369,47 @@ static void report(const struct topic_restore *restore)
     }
 }
 
-/* Clients see no part before all are complete. */
+enum copy_step { STEP_CREATE, STEP_REFILL, STEP_PUBLISH, STEP_UNMARK, STEP_COUNT };
+
+static enum cli_exit take_step(struct source *source, struct topic_part *part, enum copy_step step)
+{
+    switch (step) {
+    case STEP_CREATE:
+        return part->begun ? CLI_OK : topic_part_create(source, part);
+    case STEP_REFILL:
+        return topic_part_refill(source, part);
+    case STEP_PUBLISH:
+        return part->published ? CLI_OK : topic_part_publish(source, part);
+    default:
+        return topic_part_unmark(source, part);
+    }
+}
+
+/* All parts take each step before any takes the next. So they are bound to their states from the
+ * start, clients see none before all are complete, and the marks outlast every other step. */
 static enum cli_exit copy_parts(struct topic_restore *restore)
 {
     struct source *source = restore->source;
     enum cli_exit code = CLI_OK;
-    for (size_t i = 0; i < restore->count && code == CLI_OK; i++) {
-        struct topic_part *part = &restore->parts[i];
-        if (part->topic != NULL) {
-            code = topic_part_create(source, part);
-            code = code == CLI_OK ? topic_part_refill(source, part) : code;
+    bool resumable = true;
+    for (enum copy_step step = STEP_CREATE; step < STEP_COUNT && code == CLI_OK; step++) {
+        for (size_t i = 0; i < restore->count && code == CLI_OK; i++) {
+            struct topic_part *part = &restore->parts[i];
+            if (part->topic != NULL) {
+                code = take_step(source, part, step);
+                resumable &= part->marked;
+            }
+        }
+        if (code != CLI_OK && step == STEP_UNMARK) {
+            return cli_fail(source->cli, code,
+                            "%s is complete, but may keep the attribute " ATTRIBUTE_RESTORE,
+                            source->options->as);
         }
     }
-    for (size_t i = 0; i < restore->count && code == CLI_OK; i++) {
-        code = restore->parts[i].topic == NULL ? CLI_OK
-                                               : topic_part_publish(source, &restore->parts[i]);
-    }
     if (code != CLI_OK) {
-        return cli_fail(source->cli, code,
-                        "%s may exist in part; delete it with `raftmq topic delete`, and try again",
-                        source->options->as);
+        return cli_fail(source->cli, code, "%s may exist in part; %s", source->options->as,
+                        resumable ? "run the command again to continue"
+                                  : "delete it with `raftmq topic delete`, and try again");
     }
     report(restore);
     return CLI_OK;
@@ -328,14 +452,23 @@ enum cli_exit tool_restore_topic(struct cli *cli, const struct archive_tool_opti
     if (code != CLI_OK) {
         return code;
     }
-    code = source_begin(cli, options, &restore.source);
-    code = code == CLI_OK ? source_choose(restore.source) : code;
+    code = source_prepare(cli, options, &restore.source);
     code =
         code == CLI_OK ? topic_places_open(cli, options->as, options->into, &restore.places) : code;
     code = code == CLI_OK ? check_new(&restore) : code;
+    if (code == CLI_OK) {
+        running_cluster_flush(&restore.running, restore.source, &restore.places.brokers);
+        code = source_list(restore.source);
+    }
+    code = code == CLI_OK ? source_choose(restore.source) : code;
+    code = code == CLI_OK ? running_cluster_match(&restore.running, restore.source) : code;
     code = code == CLI_OK ? source_make_work(restore.source) : code;
     code = code == CLI_OK ? find_parts(&restore) : code;
     code = code == CLI_OK ? find_targets(&restore) : code;
+    for (size_t i = 0; i < restore.count && code == CLI_OK; i++) {
+        const struct topic_part *part = &restore.parts[i];
+        code = part->topic == NULL ? CLI_OK : topic_part_check(restore.source, part);
+    }
     code = code == CLI_OK ? check_new(&restore) : code; // Finding may have taken long.
     if (code == CLI_OK) {
         code = cli->dry_run ? preview_parts(&restore) : copy_parts(&restore);
@@ -345,6 +478,7 @@ enum cli_exit tool_restore_topic(struct cli *cli, const struct archive_tool_opti
         archived_log_close(&restore.parts[i].log);
     }
     free(restore.parts);
+    running_cluster_close(&restore.running);
     topic_places_close(&restore.places);
     return source_end(restore.source, code);
 }

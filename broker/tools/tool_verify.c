@@ -1,7 +1,9 @@
 /* raftmq backup verify: reads every object, and builds each group's state. */
 #include "broker/core/history/history_walk.h"
+#include "broker/core/read/pack_names.h"
 #include "broker/host/restore/restored_state.h"
 #include "broker/tools/restore_plan.h"
+#include "common/base/clock.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -9,16 +11,22 @@
 enum { FAULTS_LISTED_MAX = 100 };
 
 static const struct column columns[] = {
-    {"BROKER", "group"},         {"BACKUP", "backup"},
-    {"OBJECTS", "objects"},      {"FAULTS", "faultCount"},
-    {"ENTRY", "index"},          {"TIME", "pointTime"},
-    {"STATE HASH", "stateHash"}, {"BORROWED", "borrowedPacks"},
+    {"BROKER", "group"},
+    {"BACKUP", "backup"},
+    {"OBJECTS", "objects"},
+    {"FAULTS", "faultCount"},
+    {"ENTRY", "index"},
+    {"TIME", "pointTime"},
+    {"STATE HASH", "stateHash"},
+    {"BORROWED", "borrowedPacks"},
+    {"COMPLETE THROUGH", "completeTime"},
 };
 
 struct verification {
     struct source *source;
     struct archived_log log;
     struct topology *topology; /* Filled by the trial of the metadata group. */
+    uint64_t opened_ms;        /* Wall clock. */
     uint64_t objects;
     uint64_t fault_count;
     json_t *faults;
@@ -61,11 +69,15 @@ static enum status read_log(struct verification *verification)
     const struct archived_log *log = &verification->log;
     struct buf frames = {0};
     enum status status = STATUS_OK;
+    for (size_t i = 0; i < log->object_count; i++) {
+        archived_log_expect(log, i);
+    }
     for (size_t i = 0; i < log->object_count && status == STATUS_OK; i++) {
         status =
             note_object(verification, archived_log_load(log, i, &frames), log->objects[i].last);
         verification->objects++;
     }
+    archive_expect_nothing(log->archive);
     buf_close(&frames);
     for (size_t i = 1; i < log->inventory.run_count && status == STATUS_OK; i++) {
         const struct log_run *run = &log->inventory.runs[i];
@@ -95,16 +107,12 @@ static enum status read_checkpoints(struct verification *verification)
 static enum status find_point(struct verification *verification, struct restore_point *point)
 {
     const struct archived_log *log = &verification->log;
-    enum status status = restore_point_find(log, verification->source->time_ms, point);
+    enum status status = source_reach(verification->source, log, point);
     if (status == STATUS_STALE) {
         return object_fail(log->call, status, "no checkpoint leads to that time");
     }
     if (status == STATUS_OK && point->shortfall != SHORTFALL_NONE) {
-        return note(verification, object_fail(log->call, STATUS_STALE, "a restore ends at %s: %s",
-                                              time_text(point->time_ms).text,
-                                              point->shortfall == SHORTFALL_GAP
-                                                  ? "the backup has a gap"
-                                                  : "two copies of the group have written to it"));
+        return note(verification, STATUS_STALE);
     }
     return status;
 }
@@ -118,6 +126,14 @@ static enum status read_history(struct verification *verification, const struct 
     json_int_t borrowed = 0;
     size_t count;
     const struct held_pack *packs = machine_packs(machine, &count);
+    for (size_t i = 0; i < count; i++) {
+        const struct pack *pack = &packs[i].pack;
+        char name[PACK_NAME_SIZE];
+        if (pack->lineage != 0 && packs[i].live_runs > 0) {
+            pack_name(pack->lineage, place->group.text, pack->id, name);
+            archive_expect_object(log->archive, name, pack->size, pack->size);
+        }
+    }
     for (size_t i = 0; i < count && status == STATUS_OK; i++) {
         const struct pack *pack = &packs[i].pack;
         if (pack->lineage != 0 && packs[i].live_runs > 0) {
@@ -127,6 +143,7 @@ static enum status read_history(struct verification *verification, const struct 
             borrowed += pack->lineage != place->lineage;
         }
     }
+    archive_expect_nothing(log->archive);
     json_object_set_new(verification->row, "borrowedPacks", json_integer(borrowed));
     return status;
 }
@@ -134,6 +151,20 @@ static enum status read_history(struct verification *verification, const struct 
 static bool is_metadata(const struct signature *signature)
 {
     return strcmp(signature->place.group.text, METADATA_GROUP) == 0;
+}
+
+/* The archive alone cannot tell a cluster that has stopped from one whose uploads fail. */
+static void warn_if_old(const struct verification *verification)
+{
+    const struct archived_log *log = &verification->log;
+    struct source *source = verification->source;
+    uint64_t complete_ms = archived_log_complete_ms(log);
+    if (source->time_ms == RESTORE_NEWEST && log->statement.time_ms != 0 && !source->cli->json &&
+        complete_ms + backup_behind_ms(log->statement.period_ms) < verification->opened_ms) {
+        cli_fail(source->cli, CLI_OK,
+                 "%s: the backup ends at %s; if the group still runs, see `raftmq backup status`",
+                 log->signature.place.group.text, time_text(complete_ms).text);
+    }
 }
 
 static enum status restore_on_trial(struct verification *verification)
@@ -151,6 +182,10 @@ static enum status restore_on_trial(struct verification *verification)
                                json_pack("{s:I, s:I, s:s}", "index", (json_int_t)point.index,
                                          "pointTime", (json_int_t)point.time_ms, "stateHash",
                                          id_text(machine_hash(state.machine)).text));
+        json_object_set_new(verification->row, "completeTime",
+                            json_integer((json_int_t)source_complete_ms(
+                                verification->source, &verification->log, &point)));
+        warn_if_old(verification);
         status = read_history(verification, state.machine);
     }
     if (status == STATUS_OK && is_metadata(&verification->log.signature)) {
@@ -164,8 +199,10 @@ static enum status restore_on_trial(struct verification *verification)
 static enum cli_exit verify_group(struct source *source, const struct signature *signature,
                                   struct topology *topology, json_t *rows, uint64_t *fault_count)
 {
-    struct verification verification = {
-        .source = source, .topology = topology, .faults = json_array()};
+    struct verification verification = {.source = source,
+                                        .topology = topology,
+                                        .opened_ms = clock_wall_ms(clock_system()),
+                                        .faults = json_array()};
     verification.row =
         json_pack("{s:o, s:s, s:o}", "group", json_slice(name_slice(&signature->place.group)),
                   "backup", id_text(signature->place.lineage).text, "faults", verification.faults);

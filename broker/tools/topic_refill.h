@@ -13,14 +13,29 @@ struct topic_part {
     struct restored_state state;
     const struct topic *topic; /* Of that state; NULL: the group did not have it. */
     const struct broker_data *target;
+    bool begun;          /* The target has the new topic, from a restore that was interrupted. */
+    bool published;      /* That one had opened it to clients. */
+    bool marked;         /* It has ATTRIBUTE_RESTORE. */
     uint64_t messages;   /* That were sent. */
     uint64_t renumbered; /* Of those: behind a gap in their queue, and so at a lower offset. */
 };
 
-/* Create the topic of --as closed to clients, fill it, and give it the original's settings.
- * Failures are reported. */
-enum cli_exit topic_part_create(struct source *source, const struct topic_part *part);
+/* The value of ATTRIBUTE_RESTORE: BACKUP-ENTRY-TOPIC, the last being a checksum of its name.
+ * RESTORE_FILLING follows until the topic is opened. */
+struct restore_mark {
+    char text[48];
+};
+struct restore_mark restore_mark_of(uint64_t lineage, uint64_t index, struct slice topic);
+/* The entry, if the mark is of that backup and topic; otherwise 0. */
+uint64_t restore_mark_index(struct slice mark, uint64_t lineage, struct slice topic);
+bool restore_mark_is_filling(struct slice mark);
+
+/* Check that the archive has the part's history. Then create the topic of --as closed to clients,
+ * fill it, give it the original's settings, and remove its mark. Failures are reported. */
+enum cli_exit topic_part_check(struct source *source, const struct topic_part *part);
+enum cli_exit topic_part_create(struct source *source, struct topic_part *part);
 enum cli_exit topic_part_refill(struct source *source, struct topic_part *part);
 enum cli_exit topic_part_publish(struct source *source, const struct topic_part *part);
+enum cli_exit topic_part_unmark(struct source *source, const struct topic_part *part);
 
 #endif

@@ -4,9 +4,10 @@
  *   LINEAGE/GROUP/log/FIRST-LAST-POSITION-TERM-TIME-WRITER    frames of one segment (log_frame.h)
  *   LINEAGE/GROUP/image/INDEX-WRITER-ATTEMPT-PART             a part of a store (store_image.h)
  *   LINEAGE/GROUP/checkpoint/INDEX-WRITER-ATTEMPT-TERM-TIME-LOG_FIRST-PARTS   written after them
+ *   LINEAGE/GROUP/statement                                   how far it is complete (statement.h)
  *
- * WRITER is two numbers (backup.h), so no two leaders ever write one name. A listing alone tells
- * what can be restored. Pure. */
+ * WRITER is two numbers (backup.h). Only the statement ever gets another content. A listing alone
+ * tells what can be restored. Pure. */
 #ifndef BROKER_HOST_BACKUP_BACKUP_NAMES_H
 #define BROKER_HOST_BACKUP_BACKUP_NAMES_H
 

@@ -1,6 +1,7 @@
 /* What a new leader does before it uploads: it takes over in the log, looks for rivals in the
  * archive, and leaves its signature there. */
 #include "broker/host/backup/uploader_internal.h"
+#include "broker/machine/feature.h"
 
 #include <inttypes.h>
 
@@ -31,14 +32,12 @@ static bool on_signature(void *context, const char *key, uint64_t size)
     return true;
 }
 
-enum status signatures_survey(struct task *task, struct archive *archive, struct rivals *rivals,
-                              bool *forgotten)
+enum status signatures_survey(struct archive *archive, struct object_call *call, uint64_t lineage,
+                              struct rivals *rivals, bool *forgotten)
 {
     struct signature_listing listing = {.rivals = rivals};
-    *rivals = (struct rivals){.known = &task->known};
     enum status status =
-        archive_list(archive, &task->job.call, signatures_prefix(task->place.lineage).text,
-                     on_signature, &listing);
+        archive_list(archive, call, signatures_prefix(lineage).text, on_signature, &listing);
     *forgotten = listing.forgotten;
     return status;
 }
@@ -73,26 +72,34 @@ static bool on_log(void *context, const char *key, uint64_t size)
 
 /* Every upload continues a recorded one, so a rival's log is found without listing all of it. If
  * that has expired, its checkpoints give it away. */
-static enum status look_for_rivals(struct task *task, struct archive *archive,
-                                   struct object_call *call)
+enum status rivals_look(struct archive *archive, struct object_call *call,
+                        const struct backup_place *place, struct rivals *rivals)
 {
-    struct scouting scouting = {&task->uploader->sign_in.rivals, task->known.index};
+    struct scouting scouting = {rivals, rivals->known->index};
     bool forgotten;
-    enum status status = signatures_survey(task, archive, scouting.rivals, &forgotten);
+    enum status status = signatures_survey(archive, call, place->lineage, rivals, &forgotten);
     if (status == STATUS_OK) {
-        status = archive_list(archive, call, backup_prefix(&task->place, "checkpoint/").text,
+        status = archive_list(archive, call, backup_prefix(place, "checkpoint/").text,
                               on_checkpoint, &scouting);
     }
     for (unsigned hops = 0; status == STATUS_OK && hops < HOPS_MAX; hops++) {
         uint64_t last = scouting.last;
         struct object_key prefix =
-            last == 0 ? backup_prefix(&task->place, "log/") : log_prefix(&task->place, last + 1);
+            last == 0 ? backup_prefix(place, "log/") : log_prefix(place, last + 1);
         status = archive_list(archive, call, prefix.text, on_log, &scouting);
         if (scouting.last == last) {
             break;
         }
     }
     return status;
+}
+
+static enum status look_for_rivals(struct task *task, struct archive *archive,
+                                   struct object_call *call)
+{
+    struct rivals *rivals = &task->uploader->sign_in.rivals;
+    *rivals = (struct rivals){.known = &task->known};
+    return rivals_look(archive, call, &task->place, rivals);
 }
 
 static uint64_t term_of(void *context, uint64_t index)
@@ -149,16 +156,18 @@ static void after_look(struct task *task)
         .parent = task->known.parent,
         .began_ms = task->known.began_ms,
         .seed = replica_host_seed(host->replica),
+        .states = sign_in->states,
     };
     task_submit(task, ARCHIVE_LANE_LOG, sign, after_signing);
 }
 
-static void take_over(struct sign_in *sign_in, uint64_t cluster_id)
+static void take_over(struct sign_in *sign_in, uint64_t cluster_id, bool states)
 {
     struct group_host *host = sign_in->task.uploader->host;
     sign_in->writer_id = sign_in->task.writer.id = fresh_number(host);
     sign_in->term = host->broker.state.term;
     sign_in->cluster_id = cluster_id;
+    sign_in->states = states;
     task_record(&sign_in->task,
                 (struct operation_backup){
                     .action = BACKUP_BEGIN, .lineage = fresh_number(host), .term = sign_in->term},
@@ -170,9 +179,10 @@ bool sign_in_tick(struct uploader *uploader)
     struct sign_in *sign_in = &uploader->sign_in;
     const struct broker *broker = &uploader->host->broker;
     uint64_t cluster_id = broker->topology == NULL ? sign_in->cluster_id : broker->topology->id;
-    // A signature never changes, so naming another cluster record takes another writer.
+    bool states = machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
+    // A signature never changes, so saying something else in it takes another writer.
     bool current = sign_in->writer_id != 0 && sign_in->term == broker->state.term &&
-                   sign_in->cluster_id == cluster_id &&
+                   sign_in->cluster_id == cluster_id && sign_in->states == states &&
                    sign_in->writer_id == backup_current_writer(machine_backup(broker->machine)).id;
     sign_in->done &= current;
     if (sign_in->done || !task_begin(&sign_in->task)) {
@@ -181,7 +191,7 @@ bool sign_in_tick(struct uploader *uploader)
     if (current) {
         task_submit(&sign_in->task, ARCHIVE_LANE_LOG, look_for_rivals, after_look);
     } else {
-        take_over(sign_in, cluster_id);
+        take_over(sign_in, cluster_id, states);
     }
     return false;
 }

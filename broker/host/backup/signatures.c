@@ -3,7 +3,8 @@
 #include <inttypes.h>
 
 /* The content: u32 version, u32 seed, u64 cluster id, parent and began_ms, then the names of the
- * cluster and the group, each after its u8 size. A later release may append to it. */
+ * cluster and the group, each after its u8 size. From feature level 4 on a u8 1 follows: the
+ * writer makes statements. A later release may append to it. */
 enum { VERSION = 1, AT_NAMES = 32, SIZE_MAX_READ = 4096, TRIED_MAX = 2 * BACKUP_WRITERS_MAX };
 
 enum status signature_put(struct archive *archive, struct object_call *call,
@@ -19,6 +20,9 @@ enum status signature_put(struct archive *archive, struct object_call *call,
     buf_put_slice(&bytes, name_slice(&signature->cluster));
     buf_put_u8(&bytes, signature->place.group.size);
     buf_put_slice(&bytes, name_slice(&signature->place.group));
+    if (signature->states) {
+        buf_put_u8(&bytes, 1);
+    }
     struct object_key key = signature_key(signature->place.lineage, writer);
     enum status status = archive_put(archive, call, key.text, buf_slice(&bytes));
     buf_close(&bytes);
@@ -45,7 +49,10 @@ static bool decode(struct slice bytes, struct signature *signature)
     signature->cluster_id = le64_get(bytes.data + 8);
     signature->parent = le64_get(bytes.data + 16);
     signature->began_ms = le64_get(bytes.data + 24);
-    return take_name(&names, &signature->cluster) && take_name(&names, &signature->place.group);
+    bool named =
+        take_name(&names, &signature->cluster) && take_name(&names, &signature->place.group);
+    signature->states = named && names.size > 0 && names.data[0] == 1;
+    return named;
 }
 
 static enum status read_one(struct archive *archive, struct object_call *call, uint64_t lineage,
@@ -59,6 +66,7 @@ static enum status read_one(struct archive *archive, struct object_call *call, u
         status = object_fail(call, STATUS_NOT_SUPPORTED, "a later release wrote %s", key.text);
     }
     if (status == STATUS_OK) {
+        read.states |= signature->states;
         *signature = read;
     }
     buf_close(&bytes);
@@ -94,6 +102,7 @@ enum status signature_get(struct archive *archive, struct object_call *call, uin
                            lineage);
     }
     bool found = false;
+    signature->states = false;
     bool listed = status == STATUS_OK;
     for (size_t i = 1; listed && i <= writers.count && i <= TRIED_MAX; i++) {
         status = read_one(archive, call, lineage, writers.of[(writers.count - i) % TRIED_MAX],

@@ -15,6 +15,7 @@ struct signature {
     uint64_t parent;     /* As in struct machine_backup, */
     uint64_t began_ms;   /* as is this. */
     uint32_t seed;       /* Of the frames' checksums. */
+    bool states;         /* The backup has a statement (statement.h), or soon will. */
 };
 
 WARN_UNUSED enum status signature_put(struct archive *archive, struct object_call *call,

@@ -1,5 +1,6 @@
 /* The sweep compares the archive with what the log records, and deletes what no restore within the
  * window needs. */
+#include "broker/core/read/pack_names.h"
 #include "broker/host/backup/uploader_internal.h"
 
 #include <inttypes.h>
@@ -7,13 +8,28 @@
 enum {
     PER_WINDOW = 8,
     PERIOD_MAX_MS = 10 * 60 * 1000,
-    REST_FACTOR = 20, /* A listing takes at most this fraction of the time. */
+    REST_FACTOR = 20,     /* A listing takes at most this fraction of the time, */
+    WISH_REST_FACTOR = 2, /* or this, if operators ask for more. */
+    PACK_SPOT_SIZE = 16 * ARCHIVE_CHUNK_SIZE,
 };
 
 /* Of all that are offered, each is kept with the same probability. */
 static bool spot_takes(struct spot_check *spot)
 {
-    return spot->fault[0] == '\0' && random_below(&spot->random, ++spot->seen) == 0;
+    bool takes = spot->fault[0] == '\0' && random_below(&spot->random, ++spot->seen) == 0;
+    spot->range = takes ? (struct archive_range){0} : spot->range;
+    return takes;
+}
+
+static void on_pack(struct task *task, const struct surveyed_pack *pack)
+{
+    struct spot_check *spot = &task->uploader->sweep.spot;
+    if (pack->found && spot_takes(spot)) {
+        size_t size = pack->size < PACK_SPOT_SIZE ? pack->size : PACK_SPOT_SIZE;
+        pack_name(pack->lineage, task->place.group.text, pack->id, spot->key.text);
+        spot->range = (struct archive_range){random_below(&spot->random, pack->size - size + 1),
+                                             size, pack->size};
+    }
 }
 
 static void on_log(void *context, const struct log_object *object)
@@ -42,8 +58,9 @@ static enum status check_spot(struct spot_check *spot, struct archive *archive,
                               struct object_call *call)
 {
     struct buf bytes = {0};
-    enum status status = spot->key.text[0] == '\0'
-                             ? STATUS_OK
+    enum status status = spot->key.text[0] == '\0' ? STATUS_OK
+                         : spot->range.size > 0
+                             ? archive_read(archive, call, spot->key.text, spot->range, &bytes)
                              : archive_get(archive, call, spot->key.text, LOG_OBJECT_MAX, &bytes);
     bool faulty = status == STATUS_CORRUPT || status == STATUS_DENIED;
     buf_close(&bytes);
@@ -70,8 +87,9 @@ static enum status check_signature(struct task *task, struct archive *archive,
 static enum status survey(struct task *task, struct archive *archive, struct object_call *call)
 {
     struct sweep *sweep = &task->uploader->sweep;
-    enum status status =
-        signatures_survey(task, archive, &sweep->rivals, &sweep->forgotten_signatures);
+    sweep->rivals = (struct rivals){.known = &task->known};
+    enum status status = signatures_survey(archive, call, task->place.lineage, &sweep->rivals,
+                                           &sweep->forgotten_signatures);
     status = status == STATUS_OK ? check_signature(task, archive, call) : status;
     sweep->inventory = (struct inventory){.on_log = on_log, .context = task};
     sweep->spot.seen = 0;
@@ -84,7 +102,14 @@ static enum status survey(struct task *task, struct archive *archive, struct obj
             on_checkpoint(task, name);
         }
     }
-    return status == STATUS_OK ? check_spot(&sweep->spot, archive, call) : status;
+    if (status == STATUS_OK) {
+        status = pack_survey_run(&sweep->packs, archive, call, task->place.group.text);
+    }
+    for (size_t i = 0; i < sweep->packs.count; i++) {
+        on_pack(task, &sweep->packs.packs[i]);
+    }
+    bool reads = !sweep->extra || sweep->spot.fault[0] != '\0';
+    return status == STATUS_OK && reads ? check_spot(&sweep->spot, archive, call) : status;
 }
 
 /* ---- Deleting ---- */
@@ -202,7 +227,29 @@ static void schedule(struct uploader *uploader)
     uint64_t period = settings->restore_window_ms / PER_WINDOW;
     uint64_t rest = (now - uploader->sweep.began_ms) * REST_FACTOR;
     period = period < PERIOD_MAX_MS ? period : PERIOD_MAX_MS;
-    uploader->sweep.due_ms = now + (period > rest ? period : rest);
+    if (!uploader->sweep.extra) {
+        uploader->sweep.due_ms = now + (period > rest ? period : rest);
+    }
+    uploader->sweep.rested_ms = now + (now - uploader->sweep.began_ms) * WISH_REST_FACTOR;
+}
+
+/* Nothing can be uploaded again for these. */
+static void note_faults(struct uploader *uploader)
+{
+    struct sweep *sweep = &uploader->sweep;
+    const struct group_host *host = uploader->host;
+    struct pack_losses losses;
+    pack_survey_judge(&sweep->packs, host->machine, host->group->name.text, &losses);
+    const char *fault = losses.count > 0 ? losses.text : sweep->spot.fault;
+    if (fault[0] != '\0' && strcmp(fault, sweep->fault) != 0) {
+        log_error(&host->log, "an object of the backup cannot be read",
+                  "cause=\"%s\"; run `raftmq backup verify`", fault);
+    }
+    memcpy(sweep->fault, fault, sizeof sweep->fault);
+    sweep->lacks_packs = losses.count > 0;
+    if (sweep->oldest_ms != 0 && sweep->oldest_ms < losses.until_ms) {
+        sweep->oldest_ms = losses.until_ms;
+    }
 }
 
 static void after_survey(struct task *task)
@@ -210,18 +257,15 @@ static void after_survey(struct task *task)
     struct uploader *uploader = task->uploader;
     struct sweep *sweep = &uploader->sweep;
     task->failures = 0;
+    sweep->surveying = false;
     schedule(uploader);
     if (leave_to_rivals(task, &sweep->rivals)) {
         return;
     }
-    if (sweep->spot.fault[0] != '\0' && sweep->fault[0] == '\0') {
-        log_error(&uploader->host->log, "an object of the backup cannot be read",
-                  "cause=\"%s\"; run `raftmq backup verify`", sweep->spot.fault);
-    }
-    memcpy(sweep->fault, sweep->spot.fault, sizeof sweep->fault);
     sweep->size = sweep->inventory.size;
     uploader->sign_in.done &= sweep->signed_in;
     choose_anchor(uploader);
+    note_faults(uploader);
     if (lacks_log(&sweep->inventory, &task->known)) {
         log_error(&uploader->host->log, "the archive lacks part of the backup, uploading it again",
                   "backup=%016" PRIx64 "; archiveUrl has changed, or objects were deleted",
@@ -230,6 +274,7 @@ static void after_survey(struct task *task)
         return;
     }
     uploader->checkpoint.wanted = lacks_checkpoint(&sweep->inventory, &task->known);
+    sweep->checked_ms = clock_wall_ms(clock_system()) - (uploader_now_ms() - sweep->began_ms);
     retired_groups_find(uploader);
     if (has_garbage(sweep)) {
         // Only the current leader can commit this, so a deposed one deletes nothing.
@@ -243,15 +288,32 @@ static void after_survey(struct task *task)
 void sweep_tick(struct uploader *uploader, bool active)
 {
     struct sweep *sweep = &uploader->sweep;
-    if (uploader->upkeep.state != TASK_IDLE) {
+    struct task *task = &uploader->upkeep;
+    if (task->state != TASK_IDLE) {
         return;
     }
+    // The lane forgets a failure at its next success, which may be that of a checkpoint.
+    if (sweep->surveying && task->failures > 0) {
+        memcpy(sweep->fault, task->job.call.error, sizeof sweep->fault);
+        sweep->due_ms = 0;
+    }
+    sweep->surveying = sweep->awaited = false;
     inventory_close(&sweep->inventory);
+    pack_survey_close(&sweep->packs);
+    uint64_t now = uploader_now_ms();
     if (!active) {
-        sweep->oldest_ms = sweep->size = 0;
-    } else if (uploader_now_ms() >= sweep->due_ms && task_begin(&uploader->upkeep)) {
-        sweep->began_ms = uploader_now_ms();
+        sweep->oldest_ms = sweep->size = sweep->checked_ms = 0;
+        sweep->lacks_packs = uploader->checkpoint.wanted = false;
+        sweep->fault[0] = '\0';
+    } else if ((now >= sweep->due_ms || (sweep->wished && now >= sweep->rested_ms)) &&
+               task_begin(task)) {
+        sweep->began_ms = now;
+        sweep->surveying = true;
+        sweep->extra = now < sweep->due_ms;
+        sweep->awaited = sweep->wished;
+        sweep->wished = false;
         sweep->spot.random.state = random_next(&uploader->host->broker.random);
-        task_submit(&uploader->upkeep, ARCHIVE_LANE_CHECKPOINT, survey, after_survey);
+        pack_survey_begin(&sweep->packs, uploader->host->machine);
+        task_submit(task, ARCHIVE_LANE_CHECKPOINT, survey, after_survey);
     }
 }

@@ -8,35 +8,37 @@ static struct log_upload *upload_of(struct task *task)
     return CONTAINER_OF(task, struct log_upload, task);
 }
 
-/* A flipped bit on the leader's disk must not reach the backup. Also completes the name. */
-static bool verify(struct log_upload *upload)
+/* A flipped bit on the local disk must not reach the backup. */
+uint64_t log_object_verify(struct log_object *object, struct buf *frames, uint32_t seed)
 {
-    struct log_object *object = &upload->object;
     uint64_t index = object->first;
-    for (size_t at = 0; at < upload->frames.size; index++) {
+    for (size_t at = 0; at < frames->size; index++) {
         struct log_frame frame;
         struct slice payload;
         struct entry_reader reader;
-        if (log_frame_decode_whole(slice_from(buf_slice(&upload->frames), at), upload->seed, &frame,
-                                   &payload) != STATUS_OK ||
+        if (log_frame_decode_whole(slice_from(buf_slice(frames), at), seed, &frame, &payload) !=
+                STATUS_OK ||
             frame.index != index || frame.position != object->position + at) {
-            upload->corrupt_position = object->position + at;
-            return false;
+            return object->position + at;
         }
         if (frame.type == LOG_FRAME_COMMAND && entry_reader_init(&reader, payload) == STATUS_OK &&
             reader.time_ms > object->time_ms) {
             object->time_ms = reader.time_ms;
         }
         object->term = frame.term;
+        // These are a replica's own, and two replicas may upload one name (final_upload.h).
+        frame.durable_mark = frame.previous = 0;
+        log_frame_encode(&frame, seed, frames->data + at);
         at += log_frame_size(payload.size);
     }
-    return true;
+    return 0;
 }
 
 static enum status put(struct task *task, struct archive *archive, struct object_call *call)
 {
     struct log_upload *upload = upload_of(task);
-    if (!verify(upload)) {
+    upload->corrupt_position = log_object_verify(&upload->object, &upload->frames, upload->seed);
+    if (upload->corrupt_position != 0) {
         return object_fail(call, STATUS_CORRUPT,
                            "the local log is corrupt at position %" PRIu64 ", and awaits a repair",
                            upload->corrupt_position);
@@ -100,7 +102,8 @@ static bool is_due(const struct log_upload *upload, uint64_t applied)
         return true; // The object is full, or a checkpoint is of no use without it.
     }
     return known->changed_index > known->index &&
-           (upload->started_ms == 0 || uploader_now_ms() - upload->started_ms >= interval_ms);
+           (upload->started_ms == 0 || known->index < upload->flush_index ||
+            uploader_now_ms() - upload->started_ms >= interval_ms);
 }
 
 static void start(struct log_upload *upload)

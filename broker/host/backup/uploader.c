@@ -8,19 +8,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* A lag counts as being behind at so many intervals, and so much time for an election. */
-enum { BEHIND_INTERVALS = 3, BEHIND_SLACK_MS = 10000 };
-
 struct uploader *uploader_new(struct group_host *host)
 {
-    if (!host->settings->archive.enabled) {
+    if (!host->settings->archive.enabled || host->settings->archive.options.read_only) {
         return NULL;
     }
     struct uploader *uploader = mem_zalloc(sizeof *uploader);
     uploader->host = host;
     uploader->opened_ms = uploader_now_ms();
     uploader->sign_in.task.uploader = uploader->log.task.uploader = uploader;
-    uploader->upkeep.uploader = uploader;
+    uploader->upkeep.uploader = uploader->statements.task.uploader = uploader;
     return uploader;
 }
 
@@ -30,10 +27,12 @@ void uploader_free(struct uploader *uploader)
         return;
     }
     ASSERT(uploader->sign_in.task.state != TASK_WORKING &&
-           uploader->log.task.state != TASK_WORKING && uploader->upkeep.state != TASK_WORKING);
+           uploader->log.task.state != TASK_WORKING && uploader->upkeep.state != TASK_WORKING &&
+           uploader->statements.task.state != TASK_WORKING);
     checkpoint_upload_close_image(uploader);
     buf_close(&uploader->log.frames);
     inventory_close(&uploader->sweep.inventory);
+    pack_survey_close(&uploader->sweep.packs);
     buf_close(&uploader->sweep.retired);
     free(uploader);
 }
@@ -51,9 +50,25 @@ void uploader_tick(struct uploader *uploader)
                   machine_feature_level(broker->machine) >= FEATURE_LEVEL_3 &&
                   sign_in_tick(uploader);
     log_upload_tick(uploader, active);
+    statements_tick(uploader, active);
     checkpoint_upload_close_image(uploader);
     sweep_tick(uploader, active);
     checkpoint_upload_tick(uploader, active);
+}
+
+void uploader_wish(struct uploader *uploader, enum backup_wish wish)
+{
+    if (uploader == NULL) {
+        return;
+    }
+    // Followers check by a statement, and a new leader can make none before it has uploaded.
+    if (wish == BACKUP_WISH_FLUSH || uploader->statements.published.time_ms == 0) {
+        uploader->log.flush_index = machine_applied_index(uploader->host->machine);
+        uploader->log.task.due_ms = 0; // The archive may be back.
+    }
+    if (wish != BACKUP_WISH_FLUSH) {
+        uploader->sweep.wished = uploader->statements.read_wanted = true;
+    }
 }
 
 static void look(const struct uploader *uploader, struct backup_view *view,
@@ -72,7 +87,8 @@ static void look(const struct uploader *uploader, struct backup_view *view,
     bool waits = backup->lineage == 0 || backup->changed_index > backup->index;
     *view = (struct backup_view){
         .enabled = true,
-        .restorable = backup_restorable(backup),
+        .restorable = backup_restorable(backup) && !uploader->checkpoint.wanted &&
+                      !uploader->sweep.lacks_packs,
         // What failed under a former leader is not tried again here, and so never succeeds.
         .failing = (failing || health->error[0] != '\0') && broker_leads(&host->broker),
         .lag_bytes = waits && storage.log_end > archived ? storage.log_end - archived : 0,
@@ -85,8 +101,7 @@ static void look(const struct uploader *uploader, struct backup_view *view,
         view->lag_ms = backup->lineage == 0 ? uploader_now_ms() - uploader->opened_ms
                                             : timekeeper_age_ms(&host->broker, backup->changed_ms);
     }
-    view->behind =
-        view->lag_ms > BEHIND_INTERVALS * host->settings->archive.interval_ms + BEHIND_SLACK_MS;
+    view->behind = view->lag_ms > backup_behind_ms(host->settings->archive.interval_ms);
 }
 
 void uploader_view(const struct uploader *uploader, struct backup_view *view)
@@ -118,6 +133,30 @@ static void put_key_ids(struct json_writer *json, const struct archive *archive)
     json_end(json, ']');
 }
 
+static void put_checks(struct json_writer *json, const struct uploader *uploader)
+{
+    const struct statements *statements = &uploader->statements;
+    const struct sweep *sweep = &uploader->sweep;
+    struct statement now;
+    bool reading = statements->read_wanted || statements->reading;
+    if (!broker_leads(&uploader->host->broker)) {
+        json_member_bool(json, "checking", reading);
+        json_member_int(json, "seenTime", (int64_t)statements->seen_ms);
+        if (statements->fault[0] != '\0') {
+            json_member_text(json, "seenError", slice_text(statements->fault));
+        }
+        return;
+    }
+    json_member_bool(json, "checking", reading || sweep->wished || sweep->awaited);
+    json_member_bool(json, "reading", reading);
+    json_member_int(json, "checkedTime", (int64_t)sweep->checked_ms);
+    json_member_int(json, "completeTime", (int64_t)statements->published.time_ms);
+    if (statement_of_now(uploader, &now)) {
+        json_member_int(json, "currentTime", (int64_t)now.time_ms);
+        json_member_int(json, "currentIndex", (int64_t)now.index);
+    }
+}
+
 void uploader_describe(const struct uploader *uploader, struct json_writer *json)
 {
     struct backup_view view;
@@ -145,6 +184,7 @@ void uploader_describe(const struct uploader *uploader, struct json_writer *json
     json_member_int(json, "gaps", (int64_t)backup->gaps);
     json_member_int(json, "gapTime", (int64_t)backup->gap_ms);
     json_member_int(json, "rewinds", (int64_t)backup->rewinds);
+    put_checks(json, uploader);
     if (view.failing) {
         json_member_int(json, "failingSinceTime", (int64_t)health.failing_since_ms);
         json_member_text(json, "error", slice_text(health.error));

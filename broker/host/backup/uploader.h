@@ -4,19 +4,23 @@
 #ifndef BROKER_HOST_BACKUP_UPLOADER_H
 #define BROKER_HOST_BACKUP_UPLOADER_H
 
+#include "broker/core/archive_jobs.h"
 #include "broker/host/backup_view.h"
 #include "common/remoting/json_text.h"
 
 struct group_host;
 struct uploader;
 
-/* NULL without an archive. The other functions accept that. */
+/* NULL without an archive that may be written. The other functions accept that. */
 struct uploader *uploader_new(struct group_host *host);
 /* After broker_close(), and before the store is closed. */
 void uploader_free(struct uploader *uploader);
 
 /* Before the checkpointer's tick, which may keep it busy for good. */
 void uploader_tick(struct uploader *uploader);
+
+/* Takes effect with the next tick. */
+void uploader_wish(struct uploader *uploader, enum backup_wish wish);
 
 void uploader_view(const struct uploader *uploader, struct backup_view *view);
 /* The member "archive" of a replica's status. */

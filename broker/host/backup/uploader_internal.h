@@ -3,8 +3,10 @@
 #define BROKER_HOST_BACKUP_UPLOADER_INTERNAL_H
 
 #include "broker/host/backup/inventory.h"
+#include "broker/host/backup/pack_survey.h"
 #include "broker/host/backup/rivals.h"
 #include "broker/host/backup/signatures.h"
+#include "broker/host/backup/statement.h"
 #include "broker/host/group_internal.h"
 
 enum task_state {
@@ -42,6 +44,7 @@ struct sign_in {
     uint64_t writer_id; /* Of this leader; 0: it has yet to take over. */
     uint64_t term;
     uint64_t cluster_id;
+    bool states; /* As in its signature. */
     bool done;
 };
 
@@ -54,6 +57,7 @@ struct log_upload {
     uint64_t as_of_ms;   /* Log time at which they were all that was applied; or 0. */
     uint64_t started_ms; /* Monotonic: of the last upload that took all there was. */
     struct log_object object;
+    uint64_t flush_index;      /* Up to here, entries do not wait for the interval. */
     uint64_t corrupt_position; /* Set by the job; 0: the frames are intact. */
     uint32_t seed;
 };
@@ -66,18 +70,40 @@ struct checkpoint_upload {
     bool wanted; /* The recorded one is not in the archive. */
 };
 
+/* A leader publishes statements. A follower reads them, to show that it has the same archive. */
+struct statements {
+    struct task task;
+    struct statement latest;    /* Of this replica's last moment as an undoubted leader. */
+    struct statement waiting;   /* An earlier one, until its entries are archived. */
+    struct statement ready;     /* The newest whose entries are. */
+    struct statement moving;    /* The job's. */
+    struct statement published; /* By the current writer. */
+    uint64_t due_ms;            /* Monotonic. */
+    bool read_wanted;
+    bool reading;
+    uint64_t seen_ms; /* The time of the statement that a follower has read; 0: there was none. */
+    char fault[OBJECT_ERROR_SIZE]; /* Why not. */
+};
+
 /* One object that a sweep reads back. */
 struct spot_check {
     struct random random;
     uint64_t seen;                 /* Objects that it was drawn from. */
     struct object_key key;         /* Empty: there is none. */
+    struct archive_range range;    /* Of a pack; size 0: all of another object. */
     char fault[OBJECT_ERROR_SIZE]; /* If set, the object is read again until it is good or gone. */
 };
 
 struct sweep {
     struct spot_check spot;        /* The job's while that runs; */
-    char fault[OBJECT_ERROR_SIZE]; /* this is the loop's copy. */
+    char fault[OBJECT_ERROR_SIZE]; /* this is the loop's, and has any fault of the backup. */
     struct inventory inventory;
+    struct pack_survey packs;
+    bool lacks_packs;
+    bool surveying;
+    bool wished;  /* Somebody waits for a survey that begins from now on, */
+    bool awaited; /* or for the one under way. */
+    bool extra;   /* That one is out of turn, and reads no further object back. */
     struct rivals rivals;
     bool signed_in;                  /* The writer's signature is intact. */
     bool forgotten_signatures;       /* There are some to delete. */
@@ -86,7 +112,9 @@ struct sweep {
     uint64_t cluster_id;
     uint64_t began_ms; /* Monotonic, as is the next. */
     uint64_t due_ms;
-    uint64_t oldest_ms; /* The earliest time that can be restored; 0: not known. */
+    uint64_t rested_ms;  /* Monotonic: no wish begins one before. */
+    uint64_t checked_ms; /* Wall clock: when this writer's last complete survey began; or 0. */
+    uint64_t oldest_ms;  /* The earliest time that can be restored; 0: not known. */
     uint64_t size;
 };
 
@@ -97,6 +125,7 @@ struct uploader {
     struct task upkeep; /* Of the next two, so that a sweep never sees half a checkpoint. */
     struct checkpoint_upload checkpoint;
     struct sweep sweep;
+    struct statements statements;
     uint64_t opened_ms; /* Monotonic. */
 };
 
@@ -118,14 +147,25 @@ void task_tick(struct task *task);
 bool sign_in_tick(struct uploader *uploader);
 /* Visits the lineage's signatures for rivals_note(). *forgotten: one of them is of a writer that
  * the state has forgotten. */
-enum status signatures_survey(struct task *task, struct archive *archive, struct rivals *rivals,
-                              bool *forgotten);
+enum status signatures_survey(struct archive *archive, struct object_call *call, uint64_t lineage,
+                              struct rivals *rivals, bool *forgotten);
+/* The same with the objects that a rival may have added to what `rivals->known` records. */
+enum status rivals_look(struct archive *archive, struct object_call *call,
+                        const struct backup_place *place, struct rivals *rivals);
 /* If there are rivals, it proposes a new lineage and returns true. */
 bool leave_to_rivals(struct task *task, const struct rivals *rivals);
 
-/* --- upload_log.c, upload_checkpoint.c, sweep.c: `active` is what sign_in_tick() returned. --- */
+/* --- upload_log.c, upload_checkpoint.c, upload_statement.c, sweep.c ---
+ * `active` is what sign_in_tick() returned. */
 
 void log_upload_tick(struct uploader *uploader, bool active);
+/* Verifies the frames of `object`, makes them the same on every replica, and completes its name.
+ * Returns the position of the first corrupt one, or 0. Any thread. */
+uint64_t log_object_verify(struct log_object *object, struct buf *frames, uint32_t seed);
+void statements_tick(struct uploader *uploader, bool active);
+/* What the archive will be able to state once it has that index. False unless this replica leads,
+ * and is sure of that. */
+bool statement_of_now(const struct uploader *uploader, struct statement *statement);
 void checkpoint_upload_tick(struct uploader *uploader, bool active);
 /* Unless its upload runs. It keeps files of the store from being deleted. */
 void checkpoint_upload_close_image(struct uploader *uploader);

@@ -157,6 +157,7 @@ void group_describe_faults(const struct group_host *host, struct json_writer *js
     }
     json_member_bool(json, "diskHangs", group_disk_hangs(host));
     json_member_bool(json, "diskSlow", host->faults.disk.slow);
+    json_member_bool(json, "retentionPaused", live_retention_paused(&host->broker.live));
     json_member_bool(json, "retentionBlocked", host->broker.retention.blocked);
     if (host->broker.retention.blocked && host->broker.retention.freeing_age_ms != 0) {
         json_member_int(json, "freeingAgeMs", (int64_t)host->broker.retention.freeing_age_ms);

@@ -310,10 +310,13 @@ static struct conn *connect_link(struct link *link, uint64_t now)
 {
     const struct registrar *registrar = link->registrar;
     if (link->conn == NULL && !link->leaving && now >= link->retry_ms) {
+        // The source's nameservers may have another cluster key for good. That is said once.
+        bool quiet = link->unreachable &&
+                     link >= &registrar->links[registrar->link_count - registrar->source.count];
         const struct conn_options options = {
             .events = &events,
             .context = link,
-            .log = registrar->broker->log,
+            .log = quiet ? NULL : registrar->broker->log,
             .tls = link->tls,
         };
         if (conn_connect(registrar->loop, link->host, &options, &link->conn) != STATUS_OK) {

@@ -1,4 +1,5 @@
 /* The broker core's port to the group's members: what the replica knows of them. */
+#include "broker/core/mirror/mirror_service.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/group_preferred.h"
 #include "broker/host/rules/group_readers.h"
@@ -46,13 +47,21 @@ static bool majority_without(const struct group_host *host, const struct replica
     return *well > *voters / 2;
 }
 
-static enum status add(struct group_host *host, const struct replica_member_view *member,
-                       const char **why)
+static enum status check_addition(const struct replica_member_view *member, const char **why)
 {
     if (member == NULL) {
         *why = "no server of that id has contacted the leader; start it first, configured with "
                "all nodes of the cluster";
         return STATUS_NOT_FOUND;
+    }
+    return STATUS_OK;
+}
+
+static enum status add(struct group_host *host, const struct replica_member_view *member,
+                       const char **why)
+{
+    if (member == NULL) {
+        return check_addition(member, why);
     }
     if (member->role != REPLICA_MEMBER_STRANGER) {
         return STATUS_OK;
@@ -83,18 +92,40 @@ static enum status promote(struct group_host *host, const struct replica_view *v
     return replica_host_change(host->replica, member->id, member->raft_host, REPLICA_MEMBER_VOTER);
 }
 
-static enum status remove_member(struct group_host *host, const struct replica_view *view,
+/* A standby's copy is not in its log, so a member that has caught up may still lack it. */
+static enum status check_copies(const struct group_host *host, const struct replica_view *view,
+                                const struct replica_member_view *member, const char **why)
+{
+    struct node_set holders;
+    struct node_set behind;
+    uint64_t id = member->id;
+    unsigned voters = 0;
+    unsigned holding = 0;
+    if (!mirror_follows_log(machine_mirror(host->machine))) {
+        return STATUS_OK;
+    }
+    bool known = mirror_copy_holders(&host->broker, &holders, &behind);
+    for (size_t i = 0; i < view->member_count; i++) {
+        bool stays = view->members[i].role == REPLICA_MEMBER_VOTER && view->members[i].id != id;
+        voters += stays;
+        holding += stays && node_set_has(&holders, view->members[i].id);
+    }
+    // A member that runs, and has yet to tell of its copy, may hold the longest.
+    bool spare = node_set_has(&holders, id)
+                     ? holding > voters / 2
+                     : node_set_has(&behind, id) || !is_well(host, view, member);
+    if (known && spare) {
+        return STATUS_OK;
+    }
+    *why = "the other members have yet to get the standby's copy; try again";
+    return STATUS_BUSY;
+}
+
+static enum status check_removal(struct group_host *host, const struct replica_view *view,
                                  const struct replica_member_view *member, const char **why)
 {
     unsigned well = 0;
     unsigned voters = 0;
-    if (member == NULL || member->role == REPLICA_MEMBER_STRANGER) {
-        return STATUS_OK;
-    }
-    if (member->id == host->settings->node_id) {
-        *why = "it leads the group; transfer leadership first";
-        return STATUS_INVALID_ARGUMENT;
-    }
     if (member->role == REPLICA_MEMBER_VOTER &&
         !majority_without(host, view, member->id, &well, &voters)) {
         snprintf(host->membership.remark, sizeof host->membership.remark,
@@ -103,8 +134,34 @@ static enum status remove_member(struct group_host *host, const struct replica_v
         *why = host->membership.remark;
         return STATUS_REFUSED;
     }
-    return replica_host_change(host->replica, member->id, member->raft_host,
-                               REPLICA_MEMBER_STRANGER);
+    return check_copies(host, view, member, why);
+}
+
+static enum status remove_member(struct group_host *host, const struct replica_view *view,
+                                 const struct replica_member_view *member, const char **why)
+{
+    if (member == NULL || member->role == REPLICA_MEMBER_STRANGER) {
+        return STATUS_OK;
+    }
+    if (member->id == host->settings->node_id) {
+        *why = "it leads the group; transfer leadership first";
+        return STATUS_INVALID_ARGUMENT;
+    }
+    enum status status = check_removal(host, view, member, why);
+    return status != STATUS_OK ? status
+                               : replica_host_change(host->replica, member->id, member->raft_host,
+                                                     REPLICA_MEMBER_STRANGER);
+}
+
+static enum status rehearse(void *context, uint64_t id, enum member_action action, const char **why)
+{
+    struct group_host *host = context;
+    struct replica_view view;
+    replica_host_view(host->replica, &view);
+    const struct replica_member_view *member = find(&view, id);
+    return action != MEMBER_REMOVE ? check_addition(member, why)
+           : member == NULL        ? STATUS_OK
+                                   : check_removal(host, &view, member, why);
 }
 
 static enum status change(void *context, uint64_t id, enum member_action action, const char **why)
@@ -114,7 +171,12 @@ static enum status change(void *context, uint64_t id, enum member_action action,
     replica_host_view(host->replica, &view);
     const struct replica_member_view *member = find(&view, id);
     enum status status = STATUS_NOT_LEADER;
-    if (view.state.role == REPLICA_LEADER) {
+    const struct mirror *mirror = machine_mirror(host->machine);
+    if (view.state.role == REPLICA_LEADER && mirror->standby &&
+        (mirror->phase == MIRROR_DRAINING || mirror->phase >= MIRROR_PROMOTING)) {
+        *why = "the standby is taking over; try again";
+        status = STATUS_BUSY;
+    } else if (view.state.role == REPLICA_LEADER) {
         switch (action) {
         case MEMBER_ADD:
             status = add(host, member, why);
@@ -368,7 +430,7 @@ static void describe(void *context, struct member_sets *out)
 
 struct member_ports group_member_ports(struct group_host *host)
 {
-    return (struct member_ports){host,         change,      ready,   preferred, followers,
-                                 hears_leader, client_host, belongs, recover,   drain,
-                                 spare,        accept_loss, clocks,  describe};
+    return (struct member_ports){host,      change,       rehearse,    ready,   preferred,
+                                 followers, hears_leader, client_host, belongs, recover,
+                                 drain,     spare,        accept_loss, clocks,  describe};
 }

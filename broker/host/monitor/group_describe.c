@@ -1,5 +1,6 @@
 #include "broker/host/monitor/group_describe.h"
 
+#include "broker/core/cluster/roster.h"
 #include "broker/core/history/history_service.h"
 #include "broker/core/read/pack_cache.h"
 #include "broker/core/txn/claimer.h"
@@ -79,39 +80,6 @@ static bool is_listed(const struct topology *topology, const struct name *name)
         topology == NULL ? NULL : topology_group_named(topology, name_slice(name));
     return group == NULL ||
            (group->number != METADATA_NUMBER && group_state_is_listed(group->state));
-}
-
-/* The record keeps a group that an operator has taken out of `groups`. */
-static bool is_unconfigured(const struct settings *settings, const struct topology_group *group)
-{
-    bool gone = node_set_count(&group->placed) == 0 && settings->listed_count > 0;
-    for (size_t i = 0; gone && i < settings->listed_count; i++) {
-        gone = !slice_equals(name_slice(&settings->listed[i].name), name_slice(&group->name));
-    }
-    return gone;
-}
-
-/* A nameserver forgets a group of which nothing is up: who wants to know whether all is well asks
- * here what there should be. */
-static void put_groups(struct json_writer *json, const struct settings *settings,
-                       const struct topology *topology)
-{
-    json_key(json, "groups");
-    json_begin(json, '[');
-    for (size_t i = 0; topology != NULL && i < topology->group_count; i++) {
-        const struct topology_group *group = &topology->groups[i];
-        if (group->number != METADATA_NUMBER && group_state_is_listed(group->state) &&
-            !is_unconfigured(settings, group)) {
-            json_text(json, name_slice(&group->name));
-        }
-    }
-    for (size_t i = 0; i < settings->listed_count; i++) {
-        struct slice name = name_slice(&settings->listed[i].name);
-        if (topology == NULL || topology_group_named(topology, name) == NULL) {
-            json_text(json, name);
-        }
-    }
-    json_end(json, ']');
 }
 
 /* This node's replicas. No nameserver knows one whose name is taken. */
@@ -259,7 +227,7 @@ void group_describe(const struct broker *broker, const struct replica_host *repl
     put_resources(&json, CONTAINER_OF(broker, struct group_host, broker));
     group_monitor_describe(CONTAINER_OF(broker, struct group_host, broker), &view, &json);
     uploader_describe(CONTAINER_OF(broker, struct group_host, broker)->uploader, &json);
-    put_groups(&json, broker->settings, broker->topology);
+    roster_put(broker, &json);
     put_node_addresses(&json, CONTAINER_OF(broker, struct group_host, broker)->view,
                        broker->self->id);
     put_members(&json, broker, &view);

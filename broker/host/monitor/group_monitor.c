@@ -123,6 +123,7 @@ static void publish_sample(struct group_host *host, uint64_t now)
         .clock_skew = broker->timekeeper.skewed,
         .log_time_ahead_ms = timekeeper_log_lead_ms(broker),
         .retention_blocked = broker->retention.blocked,
+        .retention_paused = live_retention_paused(&broker->live),
     };
     machine_counters(broker->machine, &sample->machine);
     uploader_view(host->uploader, &sample->backup);

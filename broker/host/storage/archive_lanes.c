@@ -32,6 +32,7 @@ struct archive_lanes {
     struct loop_seat *seat;
     const struct log *log;
     struct archive *archive;
+    bool read_only;
     atomic_bool canceled;
     struct lane lanes[ARCHIVE_LANES];
     struct worker workers[WORKERS];
@@ -70,6 +71,9 @@ enum status archive_lanes_open(uv_loop_t *loop, struct loop_seat *seat,
         return STATUS_INVALID_ARGUMENT;
     }
     *out = archive == NULL ? NULL : lanes_new(loop, seat, log, archive);
+    if (*out != NULL) {
+        (*out)->read_only = settings->options.read_only;
+    }
     return STATUS_OK;
 }
 
@@ -155,7 +159,8 @@ static void submit(void *context, struct archive_job *job)
     struct archive_lanes *lanes = context;
     job->call = (struct object_call){.canceled = &lanes->canceled,
                                      .hurried = job->lane == ARCHIVE_LANE_READ,
-                                     .urgent = job->lane == ARCHIVE_LANE_LOG};
+                                     .urgent = job->lane == ARCHIVE_LANE_LOG ||
+                                               job->lane == ARCHIVE_LANE_STATEMENT};
     list_init(&job->link);
     list_append(&lanes->lanes[job->lane].waiting, &job->link);
     advance_all(lanes);
@@ -172,10 +177,10 @@ static void health(void *context, struct archive_health *out)
 struct archive_ports archive_lanes_ports(struct archive_lanes *lanes)
 {
     return lanes == NULL ? (struct archive_ports){0}
-                         : (struct archive_ports){lanes, submit, health};
+                         : (struct archive_ports){lanes, submit, health, lanes->read_only};
 }
 
-const struct archive *archive_lanes_archive(const struct archive_lanes *lanes)
+struct archive *archive_lanes_archive(const struct archive_lanes *lanes)
 {
     return lanes->archive;
 }

@@ -18,8 +18,8 @@ WARN_UNUSED enum status archive_lanes_open(uv_loop_t *loop, struct loop_seat *se
                                            const struct log *log, struct archive_lanes **out);
 /* Accepts NULL. */
 struct archive_ports archive_lanes_ports(struct archive_lanes *lanes);
-/* For what does not block. */
-const struct archive *archive_lanes_archive(const struct archive_lanes *lanes);
+/* For what does not block, or once the loop has ended. */
+struct archive *archive_lanes_archive(const struct archive_lanes *lanes);
 
 /* Cancels all jobs, which end while the loop runs. Accepts NULL. */
 void archive_lanes_stop(struct archive_lanes *lanes);

@@ -38,6 +38,7 @@ struct group_data {
     struct replica_identity identity; /* Of the log's directory, after prepare. */
     struct lineage recorded;          /* As in the node's topology. */
     bool members_recorded;            /* The members are the topology's, not merely configured. */
+    bool went_back; /* It has recovered alone, and the broker has yet to hear of that. */
     struct replica_repair_counts repaired; /* Before the running replica was opened. */
 };
 

@@ -220,6 +220,7 @@ enum status group_data_recover_alone(struct group_data *data)
                   error != NULL ? error : status_text(status));
     }
     free(error);
+    data->went_back |= status == STATUS_OK;
     if (status == STATUS_IO || status == STATUS_DISK_FULL) {
         return status;
     }
