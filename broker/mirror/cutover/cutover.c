@@ -1,11 +1,15 @@
 #include "broker/mirror/cutover/cutover.h"
 #include "broker/mirror/cutover/steps.h"
+#include "common/base/random.h"
+
+#include <stdlib.h>
 
 #define TO(state) STATE_BIT(CUTOVER_##state)
 #define OUT (TO(GIVE_UP) | TO(RESTORE))
 
 static const struct state_rule rules[CUTOVER_STATE_COUNT] = {
-    [CUTOVER_NONE] = {"copying", TO(INSPECT) | TO(ROUTE) | TO(FOLLOW) | TO(RESTORE)},
+    [CUTOVER_NONE] = {"copying", TO(INSPECT) | TO(ROUTE) | TO(FOLLOW) | TO(RESTORE) | TO(AUDIT) |
+                                     TO(STOP) | TO(SETTLE) | TO(TAKE_OVER)},
     [CUTOVER_INSPECT] = {"inspecting the source", TO(CLEAR) | OUT},
     [CUTOVER_CLEAR] = {"clearing", TO(CATCH_UP) | TO(STOP) | TO(PROVE) | OUT},
     [CUTOVER_CATCH_UP] = {"catching up", TO(COMPARE) | OUT},
@@ -14,11 +18,14 @@ static const struct state_rule rules[CUTOVER_STATE_COUNT] = {
     [CUTOVER_SURVEY] = {"recording the source's settings", TO(HOLD) | OUT},
     [CUTOVER_HOLD] = {"pausing the source's timers", TO(CATCH_UP) | OUT},
     [CUTOVER_STOP] = {"fencing the source", TO(PROVE) | OUT},
-    [CUTOVER_PROVE] = {"proving that the source stands still", TO(DRAIN) | OUT},
+    [CUTOVER_PROVE] = {"proving that the source stands still", TO(DRAIN) | TO(SETTLE) | OUT},
     [CUTOVER_DRAIN] = {"copying the rest", TO(CARRY) | OUT},
     [CUTOVER_CARRY] = {"carrying what waits", TO(VERIFY) | OUT},
     [CUTOVER_VERIFY] = {"verifying", TO(CONFIRM) | OUT},
     [CUTOVER_CONFIRM] = {"confirming the fence", TO(SWITCH) | TO(PROVE) | OUT},
+    [CUTOVER_AUDIT] = {"comparing the state", TO(STOP) | OUT},
+    [CUTOVER_SETTLE] = {"bringing the copies to one entry", TO(TAKE_OVER) | OUT},
+    [CUTOVER_TAKE_OVER] = {"taking over the copy", 0},
     [CUTOVER_SWITCH] = {"switching", TO(ROUTE) | TO(RESTORE)},
     [CUTOVER_ROUTE] = {"taking the route", TO(RETIRE)},
     [CUTOVER_RETIRE] = {"retiring the source", TO(FOLLOW)},
@@ -43,6 +50,17 @@ void attempt_note(struct cutover *cutover, const char *key, int64_t value)
     }
     json_object_set_new(attempt_notes(cutover), key, json_integer(value));
     notes_changed(cutover->context);
+}
+
+/* Each attempt has its own owner, so that the late abort of one cannot undo the next one's fence.
+ */
+void attempt_note_fence(struct cutover *cutover)
+{
+    attempt_note(cutover, "fencedMs", attempt_wall_ms(cutover));
+    if (!cutover->context->apache) {
+        uint64_t drawn = random_below(cutover->context->ports->random, INT64_MAX / 2);
+        attempt_note(cutover, "owner", FENCE_OWNER_UNNAMED + 1 + (int64_t)drawn);
+    }
 }
 
 bool attempt_has_fenced(const struct cutover *cutover)
@@ -75,10 +93,17 @@ static void pin_master(struct cutover *cutover)
 static void end_attempt(struct cutover *cutover)
 {
     fence_close(&cutover->fence);
+    fence_note_close(&cutover->note);
     verifier_close(&cutover->verifier);
+    readback_close(&cutover->readback);
+    outcomes_close(&cutover->outcomes);
+    cutover->copy->offsets.held = false;
     apache_pending_free(cutover->apache);
     cutover->apache = NULL;
     standby_close(&cutover->standby);
+    if (cutover->follower != NULL) {
+        audit_cancel(&cutover->audit, cutover->follower);
+    }
     problem_clear(cutover->context, PART_PENDING);
     problem_clear(cutover->context, PART_VERIFY);
 }
@@ -92,10 +117,11 @@ enum task step_enter(struct cutover *cutover, enum cutover_state state)
                  context->group->name.text, rules[state].name);
     }
     cutover->state = state;
-    cutover->stage = 0;
+    cutover->stage = cutover->tries = 0;
     cutover->ticket = 0;
     cutover->entered_ms = context->now_ms;
     call_reset(&cutover->call);
+    buf_close(&cutover->after);
     carrier_close(&cutover->carrier);
     problem_clear(context, PART_CUTOVER);
     context->again = true;
@@ -158,11 +184,21 @@ enum task step_fence_raftmq(struct cutover *cutover, const char *state)
     }
     draft_init(&draft, REQUEST_RAFTMQ_MIRROR_FENCE);
     draft_text(&draft, "state", slice_text(state));
+    draft_number(&draft, "owner", json_get_i64(attempt_notes(cutover), "owner", 0));
     return step_ask_source(cutover, &draft, "change the source's fence");
 }
 
-enum task step_expect_raftmq_fence(struct cutover *cutover, const char *state,
-                                   const char *otherwise)
+static enum fence_holder holder_of(const struct cutover *cutover, const json_t *status)
+{
+    const struct slice fence = json_get_text(status, "fence");
+    int64_t own = json_get_i64(attempt_notes(cutover), "owner", FENCE_OWNER_UNNAMED);
+    if (slice_equals_text(fence, "fenced")) { // Below feature level 4, it names no owner.
+        return json_get_i64(status, "fenceOwner", own) == own ? HELD_BY_US : HELD_BY_RIVAL;
+    }
+    return slice_equals_text(fence, "replaced") ? HELD_BY_SUCCESSOR : HELD_BY_NOBODY;
+}
+
+enum task step_read_raftmq_fence(struct cutover *cutover, struct source_fence *out)
 {
     struct draft draft;
     struct body body;
@@ -172,12 +208,30 @@ enum task step_expect_raftmq_fence(struct cutover *cutover, const char *state,
     if (task != TASK_DONE) {
         return task;
     }
-    bool expected =
+    bool valid =
         body_parse(call_body(&cutover->call), CLIENT_BODY_SIZE_MAX, &body, &status) == STATUS_OK &&
-        slice_equals_text(json_get_text(status, "fence"), state);
+        json_get_text(status, "fence").size > 0;
+    if (valid) {
+        *out =
+            (struct source_fence){holder_of(cutover, status), json_get_i64(status, "startedMs", 0)};
+    }
     body_close(&body);
     call_reset(&cutover->call);
-    return expected ? TASK_DONE : task_fail(cutover->context, "%s", otherwise);
+    return valid ? TASK_DONE : task_fail(cutover->context, "the source's fence cannot be decoded");
+}
+
+enum task step_check_raftmq_fence(struct cutover *cutover)
+{
+    static const char *const reasons[] = {
+        [HELD_BY_NOBODY] = "the source was unfenced during the cut-over",
+        [HELD_BY_RIVAL] = "the cut-over of another mirror has fenced the source",
+        [HELD_BY_SUCCESSOR] = "another cluster has replaced the source",
+    };
+    struct source_fence fence = {0};
+    enum task task = step_read_raftmq_fence(cutover, &fence);
+    return task != TASK_DONE || fence.holder == HELD_BY_US
+               ? task
+               : task_fail(cutover->context, "%s", reasons[fence.holder]);
 }
 
 enum task step_withdraw(struct cutover *cutover, bool all)
@@ -192,18 +246,24 @@ enum task step_withdraw(struct cutover *cutover, bool all)
         carrier_add(&cutover->carrier, &(struct mirror_record){.kind = MIRROR_POPS_CLEAR});
         return step_advance(cutover, true);
     }
+    if (cutover->stage > 1) {
+        return TASK_DONE;
+    }
     draft_init(&draft, REQUEST_RAFTMQ_MIRROR_CARRIED);
-    if (all && !request_succeeds(context, PART_CUTOVER, &cutover->call, &context->home, &draft,
-                                 "list what was carried")) {
+    if (!all) {
+        draft_flag(&draft, "lost", true);
+    }
+    draft_after(&draft, &cutover->call, &cutover->after);
+    if (!request_succeeds(context, PART_CUTOVER, &cutover->call, &context->home, &draft,
+                          "list what was carried")) {
         return TASK_WORKING;
     }
     for (struct slice rest = call_body(&cutover->call);
          mirror_record_next(&rest, &record) == STATUS_OK;) {
         carrier_withdraw(&cutover->carrier, record.key);
     }
-    call_reset(&cutover->call);
     context->again = true;
-    return cutover->carrier.queued.size == 0 ? TASK_DONE : TASK_WORKING;
+    return step_advance(cutover, !call_turn_page(&cutover->call, &cutover->after));
 }
 
 /* --- The whole ---------------------------------------------------------------------------- */
@@ -219,7 +279,8 @@ static enum task (*const steps[CUTOVER_STATE_COUNT])(struct cutover *) = {
     [CUTOVER_ROUTE] = run_route,       [CUTOVER_RETIRE] = run_retire,
     [CUTOVER_FOLLOW] = run_follow,     [CUTOVER_GIVE_UP] = run_give_up,
     [CUTOVER_RESTORE] = run_restore,   [CUTOVER_WITHDRAW] = run_withdraw_all,
-    [CUTOVER_ABORTED] = run_aborted,
+    [CUTOVER_ABORTED] = run_aborted,   [CUTOVER_AUDIT] = run_audit,
+    [CUTOVER_SETTLE] = run_settle,     [CUTOVER_TAKE_OVER] = run_take_over,
 };
 
 void cutover_init(struct cutover *cutover, struct context *context, struct ledger *ledger,
@@ -227,13 +288,55 @@ void cutover_init(struct cutover *cutover, struct context *context, struct ledge
 {
     *cutover = (struct cutover){.context = context, .ledger = ledger, .copy = copy};
     pin_master(cutover);
+    if (mirror_phase_is_passive(context->phase) &&
+        json_get_bool(ledger->status, "standby", false)) {
+        cutover->follower = mem_alloc(sizeof *cutover->follower);
+        follower_init(cutover->follower, context);
+    }
 }
 
 void cutover_close(struct cutover *cutover)
 {
     end_attempt(cutover);
     call_reset(&cutover->call);
+    buf_close(&cutover->after);
     carrier_close(&cutover->carrier);
+    if (cutover->follower != NULL) {
+        follower_close(cutover->follower);
+        free(cutover->follower);
+    }
+}
+
+static enum cutover_state begin_standby(struct cutover *cutover)
+{
+    struct context *context = cutover->context;
+    if (context->phase == MIRROR_TAKING_OVER) {
+        return CUTOVER_TAKE_OVER;
+    }
+    // That of an earlier leader, which did not make it final.
+    if (json_object_del(attempt_notes(cutover), "takeOver") == 0) {
+        notes_changed(context);
+    }
+    cutover->promoting = context->phase == MIRROR_PROMOTING;
+    return context->phase != MIRROR_FENCING ? CUTOVER_SETTLE
+           : attempt_has_fenced(cutover)    ? CUTOVER_STOP
+                                            : CUTOVER_AUDIT;
+}
+
+static void follow_log(struct cutover *cutover)
+{
+    struct context *context = cutover->context;
+    if (context->phase != MIRROR_STOPPED && context->phase < MIRROR_PROMOTING) {
+        source_step(&cutover->copy->source, context);
+    } else {
+        problem_clear(context, PART_SOURCE);
+    }
+    if (context->phase == MIRROR_COPYING || cutover->state == CUTOVER_AUDIT) {
+        audit_step(&cutover->audit, cutover->follower, context);
+    } else {
+        audit_cancel(&cutover->audit, cutover->follower);
+    }
+    follower_step(cutover->follower, context, json_get_i64(cutover->ledger->status, "rate", 0));
 }
 
 /* The operator's wishes arrive as phases, and so do the steps that cannot be taken back. */
@@ -253,14 +356,27 @@ static void follow_phase(struct cutover *cutover)
         memset(context->problems, 0, sizeof context->problems);
         cutover->wait_until_ms = 0;
         step_enter(cutover, phase == MIRROR_SWITCHING ? CUTOVER_ROUTE : CUTOVER_FOLLOW);
-    } else if (phase != MIRROR_COPYING && cutover->state == CUTOVER_NONE) {
-        if (json_object_del(context->notes, "failure") == 0) {
+    } else if (phase == MIRROR_TAKING_OVER && cutover->state == CUTOVER_SETTLE) {
+        step_enter(cutover, CUTOVER_TAKE_OVER);
+    } else if (phase != MIRROR_COPYING && phase != MIRROR_STOPPED &&
+               cutover->state == CUTOVER_NONE) {
+        if (phase != MIRROR_TAKING_OVER && json_object_del(context->notes, "failure") == 0) {
             notes_changed(context);
         }
         context->unthrottled = attempt_has_fenced(cutover);
         cutover->verifier.resume_ms = json_get_i64(attempt_notes(cutover), "verifiedMs", 0);
-        step_enter(cutover, CUTOVER_INSPECT);
+        step_enter(cutover, cutover->follower != NULL ? begin_standby(cutover) : CUTOVER_INSPECT);
     }
+}
+
+/* After the switch, retention would make room by deleting what was just copied. */
+static enum task run_step(struct cutover *cutover)
+{
+    struct slice obstacle = json_get_text(cutover->ledger->status, "noRoom");
+    obstacle = obstacle.size > 0 ? obstacle : source_loss(cutover->context);
+    return obstacle.size > 0 && cutover->state < CUTOVER_SWITCH
+               ? task_fail(cutover->context, "%.*s", SLICE_ARGS(obstacle))
+               : steps[cutover->state](cutover);
 }
 
 void cutover_step(struct cutover *cutover)
@@ -268,13 +384,16 @@ void cutover_step(struct cutover *cutover)
     struct context *context = cutover->context;
     follow_phase(cutover);
     // After the final round, the records stay as they are.
-    if (!context->apache && cutover->state <= CUTOVER_CARRY) {
+    if (cutover->follower == NULL && !context->apache && cutover->state <= CUTOVER_CARRY) {
         standby_step(&cutover->standby, context, cutover->copy);
+    }
+    if (cutover->follower != NULL) {
+        follow_log(cutover);
     }
     if (!mirror_phase_is_passive(context->phase)) {
         step_follow_offsets(cutover);
     }
-    if (cutover->state == CUTOVER_NONE || steps[cutover->state](cutover) != TASK_FAILED) {
+    if (cutover->state == CUTOVER_NONE || run_step(cutover) != TASK_FAILED) {
         return;
     }
     log_error(context->ports->log, "aborting the cut-over", "group=%s; %s",
@@ -289,6 +408,15 @@ bool cutover_can_follow(const struct cutover *cutover)
 {
     enum cutover_state state = cutover->state;
     enum mirror_phase phase = cutover->context->phase;
+    if (phase == MIRROR_PROMOTING) {
+        return state == CUTOVER_NONE || (cutover->promoting && state < CUTOVER_RESTORE);
+    }
+    if (phase == MIRROR_TAKING_OVER) {
+        return state == CUTOVER_NONE || state == CUTOVER_SETTLE || state == CUTOVER_TAKE_OVER;
+    }
+    if (cutover->follower != NULL && !mirror_phase_is_passive(phase)) {
+        return false;
+    }
     if (mirror_phase_is_passive(phase)) {
         return state != CUTOVER_ABORTED || phase == MIRROR_ABORTING;
     }

@@ -5,7 +5,11 @@
 #define BROKER_MIRROR_CUTOVER_CUTOVER_H
 
 #include "broker/mirror/cutover/fence.h"
+#include "broker/mirror/cutover/fence_note.h"
+#include "broker/mirror/cutover/outcomes.h"
+#include "broker/mirror/cutover/readback.h"
 #include "broker/mirror/cutover/verifier.h"
+#include "broker/mirror/follow/audit.h"
 #include "broker/mirror/pending/apache.h"
 #include "broker/mirror/pending/standby.h"
 
@@ -26,6 +30,10 @@ enum cutover_state {
     CUTOVER_CARRY,
     CUTOVER_VERIFY,
     CUTOVER_CONFIRM,
+    /* A standby that follows the log takes these, with STOP and PROVE after the first. */
+    CUTOVER_AUDIT,
+    CUTOVER_SETTLE,
+    CUTOVER_TAKE_OVER,
     CUTOVER_SWITCH,
     /* The group serves. */
     CUTOVER_ROUTE,
@@ -43,13 +51,18 @@ struct cutover {
     struct context *context;
     struct ledger *ledger;
     struct copy *copy;
+    struct follower_engine *follower; /* Owned; NULL unless the group follows the source's log. */
+    struct audit audit;
+    bool promoting;
     enum cutover_state state;
     /* Of the current state. */
     unsigned stage;
     uint64_t entered_ms;
     uint64_t wait_until_ms;
     uint64_t ticket;
+    unsigned tries;
     struct call call;
+    struct buf after;
     struct carrier carrier;
     /* Of the attempt. */
     uint64_t round_ms;     /* When the last round of preparation began, */
@@ -62,7 +75,10 @@ struct cutover {
     unsigned undispatched;
     int64_t position; /* The end of the source's commit log, as the proof began. */
     struct fence fence;
+    struct fence_note note;
     struct verifier verifier;
+    struct readback readback;
+    struct outcomes outcomes;
     struct apache_pending *apache;
     struct standby standby;
 };

@@ -2,31 +2,13 @@
 
 enum { RETIRED_ID = 1000, WRITES_MAX = 4, REPLICA_TIMEOUT_MS = 1500, VALUE_SIZE_MAX = 64 };
 
-#define ROLE "brokerRole"
-#define YEAR_2100 "4102444800000"
+enum { BATCH_MAX_MS = 60000 };
 
-/* A version that lacks a key does not need it. */
-static const struct setting {
-    const char *key;
-    const char *value;
-    enum fence_goal goal;
-    bool everywhere; /* Also on replicas that may be elected. */
-} settings[] = {
-    // Without it, a slave rejects pulls.
-    {"slaveReadEnable", "true", GOAL_HOLD, false},
-    // The wheel would notice the change of role, and fire timers twice after an abort.
-    {"timerStopEnqueue", "true", GOAL_HOLD, false},
-    // It would drop a timer after three rejections.
-    {"timerEnableRetryUntilSuccess", "true", GOAL_HOLD, false},
-    // It would drop the retry of an unacknowledged pop.
-    {"reviveScanTime", "-1", GOAL_HOLD, false},
-    // The check-back would spin on the copy that it cannot write.
-    {"transactionTimeOut", YEAR_2100, GOAL_HOLD, false},
-    // An election resets the role, but not this.
-    {"startAcceptSendRequestTimeStamp", YEAR_2100, GOAL_STOP, true},
-    {ROLE, "SLAVE", GOAL_STOP, false},
-};
-enum { SETTING_COUNT = sizeof settings / sizeof settings[0] };
+static int64_t milliseconds_of(struct slice text)
+{
+    int64_t ms;
+    return decimal_parse(text, &ms) && ms > 0 ? ms : 0;
+}
 
 enum task fence_inspect(struct context *context, struct slice config)
 {
@@ -44,9 +26,18 @@ enum task fence_inspect(struct context *context, struct slice config)
         }
     }
     struct slice role;
-    return config_value(config, ROLE, &role)
+    struct slice batch;
+    if (config_value(config, FENCE_BATCH_INTERVAL, &batch) &&
+        milliseconds_of(batch) > BATCH_MAX_MS) {
+        return task_fail(
+            context,
+            "the source keeps outcomes in memory for too long; lower its " FENCE_BATCH_INTERVAL
+            " to %d or less",
+            BATCH_MAX_MS);
+    }
+    return config_value(config, FENCE_ROLE, &role)
                ? TASK_DONE
-               : task_fail(context, "the source is no Apache broker: it has no " ROLE);
+               : task_fail(context, "the source is no Apache broker: it has no " FENCE_ROLE);
 }
 
 void fence_close(struct fence *fence)
@@ -63,6 +54,13 @@ void fence_close(struct fence *fence)
 static json_t *noted(const struct context *context, const char *key)
 {
     return json_object_get(json_object_get(context->notes, "cutover"), key);
+}
+
+uint64_t fence_batch_ms(const struct context *context)
+{
+    const char *master = json_string_value(noted(context, "master"));
+    const json_t *old = master == NULL ? NULL : json_object_get(noted(context, "members"), master);
+    return (uint64_t)milliseconds_of(json_get_text(old, FENCE_BATCH_INTERVAL));
 }
 
 static void add_member(struct fence *fence, size_t *count, struct host host)
@@ -111,12 +109,12 @@ static json_t *old_values(struct slice config, bool master)
     bool electable = config_is(config, "enableDLegerCommitLog", "true") ||
                      config_is(config, "enableControllerMode", "true");
     json_t *old = json_object();
-    for (size_t i = 0; i < SETTING_COUNT + 2; i++) {
-        const char *key = i < SETTING_COUNT    ? settings[i].key
-                          : i == SETTING_COUNT ? "brokerId"
-                                               : "brokerPermission";
+    for (size_t i = 0; i < FENCE_SETTING_COUNT + 2; i++) {
+        const char *key = i < FENCE_SETTING_COUNT    ? fence_settings[i].key
+                          : i == FENCE_SETTING_COUNT ? "brokerId"
+                                                     : "brokerPermission";
         struct slice value;
-        if ((master || i >= SETTING_COUNT || (electable && settings[i].everywhere)) &&
+        if ((master || i >= FENCE_SETTING_COUNT || (electable && fence_settings[i].everywhere)) &&
             config_value(config, key, &value) && value.size <= VALUE_SIZE_MAX) {
             json_object_set_new(old, key, json_stringn((const char *)value.data, value.size));
         }
@@ -125,15 +123,16 @@ static json_t *old_values(struct slice config, bool master)
 }
 
 /* The role goes back first, and in a request of its own, so that the timers never see it. */
-static void put_restoration(struct slice config, const json_t *old, struct buf *out)
+static void put_restoration(struct slice config, const json_t *old, int lowest, struct buf *out)
 {
-    for (int goal = GOAL_STOP; goal >= GOAL_HOLD && out->size == 0; goal--) {
-        for (size_t i = 0; i < SETTING_COUNT; i++) {
-            const struct setting *setting = &settings[i];
+    for (int level = LEVEL_STOP; level >= lowest && out->size == 0; level--) {
+        for (size_t i = 0; i < FENCE_SETTING_COUNT; i++) {
+            const struct fence_setting *setting = &fence_settings[i];
             struct slice value = json_get_text(old, setting->key);
             // A replica that has lost an election since is a slave by right.
-            bool deposed = strcmp(setting->key, ROLE) == 0 && !config_is(config, "brokerId", "0");
-            if ((int)setting->goal == goal && value.size > 0 && !deposed &&
+            bool deposed =
+                strcmp(setting->key, FENCE_ROLE) == 0 && !config_is(config, "brokerId", "0");
+            if ((int)setting->level == level && value.size > 0 && !deposed &&
                 !slice_equals_text(value, setting->value) &&
                 config_is(config, setting->key, setting->value)) {
                 buf_printf(out, "%s=%.*s\n", setting->key, SLICE_ARGS(value));
@@ -146,13 +145,13 @@ static void put_changes(struct slice config, const json_t *old, enum fence_goal 
                         struct buf *out)
 {
     char id[DECIMAL_SIZE_MAX];
-    if (goal == GOAL_RESTORE) {
-        put_restoration(config, old, out);
+    if (goal == GOAL_RESTORE || goal == GOAL_REOPEN) {
+        put_restoration(config, old, goal == GOAL_RESTORE ? LEVEL_HOLD : LEVEL_STOP, out);
         return;
     }
-    for (size_t i = 0; i < SETTING_COUNT; i++) {
-        const struct setting *setting = &settings[i];
-        if (setting->goal <= goal && json_object_get(old, setting->key) != NULL &&
+    for (size_t i = 0; i < FENCE_SETTING_COUNT; i++) {
+        const struct fence_setting *setting = &fence_settings[i];
+        if ((int)setting->level <= (int)goal && json_object_get(old, setting->key) != NULL &&
             !config_is(config, setting->key, setting->value)) {
             buf_printf(out, "%s=%s\n", setting->key, setting->value);
         }
@@ -192,15 +191,15 @@ static enum task take_config(struct fence *fence, struct context *context,
     char address[HOST_TEXT_SIZE];
     const struct slice config = call_body(&member->call);
     bool master = host_equals(member->peer.host, context->master.host);
+    bool ending = goal == GOAL_RESTORE || goal == GOAL_REOPEN || goal == GOAL_RETIRE;
     host_text(member->peer.host, address);
     // The address may belong to another broker by now.
     if (!config_is(config, "brokerName", context->group->name.text)) {
-        return master && goal != GOAL_RESTORE && goal != GOAL_RETIRE
+        return master && !ending
                    ? task_fail(context, "%s is not %s", address, context->group->name.text)
                    : TASK_DONE;
     }
-    if (goal != GOAL_RESTORE && goal != GOAL_RETIRE &&
-        master != config_is(config, "brokerId", "0")) {
+    if (!ending && master != config_is(config, "brokerId", "0")) {
         return task_fail(context, "the source has changed its master");
     }
     if (goal == GOAL_SURVEY) {
@@ -212,13 +211,18 @@ static enum task take_config(struct fence *fence, struct context *context,
     json_t *old = json_incref(json_object_get(noted(context, "members"), address));
     // It was down during the cut-over, or the group was promoted without one.
     old = old != NULL ? old : old_values(config, config_is(config, "brokerId", "0"));
+    if (goal == GOAL_CLOSE || goal == GOAL_STOP ||
+        (goal == GOAL_HOLD && noted(context, "held") != NULL)) {
+        put_changes(config, old, GOAL_HOLD, 0, &changes);
+    }
+    bool hold_lifted = changes.size > 0;
     put_changes(config, old, goal, (size_t)(member - fence->members), &changes);
     json_decref(old);
     call_reset(&member->call);
     enum task task = TASK_WORKING;
     if (changes.size == 0 || (goal == GOAL_CHECK && !master)) {
         task = TASK_DONE;
-    } else if (goal == GOAL_CHECK) {
+    } else if (goal == GOAL_CHECK || hold_lifted) {
         task = task_fail(context, "the source was restarted or unfenced during the cut-over");
     } else if (ledger_is_fresh(context)) {
         task = write_changes(context, member, &changes, address);

@@ -8,13 +8,16 @@
 
 #include "broker/mirror/links/ledger.h"
 #include "broker/mirror/links/source.h"
+#include "common/remoting/source_fence.h"
 
-/* Each of the first three includes those before it. */
+/* Each of the first four includes those before it. */
 enum fence_goal {
-    GOAL_HOLD,    /* Background work waits, so that GOAL_STOP makes it lose nothing. */
-    GOAL_STOP,    /* Nothing is stored any more. */
+    GOAL_HOLD = LEVEL_HOLD,
+    GOAL_CLOSE = LEVEL_CLOSE, /* This and the next fail unless the hold is still in place. */
+    GOAL_STOP = LEVEL_STOP,
     GOAL_RETIRE,  /* The broker gives up id 0 and serves no reads. This is not undone. */
-    GOAL_RESTORE, /* The old values. */
+    GOAL_REOPEN,  /* The old role. */
+    GOAL_RESTORE, /* All old values. */
     GOAL_CHECK,   /* Changes nothing, and fails unless GOAL_STOP still holds. */
     GOAL_SURVEY,  /* Changes nothing, and puts the old values into the notes' "cutover". */
 };
@@ -44,6 +47,9 @@ void fence_close(struct fence *fence);
  * none that cannot be reached. */
 enum task fence_step(struct fence *fence, struct context *context, enum fence_goal goal,
                      bool patient);
+
+/* For how long the master may keep outcomes in memory after the hold, by its old settings. */
+uint64_t fence_batch_ms(const struct context *context);
 
 /* TASK_FAILED if a broker with these settings hides pending state, or would ignore the fence. */
 enum task fence_inspect(struct context *context, struct slice config);

@@ -5,10 +5,12 @@
 
 #include "broker/mirror/cutover/cutover.h"
 
-/* The notes' "cutover", or NULL; beside what fence.h names, it has bootMs, verifiedMs, fencedMs and
- * retired. */
+/* The notes' "cutover", or NULL; beside what fence.h names, it has bootMs, noted, verifiedMs,
+ * fencedMs, owner, decidedMs, takeOver and retired. */
 json_t *attempt_notes(const struct cutover *cutover);
 void attempt_note(struct cutover *cutover, const char *key, int64_t value);
+/* Before the source is stopped. */
+void attempt_note_fence(struct cutover *cutover);
 /* Whether the source may have been stopped. */
 bool attempt_has_fenced(const struct cutover *cutover);
 int64_t attempt_wall_ms(const struct cutover *cutover);
@@ -24,10 +26,16 @@ enum task step_reach(struct cutover *cutover, enum mirror_phase phase);
 /* TASK_FAILED if the source rejects the request for good. */
 enum task step_ask_source(struct cutover *cutover, struct draft *draft, const char *what);
 enum task step_fence_raftmq(struct cutover *cutover, const char *state);
-/* TASK_FAILED, for the reason `otherwise`, if the source's fence is in another state. */
-enum task step_expect_raftmq_fence(struct cutover *cutover, const char *state,
-                                   const char *otherwise);
-/* Withdraws all POP records; and with `all`, the half messages and delays. */
+enum fence_holder { HELD_BY_NOBODY, HELD_BY_US, HELD_BY_RIVAL, HELD_BY_SUCCESSOR };
+struct source_fence {
+    enum fence_holder holder;
+    int64_t started_ms; /* When the source began as a mirror itself; 0: it never did. */
+};
+/* Sets *out with TASK_DONE. */
+enum task step_read_raftmq_fence(struct cutover *cutover, struct source_fence *out);
+/* TASK_FAILED unless this attempt holds the source's fence. */
+enum task step_check_raftmq_fence(struct cutover *cutover);
+/* Withdraws all POP records, and the half messages and delays: `all`, or those that were lost. */
 enum task step_withdraw(struct cutover *cutover, bool all);
 void step_follow_offsets(struct cutover *cutover);
 
@@ -45,6 +53,9 @@ enum task run_carry(struct cutover *cutover);
 enum task run_verify(struct cutover *cutover);
 enum task run_confirm(struct cutover *cutover);
 enum task run_switch_over(struct cutover *cutover);
+enum task run_audit(struct cutover *cutover);
+enum task run_settle(struct cutover *cutover);
+enum task run_take_over(struct cutover *cutover);
 enum task run_route(struct cutover *cutover);
 enum task run_retire(struct cutover *cutover);
 enum task run_follow(struct cutover *cutover);

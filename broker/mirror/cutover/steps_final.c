@@ -5,6 +5,8 @@ enum {
     ROUTE_POLL_MS = 50,
     ROUTE_WAIT_MS = 3000,
     RETIRE_WAIT_MS = 30000,
+    OUTCOMES_WAIT_MS = 5000, /* Clients wait for the abort. */
+    CLOCK_MARGIN_MS = 60000,
     GUARD_PERIOD_MS = 2000,
     FOLLOW_OFFSETS_MS = 120000, /* Four of the clients' route polls. */
 };
@@ -61,6 +63,21 @@ enum task run_route(struct cutover *cutover)
     return step_enter(cutover, CUTOVER_RETIRE);
 }
 
+/* Long after the switch, the source's address may lead to a new mirror, as on the way back. */
+static enum task retire_returned(struct cutover *cutover)
+{
+    struct source_fence fence = {0};
+    if (cutover->stage == 0) {
+        enum task task = step_read_raftmq_fence(cutover, &fence);
+        return fence.started_ms > json_get_i64(cutover->ledger->status, "switchedMs", 0)
+                   ? task
+                   : step_advance_by(cutover, task);
+    }
+    enum task task = step_fence_raftmq(cutover, "replaced");
+    cutover->stage = cutover->call.state != CALL_IDLE; // Each try looks again.
+    return task;
+}
+
 /* TASK_DONE once the source has been told. */
 static enum task retire_source(struct cutover *cutover, bool patient)
 {
@@ -69,12 +86,14 @@ static enum task retire_source(struct cutover *cutover, bool patient)
     if (part_rests(context, PART_CUTOVER) && !cutover->fence.running) {
         return TASK_WORKING;
     }
-    if (!context->apache && cutover->call.state == CALL_IDLE && replicas.count > 0 &&
+    if (!context->apache && cutover->stage == 0 && cutover->call.state == CALL_IDLE &&
+        replicas.count > 0 &&
         (context->master.host.port == 0 || context->problems[PART_CUTOVER].text[0] != '\0')) {
         source_point(context, replicas.hosts[cutover->drains++ % replicas.count]);
     }
     enum task task = context->apache ? fence_step(&cutover->fence, context, GOAL_RETIRE, patient)
-                                     : step_fence_raftmq(cutover, "replaced");
+                     : patient       ? step_fence_raftmq(cutover, "replaced")
+                                     : retire_returned(cutover);
     if (task == TASK_FAILED) {
         problem_set(context, PART_CUTOVER, "%s; stop the source", context->failure);
         return TASK_WORKING;
@@ -118,6 +137,8 @@ enum task run_follow(struct cutover *cutover)
     if (!needed) {
         peer_close(&context->master);
     }
+    source_step(&cutover->copy->source, context); // For brokers that are added there.
+    problem_clear(context, PART_SOURCE);          // The operator may have stopped its nameservers.
     return TASK_WORKING;
 }
 
@@ -132,16 +153,77 @@ enum task run_give_up(struct cutover *cutover)
 /* A source that rejects the request may have rejected the fence too. */
 static enum task unfence_raftmq(struct cutover *cutover)
 {
+    struct source_fence fence = {0};
+    // A source below feature level 4 would undo even the fence of a mirror that serves.
     if (cutover->stage == 0) {
+        enum task task = step_read_raftmq_fence(cutover, &fence);
+        return fence.holder == HELD_BY_SUCCESSOR ? task
+                                                 : step_advance(cutover, task != TASK_WORKING);
+    }
+    if (cutover->stage == 1) {
         enum task task = step_fence_raftmq(cutover, "none");
         return task == TASK_FAILED ? step_advance(cutover, true) : task;
     }
-    enum task task = step_expect_raftmq_fence(
-        cutover, "none",
-        "the source is fenced, and rejects the request to undo that; give the mirror a super user "
-        "with `raftmq migrate set`");
+    enum task task = step_read_raftmq_fence(cutover, &fence);
+    if (task == TASK_DONE && fence.holder == HELD_BY_US) {
+        task = task_fail(cutover->context,
+                         "the source is fenced, and rejects the request to undo that; give the "
+                         "mirror a super user with `raftmq migrate set`");
+    }
     cutover->stage = task == TASK_FAILED ? 0 : cutover->stage;
     return task;
+}
+
+enum { RESTORE_BEGIN, RESTORE_FIND, RESTORE_REOPEN, RESTORE_MARK, RESTORE_ALL, RESTORE_NOTE };
+
+/* One stage of saving the outcomes of outcomes.h; true when it is done. */
+static bool save_outcomes(struct cutover *cutover)
+{
+    struct context *context = cutover->context;
+    switch (cutover->stage) {
+    case RESTORE_FIND:
+        return outcomes_find(&cutover->outcomes, context, cutover->copy,
+                             json_get_i64(attempt_notes(cutover), "fencedMs", 0) - CLOCK_MARGIN_MS);
+    case RESTORE_REOPEN:
+        return fence_step(&cutover->fence, context, GOAL_REOPEN, true) != TASK_WORKING;
+    case RESTORE_MARK:
+        return outcomes_mark(&cutover->outcomes, context);
+    default:
+        return true;
+    }
+}
+
+static enum task restore_apache(struct cutover *cutover)
+{
+    struct context *context = cutover->context;
+    if (cutover->stage < RESTORE_ALL) {
+        // Nobody gains by giving up on a lone master that is silent; other replicas may be elected.
+        bool alone = json_object_size(json_object_get(attempt_notes(cutover), "members")) == 1;
+        if (alone && context->now_ms > context->source_side.heard_ms + 2 * RETRY_MS) {
+            cutover->wait_until_ms = context->now_ms + OUTCOMES_WAIT_MS;
+        }
+        if (attempt_has_fenced(cutover) && !save_outcomes(cutover)) {
+            if (context->now_ms < cutover->wait_until_ms) {
+                return TASK_WORKING;
+            }
+            log_warn(context->ports->log, "cannot confirm the source's last commits",
+                     "group=%s; it may repeat those of the fence's last milliseconds",
+                     context->group->name.text);
+            fence_close(&cutover->fence);
+            scan_close(&cutover->outcomes.scan);
+        }
+        cutover->wait_until_ms = context->now_ms + OUTCOMES_WAIT_MS;
+        return step_advance(cutover, true);
+    }
+    if (cutover->stage == RESTORE_ALL) {
+        return step_advance_by(cutover, fence_step(&cutover->fence, context, GOAL_RESTORE, true));
+    }
+    // A note that stays does no harm: it is read only for a source that is fenced.
+    return json_object_get(attempt_notes(cutover), "members") != NULL &&
+                   fence_note_step(&cutover->note, context, &cutover->copy->source, NOTE_DELETED) ==
+                       TASK_WORKING
+               ? TASK_WORKING
+               : TASK_DONE;
 }
 
 enum task run_restore(struct cutover *cutover)
@@ -155,7 +237,7 @@ enum task run_restore(struct cutover *cutover)
         return TASK_WORKING;
     }
     if (context->apache) {
-        task = fence_step(&cutover->fence, context, GOAL_RESTORE, true);
+        task = restore_apache(cutover);
     } else if (attempt_has_fenced(cutover)) {
         task = unfence_raftmq(cutover);
     }
@@ -168,7 +250,8 @@ enum task run_restore(struct cutover *cutover)
 
 enum task run_withdraw_all(struct cutover *cutover)
 {
-    if (step_withdraw(cutover, cutover->context->apache) != TASK_DONE) {
+    if (cutover->follower == NULL &&
+        step_withdraw(cutover, cutover->context->apache) != TASK_DONE) {
         return TASK_WORKING;
     }
     json_object_del(cutover->context->notes, "cutover");

@@ -8,8 +8,12 @@ enum {
     TIMERS_SETTLE_MS = 300,
     REVIVE_SETTLE_MS = 5000, /* A pass of the revive service lasts up to 4 s. */
     STILL_MS = 100,          /* For writes that had passed the broker's checks. */
+    BATCH_SETTLE_MS = 500,
+    DECISIONS_MS = 200,      /* For the transactions of the last sends. */
+    METADATA_ROUNDS_MAX = 3, /* One finds a difference, and the next reads its repair back. */
     UNDISPATCHED_MAX = 100,
     DRAINS_MAX = 3,
+    NOTE_TRIES_MAX = 2,
     CLOCK_MARGIN_MS = 60000,
 };
 
@@ -17,8 +21,7 @@ static enum task check_fence(struct cutover *cutover)
 {
     return cutover->context->apache
                ? fence_step(&cutover->fence, cutover->context, GOAL_CHECK, true)
-               : step_expect_raftmq_fence(cutover, "fenced",
-                                          "the source was unfenced during the cut-over");
+               : step_check_raftmq_fence(cutover);
 }
 
 /* Reads the end of Apache's commit log; -1 while not all of it is in the queues. The broker walks
@@ -65,10 +68,20 @@ static enum task carry_pending(struct cutover *cutover, bool still)
 
 static enum task copy_metadata(struct cutover *cutover)
 {
-    enum task task = step_await(cutover, &cutover->copy->metadata.rounds);
-    return task == TASK_DONE && cutover->copy->metadata.rejected_topics > 0
-               ? task_fail(cutover->context, "%s", cutover->copy->metadata.items.rejection)
-               : task;
+    const struct metadata *metadata = &cutover->copy->metadata;
+    if (step_await(cutover, &cutover->copy->metadata.rounds) != TASK_DONE) {
+        return TASK_WORKING;
+    }
+    if (metadata->rejected_topics > 0) {
+        return task_fail(cutover->context, "%s", metadata->items.rejection);
+    }
+    if (metadata->obstacle[0] == '\0') {
+        return TASK_DONE;
+    }
+    cutover->context->again = true;
+    return ++cutover->tries < METADATA_ROUNDS_MAX
+               ? TASK_WORKING
+               : task_fail(cutover->context, "%s", metadata->obstacle);
 }
 
 /* --- Before the fence --------------------------------------------------------------------- */
@@ -79,6 +92,17 @@ enum task run_inspect(struct cutover *cutover)
     struct draft draft;
     if (cutover->stage == 0) {
         return step_advance_by(cutover, copy_metadata(cutover));
+    }
+    if (cutover->stage == 1) {
+        // A consumer group that was deleted here has lost its offsets, which Apache keeps.
+        if (cutover->ticket == 0) {
+            offsets_forget(&cutover->copy->offsets);
+        }
+        return step_advance_by(cutover, step_await(cutover, &cutover->copy->offsets.rounds));
+    }
+    if (cutover->stage == 2) {
+        return step_advance_by(
+            cutover, readback_find_stale_offset(&cutover->readback, context, cutover->copy));
     }
     if (!context->apache) {
         return step_enter(cutover, CUTOVER_CLEAR);
@@ -96,10 +120,13 @@ enum task run_inspect(struct cutover *cutover)
 
 enum task run_clear(struct cutover *cutover)
 {
-    return step_enter_after(cutover, step_withdraw(cutover, cutover->context->apache),
-                            cutover->context->phase != MIRROR_FENCING ? CUTOVER_PROVE
-                            : attempt_has_fenced(cutover)             ? CUTOVER_STOP
-                                                                      : CUTOVER_CATCH_UP);
+    if (step_withdraw(cutover, cutover->context->apache) != TASK_DONE) {
+        return TASK_WORKING;
+    }
+    standby_close(&cutover->standby); // Its next round offers all that waits again.
+    return step_enter(cutover, cutover->context->phase != MIRROR_FENCING ? CUTOVER_PROVE
+                               : attempt_has_fenced(cutover)             ? CUTOVER_STOP
+                                                                         : CUTOVER_CATCH_UP);
 }
 
 enum task run_catch_up(struct cutover *cutover)
@@ -154,7 +181,7 @@ enum task run_scan(struct cutover *cutover)
         return step_enter(cutover, CUTOVER_CATCH_UP);
     }
     attempt_note(cutover, "verifiedMs", cutover->round_wall_ms - CLOCK_MARGIN_MS);
-    attempt_note(cutover, "fencedMs", attempt_wall_ms(cutover));
+    attempt_note_fence(cutover);
     return step_enter(cutover, CUTOVER_STOP);
 }
 
@@ -165,13 +192,34 @@ enum task run_survey(struct cutover *cutover)
         cutover, fence_step(&cutover->fence, cutover->context, GOAL_SURVEY, true), CUTOVER_HOLD);
 }
 
+static uint64_t longer(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
 enum task run_hold(struct cutover *cutover)
 {
-    enum task task = fence_step(&cutover->fence, cutover->context, GOAL_HOLD, true);
+    struct context *context = cutover->context;
+    if (cutover->stage == 0) {
+        enum task task =
+            fence_note_step(&cutover->note, context, &cutover->copy->source, NOTE_FENCING);
+        if (task == TASK_FAILED) { // `migrate unfence` then falls back on Apache's defaults.
+            log_warn(context->ports->log, "the fence will have no note", "group=%s; %s",
+                     context->group->name.text, context->failure);
+        } else if (task == TASK_DONE) {
+            attempt_note(cutover, "noted", 1);
+        }
+        return step_advance(cutover, task != TASK_WORKING);
+    }
+    enum task task = fence_step(&cutover->fence, context, GOAL_HOLD, true);
     if (task == TASK_DONE) {
+        attempt_note(cutover, "held", 1);
+        // The thread that writes outcomes sleeps out its old interval.
+        uint64_t batch_ms = fence_batch_ms(context);
         cutover->held_until_ms =
-            cutover->context->now_ms +
-            (cutover->apache->has_popped ? REVIVE_SETTLE_MS : TIMERS_SETTLE_MS);
+            context->now_ms +
+            longer(cutover->apache->has_popped ? REVIVE_SETTLE_MS : TIMERS_SETTLE_MS,
+                   batch_ms == 0 ? 0 : batch_ms + BATCH_SETTLE_MS);
     }
     return step_enter_after(cutover, task, CUTOVER_CATCH_UP);
 }
@@ -183,6 +231,13 @@ enum task run_stop(struct cutover *cutover)
     struct context *context = cutover->context;
     context->unthrottled = true;
     if (!notes_are_written(context)) {
+        return TASK_WORKING;
+    }
+    if (context->apache && cutover->stage == 0) {
+        cutover->wait_until_ms = context->now_ms + DECISIONS_MS;
+        return step_advance_by(cutover, fence_step(&cutover->fence, context, GOAL_CLOSE, true));
+    }
+    if (context->now_ms < cutover->wait_until_ms) {
         return TASK_WORKING;
     }
     return step_enter_after(cutover,
@@ -200,7 +255,8 @@ enum task run_prove(struct cutover *cutover)
         return step_advance_by(cutover, check_fence(cutover));
     }
     if (cutover->stage > 1 || !context->apache) {
-        return step_enter_after(cutover, step_reach(cutover, MIRROR_DRAINING), CUTOVER_DRAIN);
+        return step_enter_after(cutover, step_reach(cutover, MIRROR_DRAINING),
+                                cutover->follower != NULL ? CUTOVER_SETTLE : CUTOVER_DRAIN);
     }
     enum task task = context->now_ms < cutover->wait_until_ms
                          ? TASK_WORKING
@@ -221,6 +277,8 @@ enum task run_drain(struct cutover *cutover)
         return step_advance_by(cutover, copy_metadata(cutover));
     case 1:
         return step_advance_by(cutover, step_await(cutover, &cutover->copy->copier.catch_ups));
+    case 2:
+        return step_advance_by(cutover, step_await(cutover, &cutover->copy->continuity.rounds));
     default:
         return step_enter_after(cutover, step_reach(cutover, MIRROR_CARRYING), CUTOVER_CARRY);
     }
@@ -249,34 +307,63 @@ enum task run_carry(struct cutover *cutover)
 
 enum task run_verify(struct cutover *cutover)
 {
-    // raftmq has no one position that shows a change, so its queues are asked again.
-    if (cutover->stage == 0 && !cutover->context->apache) {
-        return step_advance_by(cutover, step_await(cutover, &cutover->copy->copier.sweeps));
+    struct context *context = cutover->context;
+    struct copy *copy = cutover->copy;
+    if (cutover->stage == 0) {
+        // raftmq has no one position that shows a change, so its queues are asked again.
+        return step_advance_by(
+            cutover, context->apache ? TASK_DONE : step_await(cutover, &copy->copier.sweeps));
     }
-    return step_enter_after(
-        cutover, verifier_step(&cutover->verifier, cutover->context, cutover->copy, true),
-        CUTOVER_CONFIRM);
+    if (cutover->stage == 1) {
+        return step_advance_by(cutover, verifier_step(&cutover->verifier, context, copy, true));
+    }
+    // A fenced Apache broker still takes consumers' offsets.
+    copy->offsets.held = true;
+    enum task task = copy->offsets.state != OFFSETS_IDLE
+                         ? TASK_WORKING
+                         : readback_step(&cutover->readback, context, copy, cutover->apache);
+    copy->offsets.held = task == TASK_WORKING;
+    return step_enter_after(cutover, task, CUTOVER_CONFIRM);
 }
 
-enum task run_confirm(struct cutover *cutover)
+/* TASK_DONE if the source's commit log ends where it did. */
+static enum task confirm_position(struct cutover *cutover)
 {
-    int64_t position = cutover->position;
-    if (cutover->stage == 0) {
-        return step_advance_by(cutover, check_fence(cutover));
-    }
-    enum task task = cutover->context->apache ? read_position(cutover, &position) : TASK_DONE;
-    if (task != TASK_DONE) {
+    int64_t position;
+    enum task task = read_position(cutover, &position);
+    if (task != TASK_DONE || position == cutover->position) {
         return task;
-    }
-    if (position == cutover->position) {
-        attempt_note_pause(cutover);
-        return step_enter(cutover, CUTOVER_SWITCH);
     }
     // A write that had passed the broker's checks before the fence.
     return ++cutover->drains < DRAINS_MAX
                ? step_enter(cutover, CUTOVER_PROVE)
                : task_fail(cutover->context,
                            "the source goes on storing messages despite the fence");
+}
+
+/* `migrate unfence` reads the note after it has restored the source, and this looks at the source
+ * after it has written the note. So one of the two sees the other. */
+static enum task announce_switch(struct cutover *cutover)
+{
+    enum task task =
+        fence_note_step(&cutover->note, cutover->context, &cutover->copy->source, NOTE_SWITCHING);
+    return task == TASK_FAILED && ++cutover->tries < NOTE_TRIES_MAX ? TASK_WORKING : task;
+}
+
+enum task run_confirm(struct cutover *cutover)
+{
+    bool noted = json_object_get(attempt_notes(cutover), "noted") != NULL;
+    if (cutover->stage == 0 || (cutover->stage == 3 && noted)) {
+        return step_advance_by(cutover, check_fence(cutover));
+    }
+    if (cutover->stage == 1 && cutover->context->apache) {
+        return step_advance_by(cutover, confirm_position(cutover));
+    }
+    if (cutover->stage == 2 && noted) {
+        return step_advance_by(cutover, announce_switch(cutover));
+    }
+    attempt_note_pause(cutover);
+    return step_enter(cutover, CUTOVER_SWITCH);
 }
 
 enum task run_switch_over(struct cutover *cutover)

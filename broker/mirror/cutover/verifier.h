@@ -1,29 +1,26 @@
-/* Compares each queue with the source. It reads the source's messages a second time, sums their
- * checksums, and expects the sum that the group's log has. A round reads only what has come since
- * the last, so the one under the fence is short. Engine thread. */
+/* Reads each queue back, and compares it with a second reading of the source. A round reads only
+ * what has come since the last, so the one under the fence is short. Engine thread. */
 #ifndef BROKER_MIRROR_CUTOVER_VERIFIER_H
 #define BROKER_MIRROR_CUTOVER_VERIFIER_H
 
 #include "broker/mirror/copy/copy.h"
-#include "broker/mirror/links/scan.h"
 
 enum { VERIFY_WINDOW = 16 };
 
 enum check_state {
     CHECK_IDLE,
+    CHECK_MISSING, /* Reading at the source the last message that the own queue has lost. */
     CHECK_PLACING, /* Finding the offset to begin at. */
-    CHECK_OWN,     /* The source lacks the queue's beginning: summing the rest of the own copy. */
-    CHECK_SOURCE,
+    CHECK_COMPARING,
 };
 
 struct check {
     enum check_state state;
     struct queue_entry entry;
-    int64_t from;
-    uint64_t sum;
-    uint64_t count;
+    int64_t missing_ms; /* The store time of that message; -1: the source lacks it too. */
     struct call call;
     struct scan scan;
+    struct comparison comparison;
 };
 
 /* Zeroed, it is valid. */
@@ -34,6 +31,8 @@ struct verifier {
     struct call call;
     struct buf after;
     struct queue_list due;
+    struct flow own_flow;
+    bool overtaken; /* By this group's retention, in this round. */
     struct check checks[VERIFY_WINDOW];
 };
 

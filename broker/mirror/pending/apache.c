@@ -288,7 +288,7 @@ static void visit_stream(void *argument, const struct message *message)
         halves_visit(&pending->halves, outlet, message);
         break;
     case STREAM_EXPIRED:
-        halves_visit_expired(outlet, message);
+        halves_visit_expired(&pending->halves, outlet, message);
         break;
     case STREAM_LEVEL:
         visit_level(pending, stream, message);

@@ -9,61 +9,86 @@ enum {
     COPIES_MAX = 4096,
 };
 
-struct transaction {
+/* The transactions whose messages have one waiting_id; nearly always one. */
+struct family {
     struct map_node node;
     struct waiting_id identity;
-    enum { TRANSACTION_UNSEEN, TRANSACTION_CARRIED, TRANSACTION_DECIDED } state;
-    uint64_t key;
+    struct list members; /* By their newest copy, which is the checker's order. */
+};
+
+struct transaction {
+    struct list node;
+    struct twin *carried; /* NULL: it is over. */
+    bool marked;
+    int64_t checks; /* Of its newest copy. */
     int64_t newest;
     struct buf copies; /* Their half offsets. */
 };
 
 static void drop(struct halves *halves, struct transaction *transaction)
 {
-    map_remove(&halves->open, &transaction->node);
+    list_remove(&transaction->node);
     buf_close(&transaction->copies);
     free(transaction);
+    halves->count--;
+}
+
+static void drop_family(struct halves *halves, struct family *family)
+{
+    LIST_FOREACH(node, &family->members)
+    {
+        drop(halves, CONTAINER_OF(node, struct transaction, node));
+    }
+    map_remove(&halves->families, &family->node);
+    free(family);
 }
 
 void halves_close(struct halves *halves)
 {
-    MAP_FOREACH(node, &halves->open)
+    MAP_FOREACH(node, &halves->families)
     {
-        drop(halves, CONTAINER_OF(node, struct transaction, node));
+        drop_family(halves, CONTAINER_OF(node, struct family, node));
     }
-    map_close(&halves->open);
+    map_close(&halves->families);
+    twins_close(&halves->twins);
     buf_close(&halves->marks);
     *halves = (struct halves){0};
 }
 
 /* NULL if the checker had passed all its copies before the survey, or if there is no room. */
-static struct transaction *transaction_of(struct halves *halves, struct outlet *outlet,
-                                          const struct message *half)
+static struct family *family_of(struct halves *halves, struct outlet *outlet,
+                                const struct message *half)
 {
-    struct waiting_id identity = waiting_id_of(*half, property_text(half, PROPERTY_REAL_TOPIC), 0);
-    struct map_node *node = map_find(&halves->open, slice_of(&identity, sizeof identity));
+    const struct waiting_id identity = waiting_id_in_transit(half, 0);
+    struct map_node *node = map_find(&halves->families, slice_of(&identity, sizeof identity));
+    if (halves->count >= WAITING_MAX || halves->families.count >= WAITING_MAX) {
+        outlet->overflow = "half messages";
+        return NULL;
+    }
     if (node != NULL) {
-        return CONTAINER_OF(node, struct transaction, node);
+        return CONTAINER_OF(node, struct family, node);
     }
     if (half->queue_offset < halves->surveyed_from) {
         return NULL;
     }
-    if (halves->open.count == WAITING_MAX) {
-        outlet->overflow = "half messages";
-        return NULL;
-    }
-    struct transaction *transaction = mem_zalloc(sizeof *transaction);
-    transaction->identity = identity;
-    map_put(&halves->open, &transaction->node, slice_of(&transaction->identity, sizeof identity));
-    return transaction;
+    struct family *family = mem_zalloc(sizeof *family);
+    family->identity = identity;
+    list_init(&family->members);
+    map_put(&halves->families, &family->node, slice_of(&family->identity, sizeof identity));
+    return family;
+}
+
+static bool is_copy(const struct message *half)
+{
+    return property_text(half, PROPERTY_CHECK_TIMES).size > 0 ||
+           property_text(half, "TRAN_PREPARED_QUEUE_OFFSET").size > 0;
 }
 
 void halves_survey(struct halves *halves, struct outlet *outlet, const struct message *half)
 {
-    if (property_text(half, PROPERTY_CHECK_TIMES).size > 0 ||
-        property_text(half, "TRAN_PREPARED_QUEUE_OFFSET").size > 0) {
+    if (is_copy(half)) {
         halves->has_copies = true;
-        transaction_of(halves, outlet, half);
+        family_of(halves, outlet, half);
     }
 }
 
@@ -95,66 +120,89 @@ static bool is_marked(const struct halves *halves, int64_t offset)
            (halves->marks.data[bit / 8] >> (bit % 8) & 1) != 0;
 }
 
-/* False if its topic is gone. */
-static bool carry(struct outlet *outlet, const struct message *half, uint8_t flags)
+/* The transaction that a copy continues; NULL if the family has none. A copy does not name it, but
+ * counts one check more, and the checker copies a decided one only while its marker is late. */
+static struct transaction *continued_by(const struct family *family, int64_t checks)
 {
-    const struct copy_queue *queue = destination_of(outlet, half);
-    int64_t checks;
-    if (queue == NULL || property_text(half, PROPERTY_PRODUCER_GROUP).size == 0) {
-        return false;
+    struct transaction *best = NULL;
+    int best_rank = -1;
+    size_t searched = 0;
+    LIST_FOREACH(node, &family->members)
+    {
+        struct transaction *member = CONTAINER_OF(node, struct transaction, node);
+        int rank = 2 * (member->checks + 1 == checks) + !member->marked;
+        if (rank > best_rank) {
+            best = member;
+            best_rank = rank;
+        }
+        if (rank == 3 || ++searched == ALIKE_SEARCH_MAX) {
+            break;
+        }
     }
-    bool checked = property_number(half, PROPERTY_CHECK_TIMES, &checks) && checks <= INT32_MAX;
-    const struct mirror_record record = {
-        .kind = MIRROR_HALF,
-        .flags = flags,
-        .count = checked ? (uint32_t)checks : 0,
-        .key = (uint64_t)half->physical_offset,
-        .offset = half->queue_offset,
-        .time_ms = (uint64_t)half->store_time_ms,
-    };
-    outlet_carry(outlet, record, *half, queue->reader.topic, queue->reader.queue_id);
-    return true;
+    return best;
 }
 
 void halves_visit(struct halves *halves, struct outlet *outlet, const struct message *half)
 {
-    struct transaction *transaction = transaction_of(halves, outlet, half);
-    if (transaction == NULL) {
+    struct family *family = family_of(halves, outlet, half);
+    int64_t checks;
+    if (family == NULL) {
         return;
     }
-    transaction->newest = half->queue_offset;
-    if (transaction->copies.size < COPIES_MAX * sizeof(uint64_t)) {
-        buf_put_le64(&transaction->copies, (uint64_t)half->queue_offset);
+    if (!property_number(half, PROPERTY_CHECK_TIMES, &checks)) {
+        checks = 0;
     }
-    if (transaction->state == TRANSACTION_UNSEEN) {
-        transaction->key = (uint64_t)half->physical_offset;
-        transaction->state = !is_marked(halves, half->queue_offset) && carry(outlet, half, 0)
-                                 ? TRANSACTION_CARRIED
-                                 : TRANSACTION_DECIDED;
+    struct transaction *transaction = is_copy(half) ? continued_by(family, checks) : NULL;
+    bool marked = is_marked(halves, half->queue_offset);
+    if (transaction == NULL) {
+        transaction = mem_zalloc(sizeof *transaction);
+        transaction->carried = marked ? NULL : twins_carry(&halves->twins, outlet, half, 0);
+        halves->count++;
+    }
+    list_remove(&transaction->node);
+    list_append(&family->members, &transaction->node);
+    transaction->marked |= marked;
+    transaction->checks = checks;
+    transaction->newest = half->queue_offset;
+    // The first copy is the producer's, and the last is the one that a check-back decides.
+    transaction->copies.size -=
+        transaction->copies.size == COPIES_MAX * sizeof(uint64_t) ? sizeof(uint64_t) : 0;
+    buf_put_le64(&transaction->copies, (uint64_t)half->queue_offset);
+}
+
+static void sweep(struct halves *halves, struct outlet *outlet, struct transaction *transaction)
+{
+    bool passed = transaction->newest < halves->checked;
+    for (size_t at = 0; !transaction->marked && at < transaction->copies.size;
+         at += sizeof(uint64_t)) {
+        transaction->marked = is_marked(halves, (int64_t)le64_get(transaction->copies.data + at));
+    }
+    if ((passed || transaction->marked) && transaction->carried != NULL) {
+        twins_withdraw(&halves->twins, outlet, transaction->carried);
+        transaction->carried = NULL;
+    }
+    if (passed) {
+        drop(halves, transaction);
     }
 }
 
 void halves_sweep(struct halves *halves, struct outlet *outlet)
 {
-    MAP_FOREACH(node, &halves->open)
+    MAP_FOREACH(node, &halves->families)
     {
-        struct transaction *transaction = CONTAINER_OF(node, struct transaction, node);
-        bool passed = transaction->newest < halves->checked;
-        bool over = passed;
-        for (size_t at = 0; !over && at < transaction->copies.size; at += sizeof(uint64_t)) {
-            over = is_marked(halves, (int64_t)le64_get(transaction->copies.data + at));
+        struct family *family = CONTAINER_OF(node, struct family, node);
+        LIST_FOREACH(member, &family->members)
+        {
+            sweep(halves, outlet, CONTAINER_OF(member, struct transaction, node));
         }
-        if (over && transaction->state == TRANSACTION_CARRIED) {
-            carrier_withdraw(&outlet->carrier, transaction->key);
-            transaction->state = TRANSACTION_DECIDED;
-        }
-        if (passed) {
-            drop(halves, transaction);
+        if (list_empty(&family->members)) {
+            drop_family(halves, family);
         }
     }
+    twins_settle(&halves->twins, outlet);
 }
 
-void halves_visit_expired(struct outlet *outlet, const struct message *half)
+void halves_visit_expired(struct halves *halves, struct outlet *outlet, const struct message *half)
 {
-    carry(outlet, half, MIRROR_EXPIRED);
+    twins_carry(&halves->twins, outlet, half, MIRROR_EXPIRED);
 }

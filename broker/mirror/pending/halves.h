@@ -2,12 +2,13 @@
  * marker in the op topic names only one copy. So a transaction is pending only if none of its
  * copies is marked, and the newest is one that the checker has not passed.
  *
- * The marker of the last decisions may never be written. The group drops a carried half message
- * whose commit it has imported, and a check-back repeats a rollback. Engine thread. */
+ * Each message that a producer sent is a transaction, whatever it shares with others. If the fence
+ * overtakes a marker, the group drops the carried half message whose commit it has imported, and a
+ * check-back repeats a rollback. Engine thread. */
 #ifndef BROKER_MIRROR_PENDING_HALVES_H
 #define BROKER_MIRROR_PENDING_HALVES_H
 
-#include "broker/mirror/pending/waiting.h"
+#include "broker/mirror/pending/twins.h"
 
 /* Zeroed, it is valid. */
 struct halves {
@@ -15,7 +16,9 @@ struct halves {
     int64_t end;           /* the end of the half topic. */
     int64_t surveyed_from; /* `checked` at the survey. */
     bool has_copies;       /* The survey met a copy, so earlier ones must be looked for. */
-    struct map open;
+    struct map families;
+    size_t count; /* Of transactions. */
+    struct twins twins;
     int64_t marks_from;
     struct buf marks; /* One bit for each half offset. */
 };
@@ -30,6 +33,6 @@ void halves_visit(struct halves *halves, struct outlet *outlet, const struct mes
 void halves_sweep(struct halves *halves, struct outlet *outlet);
 
 /* A message of TRANS_CHECK_MAX_TIME_TOPIC. */
-void halves_visit_expired(struct outlet *outlet, const struct message *half);
+void halves_visit_expired(struct halves *halves, struct outlet *outlet, const struct message *half);
 
 #endif

@@ -56,6 +56,7 @@ void pops_release(struct pops *pops)
     forget_retried(pops);
     map_close(&pops->checkpoints);
     map_close(&pops->retried);
+    buf_close(&pops->carried);
     *pops = (struct pops){0};
 }
 
@@ -303,8 +304,10 @@ void pops_carry(struct pops *pops, struct outlet *outlet, const struct offsets *
     if (count > 0) {
         qsort(sorted, count, sizeof *sorted, compare_pops);
     }
+    buf_clear(&pops->carried);
     for (size_t i = 0; i < count; i++) {
         carrier_add(&outlet->carrier, &sorted[i]);
+        mirror_record_put(&sorted[i], &pops->carried);
     }
     buf_close(&records);
 }

@@ -14,6 +14,7 @@ struct pops {
     int64_t revived[REVIVE_QUEUES_MAX]; /* Set by the owner: the last offset that is done, or -1. */
     struct map checkpoints;
     struct map retried; /* Unacknowledged messages of pop retry topics. */
+    struct buf carried; /* The POP records of the last pops_carry(). */
 };
 
 void pops_release(struct pops *pops);

@@ -32,11 +32,18 @@ static bool carry_page(struct standby *standby, struct context *context, struct 
                        struct draft *draft)
 {
     struct mirror_record record;
+    standby->vouched = standby->vouched && standby->call.state == CALL_DONE;
     if (!request_succeeds(context, PART_PENDING, &standby->call, &context->master, draft,
                           reading)) {
         return false;
     }
     struct slice rest = call_body(&standby->call);
+    // A source that has lost its disks says of everything that it has ended.
+    if (rest.size > 0 && !standby->vouched &&
+        !rounds_await(context, &copy->life.rounds, &standby->life_ticket)) {
+        return false;
+    }
+    standby->vouched = true;
     bool wait = standby->ticket != 0;
     while (!wait && mirror_record_next(&rest, &record) == STATUS_OK) {
         wait = standby->step == STANDBY_PROBING || !knows_topic(&copy->copier, &record);
@@ -177,7 +184,7 @@ static enum standby_step end_round(struct standby *standby, struct context *cont
 void standby_step(struct standby *standby, struct context *context, struct copy *copy)
 {
     enum standby_step step = standby->step;
-    if (copy->metadata.rounds.completed == 0 ||
+    if (copy->metadata.rounds.completed == 0 || source_loss(context).size > 0 ||
         !carrier_flush(&standby->carrier, context, PART_PENDING)) {
         return;
     }

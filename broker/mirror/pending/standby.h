@@ -23,6 +23,8 @@ struct standby {
     struct carrier carrier;
     struct call call;
     uint64_t ticket;
+    uint64_t life_ticket;
+    bool vouched; /* The response to `call` is of the source that was copied. */
     struct buf waiting_after;
     struct buf after;
     struct buf probes;

@@ -1,5 +1,6 @@
 /* Finds Apache's waiting timers. Their topic is in the order of arrival, a long timer recurs in it,
- * and a recall is a message of its own. Engine thread. */
+ * and a recall is a message of its own. Each message that a producer sent is a timer, whatever it
+ * shares with others. Engine thread. */
 #ifndef BROKER_MIRROR_PENDING_TIMERS_H
 #define BROKER_MIRROR_PENDING_TIMERS_H
 
@@ -9,7 +10,8 @@
 struct timers {
     struct wheel wheel;   /* Set by the owner, before it reads the topic's end. */
     int64_t precision_ms; /* Set by the owner. */
-    struct map waiting;
+    struct map families;
+    size_t count;   /* Of timers. */
     bool cancelled; /* A cancellation has come since the last sweep. */
 };
 

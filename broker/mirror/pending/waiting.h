@@ -12,7 +12,8 @@ enum { WAITING_MAX = 4 * 1024 * 1024 };
 struct outlet {
     struct carrier carrier;
     const struct copier *copier;
-    const char *overflow; /* Static: what the source has too many of; NULL: nothing. */
+    const char *overflow;   /* Static: what the source has too many of; NULL: nothing. */
+    uint64_t without_topic; /* Waiting messages that were left, because their topic is deleted. */
 };
 
 /* False if the property is absent, negative, too large or no number. */
@@ -20,21 +21,33 @@ bool property_number(const struct message *message, const char *name, int64_t *o
 /* Empty if it is absent. */
 struct slice property_text(const struct message *message, const char *name);
 
-/* What a waiting message has in common with the copies that Apache makes of it. It has no padding,
+/* What a waiting message has in common with the copies that Apache makes of it. A message object
+ * that is sent again may share it too, so only a position identifies a message. It has no padding,
  * so it serves as a map key. */
 struct waiting_id {
     struct message_digest digest;
-    int64_t out_ms;  /* Of a timer; else 0. */
-    int64_t born_ms; /* 0 for a half message with a key, whose retries are one transaction. */
+    int64_t out_ms; /* Of a timer; else 0. */
+    int64_t born_ms;
+    int64_t queue_id;
 };
 
-/* `topic` is where the message is bound. */
-struct waiting_id waiting_id_of(struct message message, struct slice topic, int64_t out_ms);
+/* So many messages with one waiting_id are searched for the one that a copy continues. */
+enum { ALIKE_SEARCH_MAX = 4096 };
 
-/* The queue that REAL_TOPIC and REAL_QID name; NULL if the source has deleted it. */
-struct copy_queue *destination_of(const struct outlet *outlet, const struct message *message);
+/* `topic` and `queue_id` are where the message is bound. */
+struct waiting_id waiting_id_of(struct message message, struct slice topic, int64_t queue_id,
+                                int64_t out_ms);
+/* The same for a message of a system topic. */
+struct waiting_id waiting_id_in_transit(const struct message *message, int64_t out_ms);
 
-/* Adds the record, with the message bound for that topic and queue. */
+/* Where to carry a message that waits: the queue that REAL_TOPIC and REAL_QID name, or the topic's
+ * first if that was removed. NULL, which is counted, if the source has deleted the topic. */
+struct copy_queue *destination_of(struct outlet *outlet, const struct message *message);
+
+/* Appends the record, with the message bound for that topic and queue. */
+void outlet_encode(struct outlet *outlet, struct mirror_record record, struct message message,
+                   struct slice topic, int32_t queue_id, struct buf *out);
+/* The same, to the carrier. */
 void outlet_carry(struct outlet *outlet, struct mirror_record record, struct message message,
                   struct slice topic, int32_t queue_id);
 
