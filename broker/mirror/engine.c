@@ -57,7 +57,10 @@ static void begin_run(struct mirror *mirror)
 static bool has_work(const struct mirror *mirror)
 {
     enum mirror_phase phase = mirror->context.phase;
-    return phase != MIRROR_NONE && phase != MIRROR_STOPPED && phase != MIRROR_FINISHED;
+    // The members of a stopped standby still get its copy from each other.
+    bool stopped =
+        phase == MIRROR_STOPPED && !json_get_bool(mirror->ledger.status, "standby", false);
+    return phase != MIRROR_NONE && !stopped && phase != MIRROR_FINISHED;
 }
 
 static void step(struct mirror *mirror, bool polling)
@@ -79,7 +82,7 @@ static void step(struct mirror *mirror, bool polling)
     }
     struct run *run = mirror->run;
     cutover_step(&run->cutover);
-    if (mirror_phase_is_passive(context->phase)) {
+    if (mirror_phase_is_passive(context->phase) && run->cutover.follower == NULL) {
         copy_step(&run->copy, context, json_get_i64(mirror->ledger.status, "rate", 0));
     }
     report_step(&run->report, context, &run->copy, &run->cutover);
@@ -176,8 +179,8 @@ void engine_publish(const struct engine *engine, struct mirror_stats *stats)
         *figures = mirror->run == NULL ? (struct mirror_figures){0} : mirror->run->report.figures;
         figures->group = mirror->group.name;
         figures->phase = mirror_phases[mirror->context.phase].name;
-        figures->messages = (uint64_t)json_get_i64(status, "messages", 0);
-        figures->bytes = (uint64_t)json_get_i64(status, "bytes", 0);
+        figures->messages += (uint64_t)json_get_i64(status, "messages", 0);
+        figures->bytes += (uint64_t)json_get_i64(status, "bytes", 0);
         figures->gap_messages = (uint64_t)json_get_i64(status, "gapMessages", 0);
     }
 }

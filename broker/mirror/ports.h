@@ -9,10 +9,10 @@
 #include "common/remoting/command.h"
 
 /* Whom a connection reaches, which decides its TLS. */
-enum peer_kind { PEER_REPLICA, PEER_NAMESERVER, PEER_SOURCE };
+enum peer_role { PEER_REPLICA, PEER_NAMESERVER, PEER_SOURCE };
 
 struct peer_options {
-    enum peer_kind kind;
+    enum peer_role kind;
     bool tls;          /* Of PEER_SOURCE, */
     const char *trust; /* with the path of its CA bundle, or "". */
 };
@@ -24,6 +24,7 @@ struct mirror_ports {
     void *context;
     const struct clock *clock;
     const struct log *log; /* May be NULL. */
+    struct random *random; /* Only for a raftmq source. */
 
     /* A connection that is made on demand, and again after a loss. NULL if TLS cannot be set up. */
     void *(*open)(void *context, struct host host, const struct peer_options *options);

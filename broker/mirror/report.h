@@ -9,10 +9,16 @@
  *   silentMs      Since the source last responded
  *   stalled       For STALL_MS the source was silent, a queue failed, or a lag saw no progress
  *   problems      Sentences about what fails now; the engine tries again
+ *   addedBrokers  Those that the source's cluster has gained since the start: an address by name
  *   warnings      How much metadata is not copied, and "warning", a sentence about the first
  *   verifiedMessages  Read again and compared by this leader, for the cut-over
  *   failure       Why the engine aborted the last cut-over; absent otherwise
- *   pauseMs       From the fence to the switch; absent before it
+ *   pauseMs       From the fence to the switch; absent before it, like the next two
+ *   withoutTopic  Waiting messages that were left, because the source has deleted their topic
+ *   repeatedHalves  Open half messages that were left, because they repeat a committed message
+ *
+ * A standby that follows the log adds "holders", the members with a copy, "verifiedIndex", and
+ * "copy": {"index", "messages", "halves", "delays", "lastStoreMs"}, of what a majority holds.
  *
  * Engine thread. */
 #ifndef BROKER_MIRROR_REPORT_H

@@ -202,6 +202,7 @@ enum status mirror_service_start(const struct settings *settings, struct node_bo
     service->random = random_system();
     service->clock = loop_clock(&service->loop);
     service->ports = (struct mirror_ports){
+        .random = &service->random,
         .context = service,
         .clock = &service->clock,
         .log = &service->log,

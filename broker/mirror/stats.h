@@ -15,7 +15,7 @@ struct mirror_figures {
     uint64_t lag_ms;
     uint64_t stalled;
     uint64_t problems;
-    uint64_t messages; /* These three are the log's totals. */
+    uint64_t messages; /* These three are the log's totals, or those of a standby's copy. */
     uint64_t bytes;
     uint64_t gap_messages;
 };

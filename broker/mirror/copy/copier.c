@@ -90,7 +90,7 @@ void copier_close(struct copier *copier)
     }
 }
 
-static struct copy_topic *find_topic(const struct copier *copier, struct slice name)
+struct copy_topic *copier_topic(const struct copier *copier, struct slice name)
 {
     struct map_node *node = map_find(&copier->topics, name);
     return node == NULL ? NULL : CONTAINER_OF(node, struct copy_topic, node);
@@ -99,11 +99,12 @@ static struct copy_topic *find_topic(const struct copier *copier, struct slice n
 void copier_put_topic(struct copier *copier, struct context *context, struct slice name,
                       int32_t queue_count)
 {
-    struct copy_topic *topic = find_topic(copier, name);
+    struct copy_topic *topic = copier_topic(copier, name);
     if (topic == NULL && queue_count > 0) {
         topic = mem_zalloc(sizeof *topic);
         bool fits = name_set(&topic->name, name);
         ASSERT(fits);
+        topic->swept_count = -1;
         map_put(&copier->topics, &topic->node, name_slice(&topic->name));
     }
     if (topic != NULL && topic->queue_count != queue_count) {
@@ -113,7 +114,7 @@ void copier_put_topic(struct copier *copier, struct context *context, struct sli
 
 struct copy_queue *copier_find(const struct copier *copier, struct slice topic, int64_t queue_id)
 {
-    const struct copy_topic *found = find_topic(copier, topic);
+    const struct copy_topic *found = copier_topic(copier, topic);
     return found != NULL && queue_id >= 0 && queue_id < found->queue_count ? found->queues[queue_id]
                                                                            : NULL;
 }
@@ -146,13 +147,12 @@ static void fail(struct copier *copier, struct context *context, struct copy_que
     rest(copier, context, queue);
 }
 
-static void diverge(struct copier *copier, struct context *context, struct copy_queue *queue)
+void copier_diverge(struct copier *copier, struct context *context, struct copy_queue *queue)
 {
-    problem_set(context, PART_COPY,
-                "queue %d of %s ended at %" PRId64 " at the source, below the copy's %" PRId64
-                ": the source lost messages or made the topic anew" COPY_AGAIN,
-                queue->reader.queue_id, queue->topic->name.text, queue->reader.end, queue->cursor,
-                COPY_AGAIN_ARGS(context, queue));
+    log_warn(context->ports->log, "a queue of the source no longer continues the copy",
+             "group=%s topic=%s queue=%d copied=%" PRId64, context->group->name.text,
+             queue->topic->name.text, queue->reader.queue_id, queue->cursor);
+    queue->unproven = false;
     set_health(copier, queue, QUEUE_DIVERGED);
     reach_goal(copier, queue);
     restart_at(copier, queue, 0);
@@ -194,7 +194,8 @@ static void forget_cursors(struct copier *copier, struct context *context, struc
         struct copy_queue *queue = topic->queues[i];
         restart_at(copier, queue, 0);
         queue->cursor = -1;
-        queue->verified = false;
+        queue->verified = queue->unproven = false;
+        queue->excused_end = queue->own_first = queue->reader.gone = 0;
         rest(copier, context, queue);
     }
     copier->layout++;
@@ -231,6 +232,9 @@ static bool take_import(struct copier *copier, struct context *context, struct c
         restart_at(copier, queue, next);
     }
     copier->progress_ms = next != queue->cursor ? context->now_ms : copier->progress_ms;
+    queue->unproven = queue->unproven || (queue->cursor < 0 && next > 0);
+    queue->changes = queue->cursor <= 0 ? copier->changes : queue->changes;
+    copier->has_unproven |= queue->unproven;
     queue->cursor = next;
     set_health(copier, queue, QUEUE_SOUND);
     if (next >= queue->goal) {
@@ -258,7 +262,7 @@ static bool take_messages(struct copier *copier, struct context *context, struct
             }
             return true;
         case READ_BEYOND:
-            diverge(copier, context, queue);
+            copier_diverge(copier, context, queue);
             return false;
         case READ_FAILED:
             fail(copier, context, queue, "read", &queue->reader.failed);
@@ -287,7 +291,7 @@ static void step_queue(struct copier *copier, struct context *context, struct co
         }
         return;
     }
-    if (!take_messages(copier, context, queue)) {
+    if (queue->unproven || !take_messages(copier, context, queue)) {
         return;
     }
     if (queue->batch.size > 0 && queue->import.state == CALL_IDLE) {
@@ -302,30 +306,90 @@ static void step_queue(struct copier *copier, struct context *context, struct co
 
 /* --- All queues --------------------------------------------------------------------------- */
 
-static bool take_bounds(struct copier *copier, const struct sweep_slot *slot)
+static void set_bounds(struct copier *copier, const struct sweep_slot *slot,
+                       const struct topic_stats_entry *entry)
+{
+    struct copy_queue *queue = copier_find(copier, name_slice(&slot->topic), entry->queue.queue_id);
+    if (queue == NULL || entry->offset_max < 0 || entry->offset_max >= INT64_MAX / 2) {
+        return;
+    }
+    queue->swept_end = entry->offset_max;
+    queue->swept_first =
+        entry->offset_min > queue->reader.gone ? entry->offset_min : queue->reader.gone;
+    queue->swept_ms = entry->updated_ms;
+    if (entry->offset_max > queue->reader.end) {
+        queue->reader.end = entry->offset_max;
+        waker_wake(&queue->waker);
+    } else if (reader_retry_pulls(&queue->reader)) {
+        waker_wake(&queue->waker);
+    }
+}
+
+static bool take_stats(struct copier *copier, struct sweep_slot *slot, struct copy_topic *topic)
 {
     struct body body;
     struct topic_stats stats;
-    if (!call_ok(&slot->call) ||
-        topic_stats_decode(call_body(&slot->call), &body, &stats) != STATUS_OK) {
+    if (topic_stats_decode(call_body(&slot->call), &body, &stats) != STATUS_OK) {
         return false;
     }
+    topic->swept_count =
+        (int32_t)(stats.count < QUEUES_PER_TOPIC_MAX ? stats.count : QUEUES_PER_TOPIC_MAX);
     for (size_t i = 0; i < stats.count; i++) {
-        const struct topic_stats_entry *entry = &stats.entries[i];
-        struct copy_queue *queue =
-            copier_find(copier, name_slice(&slot->topic), entry->queue.queue_id);
-        if (queue != NULL && entry->offset_max >= 0 && entry->offset_max < INT64_MAX / 2) {
-            queue->swept_end = entry->offset_max;
-            queue->swept_first = entry->offset_min;
-            if (entry->offset_max > queue->reader.end) {
-                queue->reader.end = entry->offset_max;
-                waker_wake(&queue->waker);
-            } else if (reader_retry_pulls(&queue->reader)) {
-                waker_wake(&queue->waker);
-            }
-        }
+        set_bounds(copier, slot, &stats.entries[i]);
     }
     body_close(&body);
+    slot->queue_id = topic->swept_count;
+    slot->question = SWEEP_FIRST;
+    return true;
+}
+
+static bool take_offset(struct copier *copier, struct sweep_slot *slot)
+{
+    int64_t offset;
+    if (!call_number(&slot->call, "offset", &offset)) {
+        return false;
+    }
+    if (slot->question == SWEEP_FIRST) {
+        slot->first = offset;
+        slot->question = SWEEP_END;
+        return true;
+    }
+    // A commit may still arrive in it, and nothing tells when the last one did.
+    set_bounds(copier, slot,
+               &(struct topic_stats_entry){.queue.queue_id = slot->queue_id++,
+                                           .offset_min = slot->first,
+                                           .offset_max = offset,
+                                           .updated_ms = INT64_MAX});
+    slot->question = SWEEP_FIRST;
+    return true;
+}
+
+/* True when it is done. The statistics of older Apache versions have only the write queues. */
+static bool sweep_topic(struct copier *copier, struct context *context, struct sweep_slot *slot,
+                        struct copy_topic *topic)
+{
+    static const int32_t codes[] = {[SWEEP_STATS] = REQUEST_GET_TOPIC_STATS_INFO,
+                                    [SWEEP_FIRST] = REQUEST_GET_MIN_OFFSET,
+                                    [SWEEP_END] = REQUEST_GET_MAX_OFFSET};
+    while (slot->question == SWEEP_STATS ||
+           (context->apache && slot->queue_id < topic->queue_count)) {
+        struct draft draft;
+        draft_init(&draft, codes[slot->question]);
+        draft_text(&draft, "topic", name_slice(&slot->topic));
+        if (slot->question != SWEEP_STATS) {
+            draft_number(&draft, "queueId", slot->queue_id);
+        }
+        if (part_rests(context, PART_BOUNDS) || !call_run(&slot->call, &context->master, &draft)) {
+            return false;
+        }
+        if (!call_ok(&slot->call) ||
+            !(slot->question == SWEEP_STATS ? take_stats(copier, slot, topic)
+                                            : take_offset(copier, slot))) {
+            problem_of_call(context, PART_BOUNDS, &slot->call, "read the source's offsets");
+            return false;
+        }
+        call_reset(&slot->call);
+    }
     return true;
 }
 
@@ -341,21 +405,13 @@ static bool step_sweep_slot(struct copier *copier, struct context *context, stru
         if (slot->topic.size == 0) {
             return true;
         }
-        if (find_topic(copier, name_slice(&slot->topic)) != NULL) {
-            struct draft draft;
-            draft_init(&draft, REQUEST_GET_TOPIC_STATS_INFO);
-            draft_text(&draft, "topic", name_slice(&slot->topic));
-            if (part_rests(context, PART_BOUNDS) ||
-                !call_run(&slot->call, &context->master, &draft)) {
-                return false;
-            }
-            if (!take_bounds(copier, slot)) {
-                problem_of_call(context, PART_BOUNDS, &slot->call, "read the source's offsets");
-                return false;
-            }
+        struct copy_topic *topic = copier_topic(copier, name_slice(&slot->topic));
+        if (topic != NULL && !sweep_topic(copier, context, slot, topic)) {
+            return false;
         }
         call_reset(&slot->call);
         slot->topic.size = 0;
+        slot->question = SWEEP_STATS;
     }
 }
 

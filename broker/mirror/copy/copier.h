@@ -14,14 +14,13 @@ struct queue_sum {
     int64_t first;
     int64_t next;
     int64_t since;
-    uint64_t checksum;
+    int64_t expired_ms; /* Retention by age deletes what was stored before. */
 };
 
 enum queue_health {
     QUEUE_SOUND,
     QUEUE_FAILING,  /* The last read or import failed. */
-    QUEUE_DIVERGED, /* The source's queue ended below the copy, so its offsets mean other messages.
-                     */
+    QUEUE_DIVERGED, /* The source's offsets mean other messages now. */
 };
 
 struct copy_queue {
@@ -34,7 +33,10 @@ struct copy_queue {
     int64_t goal;        /* Of the catch-up that is under way; 0: reached. */
     int64_t swept_first; /* At the source, by the last sweep. */
     int64_t swept_end;
-    int64_t mark; /* The source's end at mark_ms, which measures the lag. */
+    int64_t swept_ms; /* The store time of its last message there. */
+    bool unproven;    /* Nothing is copied until continuity.h has compared what is here. */
+    uint64_t changes; /* Those of the source, when that was last done. */
+    int64_t mark;     /* The source's end at mark_ms, which measures the lag. */
     uint64_t mark_ms;
     struct buf batch; /* The messages from batch_offset to reader.next. */
     int64_t batch_offset;
@@ -42,29 +44,35 @@ struct copy_queue {
     size_t import_size;
     int64_t doubt_ms; /* Timers that may have fired into it were due from then on; 0: none. */
     struct queue_sum sum;
-    /* The verifier's: checksum of the source's messages from `since` to verified_end. */
-    bool verified;
+    /* The verifier's. */
+    bool verified; /* Up to verified_end. */
     int64_t verified_since;
     int64_t verified_end;
-    uint64_t verified_sum;
+    int64_t excused_end; /* Lower offsets may be missing here. */
+    int64_t own_first;   /* Behind the last gap that a pull here has met; sum.first hides gaps. */
+    int64_t lowest_read; /* Of the consumer groups' offsets; -1: there is none. */
 };
 
 struct copy_topic {
     struct map_node node;
     struct name name;
     int32_t queue_count;
+    int32_t swept_count; /* The queues that the source serves, by the last sweep; -1: unknown. */
     struct copy_queue **queues;
 };
 
 struct sweep_slot {
     struct name topic;
+    enum { SWEEP_STATS, SWEEP_FIRST, SWEEP_END } question;
+    int32_t queue_id; /* Of the last two questions. */
+    int64_t first;
     struct call call;
 };
 
 struct copier {
     struct map topics;
     size_t queue_count;
-    uint64_t layout; /* Changes when queues come or go. */
+    uint64_t layout; /* Changes when queues come or go, or a consumer group goes. */
     struct flow flow;
     size_t held_size; /* Bytes in batches and imports. */
     struct list ready;
@@ -72,6 +80,8 @@ struct copier {
     struct list resting;
     size_t unsound;
     uint64_t progress_ms;
+    uint64_t changes;     /* Raised whenever the source may have made a topic anew. */
+    bool has_unproven;    /* A queue has become so. */
     bool home_lost_topic; /* The metadata must be written again. */
     /* A sweep asks the source for the bounds of all queues. */
     struct rounds sweeps;
@@ -101,6 +111,7 @@ void copier_close(struct copier *copier);
 void copier_put_topic(struct copier *copier, struct context *context, struct slice name,
                       int32_t queue_count);
 /* NULL if it is not copied. */
+struct copy_topic *copier_topic(const struct copier *copier, struct slice name);
 struct copy_queue *copier_find(const struct copier *copier, struct slice topic, int64_t queue_id);
 
 /* Ends the text of a queue that differs from the source's. A running mirror rejects a deletion. */
@@ -110,6 +121,9 @@ struct copy_queue *copier_find(const struct copier *copier, struct slice topic, 
 #define COPY_AGAIN_ARGS(context, queue)                                                            \
     (context)->group->name.text, (context)->group->name.text, (queue)->topic->name.text,           \
         (context)->group->name.text
+
+/* Ends the queue's copy until its topic is deleted here. */
+void copier_diverge(struct copier *copier, struct context *context, struct copy_queue *queue);
 
 /* `throttled`: ask the source for no more messages now. */
 void copier_step(struct copier *copier, struct context *context, bool throttled);

@@ -13,7 +13,9 @@ void copy_init(struct copy *copy, struct context *context, const json_t *descrip
 void copy_close(struct copy *copy, struct context *context)
 {
     ASSERT(copy->scans.slots == 0);
+    source_life_close(&copy->life);
     offsets_release(&copy->offsets);
+    continuity_close(&copy->continuity);
     metadata_close(&copy->metadata);
     copier_close(&copy->copier);
     source_release(&copy->source, context);
@@ -21,6 +23,7 @@ void copy_close(struct copy *copy, struct context *context)
 
 void copy_halt(struct copy *copy, struct context *context)
 {
+    continuity_close(&copy->continuity);
     metadata_close(&copy->metadata);
     metadata_init(&copy->metadata, context);
     copier_close(&copy->copier);
@@ -50,10 +53,17 @@ static bool throttle(struct copy *copy, const struct context *context, int64_t r
 void copy_step(struct copy *copy, struct context *context, int64_t rate)
 {
     source_step(&copy->source, context);
+    if (source_loss(context).size > 0) {
+        return;
+    }
+    if (!context->apache) {
+        source_life_step(&copy->life, context);
+    }
     metadata_step(&copy->metadata, context, &copy->source, &copy->copier);
     copy->scans.paused = throttle(copy, context, rate);
     copier_step(&copy->copier, context, copy->scans.paused);
     if (copy->metadata.rounds.completed > 0) {
+        continuity_step(&copy->continuity, context, &copy->copier);
         offsets_step(&copy->offsets, context, &copy->copier);
     }
 }

@@ -2,13 +2,17 @@
 #ifndef BROKER_MIRROR_COPY_COPY_H
 #define BROKER_MIRROR_COPY_COPY_H
 
+#include "broker/mirror/copy/continuity.h"
 #include "broker/mirror/copy/metadata.h"
 #include "broker/mirror/copy/offsets.h"
+#include "broker/mirror/copy/source_life.h"
 
 struct copy {
     struct source source;
+    struct source_life life;
     struct metadata metadata;
     struct copier copier;
+    struct continuity continuity;
     struct offsets offsets;
     /* For reads other than the copier's: verification, and the scans of system topics. */
     struct flow scans;

@@ -48,6 +48,7 @@ void items_begin_round(struct items *items, uint64_t breaks)
     items->round++;
     items->breaks = breaks;
     items->rejected_topics = items->warning_count = 0;
+    items->obstacle[0] = items->unequal[0] = '\0';
 }
 
 void items_warn(struct items *items, const char *format, ...)
@@ -58,6 +59,19 @@ void items_warn(struct items *items, const char *format, ...)
         vsnprintf(items->warning, sizeof items->warning, format, arguments);
         va_end(arguments);
         text_make_printable(items->warning);
+    }
+}
+
+void items_block(struct items *items, const char *format, ...)
+{
+    char text[PROBLEM_TEXT_SIZE];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    items_warn(items, "%s", text);
+    if (items->obstacle[0] == '\0') {
+        memcpy(items->obstacle, text, sizeof text);
     }
 }
 
@@ -76,7 +90,7 @@ struct item *items_want(struct items *items, enum item_kind kind, size_t target,
         item = CONTAINER_OF(known, struct item, node);
     } else if (kind != ITEM_TOPIC && items->all.count >= ITEMS_MAX) {
         free(item);
-        items_warn(items, "the source has more than %d items of metadata", ITEMS_MAX);
+        items_block(items, "the source has more than %d items of metadata", ITEMS_MAX);
         return NULL;
     } else {
         item->kind = kind;
@@ -98,15 +112,28 @@ struct item *items_want(struct items *items, enum item_kind kind, size_t target,
     return item;
 }
 
-bool items_know(const struct items *items, enum item_kind kind, struct slice name)
+static struct item *find(const struct items *items, enum item_kind kind, struct slice name)
 {
     struct buf key = {0};
     buf_put_u8(&key, (uint8_t)kind);
     buf_put_u8(&key, 0);
     buf_put_slice(&key, name);
-    bool known = map_find(&items->all, buf_slice(&key)) != NULL;
+    struct map_node *node = map_find(&items->all, buf_slice(&key));
     buf_close(&key);
-    return known;
+    return node == NULL ? NULL : CONTAINER_OF(node, struct item, node);
+}
+
+bool items_know(const struct items *items, enum item_kind kind, struct slice name)
+{
+    return find(items, kind, name) != NULL;
+}
+
+void items_forget(struct items *items, enum item_kind kind, struct slice name)
+{
+    struct item *item = find(items, kind, name);
+    if (item != NULL && item->written != 0) {
+        item->written = 1; // It was written, so its deletion is still repeated.
+    }
 }
 
 static void draft_removal(const struct item *item, struct draft *draft)
@@ -124,6 +151,8 @@ static void draft_removal(const struct item *item, struct draft *draft)
     draft_text(draft, removals[item->kind].field, item->name);
     if (item->kind == ITEM_ORDER) {
         draft_text(draft, "namespace", slice_text(ORDER_NAMESPACE));
+    } else if (item->kind == ITEM_GROUP) {
+        draft_flag(draft, "cleanOffset", true);
     }
 }
 
@@ -179,8 +208,12 @@ static void note_rejection(struct items *items, const struct item *item, const s
 {
     char why[CALL_WHY_SIZE];
     if (item->kind != ITEM_TOPIC || item->removing) {
-        items_warn(items, "the %s %.*s was not copied: %s", kind_names[item->kind],
-                   SLICE_ARGS(item->name), call_why(call, why));
+        bool missed = !item->removing && (item->kind == ITEM_GROUP || item->kind == ITEM_USER);
+        bool denied = item->kind == ITEM_USER && call_code(call) == RESPONSE_NO_PERMISSION;
+        (missed ? items_block
+                : items_warn)(items, "the %s %.*s was not copied: %s%s", kind_names[item->kind],
+                              SLICE_ARGS(item->name), call_why(call, why),
+                              denied ? "; run `raftmq migrate set --source` as a super user" : "");
     } else if (items->rejected_topics++ == 0) {
         snprintf(items->rejection, sizeof items->rejection, "the topic %.*s cannot be copied: %s",
                  SLICE_ARGS(item->name), call_why(call, why));
@@ -206,6 +239,7 @@ static void finish(struct items *items, struct context *context, struct copier *
     call_reset(&write->call);
     write->item = NULL;
     if (item->removing) {
+        copier->layout += item->kind == ITEM_GROUP; // The source may have kept its offsets.
         drop(items, item);
         return;
     }

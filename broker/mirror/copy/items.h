@@ -43,6 +43,8 @@ struct items {
     /* Of this round. */
     size_t rejected_topics;
     size_t warning_count;
+    char obstacle[PROBLEM_TEXT_SIZE]; /* The first that forbids a switch; empty: none. */
+    char unequal[PROBLEM_TEXT_SIZE];  /* One that the round's own writes may remove. */
     char rejection[PROBLEM_TEXT_SIZE];
     char warning[PROBLEM_TEXT_SIZE];
 };
@@ -65,8 +67,12 @@ void items_remove_unlisted(struct items *items, struct context *context, struct 
                            enum item_kind kind);
 /* The next round writes all topics again. */
 void items_forget_topics(struct items *items);
+/* The next items_want() writes it again. */
+void items_forget(struct items *items, enum item_kind kind, struct slice name);
 /* Something is not copied, but no message depends on it. */
 void items_warn(struct items *items, const char *format, ...) PRINTF_LIKE(2, 3);
+/* The same, but clients would miss it, so a cut-over refuses. */
+void items_block(struct items *items, const char *format, ...) PRINTF_LIKE(2, 3);
 
 /* True when nothing is pending. It tells the copier of each topic that is written. */
 bool items_write(struct items *items, struct context *context, struct copier *copier);

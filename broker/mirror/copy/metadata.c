@@ -1,7 +1,7 @@
 #include "broker/mirror/copy/metadata.h"
+#include "broker/mirror/copy/user_check.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/body_list.h"
-#include "common/remoting/body_topic.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/reserve_time.h"
@@ -94,8 +94,20 @@ static bool is_name(struct slice text)
     return text.size > 0 && name_set(&name, text);
 }
 
+/* A raftmq source serves removed queues until they are empty (docs/decisions/0061). */
+static struct topic_config with_removed_queues(struct topic_config topic,
+                                               const struct copier *copier)
+{
+    const struct copy_topic *known = copier_topic(copier, topic.name);
+    if (known != NULL && known->swept_count > topic.read_queues &&
+        known->swept_count > topic.write_queues) {
+        topic.read_queues = known->swept_count;
+    }
+    return topic;
+}
+
 static bool plan_topics(struct metadata *metadata, struct context *context,
-                        const struct source *source)
+                        const struct source *source, struct copier *copier)
 {
     struct body body;
     struct topic_table table;
@@ -110,9 +122,13 @@ static bool plan_topics(struct metadata *metadata, struct context *context,
         } else if (!slice_starts_with(topic->name, "%LMQ%") &&
                    !topic_is_system_of(topic->name, name_slice(&source->cluster),
                                        name_slice(&context->group->name))) {
-            want_topic(&metadata->items, topic, context->apache);
+            const struct topic_config wanted =
+                context->apache ? *topic : with_removed_queues(*topic, copier);
+            want_topic(&metadata->items, &wanted, context->apache);
         }
     }
+    copier->changes += !data_version_equals(&table.version, &metadata->version);
+    metadata->version = table.version;
     if (table.version.state > json_get_i64(context->notes, "stateVersion", 0) &&
         table.version.state < INT64_MAX / 8) {
         json_object_set_new(context->notes, "stateVersion", json_integer(table.version.state));
@@ -132,7 +148,8 @@ static void want_body(struct items *items, enum item_kind kind, struct slice nam
     }
     draft.command.body = buf_slice(body);
     if (body->size > CLIENT_BODY_SIZE_MAX) {
-        items_warn(items, "the definition of %.*s is too large", SLICE_ARGS(name));
+        (kind == ITEM_MODE ? items_warn : items_block)(items, "the definition of %.*s is too large",
+                                                       SLICE_ARGS(name));
     } else {
         items_want(items, kind, 0, name, &draft);
     }
@@ -268,22 +285,31 @@ static void want_users(struct items *items, struct context *context, json_t *use
         if (slice_equals_text(json_get_text(user, "source"), "configuration")) {
             continue;
         }
+        snprintf(subject, sizeof subject, "User:%s", name);
+        json_t *granted = json_object_get(json_object_get(policies, subject), "policies");
+        json_object_set_new(user, "policies",
+                            json_is_array(granted) ? json_incref(granted) : json_array());
         if (here != NULL &&
             (!claimed || slice_equals_text(json_get_text(here, "source"), "configuration"))) {
-            items_warn(
-                items,
-                "the user %.255s exists in this cluster and was not overwritten; that is fine if "
-                "another group's mirror has brought it",
-                name);
+            if (json_object_get(here, "password") == NULL || !user_is_served(user, here)) {
+                items_warn(items,
+                           "the user %.255s exists in this cluster and was not overwritten; it may "
+                           "differ from the source's",
+                           name);
+            }
         } else if (json_get_text(user, "password").size == 0) {
-            items_warn(items, "the source shows no password of the user %.255s", name);
+            items_block(items,
+                        "the source shows no password of the user %.255s; give the mirror a super "
+                        "user with `raftmq migrate set`",
+                        name);
         } else if (!is_name(slice_text(name)) || !claim_user(context, name, &size)) {
-            items_warn(items, "there is no room for the user %.255s", name);
+            items_block(items, "there is no room for the user %.255s", name);
         } else {
-            snprintf(subject, sizeof subject, "User:%s", name);
-            json_t *granted = json_object_get(json_object_get(policies, subject), "policies");
-            json_object_set_new(user, "policies",
-                                json_is_array(granted) ? json_incref(granted) : json_array());
+            if (context->phase != MIRROR_COPYING && !user_is_served(user, here)) {
+                items_forget(items, ITEM_USER, slice_text(name));
+                snprintf(items->unequal, sizeof items->unequal,
+                         "the user %.255s is missing here, or differs from the source's", name);
+            }
             json_append(user, &text);
             want_body(items, ITEM_USER, slice_text(name), REQUEST_RAFTMQ_PUT_USER, &text);
         }
@@ -321,17 +347,24 @@ static bool plan_users(struct metadata *metadata, struct context *context)
     json_t *users = index_by(&tables[TABLE_USERS], "username");
     json_t *policies = index_by(&tables[TABLE_POLICIES], "subject");
     json_t *own = index_by(&tables[TABLE_OWN_USERS], "username");
+    if (policies == NULL &&
+        config_is(call_body(&tables[TABLE_SETTINGS]), "authorizationEnabled", "false")) {
+        policies = json_object();
+    }
     bool known = users != NULL && policies != NULL && own != NULL;
+    bool asked = tables[TABLE_USERS].state == CALL_DONE;
     if (known) {
         review_claims(&metadata->items, context, users, own);
         want_users(&metadata->items, context, users, policies, own);
     } else if (call_code(&tables[TABLE_USERS]) == RESPONSE_NO_PERMISSION ||
-               json_object_size(users) > 0) {
+               (asked && tables[TABLE_USERS].response == NULL) || json_object_size(users) > 0) {
         enum table failed = users == NULL ? TABLE_USERS
                             : own == NULL ? TABLE_OWN_USERS
                                           : TABLE_POLICIES;
-        items_warn(&metadata->items, "the users were not copied: %s",
-                   call_why(&tables[failed], why));
+        // A cluster without a cluster key has no users, and admits everybody.
+        bool missed = tables[TABLE_OWN_USERS].status != STATUS_NOT_SUPPORTED;
+        (missed ? items_block : items_warn)(&metadata->items, "the users were not copied: %s",
+                                            call_why(&tables[failed], why));
     }
     json_decref(users);
     json_decref(policies);
@@ -360,6 +393,10 @@ static bool read_tables(struct metadata *metadata, struct context *context, stru
         done &= call_ask(&tables[TABLE_POLICIES], &context->master, REQUEST_AUTH_LIST_ACL);
         done &= call_ask(&tables[TABLE_OWN_USERS], &context->home, REQUEST_AUTH_LIST_USER);
     }
+    // A broker that only authenticates cannot list policies.
+    if (done && call_ok(&tables[TABLE_USERS]) && !call_ok(&tables[TABLE_POLICIES])) {
+        done = call_ask(&tables[TABLE_SETTINGS], &context->master, REQUEST_GET_BROKER_CONFIG);
+    }
     return done;
 }
 
@@ -379,7 +416,7 @@ static enum table plan(struct metadata *metadata, struct context *context,
         items_forget_topics(items);
     }
     items_begin_round(items, metadata->breaks);
-    if (!plan_topics(metadata, context, source)) {
+    if (!plan_topics(metadata, context, source, copier)) {
         return TABLE_TOPICS;
     }
     items_remove_unlisted(items, context, copier, ITEM_TOPIC);
@@ -396,7 +433,7 @@ static enum table plan(struct metadata *metadata, struct context *context,
         if (rest[i].listed) {
             items_remove_unlisted(items, context, copier, rest[i].kind);
         } else if (rest[i].kind == ITEM_GROUP) {
-            items_warn(items, "the source's consumer groups cannot be decoded");
+            items_block(items, "the source's consumer groups cannot be decoded");
         }
     }
     return TABLE_COUNT;
@@ -409,12 +446,28 @@ static void end_round(struct metadata *metadata, struct context *context)
     metadata->rejected_topics = items->rejected_topics;
     metadata->warning_count = items->warning_count;
     memcpy(metadata->warning, items->warning, sizeof metadata->warning);
+    memcpy(metadata->obstacle, items->obstacle[0] != '\0' ? items->obstacle : items->unequal,
+           sizeof metadata->obstacle);
     if (items->rejected_topics > 0) {
         problem_set(context, PART_METADATA, "%s", items->rejection);
     } else {
         problem_clear(context, PART_METADATA);
     }
     rounds_end(context, &metadata->rounds, PERIOD_MS);
+}
+
+/* Whether the source may serve a queue that is not copied: by the last sweep, or for lack of one.
+ */
+static bool lacks_queues(const struct copier *copier)
+{
+    MAP_FOREACH(node, &copier->topics)
+    {
+        const struct copy_topic *topic = CONTAINER_OF(node, struct copy_topic, node);
+        if (topic->swept_count < 0 || topic->swept_count > topic->queue_count) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void metadata_step(struct metadata *metadata, struct context *context, struct source *source,
@@ -426,6 +479,7 @@ void metadata_step(struct metadata *metadata, struct context *context, struct so
     }
     if (metadata->state == METADATA_IDLE && rounds_begin(context, &metadata->rounds)) {
         metadata->state = METADATA_READING;
+        metadata->swept = false;
         metadata->breaks = context->source_side.breaks;
     }
     if (metadata->state == METADATA_READING && read_tables(metadata, context, source)) {
@@ -440,6 +494,20 @@ void metadata_step(struct metadata *metadata, struct context *context, struct so
     }
     if (metadata->state == METADATA_WRITING && notes_are_written(context) &&
         items_write(&metadata->items, context, copier)) {
-        end_round(metadata, context);
+        // Whoever awaits a round takes a queue that is still unknown for deleted.
+        if (!context->apache && !metadata->swept && lacks_queues(copier)) {
+            metadata->state = METADATA_SWEEPING;
+        } else {
+            end_round(metadata, context);
+        }
+    }
+    // A sweep does not get past a topic that was deleted since, until the topics are read again.
+    if (metadata->state == METADATA_SWEEPING &&
+        (rounds_await(context, &copier->sweeps, &metadata->ticket) ||
+         part_rests(context, PART_BOUNDS))) {
+        metadata->swept = true;
+        metadata->ticket = 0;
+        metadata->state = METADATA_READING;
+        context->again = true;
     }
 }

@@ -1,11 +1,12 @@
 /* Copies the source's topics, consumer groups, consume modes, order configuration and users, round
  * after round. It changes only users that it has created, which the notes list ("users").
- * Engine thread. */
+ * During a cut-over, each round also reads the users back. Engine thread. */
 #ifndef BROKER_MIRROR_COPY_METADATA_H
 #define BROKER_MIRROR_COPY_METADATA_H
 
 #include "broker/mirror/copy/items.h"
 #include "broker/mirror/links/source.h"
+#include "common/remoting/body_topic.h"
 
 enum table {
     TABLE_TOPICS,
@@ -15,18 +16,23 @@ enum table {
     TABLE_USERS,
     TABLE_POLICIES,
     TABLE_OWN_USERS,
+    TABLE_SETTINGS,
     TABLE_COUNT,
 };
 
 struct metadata {
     struct rounds rounds;
-    enum { METADATA_IDLE, METADATA_READING, METADATA_WRITING } state;
+    enum { METADATA_IDLE, METADATA_READING, METADATA_WRITING, METADATA_SWEEPING } state;
     uint64_t breaks;
+    uint64_t ticket;
+    bool swept;                  /* In this round. */
+    struct data_version version; /* Of the source's topics. */
     struct call tables[TABLE_COUNT];
     struct items items;
     size_t rejected_topics; /* In the last complete round. */
     size_t warning_count;
     char warning[PROBLEM_TEXT_SIZE];
+    char obstacle[PROBLEM_TEXT_SIZE]; /* What clients would miss after a switch; empty: nothing. */
 };
 
 /* The metadata must not move. */

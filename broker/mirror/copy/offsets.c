@@ -27,6 +27,25 @@ static void forget(struct offsets *offsets, uint64_t before_round)
     }
 }
 
+void offsets_forget(struct offsets *offsets)
+{
+    forget(offsets, UINT64_MAX);
+}
+
+void offsets_each(const struct offsets *offsets,
+                  void (*visit)(void *argument, const struct mirror_record *record), void *argument)
+{
+    MAP_FOREACH(node, &offsets->known)
+    {
+        struct slice place = node->key;
+        struct mirror_record record;
+        if (mirror_record_next(&place, &record) == STATUS_OK && record.lite.size == 0) {
+            record.offset = CONTAINER_OF(node, struct known, node)->offset;
+            visit(argument, &record);
+        }
+    }
+}
+
 void offsets_release(struct offsets *offsets)
 {
     forget(offsets, UINT64_MAX);
@@ -41,6 +60,13 @@ void offsets_release(struct offsets *offsets)
     *offsets = (struct offsets){0};
 }
 
+static void put_place(const struct mirror_record *record, struct buf *key)
+{
+    struct mirror_record place = *record;
+    place.offset = 0;
+    mirror_record_put(&place, key);
+}
+
 /* A topic that was made anew has lost its offsets here, so a change of the layout sends all. */
 static void offer(struct offsets *offsets, const struct copier *copier,
                   const struct mirror_record *record)
@@ -52,9 +78,7 @@ static void offer(struct offsets *offsets, const struct copier *copier,
         return;
     }
     struct buf key = {0};
-    struct mirror_record place = *record;
-    place.offset = 0;
-    mirror_record_put(&place, &key);
+    put_place(record, &key);
     struct map_node *node = map_find(&offsets->known, buf_slice(&key));
     struct known *known = node == NULL ? NULL : CONTAINER_OF(node, struct known, node);
     bool changed = known == NULL ? !raising || offsets->rounds.completed > 0
@@ -91,6 +115,21 @@ int64_t offsets_find(const struct offsets *offsets, struct slice topic, struct s
     snprintf(number, sizeof number, "%d", queue_id);
     int64_t offset = json_get_i64(json_object_get(offsets_table(offsets), key), number, -1);
     return offset >= 0 && offset < INT64_MAX / 2 ? offset : -1;
+}
+
+bool offsets_source_lacks(const struct offsets *offsets, const struct mirror_record *own)
+{
+    if (own->offset < 0 || own->lite.size > 0 || group_is_system(own->group)) {
+        return false;
+    }
+    if (offsets_table(offsets) != NULL) {
+        return offsets_find(offsets, own->topic, own->group, own->queue_id) < 0;
+    }
+    struct buf key = {0};
+    put_place(own, &key);
+    bool known = map_find(&offsets->known, buf_slice(&key)) != NULL;
+    buf_close(&key);
+    return !known && offsets->rejected == 0 && offsets->known.count < KNOWN_MAX;
 }
 
 static bool take_table(struct offsets *offsets, const struct copier *copier)
@@ -204,7 +243,8 @@ void offsets_step(struct offsets *offsets, struct context *context, const struct
         call_reset(&offsets->carrier.call);
         offsets->round_mode = OFFSETS_RAISE;
     }
-    if (offsets->state == OFFSETS_IDLE && rounds_begin(context, &offsets->rounds)) {
+    if (offsets->state == OFFSETS_IDLE && !offsets->held &&
+        rounds_begin(context, &offsets->rounds)) {
         offsets->state = OFFSETS_READING;
         offsets->round_mode = offsets->mode;
     }

@@ -28,6 +28,8 @@ enum reading {
     READ_FAILED, /* `failed` says why. */
 };
 
+enum index_question { INDEX_ENTRIES, INDEX_FIRST, INDEX_END, INDEX_PROBE };
+
 struct reader {
     struct peer *peer;
     struct flow *flow;
@@ -37,9 +39,12 @@ struct reader {
     int64_t next;  /* The next offset to deliver. */
     int64_t first; /* The queue's bounds, as last reported. */
     int64_t end;
+    int64_t gone; /* Lower offsets have expired, although the broker may report a lower `first`. */
     struct call failed;
+    bool at_end; /* It failed because the queue ends at `next`. */
     /* private from here */
     int64_t asked;
+    int64_t limit;
     int32_t stride; /* How many messages a pull is expected to return. */
     uint32_t full_pulls;
     uint32_t shrinkings;
@@ -48,6 +53,9 @@ struct reader {
     size_t slot_count;
     struct list slots;
     struct call index;
+    enum index_question question; /* That `index` asks. */
+    int64_t probe_low;            /* The index begins between these two, inclusive. */
+    int64_t probe_high;
     struct call delivered;
 };
 

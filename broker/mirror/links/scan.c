@@ -29,7 +29,8 @@ enum task scan_step(struct scan *scan, struct context *context, enum part part, 
     while (reader->next < scan->limit && !part_rests(context, part)) {
         struct slice messages;
         struct message message;
-        switch (reader_take(reader, &messages)) {
+        enum reading reading = reader_take(reader, &messages);
+        switch (reading == READ_FAILED && reader->at_end ? READ_BEYOND : reading) {
         case READ_WAITING:
             reader_ask(reader, scan->limit);
             return TASK_WORKING;

@@ -3,7 +3,12 @@
 
 #include <stdlib.h>
 
-enum { ROUTE_PERIOD_MS = 2000, ROUTE_TIMEOUT_MS = 3000 };
+enum {
+    ROUTE_PERIOD_MS = 2000,
+    ROUTE_TIMEOUT_MS = 3000,
+    BROKERS_SIZE_MAX = MIRROR_NOTES_MAX / 8,
+    ADDED_MAX = 32
+};
 
 bool host_list_has(const struct host_list *list, struct host host)
 {
@@ -69,6 +74,7 @@ void source_release(struct source *source, struct context *context)
     signer_close(&source->side.signer);
     signer_close(&context->source_side.signer);
     free(source->trust);
+    json_decref(source->added);
 }
 
 void source_point(struct context *context, struct host master)
@@ -140,6 +146,53 @@ static bool follow(struct source *source, struct context *context, const struct 
     return found;
 }
 
+static json_t *brokers_of(const struct cluster_info *info, struct slice cluster)
+{
+    json_t *brokers = json_object();
+    for (size_t i = 0; i < info->broker_count; i++) {
+        const struct broker_data *broker = &info->brokers[i];
+        struct name name;
+        struct host host;
+        char address[HOST_TEXT_SIZE];
+        if (slice_equals(broker->cluster, cluster) && broker->address_count > 0 &&
+            name_set(&name, broker->name) &&
+            host_parse(broker->addresses[0].address, &host) == STATUS_OK) {
+            json_object_set_new(brokers, name.text, json_string(host_text(host, address)));
+        }
+    }
+    return brokers;
+}
+
+static void find_added(struct source *source, struct context *context,
+                       const struct cluster_info *info)
+{
+    const char *name;
+    json_t *address;
+    void *next;
+    if (json_object_get(context->notes, "cluster") == NULL && source->cluster.size > 0) {
+        json_t *first = brokers_of(info, name_slice(&source->cluster));
+        json_t *cluster = json_string(source->cluster.text);
+        if (cluster != NULL && json_dumpb(first, NULL, 0, JSON_COMPACT) <= BROKERS_SIZE_MAX) {
+            json_object_set(context->notes, "cluster", cluster);
+            json_object_set(context->notes, "brokers", first);
+            notes_changed(context);
+        }
+        json_decref(first);
+        json_decref(cluster);
+    }
+    const json_t *first = json_object_get(context->notes, "brokers");
+    size_t count = 0;
+    json_decref(source->added);
+    source->added =
+        first == NULL ? NULL : brokers_of(info, json_get_text(context->notes, "cluster"));
+    json_object_foreach_safe(source->added, next, name, address)
+    {
+        if (json_object_get(first, name) != NULL || ++count > ADDED_MAX) {
+            json_object_del(source->added, name);
+        }
+    }
+}
+
 static bool read_route(struct source *source, struct context *context)
 {
     struct body body;
@@ -155,6 +208,7 @@ static bool read_route(struct source *source, struct context *context)
         found = slice_equals(info.brokers[i].name, name_slice(&context->group->name)) &&
                 follow(source, context, &info.brokers[i]);
     }
+    find_added(source, context, &info);
     body_close(&body);
     if (!found) {
         problem_set(context, PART_SOURCE, "the source's nameserver lists no master of %s",

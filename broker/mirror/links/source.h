@@ -1,5 +1,6 @@
 /* Finds the source's master through its nameservers, and follows it. It keeps the addresses of the
- * source's replicas in the notes ("addresses"), for the switch. Engine thread. */
+ * source's replicas in the notes ("addresses"), for the switch. The notes also have the brokers
+ * that its cluster had at first ("cluster", "brokers"). Engine thread. */
 #ifndef BROKER_MIRROR_LINKS_SOURCE_H
 #define BROKER_MIRROR_LINKS_SOURCE_H
 
@@ -24,7 +25,8 @@ struct source {
     char *trust;
     struct name cluster;
     struct host listed; /* Id 0 in the last route, whoever that is; port 0: none. */
-    bool pinned;        /* By a cut-over: the master stays, whatever the route says. */
+    json_t *added; /* Brokers of that cluster that came later: an address by name. May be NULL. */
+    bool pinned;   /* By a cut-over: the master stays, whatever the route says. */
 };
 
 /* `description` is the "source" of MIRROR_SOURCE. Both structs must not move. */
