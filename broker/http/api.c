@@ -9,18 +9,17 @@
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 enum {
-    WAITING_MAX = 16, /* Far below HTTP_CONNECTIONS_MAX, so probes always get through. */
-    WAIT_SECONDS = 5,
+    WAIT_MS = 5000,
     TIMEOUT_MS = 5000,
     COMMAND_MS = 20000,       /* A search through a long queue must not keep its turn forever. */
     STATUS_TIMEOUT_MS = 1000, /* The overview must stay live while a host is silent. */
     PARAMETER_MAX = 1024,
+    CURSOR_MAX = 16 * 1024, /* It may name every broker group. */
     MESSAGES_SIZE = 900,
     /* Attempts count until they succeed, so this exceeds the requests that can be under way. */
-    LOGIN_BURST = WAITING_MAX + 2 * API_RUNNING_MAX,
+    LOGIN_BURST = TURNS_OF_USER_MAX + TURNS_RUNNING_MAX,
     LOGIN_INTERVAL_MS = 5000,
 };
 
@@ -32,6 +31,7 @@ struct exchange {
     json_t *parameters;
     struct login login;
     struct buf attempt; /* Its source in api->logins; empty unless it brought a password. */
+    struct api_turn turn;
     struct cli cli;
     char messages[MESSAGES_SIZE + 1]; /* What the command wrote for a person. */
 };
@@ -41,14 +41,13 @@ void api_init(struct api *api, const struct settings *settings, const struct log
     api->settings = settings;
     api->log = log;
     api->nameservers = (struct buf){0};
-    api->waiting = 0;
     for (size_t i = 0; i < settings->nameserver_count; i++) {
         buf_put_text(&api->nameservers, i == 0 ? "" : ";");
         host_format(settings->nameservers[i], &api->nameservers);
     }
     buf_put_u8(&api->nameservers, 0);
     snprintf(api->cookie, sizeof api->cookie, "raftmq_session_%u", (unsigned)settings->node_id);
-    sem_init(&api->running, 0, API_RUNNING_MAX);
+    api_turns_init(&api->turns);
     sessions_init(&api->sessions);
     pthread_mutex_init(&api->logins_lock, NULL);
     api->logins = (struct login_throttle){.burst = LOGIN_BURST, .interval_ms = LOGIN_INTERVAL_MS};
@@ -58,7 +57,7 @@ void api_close(struct api *api)
 {
     sessions_close(&api->sessions);
     pthread_mutex_destroy(&api->logins_lock);
-    sem_destroy(&api->running);
+    api_turns_close(&api->turns);
     buf_close(&api->nameservers);
 }
 
@@ -66,13 +65,14 @@ void api_close(struct api *api)
 
 static bool add_parameter(struct exchange *exchange, const char *name, const char *value)
 {
-    bool added = value != NULL && strlen(value) <= PARAMETER_MAX &&
+    size_t max = strcmp(name, "cursor") == 0 ? CURSOR_MAX : PARAMETER_MAX;
+    bool added = value != NULL && strlen(value) <= max &&
                  json_object_get(exchange->parameters, name) == NULL &&
                  json_object_set_new(exchange->parameters, name, json_string(value)) == 0;
     return added ||
            http_fail(exchange->response, HTTP_BAD_REQUEST,
-                     "%.64s: expected one integer, boolean or UTF-8 text of up to %d bytes", name,
-                     PARAMETER_MAX);
+                     "%.64s: expected one integer, boolean or UTF-8 text of up to %zu bytes", name,
+                     max);
 }
 
 static bool read_body(struct exchange *exchange)
@@ -154,14 +154,13 @@ static bool fail(struct exchange *exchange, enum cli_exit code)
 
 /* --- Reaching the cluster ----------------------------------------------------------------- */
 
-static bool take_turn(struct api *api)
+static bool take_turn(struct exchange *exchange)
 {
-    struct timespec until;
-    clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += WAIT_SECONDS;
-    bool taken = ++api->waiting <= WAITING_MAX && sem_timedwait(&api->running, &until) == 0;
-    api->waiting--;
-    return taken;
+    const struct name *user = &exchange->login.user;
+    exchange->turn.user = user->size > 0 ? user->text : exchange->request->peer;
+    return api_turn_take(&exchange->api->turns, &exchange->turn, WAIT_MS) ||
+           http_fail(exchange->response, HTTP_UNAVAILABLE, "the console is busy%s; try again",
+                     exchange->turn.searches ? " with other searches" : "");
 }
 
 static const char *tls_file(const struct config *config, const char *key)
@@ -192,11 +191,11 @@ static bool connect_cluster(struct exchange *exchange, uint32_t timeout_ms)
     };
     struct raftmq_client *client;
     struct raftmq_error error;
-    if (!take_turn(api)) {
-        return http_fail(exchange->response, HTTP_UNAVAILABLE, "the console is busy; try again");
+    if (!take_turn(exchange)) {
+        return false;
     }
     if (raftmq_client_new(&options, &client, &error) != RAFTMQ_OK) {
-        sem_post(&api->running);
+        api_turn_end(&api->turns, &exchange->turn);
         return http_fail(exchange->response, HTTP_UNAVAILABLE, "%s", error.remark);
     }
     FILE *messages = fmemopen(exchange->messages, MESSAGES_SIZE, "w");
@@ -298,7 +297,7 @@ static bool authenticate(struct exchange *exchange)
     struct slice user;
     quiet.err = NULL;
     command_init_request(&request, REQUEST_RAFTMQ_AUTHORIZE, 1);
-    size_t count = brokers_find(&quiet, &brokers) == CLI_OK ? brokers.info.broker_count : 0;
+    size_t count = brokers_registered(&quiet, &brokers) == CLI_OK ? brokers.info.broker_count : 0;
     bool decided = false;
     for (size_t i = 0; i < count && !decided; i++) {
         decided = call_leader(&quiet, &brokers.info.brokers[i], &request, &reply) == CLI_OK &&
@@ -366,6 +365,7 @@ static bool admit(struct exchange *exchange, const struct endpoint *endpoint)
     bool asks_all =
         endpoint->commands == cluster_commands || strcmp(endpoint->verb, "history") == 0;
     uint32_t timeout_ms = asks_all ? STATUS_TIMEOUT_MS : TIMEOUT_MS;
+    exchange->turn.searches = endpoint->kind == ENDPOINT_MESSAGES;
     if (needs_login(exchange)) {
         return find_credentials(exchange) && connect_cluster(exchange, timeout_ms) &&
                authenticate(exchange);
@@ -381,9 +381,9 @@ static bool admit(struct exchange *exchange, const struct endpoint *endpoint)
 
 static void audit(const struct exchange *exchange)
 {
-    static const char *const message_parts[] = {"body", "keys", "tag", "property"};
-    for (size_t i = 0; i < OUTPUT_COUNT(message_parts); i++) { // Logs hold no messages.
-        json_object_del(exchange->parameters, message_parts[i]);
+    static const char *const unlogged[] = {"body", "keys", "tag", "property", "secret", "password"};
+    for (size_t i = 0; i < OUTPUT_COUNT(unlogged); i++) { // Logs hold no messages or secrets.
+        json_object_del(exchange->parameters, unlogged[i]);
     }
     char *parameters = json_dumps(exchange->parameters, JSON_COMPACT | JSON_ENSURE_ASCII);
     log_info(exchange->api->log, "console action", "user=%s from=%s path=%s status=%d %s",
@@ -448,7 +448,7 @@ void api_serve(struct api *api, const struct http_request *request, struct http_
     if (exchange.cli.client != NULL) {
         raftmq_client_close(exchange.cli.client);
         fclose(exchange.cli.err);
-        sem_post(&api->running);
+        api_turn_end(&api->turns, &exchange.turn);
     }
     json_decref(exchange.parameters);
 }

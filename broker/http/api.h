@@ -4,24 +4,21 @@
 #define BROKER_HTTP_API_H
 
 #include "broker/core/config/settings.h"
+#include "broker/http/api_turns.h"
 #include "broker/http/sessions.h"
 #include "common/base/login_throttle.h"
 #include "common/http/server.h"
 
 #include <pthread.h>
-#include <semaphore.h>
 
 #define API_PREFIX "/api/v1/"
-
-enum { API_RUNNING_MAX = 4 };
 
 struct api {
     const struct settings *settings;
     const struct log *log;
     struct buf nameservers;
     char cookie[32]; /* Its name. Browsers share cookies between the ports of a host. */
-    sem_t running;
-    _Atomic unsigned waiting;
+    struct api_turns turns;
     struct sessions sessions;
     pthread_mutex_t logins_lock;
     struct login_throttle logins; /* By address and user. */

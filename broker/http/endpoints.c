@@ -1,6 +1,7 @@
 #include "broker/http/endpoints.h"
 
 #include "admin/format/output.h"
+#include "broker/http/page_commands.h"
 #include "broker/http/views.h"
 #include "common/base/buf.h"
 
@@ -31,6 +32,7 @@ static const struct endpoint endpoints[] = {
      .flags = {"state", "producer-group", "topic", "key", "before", "broker", "max", "yes"}},
     {topic_commands, "list", ENDPOINT_METADATA, .flags = {"all"}, .named_by = "topic"},
     {topic_commands, "describe", ENDPOINT_METADATA, .arguments = {"topic"}},
+    {topic_rates_commands, "rates", ENDPOINT_METADATA, .arguments = {"topic"}},
     {topic_lite_commands, "lite", ENDPOINT_METADATA, .arguments = {"topic"},
      .flags = {"broker", "group", "after", "max"}},
     {topic_commands, "create", ENDPOINT_ACTION, .arguments = {"topic"},
@@ -40,15 +42,22 @@ static const struct endpoint endpoints[] = {
     {topic_history_commands, "purge", ENDPOINT_ACTION, .arguments = {"topic"},
      .flags = {"before", "all", "broker"}},
     {message_tail_commands, "tail", ENDPOINT_MESSAGES, .arguments = {"topic"},
-     .flags = {"last", "time", "until", "offset", "tag", "sql", "broker", "queue", "max"},
+     .flags = {"last", "time", "until", "offset", "tag", "sql", "body", "broker", "queue", "max",
+               "cursor", "time-limit"},
      .streams = true},
     {message_commands, "query", ENDPOINT_MESSAGES, .arguments = {"topic", "key"},
-     .flags = {"since", "time", "until", "tag", "sql", "unique"}},
-    {message_trace_commands, "trace", ENDPOINT_MESSAGES, .arguments = {"topic", "key"}},
+     .flags = {"since", "time", "until", "tag", "sql", "body", "unique", "cursor", "time-limit"}},
+    {message_trace_commands, "trace", ENDPOINT_MESSAGES, .arguments = {"topic", "key"},
+     .flags = {"cursor", "time-limit"}},
     {message_commands, "send", ENDPOINT_ACTION, .arguments = {"topic", "body"},
      .flags = {"tag", "keys", "property", "broker", "queue"}, .needs_all = true},
     {message_delayed_commands, "delayed", ENDPOINT_METADATA, .arguments = {"topic"},
      .flags = {"time", "broker", "max"}},
+    {message_page_commands, "download", ENDPOINT_MESSAGES, .arguments = {"topic", "message"}},
+    {message_resend_commands, "resend", ENDPOINT_ACTION,
+     .arguments = {"topic", "message", "group"}},
+    {producer_commands, "list", ENDPOINT_METADATA, .arguments = {"group"}, .flags = {"broker"},
+     .named_by = "producerGroup"},
     {group_commands, "list", ENDPOINT_METADATA, .flags = {"all"}, .named_by = "group"},
     {group_commands, "describe", ENDPOINT_METADATA, .arguments = {"group"}},
     {group_edit_commands, "create", ENDPOINT_ACTION, .arguments = {"group"},
@@ -58,6 +67,8 @@ static const struct endpoint endpoints[] = {
     {offset_commands, "reset", ENDPOINT_ACTION,
      .flags = {"group", "topic", "time", "earliest", "latest", "offset", "queue", "broker"}},
     {user_commands, "list", ENDPOINT_METADATA, .flags = {"broker"}},
+    {user_page_commands, "rights", ENDPOINT_METADATA, .arguments = {"resource"}},
+    {user_page_commands, "create", ENDPOINT_ACTION, .arguments = {"user", "secret", "type"}},
     {user_commands, "update", ENDPOINT_ACTION, .arguments = {"user"}, .flags = {"type", "status"}},
     {user_commands, "delete", ENDPOINT_ACTION, .arguments = {"user"}},
     {acl_commands, "list", ENDPOINT_METADATA, .arguments = {"user"}},
@@ -80,7 +91,7 @@ static const struct endpoint endpoints[] = {
     {backup_commands, "status", ENDPOINT_METADATA, .flags = {"via"}},
     {dlq_commands, "list", ENDPOINT_METADATA, .flags = {"broker"}},
     {dlq_commands, "show", ENDPOINT_MESSAGES, .arguments = {"group", "letter"},
-     .flags = {"broker", "topic", "key", "all", "max"}},
+     .flags = {"broker", "topic", "key", "all", "max", "cursor", "time-limit"}},
     {dlq_commands, "replay", ENDPOINT_ACTION, .arguments = {"group", "letter"},
      .flags = {"broker", "topic", "key", "all", "max"}},
 };
@@ -169,9 +180,11 @@ static bool bind_flag(struct cli *cli, struct invocation *call, const char *name
 
 static bool bind_sort(struct cli *cli, struct invocation *call, const char *value)
 {
-    static const char *const figures[] = {"messages", "bytes", "rate", "lag", "queues"};
+    static const char *const figures[] = {"messages",    "bytes", "rate",
+                                          "consumeRate", "lag",   "queues"};
     if (index_of(figures, OUTPUT_COUNT(figures), value) < 0) {
-        cli_fail(cli, CLI_USAGE, "sort: expected messages, bytes, rate, lag or queues");
+        cli_fail(cli, CLI_USAGE,
+                 "sort: expected messages, bytes, rate, consumeRate, lag or queues");
         return false;
     }
     call->page.sort = value;
@@ -313,21 +326,31 @@ enum cli_exit endpoint_run(const struct endpoint *endpoint, struct cli *cli, jso
     cli->json = true;
     cli->body_max = BODY_SHOWN_MAX;
     cli->results = json_array();
+    cli->missing = json_object();
+    cli->continuation = json_object();
     enum cli_exit code = bind_all(cli, &call, parameters);
     if (code == CLI_OK) {
         code = (cli->dry_run ? call.command->preview : call.command->run)(cli, call.options,
                                                                           call.arguments);
     }
-    bool reads = endpoint->kind == ENDPOINT_METADATA || cli->dry_run;
-    if (code == CLI_DEGRADED && reads && !cli->denied) {
-        code = CLI_OK; // The result says what is degraded.
+    bool streamed = endpoint->streams && code == CLI_OK; // Possibly no row.
+    code = cli_conclude(cli, code);
+    bool reads = endpoint->kind != ENDPOINT_ACTION || cli->dry_run;
+    bool partial = code == CLI_UNREACHABLE && json_object_size(cli->missing) > 0 &&
+                   (streamed || json_array_size(cli->results) > 0);
+    if ((code == CLI_DEGRADED || partial) && reads && !cli->denied) {
+        code = CLI_OK; // The result says what is degraded or missing.
     }
     if (code == CLI_FAILED) {
         tell_blockers(cli, json_array_get(cli->results, 0));
     }
     *result = code == CLI_OK ? result_of(&call, cli->results) : NULL;
+    output_note_missing(cli, *result);
+    json_object_update(*result, cli->continuation);
+    json_decref(cli->continuation);
     json_decref(cli->results);
-    cli->results = NULL;
+    json_decref(cli->missing);
+    cli->results = cli->missing = cli->continuation = NULL;
     for (size_t i = 0; i < ENDPOINT_ARGUMENTS_MAX; i++) {
         free(call.arguments[i]);
     }

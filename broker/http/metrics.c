@@ -100,6 +100,8 @@ static const struct family {
      "1 if the disk is much slower than those of a majority."},
     {"raftmq_retention_blocked", OPEN, FLAG, AT(retention_blocked),
      "1 if disks are over the ratio and no deletion would free space."},
+    {"raftmq_retention_paused", OPEN, FLAG, AT(retention_paused),
+     "1 while retentionPaused is set, as after a restore."},
     {"raftmq_clock_skew", OPEN, FLAG, AT(clock_skew),
      "1 if the node's clock disagrees with the broker group's time."},
     {"raftmq_log_time_ahead_seconds", OPEN, MILLISECONDS, AT(log_time_ahead_ms),

@@ -122,7 +122,7 @@ uint64_t http_service_descriptors(const struct settings *settings)
         per_command += node_set_count(&settings->listed[i].members);
     }
     per_command += settings->listed_count == 0 ? REPLICAS_GUESSED : 0;
-    return http_service_enabled(settings) ? HTTP_CONNECTIONS_MAX + API_RUNNING_MAX * per_command
+    return http_service_enabled(settings) ? HTTP_CONNECTIONS_MAX + TURNS_RUNNING_MAX * per_command
                                           : 0;
 }
 

@@ -1,4 +1,5 @@
 // Calls to the JSON API.
+import { t, term } from "./language.js";
 
 /** @type {Session} */
 export const session = {
@@ -20,22 +21,36 @@ export function encode(params) {
   return text && `?${text}`;
 }
 
+/**
+ * What the latest response of each endpoint has left out, since the view was opened.
+ * @type {Map<string, Caveat>}
+ */
+export let caveats = new Map();
+
+/** Responses that are still under way then count for nothing. */
+export function forgetCaveats() {
+  caveats = new Map();
+}
+
 /** @param {string} path @param {RequestInit} options */
 async function call(path, options) {
+  const noted = caveats;
   let response, result;
   try {
     response = await fetch(`api/v1/${path}`, options);
     result = await response.json();
   } catch {
     throw new ApiError(0, options.method
-      ? "This node did not respond. The action may or may not have taken effect."
-      : "This node does not respond. Any other node serves the same console.");
+      ? t`This node did not respond. The action may or may not have taken effect.`
+      : t`This node does not respond. Any other node serves the same console.`);
   }
   if (response.status === 401 && session.user) {
     session.user = "";
     window.dispatchEvent(new Event("refresh"));
   }
   if (!response.ok) throw new ApiError(response.status, result.error);
+  noted.set(options.method ? "action" : path.split("?")[0], { missing: result.missing, notice: result.notice });
+  window.dispatchEvent(new Event("caveat"));
   return result;
 }
 
@@ -65,5 +80,5 @@ export function absent(error) {
 /** An error as a sentence. @param {unknown} error */
 export function explain(error) {
   const text = error instanceof Error ? error.message : String(error);
-  return text.replace(/^[a-z](?=[a-z]* )/, (c) => c.toUpperCase());
+  return /^[a-z]+ /.test(text) ? term(text) : text;
 }

@@ -1,5 +1,6 @@
 // What needs an operator's attention, for the top of the overview.
 import { ApiError, explain, get } from "./api.js";
+import { t } from "./language.js";
 import { healthText } from "./replicas.js";
 import { badge, capitalize, card, count, every, h, href, plural, sum, update } from "./ui.js";
 
@@ -14,20 +15,20 @@ function ofStatus(groups) {
   const expired = sum(groups.map((group) => group.expired ?? 0));
   /** @type {Concern[]} */
   const concerns = groups.filter((group) => !group.healthy).map((group) => ({
-    tone: group.leader ? "warn" : "bad", kind: "Replicas", target: href("nodes"),
+    tone: group.leader ? "warn" : "bad", kind: t`Replicas`, target: href("nodes"),
     text: `${group.group}: ${healthText(group.health).toLowerCase()}`,
   }));
   if (expired > 0) {
     concerns.push({
-      tone: "bad", kind: "Transactions", text: plural(expired, "expired transaction"),
-      target: href("transactions", "", { state: "expired" }), detail: "The broker has stopped checking.",
+      tone: "bad", kind: t`Transactions`, text: plural(expired, t`expired transaction`),
+      target: href("transactions", "", { state: "expired" }), detail: t`The broker has stopped checking.`,
     });
   }
   const contradicted = sum(groups.map((group) => group.contradicted ?? 0));
   if (contradicted > 0) {
     concerns.push({
-      tone: "bad", kind: "Transactions", text: plural(contradicted, "contradicted transaction"),
-      target: href("transactions", "", { state: "contradicted" }), detail: "A producer disagrees with the final outcome.",
+      tone: "bad", kind: t`Transactions`, text: plural(contradicted, t`contradicted transaction`),
+      target: href("transactions", "", { state: "contradicted" }), detail: t`A producer disagrees with the final outcome.`,
     });
   }
   return concerns;
@@ -35,25 +36,25 @@ function ofStatus(groups) {
 
 /** @type {Record<string, () => Promise<Concern[]>>} */
 const CHECKS = {
-  async "Lag"() {
+  async [t`Lag`]() {
     const { items } = await get("group/list", { sort: "lag", limit: SHOWN });
     return items.filter(({ lag = 0 }) => lag >= LAG_MIN).map(({ group, lag, online }) => ({
-      tone: "warn", kind: "Lag", text: `${group} is ${count(lag)} messages behind`,
-      target: href("groups", group), detail: online ? "" : "No consumer is connected.",
+      tone: "warn", kind: t`Lag`, text: t`${group} is ${count(lag)} messages behind`,
+      target: href("groups", group), detail: online ? "" : t`No consumer is connected.`,
     }));
   },
-  async "Dead letters"() {
+  async [t`Dead letters`]() {
     const { items } = await get("dlq/list");
     return items.sort((a, b) => b.letters - a.letters).slice(0, SHOWN).map(({ group, letters, exact }) => ({
-      tone: "warn", kind: "Dead letters", target: href("dead-letters", group),
-      text: `${group} has ${exact ? "" : "up to "}${plural(letters, "dead letter")}`,
+      tone: "warn", kind: t`Dead letters`, target: href("dead-letters", group),
+      text: exact ? t`${group} has ${plural(letters, t`dead letter`)}` : t`${group} has up to ${plural(letters, t`dead letter`)}`,
     }));
   },
-  async "Doctor"() {
+  async [t`Doctor`]() {
     const { items } = await get("doctor");
     return items.filter(({ check, status }) => status === "problem" && check !== "health")
       .map(({ check, subject, detail, remedy }) => ({
-        tone: "warn", kind: "Doctor", text: `${capitalize(check)}, ${subject}: ${detail}`, detail: remedy,
+        tone: "warn", kind: t`Doctor`, text: `${capitalize(check)}, ${subject}: ${detail}`, detail: remedy,
       }));
   },
 };
@@ -71,28 +72,28 @@ export function attention(signal) {
   function note(name, concerns) {
     if (JSON.stringify(found.get(name)) === JSON.stringify(concerns)) return;
     found.set(name, concerns);
-    const names = ["Status", ...Object.keys(CHECKS)];
+    const names = ["status", ...Object.keys(CHECKS)];
     const rows = names.flatMap((each) => found.get(each) ?? []).map(row);
-    if (found.size < names.length) rows.push(h("li", "muted", "Checking…"));
+    if (found.size < names.length) rows.push(h("li", "muted", t`Checking…`));
     update(list, ...rows.length > 0 ? rows : [row({
-      tone: "good", kind: "All clear", text: "No lag, dead letters, expired transactions or findings of doctor.",
+      tone: "good", kind: t`All clear`, text: t`No lag, dead letters, expired transactions or findings of doctor.`,
     })]);
   }
   async function check() {
     for (const [name, run] of Object.entries(CHECKS)) {
       if (signal.aborted) return;
       // Doctor measures every disk, so it runs again only to see whether its findings have gone.
-      if (name === "Doctor" && found.get(name)?.length === 0) continue;
+      if (name === t`Doctor` && found.get(name)?.length === 0) continue;
       note(name, await run().catch((error) => [{
         tone: /** @type {Tone} */ (error instanceof ApiError && error.status === 403 ? "" : "warn"),
-        kind: name, text: "This could not be checked.", detail: explain(error),
+        kind: name, text: t`This could not be checked.`, detail: explain(error),
       }]));
     }
   }
   check().then(() => every(REFRESH_MS, signal, check));
   return {
-    element: card("Needs attention", list),
+    element: card(t`Needs attention`, list),
     /** @param {BrokerGroup[]} groups */
-    show: (groups) => note("Status", ofStatus(groups)),
+    show: (groups) => note("status", ofStatus(groups)),
   };
 }

@@ -1,5 +1,5 @@
 // Live line charts of the recorded history.
-import { points } from "./history.js";
+import { points as recorded } from "./history.js";
 import { card, h } from "./ui.js";
 
 const WINDOW_MIN_MS = 30000;
@@ -14,8 +14,9 @@ const clock = (ms) => new Date(ms).toLocaleTimeString("en-GB");
  * @param {string} title
  * @param {[label: string, key: keyof import("./history.js").Point][]} lines One or two.
  * @param {AbortSignal} signal
+ * @param {() => import("./history.js").Point[]} source
  */
-export function lineChart(title, lines, signal) {
+export function lineChart(title, lines, signal, source = () => recorded) {
   const canvas = h("canvas", { role: "img", ariaLabel: title });
   const element = card(title, h("div", "chart", canvas));
   const colors = [color("--accent"), color("--second")];
@@ -54,6 +55,7 @@ export function lineChart(title, lines, signal) {
   });
   signal.addEventListener("abort", () => chart.destroy());
   const draw = () => {
+    const points = source();
     const max = points.at(-1)?.time ?? Date.now();
     const min = Math.min(points[0]?.time ?? max, max - WINDOW_MIN_MS);
     lines.forEach(([, key], i) => {

@@ -1,7 +1,8 @@
 // Dead-letter messages: inspecting and replaying them.
 import { get, post } from "./api.js";
 import { actionButton } from "./dialogs.js";
-import { excerpt, inspectButton, preview } from "./messages.js";
+import { t } from "./language.js";
+import { continuation, excerpt, inspectButton, preview } from "./messages.js";
 import {
   back, button, card, count, empty, h, heading, link, pager, paging, plural, refresh, search, table,
   time, toolbar, twoLines,
@@ -14,45 +15,46 @@ const REPLAYED_MAX = 1000;
 export async function deadLetters(route) {
   const { items, total } = await get("dlq/list", paging(route));
   return [
-    heading("Dead letters", "Messages that a consumer group failed on every retry.",
-      button("Refresh", refresh)),
+    heading(t`Dead letters`, t`Messages that a consumer group failed on every retry.`,
+      button(t`Refresh`, refresh)),
     card("", table(items, [
-      ["Consumer group", ({ group }) => link("dead-letters", group)],
-      ["Oldest", ({ age }) => age, "number"],
-      ["Messages", ({ letters, exact }) => `${exact ? "" : "up to "}${count(letters)}`, "number"],
-    ], empty("No dead letters", "No consumer group has unresolved messages.")), pager(route, total)),
+      [t`Consumer group`, ({ group }) => link("dead-letters", group)],
+      [t`Oldest#age`, ({ age }) => age, "number"],
+      [t`Messages#count`, ({ letters, exact }) => exact ? count(letters) : t`up to ${count(letters)}`, "number"],
+    ], empty(t`No dead letters`, t`No consumer group has unresolved messages.`)), pager(route, total)),
   ];
 }
 
 /** @param {Params} selection */
 async function replay(selection) {
   const { replayed = 0 } = await post("dlq/replay", { ...selection, max: REPLAYED_MAX });
-  return `Replayed ${plural(replayed, "message")}.`;
+  return t`Replayed ${plural(replayed, t`message`)}.`;
 }
 
 /** @type {View} */
 export async function deadLettersOfGroup(route) {
-  const { name: group, query: { key } } = route;
-  const { items, total } = await get("dlq/show", { group, key, max: LISTED_MAX, ...paging(route) });
+  const { name: group, query: { key, cursor } } = route;
+  const found = await get("dlq/show", { group, key, cursor, max: LISTED_MAX, ...paging(route) });
+  const { items, total } = found;
   return [
-    heading(group, back("dead-letters", "Dead letters"), button("Refresh", refresh),
-      total > 0 && !key && actionButton("Replay all", {
-        title: `Replay all dead letters of ${group}`, style: "primary",
-        effect: `Up to ${count(REPLAYED_MAX)} messages at a time are delivered to this group again.`,
+    heading(group, back("dead-letters", t`Dead letters`), button(t`Refresh`, refresh),
+      total > 0 && !key && actionButton(t`Replay all`, {
+        title: t`Replay all dead letters of ${group}`, style: "primary",
+        effect: t`Up to ${count(REPLAYED_MAX)} messages at a time are delivered to this group again.`,
         run: () => replay({ group, all: true }),
       })),
-    card("", toolbar({}, search(route, "key", "Message key")),
+    card("", toolbar({}, search(route, "key", t`Message key`)),
       table(items, [
-        ["Dead-lettered", (message) => twoLines(time(message.storeTime), message.letter)],
-        ["Topic and keys", (message) => twoLines(excerpt(message.originTopic), excerpt(message.keys))],
-        ["Body", preview],
-        ["Deliveries", (message) => count(message.delivered), "number"],
-        ["", (message) => h("div", "row", inspectButton(message), actionButton("Replay", {
-          title: `Replay ${message.letter}`,
-          effect: `The message is delivered to ${group} again, with a fresh retry count.`,
+        [t`Dead-lettered`, (message) => twoLines(time(message.storeTime), message.letter)],
+        [t`Topic and keys`, (message) => twoLines(excerpt(message.originTopic), excerpt(message.keys))],
+        [t`Body`, preview],
+        [t`Deliveries`, (message) => count(message.delivered), "number"],
+        ["", (message) => h("div", "row", inspectButton(message), actionButton(t`Replay`, {
+          title: t`Replay ${message.letter}`,
+          effect: t`The message is delivered to ${group} again, with a fresh retry count.`,
           run: () => replay({ group, letter: message.letter }),
         })), "number"],
-      ], empty("No dead letters", key ? "The key must match exactly." : "This group has no unresolved messages.")),
-      pager(route, total, total === LISTED_MAX ? `only the first ${LISTED_MAX} are listed` : "")),
+      ], empty(t`No dead letters`, key ? t`The key must match exactly.` : t`This group has no unresolved messages.`)),
+      pager(route, total), continuation(route, found)),
   ];
 }

@@ -1,5 +1,7 @@
 // Dialogs, confirmations and notices.
 import { explain, session } from "./api.js";
+import { actionCaveat } from "./caveats.js";
+import { t } from "./language.js";
 import { banner, button, fill, h, refresh, valuesOf } from "./ui.js";
 
 /** @param {string} text */
@@ -74,19 +76,20 @@ export function form(content, verb, run, cancel) {
  * @param {string} verb @param {Action} action
  */
 function ask(verb, { title, effect, fields, preview, run }) {
-  const result = h("section", { className: "preview", ariaLabel: "Dry run", hidden: true });
+  const result = h("section", { className: "preview", ariaLabel: t`Dry run`, hidden: true });
   let previewed = "";
   /** @param {string} values */
   function note(values) {
     previewed = values;
     result.hidden = !values;
-    submit.textContent = preview && !values ? "Preview" : verb;
+    submit.textContent = preview && !values ? t`Preview` : verb;
   }
   const content = [h("h2", {}, title), h("p", "muted", effect), ...fields?.() ?? [], result];
   const element = form(content, verb, async (values) => {
     const asked = JSON.stringify(values);
     if (preview && asked !== previewed) {
-      fill(result, h("h3", {}, "Dry run"), await preview(values));
+      const plan = await preview(values);
+      fill(result, h("h3", {}, t`Dry run`), actionCaveat(), plan);
       note(asked === JSON.stringify(valuesOf(element)) ? asked : "");
       return;
     }
@@ -96,7 +99,7 @@ function ask(verb, { title, effect, fields, preview, run }) {
     }));
     dialog.close();
     refresh();
-  }, button("Cancel", () => dialog.close()));
+  }, button(t`Cancel`, () => dialog.close()));
   const submit = /** @type {HTMLElement} */ (element.querySelector("footer .primary"));
   const dialog = openDialog(title, element, preview ? "medium" : "");
   element.oninput = () => note("");

@@ -1,12 +1,15 @@
 // Messages: rows of a table, the full view of one, and its timeline.
 import { explain } from "./api.js";
 import { openDialog } from "./dialogs.js";
+import { t, term } from "./language.js";
+import { messageActions } from "./message-actions.js";
 import {
-  banner, button, capitalize, empty, facts, h, href, link, plural, table, time, twoLines,
+  banner, button, empty, facts, h, href, link, navigate, plural, table, time, twoLines,
 } from "./ui.js";
 
 const EXCERPT_MAX = 100;
 const INDENT_MAX = 20;
+const SETTLED = ["passed", "acknowledged", "filtered"];
 
 /** A message that waits has no place in a queue yet. @param {Message} message */
 export const position = (message) => `${message.broker}:${message.queue}:${message.offset}`;
@@ -17,7 +20,7 @@ export const excerpt = (text = "") =>
 
 /** @param {Message} message */
 export const preview = (message) => message.body === undefined
-  ? h("span", "muted", `Binary, ${plural(message.bodySize, "byte")}`)
+  ? h("span", "muted", t`Binary, ${plural(message.bodySize, t`byte`)}`)
   : h("code", {}, excerpt(message.body));
 
 /**
@@ -50,7 +53,7 @@ function hexOf({ body, bodyHex }) {
 /** The body as JSON, text or hex, as far as it is such. @param {Message} message */
 export function bodyView(message) {
   const forms = Object.entries({
-    JSON: indentJson(message.body ?? ""), Text: message.body, Hex: hexOf(message),
+    JSON: indentJson(message.body ?? ""), [t`Text`]: message.body, [t`Hex`]: hexOf(message),
   }).filter(([, text]) => text !== undefined);
   const pre = h("pre", { tabIndex: 0 });
   const buttons = forms.map(([name, text]) => button(name, () => {
@@ -59,39 +62,40 @@ export function bodyView(message) {
   }));
   buttons[0].click();
   return h("div", "stack tight",
-    h("div", "row", h("h3", "grow", `Body, ${plural(message.bodySize, "byte")}`), h("div", "segments", ...buttons)),
-    message.bodyTruncated && banner("Only the first 64 KiB of the body are shown.", "warn"), pre);
+    h("div", "row", h("h3", "grow", t`Body, ${plural(message.bodySize, t`byte`)}`), h("div", "segments", ...buttons)),
+    message.bodyTruncated && banner(t`Only the first 64 KiB of the body are shown.`, "warn"), pre);
 }
 
-/** @param {Message} message */
-export const messageView = (message) => h("div", "stack",
+/** @param {Message} message @param {boolean} queued */
+export const messageView = (message, queued = true) => h("div", "stack",
   bodyView(message),
+  messageActions(message, position(message), queued),
   facts([
-    ["Topic", link("topics", message.topic)],
-    ["Stored", time(message.storeTime)],
-    ["Producer", message.bornHost],
-    ["Offset id", h("code", {}, message.offsetId)],
+    [t`Topic`, link("topics", message.topic)],
+    [t`Stored`, time(message.storeTime)],
+    [t`Producer`, message.bornHost],
+    [t`Offset id`, h("code", {}, message.offsetId)],
   ]),
-  h("h3", {}, "Properties"),
+  h("h3", {}, t`Properties`),
   facts(Object.entries(message.properties).map(([name, value]) => [name, h("code", {}, value)])));
 
 /** @param {Message} message */
 function inspect(message) {
-  const title = `Message ${position(message)}`;
+  const title = t`Message ${position(message)}`;
   const dialog = openDialog(title, h("div", "stack",
-    h("header", {}, h("h2", {}, title), button("Close", () => dialog.close())),
+    h("header", {}, h("h2", {}, title), button(t`Close`, () => dialog.close())),
     messageView(message)), "wide");
 }
 
 /** @param {Message} message */
 export const inspectButton = (message) =>
-  button("Inspect", () => inspect(message), { ariaLabel: `Inspect ${position(message)}` });
+  button(t`Inspect`, () => inspect(message), { ariaLabel: t`Inspect ${position(message)}` });
 
 /** @param {Message} message */
 const timelineLink = (message) => h("a", {
-  className: "button", ariaLabel: `Timeline of ${position(message)}`,
+  className: "button", ariaLabel: t`Timeline of ${position(message)}`,
   href: href("messages", "", { topic: message.topic, key: message.id ?? message.offsetId }),
-}, "Timeline");
+}, t`Timeline`);
 
 /** @param {Message[]} messages */
 export const newestFirst = (messages) =>
@@ -99,16 +103,22 @@ export const newestFirst = (messages) =>
 
 /** @param {Message[]} messages @param {string} advice */
 export const messageTable = (messages, advice) => table(messages, [
-  ["Stored", (message) => twoLines(time(message.storeTime), position(message))],
-  ["Tag", (message) => excerpt(message.tag)],
-  ["Keys", (message) => excerpt(message.keys)],
-  ["Body", preview],
+  [t`Stored`, (message) => twoLines(time(message.storeTime), position(message))],
+  [t`Tag`, (message) => excerpt(message.tag)],
+  [t`Keys`, (message) => excerpt(message.keys)],
+  [t`Body`, preview],
   ["", (message) => h("div", "row", inspectButton(message), timelineLink(message)), "number"],
-], empty("No messages", advice));
+], empty(t`No messages`, advice));
+
+/** Says that a search has stopped early. @param {Route} route @param {Page<unknown>} page */
+export const continuation = (route, { cursor, timedOut }) => cursor && h("div", "row pager",
+  h("strong", "grow", timedOut ? t`The search ran out of time. These are its matches so far.`
+    : t`These are not all: more messages may match.`),
+  button(t`Continue the search`, () => navigate({ ...route.query, page: undefined, cursor })));
 
 /** Events without a time are present states. @param {TraceEvent[]} events */
 export const timeline = (events) => h("ol", "timeline", ...events.map(({ eventTime, event, group, detail }) =>
-  h("li", event === "dead letter" ? "failed" : eventTime > 0 || event === "passed" ? "" : "open",
-    h("div", "row", h("strong", {}, capitalize(event)), group && link("groups", group)),
+  h("li", event === "dead letter" ? "failed" : eventTime > 0 || SETTLED.includes(event) ? "" : "open",
+    h("div", "row", h("strong", {}, term(event)), group && link("groups", group)),
     h("p", "wrap", explain(detail)),
     eventTime > 0 && h("small", {}, time(eventTime, true)))));

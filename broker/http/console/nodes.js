@@ -1,6 +1,7 @@
 // Nodes, and replicas on their way between them.
 import { explain, get, post } from "./api.js";
 import { actionButton, field } from "./dialogs.js";
+import { t, term } from "./language.js";
 import { nodesOf, replicaOn, replicaTable } from "./replicas.js";
 import {
   badge, banner, bytes, capitalize, card, count, empty, every, h, heading, select, table, time,
@@ -30,14 +31,14 @@ function nodeRows(groups, record) {
 
 /** @param {NodeRow} node */
 function drainButton({ id: node, drained: undo, replicas }) {
-  const verb = undo ? "Resume" : "Drain";
+  const verb = undo ? t`Resume` : t`Drain`;
   return replicas.length > 0 && actionButton(verb, {
-    title: `${verb} node ${node}`,
-    effect: undo ? "The node may lead broker groups again."
-      : "All leadership moves to other nodes until you resume or restart this one. "
-        + "Give clients 30 seconds to follow before you stop it.",
+    title: undo ? t`Resume node ${node}` : t`Drain node ${node}`,
+    effect: undo ? t`The node may lead broker groups again.`
+      : t`All leadership moves to other nodes until you resume or restart this one.
+        Give clients 30 seconds to follow before you stop it.`,
     run: () => post("node/drain", { node, undo })
-      .then(() => `Node ${node} ${undo ? "may lead again" : "is draining"}.`),
+      .then(() => undo ? t`Node ${node} may lead again.` : t`Node ${node} is draining.`),
   });
 }
 
@@ -46,36 +47,36 @@ function disk({ status }) {
   const { diskUsedBytes: used, diskAvailableBytes: free = 0 } = status ?? {};
   if (used === undefined) return "–";
   return twoLines(
-    h("div", "row", h("meter", { max: used + free, value: used, ariaLabel: "Disk used" }),
-      status?.diskFull ? badge("Full", "bad") : status?.diskOverRatio && badge("Nearly full", "warn")),
-    `${bytes(free)} free of ${bytes(used + free)}`);
+    h("div", "row", h("meter", { max: used + free, value: used, ariaLabel: t`Disk used` }),
+      status?.diskFull ? badge(t`Full`, "bad") : status?.diskOverRatio && badge(t`Nearly full`, "warn")),
+    t`${bytes(free)} free of ${bytes(used + free)}`);
 }
 
 /** @param {NodeRow[]} nodes */
 const nodeTable = (nodes) => table(nodes, [
-  ["Node", (node) => twoLines(h("strong", {}, `Node ${node.id}`), node.clientAddr)],
-  ["State", (node) => h("div", "row", node.up ? badge("Up", "good") : badge("Unreachable", "bad"),
-    node.drained && badge("Drained", "warn"),
-    node.state && node.state !== "active" && badge(capitalize(node.state), "accent"))],
-  ["Rack", (node) => node.rack || "–"],
-  ["Version", ({ status }) => status?.version ?? "–"],
-  ["Disk", disk],
-  ["Replicas", (node) => node.up ? count(node.replicas.length) : "–", "number"],
-  ["Leads", (node) => node.up ? count(node.replicas.filter(({ role }) => role === "leader").length) : "–", "number"],
+  [t`Node`, (node) => twoLines(h("strong", {}, t`Node ${node.id}`), node.clientAddr)],
+  [t`State`, (node) => h("div", "row", node.up ? badge(t`Up`, "good") : badge(t`Unreachable`, "bad"),
+    node.drained && badge(t`Drained`, "warn"),
+    node.state && node.state !== "active" && badge(term(node.state), "accent"))],
+  [t`Rack`, (node) => node.rack || "–"],
+  [t`Version`, ({ status }) => status?.version ?? "–"],
+  [t`Disk`, disk],
+  [t`Replicas`, (node) => node.up ? count(node.replicas.length) : "–", "number"],
+  [t`Leads`, (node) => node.up ? count(node.replicas.filter(({ role }) => role === "leader").length) : "–", "number"],
   ["", drainButton, "number"],
 ]);
 
 /** @param {{from: number, to: number}} move */
-const path = ({ from, to }) => from && to ? `Node ${from} → Node ${to}` : to ? `To node ${to}` : `Off node ${from}`;
+const path = ({ from, to }) => from && to ? t`Node ${from} → Node ${to}` : to ? t`To node ${to}` : t`Off node ${from}`;
 
 /** @param {ClusterRecord} record @param {BrokerGroup[]} groups */
 const moveTable = (record, groups) => table(record.topology.moves, [
-  ["Broker group", (move) => h("strong", {}, move.group)],
-  ["Move", (move) => h("span", "nowrap", path(move))],
-  ["Phase", ({ phase }) => h("div", "row",
+  [t`Broker group`, (move) => h("strong", {}, move.group)],
+  [t`Move`, (move) => h("span", "nowrap", path(move))],
+  [t`Phase`, ({ phase }) => h("div", "row",
     h("meter", { max: PHASES.length, value: PHASES.indexOf(phase) + 0.5, ariaHidden: "true" }),
-    badge(capitalize(phase), "accent"))],
-  ["Entries to copy", (move) => {
+    badge(term(phase), "accent"))],
+  [t`Entries to copy`, (move) => {
     const group = groups.find((each) => each.group === move.group);
     return count(group && replicaOn(group, move.to)?.lag);
   }, "number"],
@@ -84,45 +85,45 @@ const moveTable = (record, groups) => table(record.topology.moves, [
 /** @param {Plan} plan */
 const planView = ({ moves = [], bytesToCopy, steps = [], warnings = [] }) => h("div", "stack tight",
   ...moves.map((move) => h("p", {}, `${move.group}: ${path(move)}`)),
-  bytesToCopy ? h("p", {}, `About ${bytes(bytesToCopy)} will be copied.`) : false,
+  bytesToCopy ? h("p", {}, t`About ${bytes(bytesToCopy)} will be copied.`) : false,
   ...steps.map((step) => h("p", {}, step)),
   ...warnings.map((warning) => banner(capitalize(warning), "warn")));
 
 /** @param {Operation} operation */
-const cancelButton = ({ id, state }) => state === "running" && actionButton("Cancel operation", {
-  title: `Cancel operation ${id}`, style: "danger",
-  effect: "Replicas that have moved stay where they are.",
+const cancelButton = ({ id, state }) => state === "running" && actionButton(t`Cancel operation`, {
+  title: t`Cancel operation ${id}`, style: "danger",
+  effect: t`Replicas that have moved stay where they are.`,
   preview: () => post("operation/cancel", { id, "dry-run": true }).then(planView),
-  run: () => post("operation/cancel", { id }).then(() => "The operation is being canceled."),
+  run: () => post("operation/cancel", { id }).then(() => t`The operation is being canceled.`),
 });
 
 /** @param {ClusterRecord} record */
 const operationTable = (record) => table([...record.operations].reverse().slice(0, OPERATIONS_SHOWN), [
-  ["Operation", ({ id, kind, subject }) => twoLines(`${capitalize(kind)} ${subject}`, `Number ${id}`)],
-  ["State", ({ state }) => badge(capitalize(state), state === "done" ? "good" : state === "running" ? "accent" : "")],
-  ["Began", ({ beganTime }) => time(beganTime)],
-  ["Waits for", ({ waitsFor }) => h("span", "wrap", capitalize(waitsFor) || "–")],
-  ["Moves left", ({ movesLeft, movesTotal }) => `${movesLeft} of ${movesTotal}`, "number"],
+  [t`Operation`, ({ id, kind, subject }) => twoLines(`${term(kind)} ${subject}`, t`Number ${id}`)],
+  [t`State`, ({ state }) => badge(term(state), state === "done" ? "good" : state === "running" ? "accent" : "")],
+  [t`Began`, ({ beganTime }) => time(beganTime)],
+  [t`Waits for`, ({ waitsFor }) => h("span", "wrap", capitalize(waitsFor) || "–")],
+  [t`Moves left`, ({ movesLeft, movesTotal }) => t`${movesLeft} of ${movesTotal}`, "number"],
   ["", (operation) => cancelButton(operation), "number"],
-], empty("No operations", "Moves, rebalances and decommissions appear here."));
+], empty(t`No operations`, t`Moves, rebalances and decommissions appear here.`));
 
 /** @param {BrokerGroup[]} groups @param {NodeRow[]} nodes */
 function moveButton(groups, nodes) {
   /** @type {[string, string][]} */
-  const ids = nodes.map(({ id }) => [String(id), `Node ${id}`]);
+  const ids = nodes.map(({ id }) => [String(id), t`Node ${id}`]);
   /** @param {Record<string, string>} values @param {Params} more */
   const move = ({ broker, from, to }, more) => post("broker-group/move",
     { broker, via: broker, from: from || undefined, to: to || undefined, ...more });
-  return actionButton("Move replica", {
-    title: "Move a replica", style: "primary",
-    effect: "The new replica becomes a voter before the old one leaves.",
+  return actionButton(t`Move replica`, {
+    title: t`Move a replica`, style: "primary",
+    effect: t`The new replica becomes a voter before the old one leaves.`,
     fields: () => [
-      field("Broker group", select("broker", "Broker group", groups.map(({ group }) => [group, group]))),
-      field("From", select("from", "From", [["", "None: add a replica"], ...ids], ids[0]?.[0])),
-      field("To", select("to", "To", [["", "None: remove a replica"], ...ids], ids.at(-1)?.[0])),
+      field(t`Broker group`, select("broker", t`Broker group`, groups.map(({ group }) => [group, group]))),
+      field(t`From#node`, select("from", t`From#node`, [["", t`None: add a replica`], ...ids], ids[0]?.[0])),
+      field(t`To`, select("to", t`To`, [["", t`None: remove a replica`], ...ids], ids.at(-1)?.[0])),
     ],
     preview: (values) => move(values, { "dry-run": true }).then(planView),
-    run: (values) => move(values, { yes: true }).then(() => "The move has begun."),
+    run: (values) => move(values, { yes: true }).then(() => t`The move has begun.`),
   });
 }
 
@@ -131,18 +132,18 @@ async function load() {
   const { items: groups } = await get("cluster/status");
   let problem = "";
   const record = await get("cluster/record").catch((error) => {
-    problem = `Racks and moves are unknown. ${explain(error)}`;
+    problem = t`Racks and moves are unknown. ${explain(error)}`;
     return undefined;
   });
   const nodes = nodeRows(groups, record);
   return [
-    heading("Nodes", "Disks, versions, racks and moves. This page keeps itself up to date.",
+    heading(t`Nodes`, t`Disks, versions, racks and moves. This page keeps itself up to date.`,
       record && moveButton(groups, nodes)),
     problem && banner(problem, "warn"),
-    record && record.topology.moves.length > 0 && card("Moves in progress", moveTable(record, groups)),
+    record && record.topology.moves.length > 0 && card(t`Moves in progress`, moveTable(record, groups)),
     card("", nodeTable(nodes)),
-    card("Replicas", replicaTable(groups)),
-    record && card("Operations", operationTable(record)),
+    card(t`Replicas`, replicaTable(groups)),
+    record && card(t`Operations`, operationTable(record)),
   ];
 }
 
@@ -156,7 +157,7 @@ export async function nodes({ signal }) {
       const next = h("div", {}, ...content);
       if (next.textContent !== root.textContent) update(root, ...next.childNodes);
     }, explain);
-    problem.textContent = `The figures below are out of date.\n${error}`;
+    problem.textContent = `${t`The figures below are out of date.`}\n${error}`;
     problem.hidden = !error;
   });
   return [problem, root];

@@ -3,6 +3,7 @@ import { explain, get } from "./api.js";
 import { attention } from "./attention.js";
 import { lineChart } from "./charts.js";
 import { points, record, seed } from "./history.js";
+import { t } from "./language.js";
 import { nodesOf, replicaTable } from "./replicas.js";
 import { findForm } from "./search.js";
 import {
@@ -17,18 +18,18 @@ const ELECTIONS_SHOWN = 10;
  * @type {Record<string, [Tone, string, string]>}
  */
 const REASONS = {
-  startup: ["", "Startup", "First election since the node started"],
-  timeout: ["bad", "Failover", "The leader stopped responding or lost its majority"],
-  disconnected: ["bad", "Failover", "The connection to the leader was lost"],
-  handover: ["", "Planned", "The leader handed over"],
-  shutdown: ["", "Planned", "The leader handed over and went offline"],
-  drain: ["", "Planned", "The leader's node was drained"],
-  rebalance: ["", "Planned", "Leadership returned to the preferred node"],
-  operator: ["", "Planned", "An operator requested the transfer"],
-  recovery: ["warn", "Fault", "The leader had to repair its data or catch up"],
-  diskFull: ["warn", "Fault", "The leader's disk was full"],
-  diskSlow: ["warn", "Fault", "The leader's disk was much slower than the others"],
-  diskHangs: ["warn", "Fault", "The leader's disk stopped responding"],
+  startup: ["", t`Startup`, t`First election since the node started`],
+  timeout: ["bad", t`Failover`, t`The leader stopped responding or lost its majority`],
+  disconnected: ["bad", t`Failover`, t`The connection to the leader was lost`],
+  handover: ["", t`Planned`, t`The leader handed over`],
+  shutdown: ["", t`Planned`, t`The leader handed over and went offline`],
+  drain: ["", t`Planned`, t`The leader's node was drained`],
+  rebalance: ["", t`Planned`, t`Leadership returned to the preferred node`],
+  operator: ["", t`Planned`, t`An operator requested the transfer`],
+  recovery: ["warn", t`Fault`, t`The leader had to repair its data or catch up`],
+  diskFull: ["warn", t`Fault`, t`The leader's disk was full`],
+  diskSlow: ["warn", t`Fault`, t`The leader's disk was much slower than the others`],
+  diskHangs: ["warn", t`Fault`, t`The leader's disk stopped responding`],
 };
 
 /** @param {BrokerGroup} group */
@@ -44,16 +45,16 @@ function electionsOf(group) {
 function electionTable(groups) {
   const elections = groups.flatMap(electionsOf).sort((a, b) => b.electedTime - a.electedTime);
   return table(elections.slice(0, ELECTIONS_SHOWN), [
-    ["Time", (election) => time(election.electedTime)],
-    ["Broker group", (election) => election.group],
-    ["Leader", ({ previousLeaderId: from, leaderId: to }) =>
-      h("span", "nowrap", `${from ? `Node ${from} → ` : ""}Node ${to}`)],
-    ["Reason", ({ reason }) => {
-      const [tone, kind, text] = REASONS[reason] ?? ["", "Other", reason];
+    [t`Time`, (election) => time(election.electedTime)],
+    [t`Broker group`, (election) => election.group],
+    [t`Leader`, ({ previousLeaderId: from, leaderId: to }) =>
+      h("span", "nowrap", from ? t`Node ${from} → Node ${to}` : t`Node ${to}`)],
+    [t`Reason`, ({ reason }) => {
+      const [tone, kind, text] = REASONS[reason] ?? ["", t`Other`, reason];
       return h("div", "row", badge(kind, tone), text);
     }],
-    ["Term", (election) => count(election.term), "number"],
-  ], empty("No recent elections", "No running node has seen a change of leader."));
+    [t`Term`, (election) => count(election.term), "number"],
+  ], empty(t`No recent elections`, t`No running node has seen a change of leader.`));
 }
 
 /** @param {number | undefined} value */
@@ -63,22 +64,22 @@ const rate = (value) => value === undefined ? "–" : `${count(value)}/s`;
 function summary(groups) {
   const unhealthy = groups.filter((group) => !group.healthy).length;
   const leaderless = groups.filter((group) => !group.leader).length;
-  const size = `${plural(nodesOf(groups).length, "node")} · ${plural(groups.length, "broker group")}`;
+  const size = `${plural(nodesOf(groups).length, t`node`)} · ${plural(groups.length, t`broker group`)}`;
   const latest = points.at(-1);
   /** @param {"pending" | "expired"} state */
   const transactions = (state) => h("a", { href: href("transactions", "", { state }) },
     count(leaderless ? undefined : sum(groups.map((group) => group[state] ?? 0))));
   return [
-    heading("Overview", h("span", "row", size,
-      leaderless ? badge(`${plural(leaderless, "broker group")} without a leader`, "bad")
-        : unhealthy ? badge(`${plural(unhealthy, "broker group")} degraded`, "warn")
-          : badge("All broker groups healthy", "good"))),
+    heading(t`Overview`, h("span", "row", size,
+      leaderless ? badge(t`${plural(leaderless, t`broker group`)} without a leader`, "bad")
+        : unhealthy ? badge(t`${plural(unhealthy, t`broker group`)} degraded`, "warn")
+          : badge(t`All broker groups healthy`, "good"))),
     stats([
-      ["Messages in", rate(latest?.stored)],
-      ["Messages out", rate(latest?.delivered)],
-      ["Commit latency, p99", latest?.p99 === undefined ? "–" : `${latest.p99.toFixed(1)} ms`],
-      ["Pending transactions", transactions("pending")],
-      ["Expired transactions", transactions("expired")],
+      [t`Messages in`, rate(latest?.stored)],
+      [t`Messages out`, rate(latest?.delivered)],
+      [t`Commit latency, p99`, latest?.p99 === undefined ? "–" : `${latest.p99.toFixed(1)} ms`],
+      [t`Pending transactions`, transactions("pending")],
+      [t`Expired transactions`, transactions("expired")],
     ]),
   ];
 }
@@ -88,8 +89,8 @@ export async function overview({ signal }) {
   const first = await get("cluster/status");
   signal.throwIfAborted();
   const charts = [
-    lineChart("Throughput (messages per second)", [["In", "stored"], ["Out", "delivered"]], signal),
-    lineChart("Commit latency (ms)", [["Median", "p50"], ["p99", "p99"]], signal),
+    lineChart(t`Throughput (messages per second)`, [[t`In`, "stored"], [t`Out`, "delivered"]], signal),
+    lineChart(t`Commit latency (ms)`, [[t`Median`, "p50"], ["p99", "p99"]], signal),
   ];
   const problem = Object.assign(banner("", "bad"), { hidden: true });
   const [top, figures, bottom] = [h("div", "grow"), h("div"), h("div", "stack")];
@@ -110,7 +111,7 @@ export async function overview({ signal }) {
     concerns.show(groups);
     for (const chart of charts) chart.draw();
     // Rebuilding unchanged tables would drop a text selection or a click in progress.
-    const tables = [card("Replicas", replicaTable(groups)), card("Recent elections", electionTable(groups))];
+    const tables = [card(t`Replicas`, replicaTable(groups)), card(t`Recent elections`, electionTable(groups))];
     const text = tables.map((element) => element.textContent).join();
     if (text !== shown) update(bottom, ...tables);
     shown = text;
@@ -118,7 +119,7 @@ export async function overview({ signal }) {
 
   async function poll() {
     const error = await get("cluster/status").then(show, explain);
-    problem.textContent = `The figures below are out of date.\n${error}`;
+    problem.textContent = `${t`The figures below are out of date.`}\n${error}`;
     problem.hidden = !error;
     root.classList.toggle("stale", Boolean(error));
   }

@@ -1,11 +1,12 @@
 // Quotas and their use.
 import { get, post } from "./api.js";
 import { actionButton, field } from "./dialogs.js";
+import { t } from "./language.js";
 import {
   badge, button, card, count, empty, h, heading, pager, paging, refresh, select, table, twoLines,
 } from "./ui.js";
 
-const SCOPES = { user: "User", topic: "Topic", group: "Consumer group" };
+const SCOPES = { user: t`User`, topic: t`Topic`, group: t`Consumer group` };
 const LIMITS = [
   "messagesIn", "bytesIn", "messagesOut", "bytesOut", "connections", "transactions", "delays", "topics", "groups",
 ];
@@ -14,35 +15,35 @@ const NEARLY = 0.9;
 /** @param {Quota} quota */
 function use({ value, used }) {
   if (used === undefined || typeof value !== "number") return "–";
-  return h("span", {}, used > 0 && used >= NEARLY * value && badge("At the limit", "warn"), ` ${count(used)}`);
+  return h("span", {}, used > 0 && used >= NEARLY * value && badge(t`At the limit`, "warn"), ` ${count(used)}`);
 }
 
 /** @param {string} scope @param {string} name Empty for the default. */
 const subject = (scope, name) => name ? { [scope]: name } : { default: scope };
 
-const setButton = () => actionButton("Set quota", {
-  title: "Set a quota", style: "primary", effect: "The limit applies at once, in each broker group by itself.",
+const setButton = () => actionButton(t`Set quota`, {
+  title: t`Set a quota`, style: "primary", effect: t`The limit applies at once, in each broker group by itself.`,
   fields: () => [
-    field("Applies to", select("scope", "Applies to", Object.entries(SCOPES))),
-    field("Name", h("input", { name: "name", placeholder: "Empty: the default for each" })),
-    field("Limit", select("limit", "Limit", LIMITS.map((limit) => [limit, limit]))),
-    field("Value", h("input", { name: "value", required: true, placeholder: "1000, 4MiB or unlimited" })),
+    field(t`Applies to`, select("scope", t`Applies to`, Object.entries(SCOPES))),
+    field(t`Name`, h("input", { name: "name", placeholder: t`Empty: the default for each` })),
+    field(t`Limit`, select("limit", t`Limit`, LIMITS.map((limit) => [limit, limit]))),
+    field(t`Value`, h("input", { name: "value", required: true, placeholder: t`1000, 4MiB or unlimited` })),
   ],
   run: ({ scope, name, limit, value }) => post("quota/set", { ...subject(scope, name), limit: `${limit}=${value}` })
-    .then(() => "The quota was set."),
+    .then(() => t`The quota was set.`),
 });
 
 /** @param {Quota} quota */
 function removeButton({ scope, name, limit, source }) {
   const target = { ...subject(scope, name), limit };
-  return (!name || source === "own") && actionButton("Remove", {
-    title: `Remove ${limit} of ${name || `the default for each ${scope}`}`,
-    effect: name ? "The default applies again." : "Those without a quota of their own become unlimited.",
+  return (!name || source === "own") && actionButton(t`Remove`, {
+    title: t`Remove ${limit} of ${name || t`the default for each ${SCOPES[scope].toLowerCase()}`}`,
+    effect: name ? t`The default applies again.` : t`Those without a quota of their own become unlimited.`,
     preview: () => post("quota/delete", { ...target, "dry-run": true }).then(({ items }) =>
       table(items.filter((row) => row.limit === limit), [
-        ["Limit", (row) => row.limit], ["Present value", (row) => String(row.value), "number"],
+        [t`Limit`, (row) => row.limit], [t`Present value`, (row) => String(row.value), "number"],
       ])),
-    run: () => post("quota/delete", target).then(() => "The quota was removed."),
+    run: () => post("quota/delete", target).then(() => t`The quota was removed.`),
   });
 }
 
@@ -50,16 +51,16 @@ function removeButton({ scope, name, limit, source }) {
 export async function quotas(route) {
   const { items, total } = await get("quota/list", paging(route));
   return [
-    heading("Quotas", "Each broker group enforces a limit by itself. Rates are per second.",
-      h("div", "row", button("Refresh", refresh), setButton())),
+    heading(t`Quotas`, t`Each broker group enforces a limit by itself. Rates are per second.`,
+      h("div", "row", button(t`Refresh`, refresh), setButton())),
     card("", table(items, [
-      ["Applies to", ({ scope, name }) => twoLines(name || "Default", SCOPES[scope])],
-      ["Limit", ({ limit, name, source }) => twoLines(limit, name && source === "default" && "From the default")],
-      ["Value", ({ value }) => typeof value === "number" ? count(value) : "Unlimited", "number"],
-      ["Highest use", use, "number"],
-      ["Delayed", ({ delayed }) => count(delayed), "number"],
-      ["Rejected", ({ rejected }) => count(rejected), "number"],
+      [t`Applies to`, ({ scope, name }) => twoLines(name || t`Default`, SCOPES[scope])],
+      [t`Limit`, ({ limit, name, source }) => twoLines(limit, name && source === "default" && t`From the default`)],
+      [t`Value`, ({ value }) => typeof value === "number" ? count(value) : t`Unlimited`, "number"],
+      [t`Highest use`, use, "number"],
+      [t`Delayed#requests`, ({ delayed }) => count(delayed), "number"],
+      [t`Rejected`, ({ rejected }) => count(rejected), "number"],
       ["", removeButton, "number"],
-    ], empty("No quotas", "Users, topics and consumer groups are unlimited.")), pager(route, total)),
+    ], empty(t`No quotas`, t`Users, topics and consumer groups are unlimited.`)), pager(route, total)),
   ];
 }

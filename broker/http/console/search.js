@@ -1,9 +1,10 @@
 // "Where is my message?": search by key, id or time, and a live tail.
 import { absent, explain, get } from "./api.js";
 import { field } from "./dialogs.js";
-import { messageTable, messageView, newestFirst, position, timeline } from "./messages.js";
+import { t } from "./language.js";
+import { continuation, messageTable, messageView, newestFirst, position, timeline } from "./messages.js";
 import {
-  banner, button, card, empty, every, fill, h, heading, href, navigate, pageOf, pager, plural, sum,
+  button, card, empty, every, fill, h, heading, href, navigate, pageOf, pager, plural, sum,
   update, valuesOf,
 } from "./ui.js";
 
@@ -16,7 +17,7 @@ const TAIL_OVERLAP_S = 5; // Covers clock skew between nodes.
 function topicInput(value) {
   const list = h("datalist", { id: "topic-names" });
   const input = h("input", {
-    name: "topic", value, required: true, autocomplete: "off", placeholder: "Topic", ariaLabel: "Topic",
+    name: "topic", value, required: true, autocomplete: "off", placeholder: t`Topic`, ariaLabel: t`Topic`,
   });
   input.setAttribute("list", list.id);
   input.addEventListener("focus", () => get("topic/list", { sort: "messages", limit: 500 }).then(
@@ -40,8 +41,8 @@ function searchOnSubmit(form) {
 export function findForm() {
   const { input, list } = topicInput("");
   return searchOnSubmit(h("form", "row find", input, list,
-    h("input", { name: "key", placeholder: "Key or message id", ariaLabel: "Key or message id" }),
-    h("button", {}, "Find message")));
+    h("input", { name: "key", placeholder: t`Key or message id`, ariaLabel: t`Key or message id` }),
+    h("button", {}, t`Find message`)));
 }
 
 /** @param {Route} route */
@@ -50,19 +51,20 @@ function searchForm({ query }) {
   /** @param {string} name @param {Partial<HTMLInputElement>} more */
   const control = (name, more) => h("input", { name, value: query[name] ?? "", ...more });
   const tail = () => {
-    const { topic, tag, sql } = valuesOf(form);
-    if (query.live) navigate({ topic, tag, sql });
-    else if (form.reportValidity()) navigate({ topic, tag, sql, live: true });
+    const { topic, tag, sql, body } = valuesOf(form);
+    if (query.live) navigate({ topic, tag, sql, body });
+    else if (form.reportValidity()) navigate({ topic, tag, sql, body, live: true });
   };
   const form = searchOnSubmit(h("form", "card padded stack",
     h("div", "fields", list,
-      field("Topic", Object.assign(input, { placeholder: "" })),
-      field("Key or message id", control("key", {})),
-      field("Tags", control("tag", { placeholder: "paid || refunded" })),
-      field("From", control("from", { type: "datetime-local", step: "1" })),
-      field("Until", control("until", { type: "datetime-local", step: "1" })),
-      field("SQL92 condition", control("sql", { placeholder: "amount > 100" }))),
-    h("div", "row", h("button", "primary", "Search"), button(query.live ? "Stop tail" : "Live tail", tail))));
+      field(t`Topic`, Object.assign(input, { placeholder: "" })),
+      field(t`Key or message id`, control("key", {})),
+      field(t`Tags`, control("tag", { placeholder: "paid || refunded" })),
+      field(t`From#time`, control("from", { type: "datetime-local", step: "1" })),
+      field(t`Until`, control("until", { type: "datetime-local", step: "1" })),
+      field(t`SQL92 condition`, control("sql", { placeholder: "amount > 100" })),
+      field(t`Body contains`, control("body", {}))),
+    h("div", "row", h("button", "primary", t`Search`), button(query.live ? t`Stop tail` : t`Live tail`, tail))));
   return form;
 }
 
@@ -71,14 +73,14 @@ const epochMs = (local) => local ? new Date(local).getTime() : undefined;
 
 /** @param {Route} route @returns {Promise<Child[]>} */
 async function traces(route) {
-  const { topic, key } = route.query;
-  const found = await get("message/trace", { topic, key });
+  const { topic, key, cursor } = route.query;
+  const found = await get("message/trace", { topic, key, cursor });
   found.items.sort((a, b) => b.message.storeTime - a.message.storeTime);
   return [
-    found.notice && banner(found.notice, "warn"),
+    found.cursor && card("", continuation(route, found)),
     ...pageOf(route, found.items).map(({ message, events }) => h("div", "columns",
-      card("Message", h("div", "padded", messageView(message))), card("Timeline", timeline(events)))),
-    found.total > 1 && card("", pager(route, found.total, "newest first")),
+      card(t`Message`, h("div", "padded", messageView(message, events.some(({ event }) => event === "stored")))), card(t`Timeline`, timeline(events)))),
+    found.total > 1 && card("", pager(route, found.total, t`newest first`)),
   ];
 }
 
@@ -91,21 +93,22 @@ async function lastPerQueue(topic) {
 
 /** @param {Route} route */
 async function matches(route) {
-  const { topic, key, tag, sql, from, until } = route.query;
-  const filters = { topic, tag, sql, time: epochMs(from), until: epochMs(until) };
-  const latest = !key && !from && !until && !tag && !sql;
+  const { topic, key, tag, sql, body, from, until, cursor } = route.query;
+  const filters = { topic, tag, sql, body, cursor, time: epochMs(from), until: epochMs(until) };
+  const latest = !key && !from && !until && !tag && !sql && !body;
   const last = latest ? await lastPerQueue(topic) : undefined;
-  const { items } = key ? await get("message/query", { ...filters, key }).catch(absent) ?? { items: [] }
+  const found = key ? await get("message/query", { ...filters, key }).catch(absent) ?? { items: [], total: 0 }
     : await get("message/tail", { ...filters, last, offset: from || latest ? undefined : 0, max: MESSAGES_MAX });
-  const note = last ? `the last ${plural(last, "message")} of each queue`
-    : key ? "at most 32 per broker group"
-      : items.length === MESSAGES_MAX ? "more may match; narrow the time range" : "";
-  return [card("", messageTable(pageOf(route, newestFirst(items)), "Nothing in this topic matches."),
+  const { items, missing } = found;
+  const note = last ? t`the last ${plural(last, t`message`)} of each queue` : "";
+  const advice = found.cursor || cursor || missing ? t`Nothing matches in the part that was searched.`
+    : t`Nothing in this topic matches.`;
+  return [card("", continuation(route, found), messageTable(pageOf(route, newestFirst(items)), advice),
     pager(route, items.length, note))];
 }
 
 /** @param {Route} route */
-async function liveTail({ query: { topic, tag, sql }, signal }) {
+async function liveTail({ query: { topic, tag, sql, body }, signal }) {
   const state = h("small", { role: "status" });
   const rows = h("div");
   /** @type {Message[]} */ let shown = [];
@@ -114,38 +117,38 @@ async function liveTail({ query: { topic, tag, sql }, signal }) {
   async function read() {
     const began = Date.now();
     const time = `${Math.ceil((began - readAt) / 1000) + TAIL_OVERLAP_S}s ago`;
-    const { items } = await get("message/tail", { topic, tag, sql, time, max: MESSAGES_MAX });
+    const { items, cursor } = await get("message/tail", { topic, tag, sql, body, time, max: MESSAGES_MAX });
     const known = new Set(shown.map(position));
     const fresh = items.filter((message) => !known.has(position(message)));
     readAt = began;
-    sampled ||= items.length === MESSAGES_MAX;
+    sampled ||= Boolean(cursor);
     shown = newestFirst([...fresh, ...shown]).slice(0, MESSAGES_MAX);
-    state.textContent = sampled ? "The topic is busy, so this is a sample. Filter it to see every match."
-      : `New messages appear at the top. The latest ${MESSAGES_MAX} are kept.`;
-    if (fresh.length > 0 || !rows.firstChild) update(rows, messageTable(shown, "Waiting for the next one."));
+    state.textContent = sampled ? t`The topic is busy, so this is a sample. Filter it to see every match.`
+      : t`New messages appear at the top. The latest ${MESSAGES_MAX} are kept.`;
+    if (fresh.length > 0 || !rows.firstChild) update(rows, messageTable(shown, t`Waiting for the next one.`));
   }
   await read();
   every(TAIL_MS, signal, () => read().catch((error) => { state.textContent = explain(error); }));
-  return [h("section", "card", h("header", {}, h("h2", {}, "Live tail"), state), rows)];
+  return [h("section", "card", h("header", {}, h("h2", {}, t`Live tail`), state), rows)];
 }
 
 /** @param {Route} route @returns {Promise<Child[]>} */
 async function results(route) {
-  const { topic, key, tag, sql, from, until, live } = route.query;
+  const { topic, key, tag, sql, body, from, until, live } = route.query;
   if (!topic) {
-    return [card("", empty("Where is my message?", "Give a topic and a key or id to see what became of "
-      + "a message. Without a key, you get a time range or the latest messages."))];
+    return [card("", empty(t`Where is my message?`, t`Give a topic and a key or id to see what became of
+      a message. Without a key, you get a time range or the latest messages.`))];
   }
   if (live) return liveTail(route);
-  return key && !tag && !sql && !from && !until ? traces(route) : matches(route);
+  return key && !tag && !sql && !body && !from && !until ? traces(route) : matches(route);
 }
 
 /** @type {View} */
 export async function messages(route) {
   return [
-    heading("Messages", "Searching consumes nothing and changes no offset."),
+    heading(t`Messages`, t`Searching consumes nothing and changes no offset.`),
     searchForm(route),
     ...await results(route).catch((error) =>
-      [card("", empty(error.status === 404 ? "Not found" : "The search failed", explain(error)))]),
+      [card("", empty(error.status === 404 ? t`Not found` : t`The search failed`, explain(error)))]),
   ];
 }

@@ -1,8 +1,9 @@
 // Settings, and changing them at run time.
 import { get, post } from "./api.js";
 import { actionButton, field } from "./dialogs.js";
+import { chinese, t, term } from "./language.js";
 import {
-  badge, capitalize, card, empty, h, heading, pageOf, pager, search, select, table, toolbar,
+  badge, capitalize, card, empty, h, heading, pageOf, pager, search, select, table, toolbar, twoLines,
 } from "./ui.js";
 
 /** @param {Setting} setting */
@@ -18,34 +19,41 @@ function fold(settings) {
       ? [{ ...rows[0], broker: "" }] : rows);
 }
 
+/** @param {string} unit */
+const unitText = (unit) => chinese ? term(unit) : unit;
+
 /** @type {Column<Setting>[]} */
 const COLUMNS = [
-  ["Value", ({ value }) => h("code", "wrap", value || "–")],
-  ["Broker groups", ({ broker }) => broker || "All"],
-  ["Source", (setting) => badge(capitalize(setting.source), isRunTime(setting) ? "accent" : "")],
+  [t`Value`, ({ value, unit, inWords }) =>
+    twoLines(h("span", {}, h("code", "wrap", value || "–"), value && unit && ` ${unitText(unit)}`), inWords)],
+  [t`Broker groups`, ({ broker }) => broker || t`All`],
+  [t`Source`, (setting) => badge(term(setting.source), isRunTime(setting) ? "accent" : "")],
 ];
 
-/** @param {{items: Setting[]}} present */
-const presentValues = ({ items }) => table(fold(items), [["Present value", COLUMNS[0][1]], ...COLUMNS.slice(1)]);
+/** @param {{items: Setting[]}} result */
+const resultingValues = ({ items }) => table(fold(items), [[t`Resulting value`, COLUMNS[0][1]], ...COLUMNS.slice(1)]);
 
 /** @param {Setting} setting */
 function buttons(setting) {
-  const { key, value } = setting;
+  const { key, value, unit, description } = setting;
   const broker = setting.broker || undefined;
   const own = { key, broker: setting.source === "group" ? broker : undefined };
   return setting.changeable && h("div", "row",
-    isRunTime(setting) && actionButton("Reset", {
-      title: `Reset ${key}`,
-      effect: "The run-time value is removed, so that the one below it applies again.",
-      preview: () => post("config/unset", { ...own, "dry-run": true }).then(presentValues),
-      run: () => post("config/unset", own).then(() => `${key} was reset.`),
+    isRunTime(setting) && actionButton(t`Reset`, {
+      title: t`Reset ${key}`,
+      effect: t`The run-time value is removed, so that the one below it applies again.`,
+      preview: () => post("config/unset", { ...own, "dry-run": true }).then(resultingValues),
+      run: () => post("config/unset", own).then(() => t`${key} was reset.`),
     }),
-    actionButton("Change", {
-      title: `Change ${key}`,
-      effect: `The value takes effect at once in ${broker ?? "the whole cluster"}, and overrides broker.conf.`,
-      fields: () => [field("New value", h("input", { name: "value", value, required: true }))],
-      preview: (values) => post("config/set", { key, broker, ...values, "dry-run": true }).then(presentValues),
-      run: (values) => post("config/set", { key, broker, ...values }).then(() => `${key} was changed.`),
+    actionButton(t`Change`, {
+      title: t`Change ${key}`,
+      effect: t`The value takes effect at once in ${broker ?? t`the whole cluster`}, and overrides broker.conf.`,
+      fields: () => [
+        description && h("p", {}, capitalize(description)),
+        field(unit ? t`New value (${unitText(unit)})` : t`New value`, h("input", { name: "value", value, required: true })),
+      ],
+      preview: (values) => post("config/set", { key, broker, ...values, "dry-run": true }).then(resultingValues),
+      run: (values) => post("config/set", { key, broker, ...values }).then(() => t`${key} was changed.`),
     }));
 }
 
@@ -53,13 +61,16 @@ function buttons(setting) {
 export async function settings(route) {
   const { filter = "", all } = route.query;
   const { items } = await get("config/list", { all });
-  const rows = fold(items.filter(({ key }) => key.toLowerCase().includes(filter.toLowerCase())));
+  const rows = fold(items.filter(({ key, description = "" }) =>
+    `${key} ${description}`.toLowerCase().includes(filter.toLowerCase())));
   return [
-    heading("Settings", "The values in effect on each broker group's leader."),
-    card("", toolbar({}, search(route, "filter", "Setting"),
-      select("all", "Kind", [["", "Changeable at run time"], ["true", "All settings"]], all)),
-    table(pageOf(route, rows), [["Setting", ({ key }) => h("code", "wrap", key)], ...COLUMNS, ["", buttons, "number"]],
-      empty("No matching settings", "Try a shorter part of the name, or all settings.")),
+    heading(t`Settings`, t`The values in effect on each broker group's leader.`),
+    card("", toolbar({}, search(route, "filter", t`Setting`),
+      select("all", t`Kind`, [["", t`Changeable at run time`], ["true", t`All settings`]], all)),
+    table(pageOf(route, rows), [
+      [t`Setting`, ({ key, description = "" }) => twoLines(h("code", "wrap", key), capitalize(description))],
+      ...COLUMNS, ["", buttons, "number"],
+    ], empty(t`No matching settings`, t`Try a shorter part of the name, or all settings.`)),
     pager(route, rows.length)),
   ];
 }

@@ -9,7 +9,10 @@ interface Route { name: string; query: Record<string, string | undefined>; signa
 type View = (route: Route) => Promise<Child[]>;
 type Column<Row> = [title: Child, cell: (row: Row) => Child, style?: "number"];
 
-interface Page<Item> { total: number; items: Item[]; notice?: string }
+/** `missing` names the broker groups that were not reached. */
+interface Caveat { missing?: string[]; notice?: string }
+
+interface Page<Item> extends Caveat { total: number; items: Item[]; cursor?: string; timedOut?: boolean }
 
 /** Of an action. Its rows are those of its command, so each caller knows their type. */
 interface Outcome extends Plan {
@@ -117,7 +120,15 @@ interface Right {
   actions: string[]; sourceIps?: string[];
 }
 
-interface Setting { key: string; value: string; source: string; broker: string; changeable: boolean }
+interface Setting {
+  key: string; value: string; source: string; broker: string; changeable: boolean;
+  unit?: string; description?: string; inWords?: string;
+}
+
+interface TopicRates {
+  rate: number; consumeRate: number; groups: { group: string; consumeRate: number }[];
+  steps: { span: string; endTime: number; stepMs: number; rate: number; consumeRate: number }[];
+}
 
 interface Backup {
   group: string; health: string; error?: string; failing?: boolean; restorable?: boolean;
@@ -149,6 +160,7 @@ interface Results {
   "cluster/record": ClusterRecord;
   "doctor": Page<{ check: string; subject: string; status: string; detail: string; remedy?: string }>;
   "user/list": Page<User>;
+  "user/rights": { rights: string[] };
   "acl/list": Page<Right>;
   "config/list": Page<Setting>;
   "backup/status": Page<Backup>;
@@ -158,8 +170,9 @@ interface Results {
   }>;
   "topic/list": Page<{
     topic: string; queues: number; attributes: string; brokers: { perm: number }[];
-    messages?: number; bytes?: number; rate?: number; lag?: number;
+    messages?: number; bytes?: number; rate?: number; consumeRate?: number; lag?: number; rights?: string[];
   }>;
+  "topic/rates": TopicRates;
   "topic/describe": Page<Queue>;
   "topic/lite": Page<{
     name: string; broker: string; first: number; end: number; lastTime: number;
@@ -167,8 +180,13 @@ interface Results {
   }>;
   "message/tail": Page<Message>;
   "message/query": Page<Message>;
+  "message/download": Message;
   "message/delayed": Page<DelayedMessage>;
-  "group/list": Page<{ group: string; lag?: number; online?: boolean; brokers: GroupSettings[] }>;
+  "group/list": Page<{ group: string; lag?: number; online?: boolean; brokers: GroupSettings[]; rights?: string[] }>;
+  "producer/list": Page<{
+    producerGroup: string; clientId: string; clientAddr: string; language: string; brokers: string[];
+    heartbeatTime: number;
+  }>;
   "group/describe": ConsumerGroup;
   "quota/list": Page<Quota>;
   "migrate/status": Page<Mirror>;

@@ -1,5 +1,6 @@
 // Building blocks of the pages. Strings only ever become text nodes, never markup.
 import { encode } from "./api.js";
+import { chinese, t } from "./language.js";
 
 export const PAGE_SIZE = 25;
 
@@ -70,8 +71,12 @@ export function every(pauseMs, signal, task) {
 /** @param {number | undefined} value */
 export const count = (value) => value === undefined ? "–" : Math.round(value).toLocaleString("en");
 
-/** @param {number} value @param {string} noun */
-export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
+/** @param {number} value @param {string} noun Its translation begins with a measure word. */
+export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 || chinese ? "" : "s"}`;
+
+/** @param {number | undefined} rate */
+export const perSecond = (rate) =>
+  rate === undefined ? "–" : `${rate > 0 && rate < 10 ? rate.toFixed(1) : count(rate)}/s`;
 
 /** @param {number[]} values */
 export const sum = (values) => values.reduce((total, value) => total + value, 0);
@@ -185,7 +190,7 @@ export const valuesOf = (form) =>
 
 /** Puts its controls' values into the address. @param {Params} kept @param {Child[]} controls */
 export function toolbar(kept, ...controls) {
-  const form = h("form", "row", ...controls, h("button", {}, "Search"));
+  const form = h("form", "row", ...controls, h("button", {}, t`Search`));
   form.onsubmit = (event) => {
     event.preventDefault();
     navigate({ ...kept, ...valuesOf(form) });
@@ -212,7 +217,7 @@ export function pager(route, total, note = "") {
   /** @param {number} to */
   const go = (to) => () => navigate({ ...route.query, page: Math.min(to, pages) });
   return (total > 0 || page > 1) && h("div", "row pager",
-    h("small", "grow", `${range} of ${count(total)}${note && ` · ${note}`}`),
-    button("Previous", go(page - 1), { disabled: page === 1 }),
-    button("Next", go(page + 1), { disabled: page >= pages }));
+    h("small", "grow", t`${range} of ${count(total)}` + (note && ` · ${note}`)),
+    button(t`Previous`, go(page - 1), { disabled: page === 1 }),
+    button(t`Next`, go(page + 1), { disabled: page >= pages }));
 }

@@ -1,0 +1,39 @@
+/* Which API requests run, and which wait. Searches never take the last place, and no user takes
+ * them all. Among the requests that may run, the oldest goes first. Any thread. */
+#ifndef BROKER_HTTP_API_TURNS_H
+#define BROKER_HTTP_API_TURNS_H
+
+#include "common/base/check.h"
+#include "common/base/list.h"
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+enum {
+    TURNS_RUNNING_MAX = 4,
+    TURNS_OF_USER_MAX = 20, /* Running or waiting. */
+};
+
+/* Embedded by its owner, who sets the first two fields and keeps it until it has ended. */
+struct api_turn {
+    const char *user; /* Without access control, the client's address. */
+    bool searches;
+    bool running;     /* private */
+    struct list link; /* private */
+};
+
+struct api_turns {
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    struct list line; /* All turns, the oldest first. */
+};
+
+void api_turns_init(struct api_turns *turns);
+void api_turns_close(struct api_turns *turns);
+
+/* Blocks for at most wait_ms. After true, call api_turn_end(). */
+WARN_UNUSED bool api_turn_take(struct api_turns *turns, struct api_turn *turn, uint32_t wait_ms);
+void api_turn_end(struct api_turns *turns, struct api_turn *turn);
+
+#endif

@@ -1,0 +1,82 @@
+#include "broker/http/page_commands.h"
+
+#include "admin/cluster/queued_message.h"
+#include "admin/cluster/users.h"
+#include "admin/format/message_json.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+
+enum { SECRET_SIZE_MIN = 32 };
+
+/* The first broker group that responds decides, as for the login. */
+static enum cli_exit run_rights(struct cli *cli, const void *options, char **arguments)
+{
+    (void)options;
+    struct cli quiet = cli_quiet(cli);
+    struct brokers brokers;
+    struct command request;
+    struct cli_reply reply = {0};
+    const struct broker_data *group = NULL;
+    command_init_request(&request, REQUEST_RAFTMQ_RIGHTS, 1);
+    command_add(&request, "resource", slice_text(arguments[0]));
+    enum cli_exit code = brokers_registered(cli, &brokers);
+    for (size_t i = 0; code == CLI_OK && group == NULL && i < brokers.info.broker_count; i++) {
+        if (call_leader(&quiet, &brokers.info.brokers[i], &request, &reply) == CLI_OK) {
+            group = &brokers.info.brokers[i];
+        }
+    }
+    if (group == NULL) {
+        code = cli_fail(cli, CLI_UNREACHABLE, "no broker group responds");
+    } else if (reply.command.code != RESPONSE_SUCCESS) {
+        code = cli_refused(cli, group->name, &reply.command);
+    } else {
+        output_json(cli, json_parse(reply.command.body));
+    }
+    cli_reply_close(&reply);
+    brokers_close(&brokers);
+    return code;
+}
+
+/* The caller makes the secret, so it can repeat a request that has reached only some groups. */
+static enum cli_exit run_create(struct cli *cli, const void *options, char **arguments)
+{
+    (void)options;
+    if (strlen(arguments[1]) < SECRET_SIZE_MIN) {
+        return cli_fail(cli, CLI_USAGE, "secret: expected at least %d random characters",
+                        SECRET_SIZE_MIN);
+    }
+    struct command request;
+    json_t *info = json_pack("{s:s, s:s, s:s*}", "username", arguments[0], "password", arguments[1],
+                             "userType", arguments[2]);
+    command_init_request(&request, REQUEST_AUTH_CREATE_USER, 1);
+    command_add(&request, "username", slice_text(arguments[0]));
+    enum cli_exit code = users_change(cli, NULL, &request, info);
+    json_decref(info);
+    return code;
+}
+
+static enum cli_exit run_download(struct cli *cli, const void *options, char **arguments)
+{
+    (void)options;
+    struct queued_message found;
+    enum cli_exit code = queued_message_read(cli, arguments[0], arguments[1], &found);
+    if (code == CLI_OK) {
+        cli->body_max = SIZE_MAX; // A frame and the decompression have their own limits.
+        json_t *message = message_json_for(cli, &found.message);
+        json_object_set_new(message, "broker", json_slice(found.queue.broker->name));
+        output_json(cli, message);
+    }
+    queued_message_close(&found);
+    return code;
+}
+
+const struct cli_command user_page_commands[] = {
+    {.noun = "user", .verb = "rights", .arguments_min = 1, .run = run_rights},
+    {.noun = "user", .verb = "create", .arguments_min = 2, .run = run_create},
+    {0},
+};
+
+const struct cli_command message_page_commands[] = {
+    {.noun = "message", .verb = "download", .arguments_min = 2, .run = run_download},
+    {0},
+};
