@@ -1,5 +1,7 @@
 #include "admin/cluster/brokers.h"
 
+#include "admin/cluster/fan_out.h"
+#include "admin/cluster/roster.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
@@ -21,7 +23,7 @@ static int compare_names(const void *left, const void *right)
     return slice_compare(a->name, b->name);
 }
 
-enum cli_exit brokers_find(struct cli *cli, struct brokers *brokers)
+enum cli_exit brokers_registered(struct cli *cli, struct brokers *brokers)
 {
     struct command request;
     struct cli_reply reply = {0};
@@ -47,6 +49,17 @@ enum cli_exit brokers_find(struct cli *cli, struct brokers *brokers)
     return code;
 }
 
+enum cli_exit brokers_find(struct cli *cli, struct brokers *brokers)
+{
+    enum cli_exit code = brokers_registered(cli, brokers);
+    if (code == CLI_OK) {
+        roster_add_down(cli, brokers);
+        qsort(brokers->info.brokers, brokers->info.broker_count, sizeof *brokers->info.brokers,
+              compare_names);
+    }
+    return code;
+}
+
 const struct broker_data *brokers_group(const struct brokers *brokers, const char *name)
 {
     for (size_t i = 0; i < brokers->info.broker_count; i++) {
@@ -57,18 +70,73 @@ const struct broker_data *brokers_group(const struct brokers *brokers, const cha
     return NULL;
 }
 
-bool list_note(struct list_outcome *outcome, enum cli_exit result)
+void note_missing(struct cli *cli, const struct broker_data *group)
 {
-    outcome->answered += result == CLI_OK;
-    outcome->code = result == CLI_OK ? outcome->code : result;
-    return result == CLI_OK || result == CLI_UNREACHABLE;
+    if (cli->err != NULL) {
+        json_object_setn_new(cli->missing, (const char *)group->name.data, group->name.size,
+                             json_true());
+    }
 }
 
-bool list_end(const struct cli *cli, const struct list_outcome *outcome, enum cli_exit *code)
+/* Unlike note_missing(), a later response undoes this: a command may wait through an election. */
+static void note_reach(struct cli *cli, const struct broker_data *group, bool reached)
 {
-    bool partial = outcome->code == CLI_UNREACHABLE && outcome->answered > 0;
-    *code = partial && cli->on_behalf != NULL ? CLI_DEGRADED : outcome->code;
-    return partial || outcome->code == CLI_OK;
+    const char *name = (const char *)group->name.data;
+    if (cli->err == NULL || json_is_true(json_object_getn(cli->missing, name, group->name.size))) {
+        return;
+    }
+    if (reached) {
+        json_object_deln(cli->missing, name, group->name.size);
+    } else {
+        json_object_setn_new(cli->missing, name, group->name.size, json_false());
+    }
+}
+
+static enum cli_exit say_down(struct cli *cli, const struct broker_data *group,
+                              const char *consequence)
+{
+    if (cli->denial != NULL) {
+        cli->denial->latest = false;
+    }
+    return cli_fail(cli, CLI_UNREACHABLE, "%.*s: no replica responds; %s", SLICE_ARGS(group->name),
+                    consequence);
+}
+
+enum cli_exit tell_down(struct cli *cli, const struct broker_data *group, const char *consequence)
+{
+    note_missing(cli, group);
+    return say_down(cli, group, consequence);
+}
+
+enum cli_exit tell_maybe_there(struct cli *cli, const struct broker_data *group, struct slice name,
+                               const char *only)
+{
+    if (only != NULL) {
+        return cli_fail(
+            cli, CLI_OK,
+            "warning: %.*s does not respond; if it has %.*s, its settings are not copied",
+            SLICE_ARGS(group->name), SLICE_ARGS(name));
+    }
+    note_missing(cli, group);
+    return cli_fail(cli, CLI_UNREACHABLE,
+                    "%.*s may be on %.*s, which does not respond, and this command cannot learn "
+                    "that from a cluster record; repeat it when the group is back, or if the name "
+                    "is new, choose a broker group with -b",
+                    SLICE_ARGS(name), SLICE_ARGS(group->name));
+}
+
+const struct broker_address *broker_next_address(const struct broker_data *group,
+                                                 const struct broker_address *previous)
+{
+    const struct broker_address *next = NULL;
+    for (size_t i = 0; i < group->address_count; i++) {
+        const struct broker_address *address = &group->addresses[i];
+        if ((previous == NULL || address->id > previous->id) &&
+            (next == NULL || address->id < next->id)) {
+            next = address;
+        }
+    }
+    return next;
 }
 
 bool broker_chosen(const struct broker_data *group, const char *name)
@@ -168,20 +236,15 @@ static enum cli_exit call_in_turn(struct cli *cli, const struct broker_data *gro
     struct reason reason = {0};
     snprintf(reason.text, sizeof reason.text, "%s", status_text(STATUS_NO_LEADER));
     bool unknown = false;
-    // The lowest id first: that is whom the nameserver takes for the leader.
-    for (int64_t done = -1; done < INT64_MAX;) {
-        const struct broker_address *next = NULL;
-        for (size_t i = 0; i < group->address_count; i++) {
-            const struct broker_address *address = &group->addresses[i];
-            if (address->id > done && (next == NULL || address->id < next->id)) {
-                next = address;
-            }
-        }
-        if (next == NULL) {
-            break;
-        }
-        done = next->id;
+    if (broker_is_down(group)) {
+        cli_reply_close(reply);
+        note_reach(cli, group, false);
+        return say_down(cli, group, "none is registered with the nameserver");
+    }
+    for (const struct broker_address *next = NULL;
+         (next = broker_next_address(group, next)) != NULL;) {
         if (call_with_hints(cli, next->address, request, reply, &reason)) {
+            note_reach(cli, group, true);
             return CLI_OK;
         }
         unknown = once && outcome_unknown(reply);
@@ -189,6 +252,7 @@ static enum cli_exit call_in_turn(struct cli *cli, const struct broker_data *gro
             break;
         }
     }
+    note_reach(cli, group, false);
     return cli_fail(cli, CLI_UNREACHABLE, "%.*s: %s%s", SLICE_ARGS(group->name), reason.text,
                     unknown ? "; it may have been done all the same" : "");
 }
@@ -212,6 +276,28 @@ enum cli_exit ask_leader(struct cli *cli, const struct broker_data *group,
     return code == CLI_OK && reply->command.code != RESPONSE_SUCCESS
                ? cli_refused(cli, group->name, &reply->command)
                : code;
+}
+
+void leader_read_init(struct command *request, int32_t code)
+{
+    command_init_request(request, code, 1);
+    command_add(request, FIELD_FROM_LEADER, slice_text("true"));
+}
+
+/* Only a leader responds to this request, and any response will do. */
+enum cli_exit check_leader(struct cli *cli, const struct broker_data *group, const char *topic)
+{
+    struct cli quiet = cli_quiet(cli);
+    struct command request;
+    struct cli_reply reply = {0};
+    command_init_request(&request, REQUEST_RAFTMQ_MESSAGE_STATE, 1);
+    command_add(&request, "topic", slice_text(topic));
+    enum cli_exit code = call_leader(&quiet, group, &request, &reply);
+    cli_reply_close(&reply);
+    return code != CLI_UNREACHABLE
+               ? CLI_OK
+               : cli_fail(cli, code, "%.*s: no leader responds; messages may be missing",
+                          SLICE_ARGS(group->name));
 }
 
 bool is_stored(const struct command *answer)
@@ -251,7 +337,7 @@ void route_close(struct route *route)
     body_close(&route->body);
 }
 
-enum cli_exit route_find(struct cli *cli, const char *topic, struct route *route)
+enum cli_exit route_read(struct cli *cli, const char *topic, struct route *route, bool *routed)
 {
     struct command request;
     struct cli_reply reply = {0};
@@ -260,18 +346,47 @@ enum cli_exit route_find(struct cli *cli, const char *topic, struct route *route
     command_add(&request, "topic", slice_text(topic));
     command_add(&request, "acceptStandardJsonOnly", slice_text("true"));
     enum cli_exit code = call_nameserver(cli, &request, &reply);
-    if (code == CLI_OK && reply.command.code == RESPONSE_TOPIC_NOT_EXIST) {
-        code = cli_fail(
-            cli, CLI_NOT_FOUND, "no such topic: %s%s", topic,
-            cli_hint(cli, " (`raftmq topic list` shows all, `raftmq topic create` makes one)"));
-    } else if (code == CLI_OK && reply.command.code != RESPONSE_SUCCESS) {
+    *routed = code == CLI_OK && reply.command.code != RESPONSE_TOPIC_NOT_EXIST;
+    if (*routed && reply.command.code != RESPONSE_SUCCESS) {
         code = cli_refused(cli, slice_text("nameserver"), &reply.command);
-    } else if (code == CLI_OK &&
+    } else if (*routed &&
                topic_route_decode(reply.command.body, &route->body, &route->route) != STATUS_OK) {
         code = cli_nonsense(cli, slice_text("nameserver"));
     }
     cli_reply_close(&reply);
     return code;
+}
+
+enum cli_exit tell_no_topic(struct cli *cli, const char *topic)
+{
+    return cli_fail(
+        cli, CLI_NOT_FOUND, "no such topic: %s%s", topic,
+        cli_hint(cli, " (`raftmq topic list` shows all, `raftmq topic create` makes one)"));
+}
+
+static enum cli_exit tell_unrouted(struct cli *cli, const char *topic)
+{
+    struct cli quiet = cli_quiet(cli);
+    struct fan_out fan;
+    enum cli_exit code = CLI_NOT_FOUND;
+    fan_open(&quiet, &fan, NULL);
+    fan_excuse_others(&fan, topic);
+    for (size_t i = 0; i < fan.count; i++) {
+        if (broker_is_down(fan.groups[i])) {
+            code = tell_down(cli, fan.groups[i], "no other broker group has the topic");
+        }
+    }
+    fan_close(&fan);
+    return code == CLI_NOT_FOUND ? tell_no_topic(cli, topic) : code;
+}
+
+enum cli_exit route_find(struct cli *cli, const char *topic, struct route *route)
+{
+    bool routed;
+    enum cli_exit code = route_read(cli, topic, route, &routed);
+    return code != CLI_OK || routed ? code
+           : cli->err == NULL       ? CLI_NOT_FOUND
+                                    : tell_unrouted(cli, topic);
 }
 
 enum cli_exit topic_check(struct cli *cli, const char *topic)
@@ -294,11 +409,6 @@ const struct broker_data *route_broker(const struct route *route, struct slice n
 
 bool broker_host(const struct broker_data *group, struct host *host)
 {
-    const struct broker_address *lowest = NULL;
-    for (size_t i = 0; i < group->address_count; i++) {
-        if (lowest == NULL || group->addresses[i].id < lowest->id) {
-            lowest = &group->addresses[i];
-        }
-    }
+    const struct broker_address *lowest = broker_next_address(group, NULL);
     return lowest != NULL && host_parse(lowest->address, host) == STATUS_OK;
 }

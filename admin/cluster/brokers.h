@@ -14,10 +14,34 @@ struct brokers {
 
 void brokers_close(struct brokers *brokers);
 
-/* Ask a nameserver for all broker groups, which come by name. Says so to the person when it fails,
- * and if there are none: after the restart of a nameserver an empty answer would look as if all
- * were well. */
+/* The broker groups that a nameserver lists, by name. Says so to the person when it fails, and if
+ * there are none: after the restart of a nameserver an empty answer would look as if all were
+ * well. */
+enum cli_exit brokers_registered(struct cli *cli, struct brokers *brokers);
+
+/* The same with the groups that are down, which a nameserver forgets. */
 enum cli_exit brokers_find(struct cli *cli, struct brokers *brokers);
+
+/* No replica of it is registered. */
+static inline bool broker_is_down(const struct broker_data *group)
+{
+    return group->address_count == 0;
+}
+
+/* Report that, with what it means, and note the group as missing. Returns CLI_UNREACHABLE. */
+enum cli_exit tell_down(struct cli *cli, const struct broker_data *group, const char *consequence);
+
+/* Before a topic or consumer group is created with defaults although this group may have it. With a
+ * --broker option (`only`) that is a warning; otherwise it fails, as unreachable. */
+enum cli_exit tell_maybe_there(struct cli *cli, const struct broker_data *group, struct slice name,
+                               const char *only);
+
+/* The command's result lacks this group, which the caller has reported. See cli_conclude(). */
+void note_missing(struct cli *cli, const struct broker_data *group);
+
+/* Its addresses by id, so the leader's first; NULL begins and ends. */
+const struct broker_address *broker_next_address(const struct broker_data *group,
+                                                 const struct broker_address *previous);
 
 /* The group of that name, or NULL. */
 const struct broker_data *brokers_group(const struct brokers *brokers, const char *name);
@@ -44,6 +68,14 @@ enum cli_exit call_leader_once(struct cli *cli, const struct broker_data *group,
 enum cli_exit ask_leader(struct cli *cli, const struct broker_data *group,
                          const struct command *request, struct cli_reply *reply);
 
+/* Begin a read of topics, consumer groups or settings that a replica without a leader must not
+ * serve, because its copy may be old. Apache and releases before 0.4 serve it all the same. */
+void leader_read_init(struct command *request, int32_t code);
+
+/* After a read of a topic's messages: a replica without a leader serves it too, but may lack the
+ * latest ones. Fails, with a report, if the group has no leader. */
+enum cli_exit check_leader(struct cli *cli, const struct broker_data *group, const char *topic);
+
 /* Does this answer to a message say that it is stored, be it that it is not yet as safe as the
  * broker would have it? */
 bool is_stored(const struct command *answer);
@@ -53,17 +85,6 @@ enum cli_exit cli_refused(struct cli *cli, struct slice who, const struct comman
 
 /* Tell the person that an answer could not be understood. */
 enum cli_exit cli_nonsense(struct cli *cli, struct slice who);
-
-/* A list that goes on past a broker group without a leader. Valid when zeroed. */
-struct list_outcome {
-    enum cli_exit code;
-    size_t answered;
-};
-/* Takes one group's result. False: the list has failed. */
-bool list_note(struct list_outcome *outcome, enum cli_exit result);
-/* Is there a list to show? *code is the command's: a partial list is degraded in the console, and
- * remains a failure for scripts. */
-bool list_end(const struct cli *cli, const struct list_outcome *outcome, enum cli_exit *code);
 
 /* Only the groups that a --broker option names (NULL: all). */
 bool broker_chosen(const struct broker_data *group, const char *name);
@@ -77,7 +98,12 @@ struct route {
     struct topic_route route;
 };
 void route_close(struct route *route);
+/* Without a route, *routed is false and the result CLI_OK. */
+enum cli_exit route_read(struct cli *cli, const char *topic, struct route *route, bool *routed);
+/* Fails without a route: as unreachable, if a broker group that is down may have the topic. A
+ * command that reads or changes all of a topic uses fan_open_topic() instead. */
 enum cli_exit route_find(struct cli *cli, const char *topic, struct route *route);
+enum cli_exit tell_no_topic(struct cli *cli, const char *topic);
 /* Is there such a topic? Says so to the person if not. */
 enum cli_exit topic_check(struct cli *cli, const char *topic);
 /* The broker of a route by name, or NULL. */

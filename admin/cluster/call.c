@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/rehearsal.h"
 #include "common/remoting/response_status.h"
 
 static void take_response(struct cli_reply *reply);
@@ -25,6 +26,18 @@ static void note_denial(struct cli *cli, bool denied, struct slice remark)
     }
 }
 
+/* A broker that does may reject the change itself as unsupported. ROSTER is of the same release. */
+static bool knows_rehearsals(struct cli *cli, const char *address)
+{
+    struct raftmq_response *response = NULL;
+    struct raftmq_error error;
+    bool knows = raftmq_invoke(cli->client, address, REQUEST_RAFTMQ_ROSTER, NULL, 0, NULL, 0,
+                               cli->timeout_ms, &response, &error) != RAFTMQ_OK ||
+                 response->code != RESPONSE_REQUEST_CODE_NOT_SUPPORTED;
+    raftmq_response_free(response);
+    return knows;
+}
+
 bool cli_call(struct cli *cli, const char *address, const struct command *request,
               struct cli_reply *reply)
 {
@@ -35,7 +48,7 @@ bool cli_call(struct cli *cli, const char *address, const struct command *reques
         return false;
     }
     struct arena texts = {0};
-    struct raftmq_property *fields = arena_array(&texts, request->field_count + 1, sizeof *fields);
+    struct raftmq_property *fields = arena_array(&texts, request->field_count + 2, sizeof *fields);
     for (uint32_t i = 0; i < request->field_count; i++) {
         fields[i].name = copy(&texts, request->fields[i].name);
         fields[i].value = copy(&texts, request->fields[i].value);
@@ -44,16 +57,28 @@ bool cli_call(struct cli *cli, const char *address, const struct command *reques
     if (cli->on_behalf != NULL) {
         fields[count++] = (struct raftmq_property){FIELD_ON_BEHALF, cli->on_behalf};
     }
+    char rehearsed[16];
+    bool rehearses = cli->dry_run && request_can_be_rehearsed(request->code);
+    if (rehearses) {
+        snprintf(rehearsed, sizeof rehearsed, "%d", request->code);
+        fields[count++] = (struct raftmq_property){FIELD_REHEARSE, rehearsed};
+    }
     cli_reply_close(reply);
-    enum raftmq_status status =
-        raftmq_invoke(cli->client, address, request->code, fields, count, request->body.data,
-                      request->body.size, 0, &reply->response, &reply->error);
+    enum raftmq_status status = raftmq_invoke(
+        cli->client, address, rehearses ? REQUEST_RAFTMQ_REHEARSE : request->code, fields, count,
+        request->body.data, request->body.size, cli->timeout_ms, &reply->response, &reply->error);
     arena_close(&texts);
     if (status != RAFTMQ_OK) {
         note_denial(cli, false, (struct slice){0});
         return false;
     }
     take_response(reply);
+    reply->unchecked = rehearses && reply->command.code == RESPONSE_REQUEST_CODE_NOT_SUPPORTED &&
+                       !knows_rehearsals(cli, address);
+    if (reply->unchecked) {
+        reply->command = (struct command){0};
+        cli->unchecked = true;
+    }
     cli->denied |= reply->command.code == RESPONSE_NO_PERMISSION;
     note_denial(cli, response_status(&reply->command) == STATUS_DENIED, reply->command.remark);
     return true;

@@ -12,12 +12,14 @@ struct cli_reply {
     struct command command;
     struct raftmq_response *response;
     struct raftmq_error error;
+    bool unchecked; /* The broker knows no rehearsals, and `command` is an empty success. */
 };
 
 void cli_reply_close(struct cli_reply *reply);
 
 /* Send a request to "ip:port", or to the first nameserver that answers if address is NULL, and wait
- * for the answer, whatever its code. False: there is none, and reply->error.remark says why. */
+ * for the answer, whatever its code. False: there is none, and reply->error.remark says why.
+ * In a dry run, a change for which request_can_be_rehearsed() holds is only rehearsed. */
 WARN_UNUSED bool cli_call(struct cli *cli, const char *address, const struct command *request,
                           struct cli_reply *reply);
 

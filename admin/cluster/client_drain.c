@@ -35,7 +35,7 @@ static void add_load(const json_t *group, int64_t node_id, struct load *load)
 static enum cli_exit measure(struct cli *cli, const struct client_drain *drain, struct load *load)
 {
     struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
+    enum cli_exit code = brokers_registered(cli, &brokers);
     if (code == CLI_OK) {
         json_t *groups = groups_status(cli, &brokers, drain->broker);
         size_t i;

@@ -42,24 +42,26 @@ static int compare_queues(const void *a, const void *b)
     return order != 0 ? order : (x->id > y->id) - (x->id < y->id);
 }
 
-enum cli_exit letter_queues_find(struct cli *cli, const struct brokers *brokers, const char *group,
-                                 const char *broker, struct letter_queues *out)
+enum cli_exit letter_queues_find(struct cli *cli, struct fan_out *fan, const char *group,
+                                 struct letter_queues *out)
 {
     struct name name;
     *out = (struct letter_queues){0};
     if (!group_name_valid(slice_text(group)) || !name_set(&name, slice_text(group))) {
-        return cli_fail(cli, CLI_USAGE, "%s is no valid group name", group);
+        return fan->code = cli_fail(cli, CLI_USAGE, "%s is no valid group name", group);
     }
-    enum cli_exit code = broker_check(cli, brokers, broker);
-    for (size_t i = 0; code == CLI_OK && i < brokers->info.broker_count; i++) {
-        if (broker_chosen(&brokers->info.brokers[i], broker)) {
-            code = add_queues(cli, &brokers->info.brokers[i], &name, out);
-        }
+    FAN_OUT(broker, fan)
+    {
+        size_t before = out->count;
+        enum cli_exit code = add_queues(cli, broker, &name, out);
+        out->count = code == CLI_OK ? out->count : before;
+        fan_note(fan, code);
     }
+    fan_end(fan, "its dead letters are left out");
     if (out->count > 0) {
         qsort(out->queues, out->count, sizeof *out->queues, compare_queues);
     }
-    return code;
+    return fan_has_result(fan) ? CLI_OK : fan->code;
 }
 
 static enum cli_exit add_queues(struct cli *cli, const struct broker_data *broker,

@@ -12,7 +12,7 @@
 #ifndef ADMIN_CLUSTER_DEAD_LETTERS_H
 #define ADMIN_CLUSTER_DEAD_LETTERS_H
 
-#include "admin/cluster/brokers.h"
+#include "admin/cluster/fan_out.h"
 #include "common/base/name.h"
 #include "common/remoting/names.h"
 
@@ -37,10 +37,10 @@ struct letter_queues {
     struct letter_queue *queues; /* By broker group and id. */
 };
 
-/* Ask the leaders for the dead letters of a group; `broker` may name one broker group (else NULL).
- * None of them having the topic is no failure: count is 0. Borrows from brokers. */
-enum cli_exit letter_queues_find(struct cli *cli, const struct brokers *brokers, const char *group,
-                                 const char *broker, struct letter_queues *out);
+/* A consumer group's queues in the broker groups of an open fan-out, which they borrow; there may
+ * be none. CLI_OK also if some groups were not reached; cli->missing has those. */
+enum cli_exit letter_queues_find(struct cli *cli, struct fan_out *fan, const char *group,
+                                 struct letter_queues *out);
 void letter_queues_close(struct letter_queues *queues);
 
 /* Settle all letters of a queue below an offset, unless that is so already; changes queue->mark. */

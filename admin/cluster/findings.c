@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 enum { SKEW_MAX_MS = 500, FSYNC_MAX_US = 20000, USED_MAX_PERCENT = 80, MIB = 1024 * 1024 };
+enum { AMPLE_MIB = 4096 };
 
 void findings_add(json_t *findings, const char *check, const char *subject, const char *remedy,
                   const char *format, ...)
@@ -61,7 +62,10 @@ void findings_add_host(json_t *findings, const char *node, const json_t *host, i
     double total = number(host, "diskTotal");
     double available = number(host, "diskAvailable");
     double used = total > 0 ? 100 * (total - available) / total : 100;
-    bool full = used >= USED_MAX_PERCENT || available < 2 * number(host, "diskReserve");
+    // Without forced deletion the percentage has no effect, and a shared disk may have ample space.
+    bool ample = json_is_false(json_object_get(host, "deletesWhenFull")) &&
+                 available >= (double)AMPLE_MIB * MIB;
+    bool full = (used >= USED_MAX_PERCENT && !ample) || available < 2 * number(host, "diskReserve");
     findings_add(findings, "disk", node,
                  full ? "Add disk space, or lower fileReservedTime or logSizeMax and reload."
                       : NULL,
@@ -111,8 +115,8 @@ static bool is_per_node(const char *key)
 {
     // `nodes` only seeds a group: afterwards the log holds the members.
     static const char *const names[] = {
-        "nodeId",   "nodes",           "brokerId",        "brokerName", "brokerRole",
-        "logLevel", "externalAddress", "tls.config.file", "rack",       "httpPort"};
+        "nodeId",          "nodes",           "brokerId", "brokerName", "brokerRole",    "logLevel",
+        "externalAddress", "tls.config.file", "rack",     "httpPort",   "grpcServerPort"};
     for (size_t i = 0; i < OUTPUT_COUNT(names); i++) {
         if (strcmp(key, names[i]) == 0) {
             return true;

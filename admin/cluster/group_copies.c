@@ -13,7 +13,7 @@ enum cli_exit group_table_read(struct cli *cli, const struct broker_data *broker
     struct command request;
     struct cli_reply reply = {0};
     *table = (struct group_table){0};
-    command_init_request(&request, REQUEST_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, 1);
+    leader_read_init(&request, REQUEST_GET_ALL_SUBSCRIPTIONGROUP_CONFIG);
     if (only.size > 0) {
         command_add(&request, FIELD_ONLY_GROUP, only);
     }
@@ -53,7 +53,7 @@ static enum cli_exit ask_json(struct cli *cli, const struct broker_data *broker,
 {
     struct command request;
     struct cli_reply reply = {0};
-    command_init_request(&request, code, 1);
+    leader_read_init(&request, code);
     command_add(&request, "topic", slice_text(topic));
     enum cli_exit result = call_leader(cli, broker, &request, &reply);
     if (result == CLI_OK && reply.command.code == RESPONSE_SUCCESS) {

@@ -1,5 +1,6 @@
 #include "admin/cluster/inventory.h"
 
+#include "admin/cluster/fan_out.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -15,6 +16,7 @@ struct inventory {
     const char *key; /* The member of a row that holds its name. */
     bool system_too;
     bool lags_known;
+    bool filtered;        /* By the user's rights. */
     json_t *rows_by_name; /* {name: [a row per broker group]} */
     json_t *lags;         /* {name: {the other name of a pair of group and topic: lag}} */
 };
@@ -38,9 +40,10 @@ enum cli_exit ask_if_supported(struct cli *cli, const struct broker_data *broker
 /* --- One broker group --------------------------------------------------------------------- */
 
 /* Append a table of RAFTMQ_SUMMARY to rows. */
-static enum cli_exit read_table(struct cli *cli, const struct broker_data *broker,
+static enum cli_exit read_table(struct inventory *inventory, const struct broker_data *broker,
                                 const char *table, json_t *rows, bool *supported)
 {
+    struct cli *cli = inventory->cli;
     json_t *page = NULL;
     enum cli_exit code = CLI_OK;
     bool more = true;
@@ -65,6 +68,7 @@ static enum cli_exit read_table(struct cli *cli, const struct broker_data *broke
         }
     }
     *supported = page != NULL;
+    inventory->filtered |= json_is_true(json_object_get(page, "filtered"));
     json_decref(page);
     return code;
 }
@@ -98,9 +102,8 @@ static enum cli_exit read_settings(const struct inventory *inventory,
     struct body body = {0};
     struct topic_table topics = {0};
     struct group_table groups = {0};
-    command_init_request(
-        &request,
-        of_topics ? REQUEST_GET_ALL_TOPIC_CONFIG : REQUEST_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, 1);
+    leader_read_init(&request, of_topics ? REQUEST_GET_ALL_TOPIC_CONFIG
+                                         : REQUEST_GET_ALL_SUBSCRIPTIONGROUP_CONFIG);
     enum cli_exit code = ask_leader(inventory->cli, broker, &request, &reply);
     if (code == CLI_OK &&
         (of_topics ? topic_table_decode(reply.command.body, &body, &topics)
@@ -178,9 +181,9 @@ static enum cli_exit read_broker(struct inventory *inventory, const struct broke
     json_t *rows = json_array();
     json_t *pairs = json_array();
     bool supported;
-    enum cli_exit code = read_table(inventory->cli, broker, table, rows, &supported);
+    enum cli_exit code = read_table(inventory, broker, table, rows, &supported);
     if (code == CLI_OK && supported) {
-        code = read_table(inventory->cli, broker, "lags", pairs, &supported);
+        code = read_table(inventory, broker, "lags", pairs, &supported);
     } else if (code == CLI_OK) {
         json_array_clear(rows); // Leadership may have moved to an older node between pages.
         code = read_settings(inventory, broker, rows);
@@ -253,11 +256,13 @@ static json_t *item_of(const struct inventory *inventory, const char *name, json
     json_t *item = json_pack("{s:s, s:O, s:I}", inventory->key, name, "brokers", rows,
                              "brokerCount", (json_int_t)json_array_size(rows));
     put_shared(item, rows, "attributes");
+    json_object_set(item, "rights", json_object_get(json_array_get(rows, 0), "rights"));
     if (inventory->kind == INVENTORY_TOPICS) {
         put_sum(item, "queues", rows, "readQueues");
         put_sum(item, "messages", rows, "messages");
         put_sum(item, "bytes", rows, "bytes");
         put_sum(item, "rate", rows, "rate");
+        put_sum(item, "consumeRate", rows, "consumeRate");
         put_shared(item, rows, "perm");
     } else {
         put_shared(item, rows, "enabled");
@@ -308,17 +313,21 @@ enum cli_exit inventory_print(struct cli *cli, enum inventory_kind kind, bool sy
                                   .lags_known = true,
                                   .rows_by_name = json_object(),
                                   .lags = json_object()};
-    struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
-    struct list_outcome outcome = {.code = code};
-    bool goes_on = code == CLI_OK;
-    for (size_t i = 0; goes_on && i < brokers.info.broker_count; i++) {
-        goes_on = list_note(&outcome, read_broker(&inventory, &brokers.info.brokers[i]));
+    struct fan_out fan;
+    fan_open(cli, &fan, NULL);
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, read_broker(&inventory, group));
     }
-    brokers_close(&brokers);
-    if (list_end(cli, &outcome, &code)) {
+    enum cli_exit code = fan_end(&fan, FAN_NOT_SHOWN);
+    if (fan_has_result(&fan)) {
         print(&inventory, columns, count);
     }
+    if (inventory.filtered && cli->on_behalf == NULL) { // The console's pages say so themselves.
+        cli_fail(cli, CLI_OK, "only the %s on which this user has a right are listed",
+                 kind == INVENTORY_TOPICS ? "topics" : "consumer groups");
+    }
+    fan_close(&fan);
     json_decref(inventory.rows_by_name);
     json_decref(inventory.lags);
     return code;

@@ -1,18 +1,34 @@
 #include "admin/cluster/lookup.h"
 
+#include "admin/cluster/fan_out.h"
+#include "admin/cluster/search_limits.h"
 #include "admin/format/message_json.h"
 #include "admin/format/time_text.h"
 #include "broker/filter/sql_filter.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/subscription.h"
+#include "common/remoting/unpack.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum {
+    PAGE_MAX = 64,                /* Brokers return no more for one request, */
+    UNIQUE_PAGE_MAX = 32,         /* or for a message id. */
+    PAGE_FULL_SIZE = 4096 * 1024, /* A larger page may lack a message that did not fit. */
+    INDEX_TIME_UNIT_MS = 1000,    /* Apache's index rounds times down by up to this. */
+    UNPACKED_MAX = 16 * 1024 * 1024,
+};
 
 enum cli_exit match_open(struct cli *cli, const struct match_options *options,
                          struct message_match *match)
 {
     struct sql_trouble trouble;
     *match = (struct message_match){.tags = slice_text(options->tags == NULL ? "*" : options->tags),
+                                    .body = slice_text(options->body),
                                     .until_ms = INT64_MAX};
     if (cli_time_or_number(cli, "time", options->from, TIME_LIMIT, &match->from_ms) != CLI_OK ||
         cli_time(cli, "until", options->until, TIME_LIMIT, &match->until_ms) != CLI_OK) {
@@ -27,13 +43,39 @@ enum cli_exit match_open(struct cli *cli, const struct match_options *options,
                : cli_fail(cli, CLI_USAGE, "--sql: %s", trouble.text);
 }
 
-void match_close(struct message_match *match)
+void match_close(struct cli *cli, struct message_match *match)
 {
+    if (match->unreadable > 0) {
+        cli_fail(cli, CLI_OK,
+                 "not searched: %" PRId64
+                 " compressed bodies that are corrupt or larger than 16 MiB",
+                 match->unreadable);
+    }
     sql_filter_free(match->sql);
     match->sql = NULL;
 }
 
-bool match_passes(const struct message_match *match, const struct message *message)
+bool match_filters(const struct message_match *match)
+{
+    return !subscription_is_all(match->tags) || match->sql != NULL || match->body.size > 0;
+}
+
+static bool body_matches(struct message_match *match, const struct message *message)
+{
+    struct buf unpacked = {0};
+    struct slice body = message->body;
+    if ((message->sys_flag & SYS_FLAG_COMPRESSED) != 0) {
+        match->unreadable +=
+            unpack_append(message->sys_flag, body, UNPACKED_MAX, &unpacked) != STATUS_OK;
+        body = buf_slice(&unpacked);
+    }
+    bool found =
+        body.size > 0 && memmem(body.data, body.size, match->body.data, match->body.size) != NULL;
+    buf_close(&unpacked);
+    return found;
+}
+
+bool match_passes(struct message_match *match, const struct message *message)
 {
     struct slice tag;
     if (!properties_find(message->properties, PROPERTY_TAGS, &tag)) {
@@ -41,7 +83,8 @@ bool match_passes(const struct message_match *match, const struct message *messa
     }
     return message->store_time_ms >= match->from_ms && message->store_time_ms <= match->until_ms &&
            subscription_matches(match->tags, tag) &&
-           (match->sql == NULL || sql_filter_matches(match->sql, message->properties));
+           (match->sql == NULL || sql_filter_matches(match->sql, message->properties)) &&
+           (match->body.size == 0 || body_matches(match, message));
 }
 
 bool keys_contain(struct slice keys, struct slice key)
@@ -72,45 +115,157 @@ static json_t *row_of(const struct cli *cli, const struct broker_data *broker,
     return row;
 }
 
-enum cli_exit lookup_broker(struct cli *cli, const struct broker_data *broker,
-                            const struct lookup *lookup, json_t *rows)
+/* A search in one broker group. */
+struct paging {
+    struct cli *cli;
+    const struct broker_data *broker;
+    const struct lookup *lookup;
+    struct lookup_progress *progress;
+    json_t *rows;
+    int64_t left;   /* Matches. */
+    int64_t size;   /* Of a page. */
+    int64_t end_ms; /* Of the next page. */
+    bool over;
+};
+
+static enum cli_exit ask_page(const struct paging *paging, struct cli_reply *reply)
 {
-    const struct message_match *match = lookup->match;
+    const struct lookup *lookup = paging->lookup;
+    int64_t below = paging->progress->place.position;
     struct command request;
     struct buf scratch = {0};
-    struct cli_reply reply = {0};
     buf_reserve(&scratch, 128);
     command_init_request(&request, REQUEST_QUERY_MESSAGE, 1);
     command_add(&request, "topic", slice_text(lookup->topic));
     command_add(&request, "key", slice_text(lookup->key));
-    command_add_i64(&request, "maxNum", lookup->max, &scratch);
-    command_add_i64(&request, "beginTimestamp", match == NULL ? 0 : match->from_ms, &scratch);
-    command_add_i64(&request, "endTimestamp", match == NULL ? INT64_MAX : match->until_ms,
+    command_add_i64(&request, "maxNum", paging->size, &scratch);
+    command_add_i64(&request, "beginTimestamp", lookup->match == NULL ? 0 : lookup->match->from_ms,
                     &scratch);
+    command_add_i64(&request, "endTimestamp", paging->end_ms, &scratch);
+    command_add_i64(&request, FIELD_BELOW, below == 0 ? INT64_MAX : below, &scratch);
     if (lookup->unique) {
         command_add(&request, "_UNIQUE_KEY_QUERY", slice_text("true"));
     }
-    enum cli_exit code = call_leader(cli, broker, &request, &reply);
-    if (code == CLI_OK && reply.command.code == RESPONSE_SUCCESS) {
-        struct slice rest = reply.command.body;
-        struct message message;
-        size_t size;
-        while (message_decode(rest, &message, &size) == STATUS_OK) {
-            if (has_key(&message, lookup) && (match == NULL || match_passes(match, &message))) {
-                json_array_append_new(rows, row_of(cli, broker, &message));
-            }
-            rest = slice_from(rest, size);
-        }
-    } else if (code == CLI_OK && reply.command.code != RESPONSE_QUERY_NOT_FOUND) {
-        code = cli_refused(cli, broker->name, &reply.command);
-    }
-    cli_reply_close(&reply);
+    enum cli_exit code = call_leader(paging->cli, paging->broker, &request, reply);
     buf_close(&scratch);
     return code;
 }
 
-json_t *lookup_offset_id(const struct cli *cli, const struct broker_data *broker, const char *topic,
-                         const char *offset_id)
+static int newest_first(const void *left, const void *right)
+{
+    const struct message *a = left;
+    const struct message *b = right;
+    return (a->physical_offset < b->physical_offset) - (a->physical_offset > b->physical_offset);
+}
+
+/* Takes the messages in [floor, place), up to one match too many. Returns how many the page has. */
+static int64_t take_page(struct paging *paging, struct slice body, int64_t floor)
+{
+    const struct lookup *lookup = paging->lookup;
+    struct lookup_progress *progress = paging->progress;
+    struct buf page = {0};
+    struct message message;
+    for (size_t size; message_decode(body, &message, &size) == STATUS_OK;) {
+        buf_put(&page, &message, sizeof message);
+        body = slice_from(body, size);
+    }
+    size_t count = page.size / sizeof message;
+    if (count > 0) {
+        qsort(page.data, count, sizeof message, newest_first);
+    }
+    for (size_t i = 0; i < count && !progress->more; i++) {
+        memcpy(&message, page.data + (i * sizeof message), sizeof message);
+        if (message.physical_offset < floor ||
+            (progress->place.time_ms != 0 && message.physical_offset >= progress->place.position)) {
+            continue;
+        }
+        bool matches = has_key(&message, lookup) &&
+                       (lookup->match == NULL || match_passes(lookup->match, &message));
+        progress->more = matches && paging->left == 0;
+        if (matches && paging->left > 0) {
+            json_array_append_new(paging->rows, row_of(paging->cli, paging->broker, &message));
+            paging->left--;
+        }
+        if (!progress->more) {
+            progress->place = (struct lookup_place){message.physical_offset, message.store_time_ms};
+        }
+    }
+    buf_close(&page);
+    return (int64_t)count;
+}
+
+/* Apache and release 0.3 continue only by time, so their pages overlap. */
+static void take_page_by_time(struct paging *paging, struct slice body)
+{
+    struct lookup_place *place = &paging->progress->place;
+    int64_t before = place->position;
+    int64_t count = take_page(paging, body, 0);
+    bool full = count >= paging->size || body.size >= PAGE_FULL_SIZE;
+    int64_t size_max = paging->lookup->unique ? UNIQUE_PAGE_MAX : PAGE_MAX;
+    if (!full || (place->position == 0 && place->time_ms != 0)) {
+        paging->over = true;
+    } else if (place->position != before || paging->end_ms > place->time_ms) {
+        paging->end_ms = place->time_ms < paging->end_ms ? place->time_ms : paging->end_ms;
+    } else if (paging->size == size_max) {
+        paging->progress->gap = true;
+        paging->end_ms -= paging->end_ms == place->time_ms ? 1 : INDEX_TIME_UNIT_MS;
+        paging->over = paging->end_ms < place->time_ms - (2 * INDEX_TIME_UNIT_MS);
+    }
+    paging->size = size_max;
+}
+
+static enum cli_exit read_page(struct paging *paging)
+{
+    struct cli_reply reply = {0};
+    struct lookup_progress *progress = paging->progress;
+    int64_t before = progress->place.position;
+    int64_t below;
+    enum cli_exit code = ask_page(paging, &reply);
+    if (code != CLI_OK || reply.command.code == RESPONSE_QUERY_NOT_FOUND) {
+        paging->over = true;
+    } else if (reply.command.code != RESPONSE_SUCCESS) {
+        code = cli_refused(paging->cli, paging->broker->name, &reply.command);
+    } else if (command_i64(&reply.command, FIELD_BELOW, true, &below) != STATUS_OK) {
+        take_page_by_time(paging, reply.command.body);
+    } else if (below < 0 || (before != 0 && below >= before)) {
+        code = cli_nonsense(paging->cli, paging->broker->name);
+    } else {
+        take_page(paging, reply.command.body, below);
+        progress->place.position = progress->more ? progress->place.position : below;
+        paging->over = below == 0;
+        paging->size = PAGE_MAX;
+    }
+    cli_reply_close(&reply);
+    return code;
+}
+
+enum cli_exit lookup_broker(struct cli *cli, const struct broker_data *broker,
+                            const struct lookup *lookup, json_t *rows)
+{
+    struct lookup_progress own = {0};
+    int64_t size_max = lookup->unique ? UNIQUE_PAGE_MAX : PAGE_MAX;
+    bool filters = lookup->match != NULL && match_filters(lookup->match);
+    struct paging paging = {.cli = cli,
+                            .broker = broker,
+                            .lookup = lookup,
+                            .progress = lookup->progress == NULL ? &own : lookup->progress,
+                            .rows = rows,
+                            .left = lookup->max,
+                            .size = filters || lookup->max >= size_max ? size_max : lookup->max + 1,
+                            .end_ms = lookup->match == NULL ? INT64_MAX : lookup->match->until_ms};
+    struct lookup_progress *progress = paging.progress;
+    int64_t began = progress->place.position;
+    enum cli_exit code = CLI_OK;
+    while (code == CLI_OK && !paging.over && !progress->more) {
+        code = read_page(&paging);
+        progress->more |= !paging.over && progress->place.position != began &&
+                          search_is_late(progress->deadline_ms);
+    }
+    return code;
+}
+
+static json_t *view(const struct cli *cli, const struct broker_data *broker,
+                    const struct lookup *lookup, const char *offset_id)
 {
     struct cli quiet = *cli;
     struct host host;
@@ -130,11 +285,18 @@ json_t *lookup_offset_id(const struct cli *cli, const struct broker_data *broker
     command_add_i64(&request, "offset", position, &scratch);
     bool found = ask_leader(&quiet, broker, &request, &reply) == CLI_OK &&
                  message_decode(reply.command.body, &message, &size) == STATUS_OK &&
-                 slice_equals_text(message.topic, topic);
+                 slice_equals_text(message.topic, lookup->topic) &&
+                 (lookup->match == NULL || match_passes(lookup->match, &message));
     json_t *row = found ? row_of(cli, broker, &message) : NULL;
     cli_reply_close(&reply);
     buf_close(&scratch);
     return row;
+}
+
+json_t *lookup_offset_id(const struct cli *cli, const struct broker_data *broker, const char *topic,
+                         const char *offset_id)
+{
+    return view(cli, broker, &(struct lookup){.topic = topic}, offset_id);
 }
 
 /* Every group has the same positions, so only the id's address tells whose it is. */
@@ -157,7 +319,7 @@ enum cli_exit lookup_any_id(struct cli *cli, const struct broker_data *broker,
                             const struct lookup *lookup, json_t *rows)
 {
     json_t *row = !lookup->unique && gave_id(broker, lookup->key)
-                      ? lookup_offset_id(cli, broker, lookup->topic, lookup->key)
+                      ? view(cli, broker, lookup, lookup->key)
                       : NULL;
     if (row == NULL) {
         return lookup_broker(cli, broker, lookup, rows);
@@ -168,11 +330,14 @@ enum cli_exit lookup_any_id(struct cli *cli, const struct broker_data *broker,
 
 enum cli_exit lookup_topic(struct cli *cli, const struct lookup *lookup, json_t *rows)
 {
-    struct route route;
-    enum cli_exit code = route_find(cli, lookup->topic, &route);
-    for (size_t i = 0; code == CLI_OK && i < route.route.broker_count; i++) {
-        code = lookup_any_id(cli, &route.route.brokers[i], lookup, rows);
+    struct fan_out fan;
+    fan_open_topic(cli, &fan, lookup->topic, NULL);
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, lookup_any_id(cli, group, lookup, rows));
     }
-    route_close(&route);
+    fan_end(&fan, "it was not searched");
+    enum cli_exit code = fan_has_result(&fan) ? CLI_OK : fan.code;
+    fan_close(&fan);
     return code;
 }

@@ -11,6 +11,7 @@
 struct match_options {
     const char *tags;
     const char *sql;
+    const char *body;
     const char *from;
     const char *until;
 };
@@ -33,6 +34,14 @@ struct match_options {
          offsetof(type, match.sql),                                                                \
          0,                                                                                        \
          0},                                                                                       \
+        {'B',                                                                                      \
+         "body",                                                                                   \
+         CLI_TEXT,                                                                                 \
+         "TEXT",                                                                                   \
+         "only messages whose body contains this text",                                            \
+         offsetof(type, match.body),                                                               \
+         0,                                                                                        \
+         0},                                                                                       \
     {                                                                                              \
         'U', "until", CLI_TEXT, "TIME", "only messages stored until this time",                    \
             offsetof(type, match.until), 0, 0                                                      \
@@ -42,6 +51,8 @@ struct match_options {
 struct message_match {
     struct slice tags;
     struct sql_filter *sql;
+    struct slice body;
+    int64_t unreadable; /* Compressed bodies that could not be searched. */
     int64_t from_ms;
     int64_t until_ms;
 };
@@ -49,18 +60,37 @@ struct message_match {
 /* Always end with match_close(). */
 WARN_UNUSED enum cli_exit match_open(struct cli *cli, const struct match_options *options,
                                      struct message_match *match);
-void match_close(struct message_match *match);
-bool match_passes(const struct message_match *match, const struct message *message);
+/* Says how many bodies could not be searched. */
+void match_close(struct cli *cli, struct message_match *match);
+/* Does it choose by more than time? */
+bool match_filters(const struct message_match *match);
+bool match_passes(struct message_match *match, const struct message *message);
+
+/* A search by key goes from newer to older messages, and has passed this one. */
+struct lookup_place {
+    int64_t position; /* 0: none. */
+    int64_t time_ms;  /* For brokers that cannot continue by position. */
+};
+
+#define LOOKUP_START ((struct lookup_place){0})
+
+struct lookup_progress {
+    struct lookup_place place; /* Where it begins, and then where it has stopped. */
+    uint64_t deadline_ms;      /* As from search_deadline(). */
+    bool more;                 /* It has stopped before the end. */
+    bool gap;                  /* The broker cannot list some of the key's messages. */
+};
 
 struct lookup {
     const char *topic;
-    const char *key;                   /* A word of KEYS or a message id. */
-    bool unique;                       /* Only as a message id. */
-    int64_t max;                       /* Per broker group. */
-    const struct message_match *match; /* NULL: all. */
+    const char *key;                  /* A word of KEYS or a message id. */
+    bool unique;                      /* Only as a message id. */
+    int64_t max;                      /* Matches per broker group. */
+    struct message_match *match;      /* NULL: all. */
+    struct lookup_progress *progress; /* In one broker group; may be NULL. */
 };
 
-/* Append the visible messages that one broker group finds. */
+/* Append the newest visible messages of one broker group that match. */
 enum cli_exit lookup_broker(struct cli *cli, const struct broker_data *broker,
                             const struct lookup *lookup, json_t *rows);
 /* The same, but the key may also be an offset id: in one broker group, or in all of the topic. */

@@ -84,15 +84,10 @@ static bool is_done(const json_t *answer, int64_t id, enum member_step step)
     return false;
 }
 
-/* Hand leadership over if the server to be removed has it. */
-static enum cli_exit leave_leadership(struct cli *cli, const struct broker_data *group,
-                                      const json_t *answer, int64_t id)
+static enum cli_exit leave_leadership(struct cli *cli, const struct broker_data *group)
 {
     struct command request;
     struct cli_reply reply = {0};
-    if (integer(answer, "memberId") != id) {
-        return CLI_OK;
-    }
     command_init_request(&request, REQUEST_RAFTMQ_TRANSFER, 1);
     enum cli_exit code = ask_leader(cli, group, &request, &reply);
     cli_reply_close(&reply);
@@ -132,13 +127,25 @@ enum cli_exit member_step(struct cli *cli, const struct broker_data *group, int6
 {
     uint64_t begun_ms = clock_monotonic_ms(clock_system());
     for (uint64_t now = begun_ms; now < deadline_ms; now = clock_monotonic_ms(clock_system())) {
+        if (cli->dry_run) {
+            bool early;
+            enum cli_exit code = ask(cli, group, id, step, now - begun_ms, &early);
+            if (!early) {
+                return code;
+            }
+            pause_between_tries();
+            continue;
+        }
         json_t *status = group_status(cli, group);
         const json_t *answer = leader_answer(status);
         bool done = answer != NULL && is_done(answer, id, step);
         bool again = true;
         enum cli_exit code = status_is_denied(status) ? cli_denied(cli, CLI_FAILED, NULL) : CLI_OK;
-        if (answer != NULL && !done && step == STEP_REMOVE) {
-            code = leave_leadership(cli, group, answer, id);
+        if (answer != NULL && !done && step == STEP_REMOVE && integer(answer, "memberId") == id) {
+            struct cli rehearsing = *cli; // A removal that must fail moves no leadership.
+            rehearsing.dry_run = true;
+            code = ask(&rehearsing, group, id, step, now - begun_ms, &again);
+            code = code != CLI_OK ? code : leave_leadership(cli, group);
         }
         if (answer != NULL && !done && code == CLI_OK) {
             code = ask(cli, group, id, step, now - begun_ms, &again);

@@ -111,7 +111,7 @@ enum cli_exit record_open(struct cli *cli, const char *via, struct record *recor
 {
     struct brokers brokers;
     *record = (struct record){0};
-    enum cli_exit code = brokers_find(cli, &brokers);
+    enum cli_exit code = brokers_registered(cli, &brokers);
     code = code == CLI_OK ? broker_check(cli, &brokers, via) : code;
     code = code == CLI_OK ? open_among(cli, &brokers, via, record) : code;
     brokers_close(&brokers);
@@ -135,7 +135,7 @@ static void try_another_broker(const struct cli *cli, struct record *record, siz
     struct brokers brokers;
     char address[HOST_TEXT_SIZE];
     quiet.err = NULL;
-    size_t count = brokers_find(&quiet, &brokers) == CLI_OK ? brokers.info.broker_count : 0;
+    size_t count = brokers_registered(&quiet, &brokers) == CLI_OK ? brokers.info.broker_count : 0;
     for (size_t i = 0; i < count; i++) {
         const struct broker_data *group = &brokers.info.brokers[(turn + i) % count];
         if (group->address_count > 0 && topology_group_named(record->topology, group->name) &&

@@ -19,7 +19,6 @@ enum cli_exit replay_letter(struct cli *cli, const struct letter_queue *queue,
                             const struct message *letter, enum replay *outcome)
 {
     bool found = false;
-    int64_t position = 0;
     struct buf properties = {0};
     *outcome = REPLAY_BEFORE;
     enum cli_exit code = letter_has_copy(cli, queue, letter, &found);
@@ -27,7 +26,7 @@ enum cli_exit replay_letter(struct cli *cli, const struct letter_queue *queue,
         return code;
     }
     if (replay_properties(queue, letter, &properties)) {
-        code = send_copy(cli, queue, letter, buf_slice(&properties), &position);
+        code = replay_send(cli, queue, letter, buf_slice(&properties), outcome);
     } else {
         code = cli_fail(cli, CLI_FAILED,
                         "the message at offset %lld has no space for another property; read it "
@@ -35,12 +34,21 @@ enum cli_exit replay_letter(struct cli *cli, const struct letter_queue *queue,
                         (long long)letter->queue_offset, queue->topic.text);
     }
     buf_close(&properties);
-    *outcome = REPLAY_SENT;
-    return code == CLI_OK ? look_where_it_went(cli, queue, position, outcome) : code;
+    return code;
 }
 
-bool replay_properties(const struct letter_queue *queue, const struct message *letter,
-                       struct buf *out)
+enum cli_exit replay_send(struct cli *cli, const struct letter_queue *queue,
+                          const struct message *message, struct slice properties,
+                          enum replay *outcome)
+{
+    int64_t position = 0;
+    enum cli_exit code = send_copy(cli, queue, message, properties, &position);
+    *outcome = REPLAY_SENT;
+    return code == CLI_OK && !cli->dry_run ? look_where_it_went(cli, queue, position, outcome)
+                                           : code;
+}
+
+void replay_keep_properties(const struct message *message, struct buf *out)
 {
     // What would delay it, make it part of a transaction, or count its deliveries on.
     static const char *const unwanted[] = {
@@ -52,10 +60,16 @@ bool replay_properties(const struct letter_queue *queue, const struct message *l
         PROPERTY_POP_RECEIPT,    "RECONSUME_TIME",
         "MAX_RECONSUME_TIMES",   "CONSUME_START_TIME",
     };
+    properties_copy_without(out, message->properties, unwanted,
+                            sizeof unwanted / sizeof unwanted[0]);
+}
+
+bool replay_properties(const struct letter_queue *queue, const struct message *letter,
+                       struct buf *out)
+{
     char id[LETTER_ID_SIZE];
     struct slice unique;
-    properties_copy_without(out, letter->properties, unwanted,
-                            sizeof unwanted / sizeof unwanted[0]);
+    replay_keep_properties(letter, out);
     if (!properties_find(letter->properties, PROPERTY_UNIQUE_KEY, &unique)) {
         struct buf key = {0};
         letter_key(queue, letter, &key);
@@ -95,8 +109,9 @@ static enum cli_exit send_copy(struct cli *cli, const struct letter_queue *queue
     const struct command *answer = &reply.command;
     if (code == CLI_OK && !is_stored(answer)) {
         code = cli_refused(cli, queue->broker->name, answer);
-    } else if (code == CLI_OK && (!command_find(answer, "msgId", &id) ||
-                                  offset_message_id_parse(id, &host, position) != STATUS_OK)) {
+    } else if (code == CLI_OK && !cli->dry_run &&
+               (!command_find(answer, "msgId", &id) ||
+                offset_message_id_parse(id, &host, position) != STATUS_OK)) {
         code = cli_nonsense(cli, queue->broker->name);
     }
     cli_reply_close(&reply);

@@ -26,4 +26,12 @@ enum cli_exit replay_letter(struct cli *cli, const struct letter_queue *queue,
 bool replay_properties(const struct letter_queue *queue, const struct message *letter,
                        struct buf *out);
 
+/* Append the properties that any copy of a message keeps. */
+void replay_keep_properties(const struct message *message, struct buf *out);
+
+/* Send a copy of any message to queue->retry, whether or not it has one. */
+enum cli_exit replay_send(struct cli *cli, const struct letter_queue *queue,
+                          const struct message *message, struct slice properties,
+                          enum replay *outcome);
+
 #endif

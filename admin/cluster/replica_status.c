@@ -77,25 +77,6 @@ static bool has_text(const json_t *texts, const char *text)
     return false;
 }
 
-/* Append to names, each once, what a group's replicas are configured with and nobody lists. */
-static void add_missing(json_t *names, const struct brokers *brokers, const json_t *group)
-{
-    size_t r;
-    const json_t *row;
-    json_array_foreach(json_object_get(group, "replicas"), r, row)
-    {
-        size_t i;
-        const json_t *configured;
-        json_array_foreach(json_object_get(json_object_get(row, "status"), "groups"), i, configured)
-        {
-            const char *name = json_string_value(configured);
-            if (name != NULL && brokers_group(brokers, name) == NULL && !has_text(names, name)) {
-                json_array_append_new(names, json_string(name));
-            }
-        }
-    }
-}
-
 /* group_status() of the group that has a replica at this address. */
 static json_t *group_status_at(struct cli *cli, const char *name, const json_t *sibling,
                                const char *address)
@@ -167,11 +148,11 @@ static void add_all_displaced(struct cli *cli, json_t *groups)
     json_decref(asked);
 }
 
-static bool has_group(const json_t *groups, const json_t *name)
+static bool has_group(const json_t *groups, struct slice name)
 {
     bool found = false;
     for (size_t g = 0; g < json_array_size(groups); g++) {
-        found = found || json_equal(json_object_get(json_array_get(groups, g), "group"), name);
+        found |= slice_equals_text(name, json_member_word(json_array_get(groups, g), "group"));
     }
     return found;
 }
@@ -202,29 +183,26 @@ json_t *groups_status(struct cli *cli, const struct brokers *brokers, const char
 {
     static const struct column by_name[] = {{NULL, "group"}};
     json_t *groups = json_array();
-    json_t *missing = json_array();
+    const struct cluster_info *info = &brokers->info;
     int patience_ms = RELINK_MS;
-    for (size_t i = 0; i < brokers->info.broker_count; i++) {
-        if (broker_chosen(&brokers->info.brokers[i], broker)) {
-            json_t *group = settled_status(cli, &brokers->info.brokers[i], &patience_ms);
-            add_missing(missing, brokers, group);
-            json_array_append_new(groups, group);
+    for (size_t i = 0; i < info->broker_count; i++) {
+        if (broker_chosen(&info->brokers[i], broker) && !broker_is_down(&info->brokers[i])) {
+            json_array_append_new(groups, settled_status(cli, &info->brokers[i], &patience_ms));
         }
     }
     if (broker == NULL) {
         add_all_displaced(cli, groups);
     }
-    size_t i;
-    json_t *name;
-    json_array_foreach(missing, i, name)
-    {
-        if (broker == NULL && !has_group(groups, name)) {
-            json_array_append_new(groups, json_pack("{s:O, s:s, s:b, s:i, s:[]}", "group", name,
-                                                    "health", health_word(HEALTH_SILENT), "healthy",
-                                                    false, "failuresTolerated", 0, "replicas"));
+    for (size_t i = 0; i < info->broker_count; i++) {
+        const struct broker_data *group = &info->brokers[i];
+        if (broker_chosen(group, broker) && broker_is_down(group) &&
+            !has_group(groups, group->name)) {
+            json_array_append_new(groups, json_pack("{s:o, s:s, s:b, s:i, s:[]}", "group",
+                                                    json_slice(group->name), "health",
+                                                    health_word(HEALTH_SILENT), "healthy", false,
+                                                    "failuresTolerated", 0, "replicas"));
         }
     }
-    json_decref(missing);
     output_sort(groups, by_name, 1);
     return groups;
 }

@@ -64,6 +64,16 @@ static bool submit(struct cli *cli, const struct broker_data *via, const struct 
     return code == CLI_OK;
 }
 
+static bool would_be_taken(struct cli *cli, const struct broker_data *via)
+{
+    struct command request;
+    command_init_request(&request, REQUEST_RAFTMQ_AUTHORIZE, 1);
+    command_add(&request, "action", slice_text("Update"));
+    bool allowed = submit(cli, via, &request);
+    command_init_request(&request, REQUEST_RAFTMQ_CLUSTER_STATUS, 1);
+    return allowed && submit(cli, via, &request);
+}
+
 bool spread_to_rest(struct cli *cli, const struct spread *spread, enum spread_change change,
                     struct slice name)
 {
@@ -79,11 +89,14 @@ bool spread_to_rest(struct cli *cli, const struct spread *spread, enum spread_ch
     command_add(&request, "name", name);
     command_add(&request, "delete", slice_text(changes[change].deletes ? "true" : "false"));
     command_add(&request, "to", buf_slice(&names));
-    bool taken = names.size > 0 && submit(&quiet, spread->via, &request);
+    bool taken = names.size > 0 && (cli->dry_run ? would_be_taken(&quiet, spread->via)
+                                                 : submit(&quiet, spread->via, &request));
     struct slice group;
     for (struct slice rest = buf_slice(&names); taken && config_next_item(&rest, ';', &group);) {
         cli_fail(cli, CLI_OK, "%.*s is down; the cluster record %s %.*s there when it is back",
-                 SLICE_ARGS(group), changes[change].deletes ? "deletes" : "writes",
+                 SLICE_ARGS(group),
+                 changes[change].deletes ? (cli->dry_run ? "would delete" : "deletes")
+                                         : (cli->dry_run ? "would write" : "writes"),
                  SLICE_ARGS(name));
     }
     buf_close(&names);

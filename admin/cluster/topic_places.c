@@ -2,7 +2,6 @@
 
 #include "admin/cluster/group_copies.h"
 #include "admin/cluster/record.h"
-#include "admin/cluster/replica_status.h"
 #include "common/base/name.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -42,7 +41,12 @@ enum cli_exit topic_place_read(struct cli *cli, const char *topic, struct topic_
     struct slice routed;
     bool found = false;
     body_close(&place->body);
-    *place = (struct topic_place){.broker = broker};
+    *place = (struct topic_place){.broker = broker, .holding = place->holding};
+    place->config.name = slice_text(topic);
+    if (broker_is_down(broker) && place->holding == HOLDS_NOT) {
+        place->state = PLACE_ABSENT;
+        return CLI_OK;
+    }
     command_init_request(&request, REQUEST_GET_TOPIC_CONFIG, 1);
     command_add(&request, "topic", slice_text(topic));
     enum cli_exit code = call_leader(cli, broker, &request, &reply);
@@ -65,7 +69,7 @@ enum cli_exit topic_place_read(struct cli *cli, const char *topic, struct topic_
 enum cli_exit topic_places_open(struct cli *cli, const char *topic, const char *broker,
                                 struct topic_places *places)
 {
-    *places = (struct topic_places){.topic = topic};
+    *places = (struct topic_places){.topic = topic, .only = broker};
     if (!topic_name_valid(slice_text(topic))) {
         return cli_fail(
             cli, CLI_USAGE,
@@ -78,9 +82,16 @@ enum cli_exit topic_places_open(struct cli *cli, const char *topic, const char *
     }
     places->count = places->brokers.info.broker_count;
     places->places = mem_zalloc(places->count * sizeof *places->places);
+    json_t *holders = NULL;
     for (size_t i = 0; i < places->count; i++) {
-        places->places[i].broker = &places->brokers.info.brokers[i];
+        const struct broker_data *group = &places->brokers.info.brokers[i];
+        if (broker_is_down(group) && holders == NULL) {
+            holders = roster_holders(cli, &places->brokers, topic);
+        }
+        places->places[i].broker = group;
+        places->places[i].holding = roster_holding(holders, group);
     }
+    json_decref(holders);
     return broker_check(cli, &places->brokers, broker);
 }
 
@@ -158,8 +169,6 @@ enum cli_exit topic_place_check_staying(struct cli *cli, const struct topic_plac
                     : CLI_OK;
 }
 
-enum { HOLDERS_PATIENCE_MS = 3000 /* An election of the metadata group. */ };
-
 /* A place that takes writes shows best what the topic is meant to be. */
 static int rank_of(const struct topic_place *place)
 {
@@ -170,64 +179,30 @@ static int rank_of(const struct topic_place *place)
     return place->config.write_queues > 0 && (place->config.perm & PERM_WRITE) != 0 ? 2 : 1;
 }
 
-static bool is_down(const struct topic_places *places, const char *group)
-{
-    const struct topic_place *place = topic_places_find(places, group);
-    return place == NULL || place->state == PLACE_UNKNOWN;
-}
-
-/* Routes forget a broker group that is wholly down, and the record does not. Without a response
- * from the record the topic counts as new, so that an outage of both blocks no creation. */
+/* No route has the topic. That speaks only for a group whose leader is registered. */
 static enum cli_exit check_silent_holders(struct cli *cli, const struct topic_places *places)
 {
-    struct cli quiet = *cli;
-    struct record record = {0};
-    struct command request;
-    struct cli_reply reply = {0};
-    bool asks = false;
-    quiet.err = NULL;
-    for (size_t i = 0; i < places->count && record.topology == NULL; i++) {
-        if (places->places[i].state == PLACE_ABSENT) {
-            (void)record_open_in(&quiet, places->places[i].broker, &record);
-        }
-    }
-    for (size_t i = 1; record.topology != NULL && i < record.topology->group_count; i++) {
-        const struct topology_group *group = &record.topology->groups[i];
-        asks |= group->state == GROUP_ACTIVE && is_down(places, group->name.text);
-    }
-    command_init_request(&request, REQUEST_RAFTMQ_CLUSTER_STATUS, 1);
-    command_add(&request, "topic", slice_text(places->topic));
-    asks = asks && record_call(&quiet, &record, &request, HOLDERS_PATIENCE_MS, &reply) == CLI_OK &&
-           record_take_status(&record, reply.command.body);
-    const json_t *holders = asks ? json_object_get(record.status, "holders") : NULL;
+    json_t *holders = NULL;
     enum cli_exit code = CLI_OK;
-    for (size_t i = 0; code == CLI_OK && i < json_array_size(holders); i++) {
-        const char *group = json_string_value(json_array_get(holders, i));
-        if (group != NULL && is_down(places, group)) {
+    for (size_t i = 0; code == CLI_OK && i < places->count; i++) {
+        const struct topic_place *place = &places->places[i];
+        enum holding holding = place->holding;
+        if (place->state == PLACE_UNKNOWN && !broker_is_down(place->broker)) {
+            holders =
+                holders != NULL ? holders : roster_holders(cli, &places->brokers, places->topic);
+            holding = roster_holding(holders, place->broker);
+        }
+        if (place->state == PLACE_UNKNOWN && holding == HOLDS) {
             code = cli_fail(cli, CLI_UNREACHABLE,
-                            "%s is on %s, which is down; repeat the command when it is back",
-                            places->topic, group);
+                            "%s is on %.*s, which is down; repeat the command when it is back",
+                            places->topic, SLICE_ARGS(place->broker->name));
+        } else if (places->creates && place->state == PLACE_UNKNOWN && holding == HOLDS_MAYBE &&
+                   (broker_is_down(place->broker) ||
+                    broker_next_address(place->broker, NULL)->id != 0)) {
+            code = tell_maybe_there(cli, place->broker, slice_text(places->topic), places->only);
         }
     }
-    cli_reply_close(&reply);
-    record_close(&record);
-    return code;
-}
-
-enum cli_exit tell_missing(struct cli *cli, const struct brokers *brokers, const char *advice)
-{
-    enum cli_exit code = CLI_OK;
-    json_t *groups = groups_status(cli, brokers, NULL);
-    size_t i;
-    const json_t *group;
-    json_array_foreach(groups, i, group)
-    {
-        const char *name = json_string_value(json_object_get(group, "group"));
-        if (brokers_group(brokers, name) == NULL) {
-            code = cli_fail(cli, CLI_UNREACHABLE, "%s: no replica responds; %s", name, advice);
-        }
-    }
-    json_decref(groups);
+    json_decref(holders);
     return code;
 }
 
@@ -327,7 +302,9 @@ enum cli_exit topic_copy(struct cli *cli, const struct topic_places *places,
     if (code == CLI_OK) {
         code = topic_write(cli, target, config, attributes.size > 0 ? buf_text(&attributes) : NULL);
     }
-    code = code == CLI_OK ? group_copies_write_modes(cli, &copies, target) : code;
+    if (code == CLI_OK && !cli->dry_run) { // A mode needs the topic.
+        code = group_copies_write_modes(cli, &copies, target);
+    }
     group_copies_close(&copies);
     buf_close(&attributes);
     return code;
@@ -356,7 +333,7 @@ enum cli_exit topic_delete_at(struct cli *cli, const struct topic_place *place)
     struct cli_reply reply = {0};
     struct name topic;
     bool fits = name_set(&topic, place->config.name);
-    ASSERT(fits && place->state == PLACE_PRESENT);
+    ASSERT(fits && place->state == PLACE_PRESENT && !cli->dry_run);
     enum cli_exit code = bar_in_routes(cli, place, topic.text);
     command_init_request(&request, REQUEST_DELETE_TOPIC_IN_BROKER, 1);
     command_add(&request, "topic", place->config.name);

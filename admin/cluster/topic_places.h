@@ -3,7 +3,7 @@
 #ifndef ADMIN_CLUSTER_TOPIC_PLACES_H
 #define ADMIN_CLUSTER_TOPIC_PLACES_H
 
-#include "admin/cluster/brokers.h"
+#include "admin/cluster/roster.h"
 #include "common/remoting/body_topic.h"
 
 enum place_state { PLACE_UNKNOWN, PLACE_ABSENT, PLACE_PRESENT };
@@ -12,6 +12,7 @@ enum place_state { PLACE_UNKNOWN, PLACE_ABSENT, PLACE_PRESENT };
 struct topic_place {
     const struct broker_data *broker;
     enum place_state state;
+    enum holding holding;       /* The record's word, if the broker group is down. */
     struct topic_config config; /* If present; borrows from body. */
     bool drains;                /* The broker group keeps removed queues readable. */
     struct body body;
@@ -35,6 +36,8 @@ enum cli_exit topic_place_check_staying(struct cli *cli, const struct topic_plac
 
 struct topic_places {
     const char *topic;
+    const char *only; /* The --broker option; borrowed. */
+    bool creates;     /* Set by a caller that creates the topic if it is new. */
     struct brokers brokers;
     size_t count;
     struct topic_place *places; /* One for each broker group, by name. */
@@ -51,13 +54,10 @@ void topic_places_survey(struct cli *cli, struct topic_places *places);
 struct topic_place *topic_places_find(const struct topic_places *places, const char *broker);
 
 /* After a survey: the place whose configuration a further broker group gets, NULL if the topic is
- * new. Fails if the route or the record has the topic only on broker groups that did not respond.
- */
+ * new. Fails if the route or the record has the topic only on broker groups that did not respond,
+ * or as tell_maybe_there() does if `creates` is set and nobody can tell. */
 enum cli_exit topic_places_model(struct cli *cli, const struct topic_places *places,
                                  const struct topic_place **model);
-
-/* Tell of each group of which nothing is up, and what is to be done there later. */
-enum cli_exit tell_missing(struct cli *cli, const struct brokers *brokers, const char *advice);
 
 #define KEYS_MOVE                                                                                  \
     "ordering keys of %s move to other queues, so a key's new messages can overtake its unread "   \

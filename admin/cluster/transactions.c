@@ -67,6 +67,7 @@ static bool is_selected(const struct txn_selection *selection, const json_t *tra
 enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
                        const struct txn_selection *selection, json_t *rows)
 {
+    bool capped = false;
     enum cli_exit code = CLI_OK;
     json_int_t after = -1;
     int64_t left = selection->max;
@@ -87,10 +88,11 @@ enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
         }
         json_t *answer = call(cli, broker, &request, &code);
         json_t *page = json_object_get(answer, "transactions");
-        for (size_t i = 0; i < json_array_size(page) && left > 0; i++) {
+        for (size_t i = 0; i < json_array_size(page); i++) {
             json_t *transaction = json_array_get(page, i);
             after = json_member_number(transaction, "position");
-            if (is_selected(selection, transaction)) {
+            capped |= left == 0 && is_selected(selection, transaction);
+            if (left > 0 && is_selected(selection, transaction)) {
                 decorate(transaction, broker->name);
                 json_array_append(rows, transaction);
                 left--;
@@ -100,8 +102,14 @@ enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
         more = json_is_true(json_object_get(answer, "more")) &&
                (json_array_size(page) > 0 || (passed > 0 && passed > after));
         after = passed > after ? passed : after;
+        capped |= left == 0 && more;
         json_decref(answer);
         buf_close(&scratch);
+    }
+    if (capped && output_marks_more(cli, rows)) {
+        cli_fail(cli, CLI_OK, "%.*s has more transactions than the first %lld%s",
+                 SLICE_ARGS(broker->name), (long long)selection->max,
+                 cli_hint(cli, "; raise --max"));
     }
     return code;
 }
@@ -128,8 +136,8 @@ enum cli_exit txn_read(struct cli *cli, const struct broker_data *broker, int64_
     return code;
 }
 
-static json_t *outcome_of(const struct broker_data *broker, int64_t position, const char *action,
-                          json_t *answer)
+static json_t *outcome_of(const struct cli *cli, const struct broker_data *broker, int64_t position,
+                          const char *action, json_t *answer)
 {
     bool hidden = json_is_true(json_object_get(answer, "claiming")) ||
                   json_is_true(json_object_get(answer, "duplicate"));
@@ -138,10 +146,12 @@ static json_t *outcome_of(const struct broker_data *broker, int64_t position, co
                          : strcmp(action, "resend") == 0   ? "sent anew"
                          : strcmp(action, "dismiss") == 0  ? "dismissed"
                          : strcmp(action, "rollback") == 0 ? "rolled back"
+                         : cli->dry_run                    ? "checked anew"
                                                            : "its checks begin anew";
-    json_t *outcome = json_pack(
-        "{s:o, s:s}", "id",
-        json_sprintf("%.*s:%lld", SLICE_ARGS(broker->name), (long long)position), "result", result);
+    json_t *outcome =
+        json_pack("{s:o, s:o}", "id",
+                  json_sprintf("%.*s:%lld", SLICE_ARGS(broker->name), (long long)position),
+                  "result", json_outcome(cli, result));
     json_object_update(outcome, answer);
     return outcome;
 }
@@ -160,7 +170,7 @@ enum cli_exit txn_decide(struct cli *cli, const struct broker_data *broker, int6
         command_add(&request, "force", slice_text("true"));
     }
     json_t *answer = call(cli, broker, &request, &code);
-    *outcome = code == CLI_OK ? outcome_of(broker, position, action, answer) : NULL;
+    *outcome = code == CLI_OK ? outcome_of(cli, broker, position, action, answer) : NULL;
     json_decref(answer);
     buf_close(&scratch);
     if (code == CLI_FAILED) { // A broker rejects an unknown one as it rejects a decided one.

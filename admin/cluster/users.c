@@ -1,8 +1,7 @@
 #include "admin/cluster/users.h"
 
-#include "admin/cluster/record.h"
+#include "admin/cluster/fan_out.h"
 #include "admin/format/output.h"
-#include "common/base/config_syntax.h"
 #include "common/base/json_string.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/codes.h"
@@ -50,78 +49,6 @@ enum cli_exit credentials_write(struct cli *cli, const char *path, const char *u
     return code;
 }
 
-static void add_configured(struct slice settings, json_t *names)
-{
-    struct config_reader reader = {.rest = settings};
-    struct config_line line;
-    struct slice name;
-    while (config_reader_next(&reader, &line)) {
-        while (slice_equals_text(line.key, "groups") && config_next_item(&line.value, ';', &name)) {
-            size_t end = name.size; // [ROOM@]NAME[@ID,ID,...]
-            while (end > 0 && strchr("0123456789, ", name.data[end - 1]) != NULL) {
-                end--;
-            }
-            name.size = end > 0 && name.data[end - 1] == '@' ? end - 1 : name.size;
-            name = config_trim(name);
-            json_object_setn_new(names, (const char *)name.data, name.size, json_true());
-        }
-    }
-    config_reader_close(&reader);
-}
-
-/* The record knows the groups that were added or retired since the configuration was written. */
-static void follow_record(struct cli *cli, const char *address, json_t *names)
-{
-    struct cli quiet = *cli;
-    struct record record = {0};
-    bool known = record_open_at(&quiet, address, &record) == STATUS_OK;
-    for (size_t i = 1; known && i < record.topology->group_count; i++) {
-        const struct topology_group *group = &record.topology->groups[i];
-        if (!group_state_is_listed(group->state)) {
-            json_object_del(names, group->name.text);
-        } else if (node_set_count(&group->placed) > 0) {
-            json_object_set_new(names, group->name.text, json_true());
-        }
-    }
-    record_close(&record);
-}
-
-/* The groups to reach, as the keys of a new object. The nameserver forgets a group that is down,
- * and a revocation must not miss that one silently, so the brokers' configurations count too. */
-static enum cli_exit find_groups(struct cli *cli, const char *only, struct brokers *brokers,
-                                 json_t **names)
-{
-    enum cli_exit code = brokers_find(cli, brokers);
-    code = code == CLI_OK ? broker_check(cli, brokers, only) : code;
-    *names = json_object();
-    for (size_t i = 0; code == CLI_OK && i < brokers->info.broker_count; i++) {
-        const struct broker_data *group = &brokers->info.brokers[i];
-        struct cli_reply reply = {0};
-        struct command request;
-        struct host host;
-        char address[HOST_TEXT_SIZE];
-        if (broker_chosen(group, only)) {
-            json_object_setn_new(*names, (const char *)group->name.data, group->name.size,
-                                 json_true());
-        }
-        command_init_request(&request, REQUEST_GET_BROKER_CONFIG, 1);
-        if (only == NULL && broker_host(group, &host) &&
-            cli_call(cli, host_text(host, address), &request, &reply)) {
-            json_t *expected = json_object();
-            add_configured(reply.command.body, expected);
-            follow_record(cli, address, expected);
-            json_object_update_new(*names, expected);
-        }
-        cli_reply_close(&reply);
-    }
-    return code;
-}
-
-static enum cli_exit unregistered(struct cli *cli, const char *name)
-{
-    return cli_fail(cli, CLI_UNREACHABLE, "%s: no replica is registered with the nameserver", name);
-}
-
 enum cli_exit users_of_group(struct cli *cli, const struct broker_data *group, json_t **users)
 {
     struct command request;
@@ -142,21 +69,34 @@ enum cli_exit users_of_group(struct cli *cli, const struct broker_data *group, j
     return code;
 }
 
+void policies_sort(json_t *policies)
+{
+    static const struct column by_type[] = {{NULL, "policyType"}};
+    static const struct column by_resource[] = {{NULL, "resource"}, {NULL, "decision"}};
+    output_sort(policies, by_type, OUTPUT_COUNT(by_type));
+    for (size_t i = 0; i < json_array_size(policies); i++) {
+        output_sort(json_object_get(json_array_get(policies, i), "entries"), by_resource,
+                    OUTPUT_COUNT(by_resource));
+    }
+}
+
 /* `copies` maps the text of each distinct record to that record with its groups. */
-static void merge(json_t *copies, json_t *users, const char *group)
+static void merge(json_t *copies, json_t *users, struct slice group)
 {
     for (void *at = json_object_iter(users); at != NULL; at = json_object_iter_next(users, at)) {
         json_t *user = json_object_iter_value(at);
+        policies_sort(json_object_get(user, "policies"));
         char *text = json_dumps(user, JSON_COMPACT | JSON_SORT_KEYS);
         json_t *known = json_object_get(copies, text);
         if (known == NULL) {
             json_object_del(user, "password");
-            json_object_set_new(user, "groups", json_string(group));
+            json_object_set_new(user, "groups", json_slice(group));
             json_object_set(copies, text, user);
         } else {
-            json_object_set_new(
-                known, "groups",
-                json_sprintf("%.*s,%s", SLICE_ARGS(json_get_text(known, "groups")), group));
+            json_object_set_new(known, "groups",
+                                json_sprintf("%.*s,%.*s",
+                                             SLICE_ARGS(json_get_text(known, "groups")),
+                                             SLICE_ARGS(group)));
         }
         free(text);
     }
@@ -164,23 +104,21 @@ static void merge(json_t *copies, json_t *users, const char *group)
 
 enum cli_exit users_merged(struct cli *cli, const char *only, json_t **users)
 {
-    struct brokers brokers;
-    json_t *names;
+    struct fan_out fan;
     json_t *copies = json_object();
     size_t total = 0;
-    enum cli_exit code = find_groups(cli, only, &brokers, &names);
-    for (void *at = json_object_iter(names); at != NULL; at = json_object_iter_next(names, at)) {
-        const char *name = json_object_iter_key(at);
-        const struct broker_data *group = brokers_group(&brokers, name);
+    fan_open(cli, &fan, only);
+    fan.persists = true;
+    FAN_OUT(group, &fan)
+    {
         json_t *found = NULL;
-        enum cli_exit result =
-            group == NULL ? unregistered(cli, name) : users_of_group(cli, group, &found);
-        code = code == CLI_OK ? result : code;
+        fan_note(&fan, users_of_group(cli, group, &found));
         total += json_object_size(found);
-        merge(copies, found, name);
+        merge(copies, found, group->name);
         json_decref(found);
     }
-    if (code == CLI_OK && total != json_object_size(copies) * json_object_size(names)) {
+    enum cli_exit code = fan_end(&fan, "its users are not shown");
+    if (code == CLI_OK && total != json_object_size(copies) * fan.count) {
         code = cli_fail(
             cli, CLI_DEGRADED,
             "the broker groups differ; repeat the last change, or run `raftmq user sync GROUP`");
@@ -190,8 +128,7 @@ enum cli_exit users_merged(struct cli *cli, const char *only, json_t **users)
         json_array_append(*users, json_object_iter_value(at));
     }
     json_decref(copies);
-    json_decref(names);
-    brokers_close(&brokers);
+    fan_close(&fan);
     return code;
 }
 
@@ -212,29 +149,27 @@ enum cli_exit users_change(struct cli *cli, const char *only, struct command *re
                            const json_t *body)
 {
     static const struct column columns[] = {{"GROUP", "group"}, {"RESULT", "result"}};
-    struct brokers brokers;
-    json_t *names;
+    struct fan_out fan;
     json_t *rows = json_array();
-    size_t changed = 0;
-    enum cli_exit code = find_groups(cli, only, &brokers, &names);
-    for (void *at = json_object_iter(names); at != NULL; at = json_object_iter_next(names, at)) {
-        const char *name = json_object_iter_key(at);
-        const struct broker_data *group = brokers_group(&brokers, name);
-        enum cli_exit result =
-            group == NULL ? unregistered(cli, name) : users_send(cli, group, request, body);
+    fan_open(cli, &fan, only);
+    for (size_t i = 0; i < fan.count; i++) { // A group that is down gets a row too.
+        const struct broker_data *group = fan.groups[i];
+        enum cli_exit result = users_send(cli, group, request, body);
         const char *failure = result == CLI_UNREACHABLE ? "unreachable" : "rejected";
-        json_array_append_new(rows, json_pack("{s:s, s:s}", "group", name, "result",
-                                              result == CLI_OK ? "done" : failure));
-        changed += result == CLI_OK;
-        code = code == CLI_OK ? result : code;
+        json_array_append_new(rows, json_pack("{s:o, s:s}", "group", json_slice(group->name),
+                                              "result", result == CLI_OK ? "done" : failure));
+        fan_note(&fan, result);
     }
-    output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
-    if (code != CLI_OK && changed > 0) {
+    enum cli_exit code = fan.code;
+    if (!cli->dry_run) {
+        output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
+    }
+    json_decref(rows);
+    if (code != CLI_OK && fan.answered > 0 && !cli->dry_run) {
         cli_fail(cli, code,
                  "the change reached %zu of %zu broker groups; it is safe to repeat the command",
-                 changed, json_object_size(names));
+                 fan.answered, fan.count);
     }
-    json_decref(names);
-    brokers_close(&brokers);
+    fan_close(&fan);
     return code;
 }

@@ -24,11 +24,14 @@ enum cli_exit users_of_group(struct cli *cli, const struct broker_data *group, j
  * and "groups" says where they are. CLI_DEGRADED if groups differ. */
 enum cli_exit users_merged(struct cli *cli, const char *only, json_t **users);
 
+/* Order a user's policies and their entries, which groups may have merged in different orders. */
+void policies_sort(json_t *policies);
+
 /* Send a change to one group. Borrows body, which may be NULL. */
 enum cli_exit users_send(struct cli *cli, const struct broker_data *group, struct command *request,
                          const json_t *body);
 
-/* Send it to all groups, or to `only`, and print each result. */
+/* Send it to all groups, or to `only`, and print each result. A dry run prints none. */
 enum cli_exit users_change(struct cli *cli, const char *only, struct command *request,
                            const json_t *body);
 

@@ -224,8 +224,32 @@ static int write_json(const char *text, size_t size, void *out)
     return 0;
 }
 
+json_t *json_outcome(const struct cli *cli, const char *done)
+{
+    return json_sprintf("%s%s", cli->dry_run ? "would be " : "", done);
+}
+
+bool output_marks_more(const struct cli *cli, json_t *rows)
+{
+    json_object_set_new(json_array_get(rows, json_array_size(rows) - 1), "more", json_true());
+    return !cli->json || cli->results != NULL;
+}
+
+void output_note_missing(const struct cli *cli, json_t *object)
+{
+    if (json_is_object(object) && json_object_size(cli->missing) > 0) {
+        json_t *names = json_array();
+        for (void *at = json_object_iter(cli->missing); at != NULL;
+             at = json_object_iter_next(cli->missing, at)) {
+            json_array_append_new(names, json_string(json_object_iter_key(at)));
+        }
+        json_object_set_new(object, "missing", names);
+    }
+}
+
 void output_json(struct cli *cli, json_t *json)
 {
+    output_note_missing(cli, json);
     if (cli->results != NULL) {
         json_array_append_new(cli->results, json);
         return;

@@ -31,7 +31,14 @@ void output_object(struct cli *cli, json_t *object, const struct column *members
 /* The table of rows that are part of something larger; not for JSON output. Borrows rows. */
 void output_table(FILE *out, const json_t *rows, const struct column *columns, size_t count);
 
-/* Print any JSON. Takes json. */
+/* Give the last row of a capped list the member `more`. True if a person must be told as well:
+ * scripts may read JSON together with standard error. */
+bool output_marks_more(const struct cli *cli, json_t *rows);
+
+/* Give an object the member `missing`, if broker groups were not reached. */
+void output_note_missing(const struct cli *cli, json_t *object);
+
+/* Print any JSON, an object with output_note_missing(). Takes json. */
 void output_json(struct cli *cli, json_t *json);
 
 /* Print it on one line, without the line's end. */
@@ -52,6 +59,9 @@ json_int_t json_member_number(const json_t *object, const char *key);
 
 /* Print a line that may quote a server, without its control characters, and flush it. */
 void output_line(FILE *out, const char *format, ...) PRINTF_LIKE(2, 3);
+
+/* "deleted", or in a dry run "would be deleted". */
+json_t *json_outcome(const struct cli *cli, const char *done);
 
 /* "3d 4h", "12m 5s", "250ms": two units are enough to act on. */
 json_t *json_duration(json_int_t ms);

@@ -39,6 +39,14 @@ bool duration_parse(const char *text, int64_t *ms)
     return valid;
 }
 
+const char *duration_doubt(const char *text)
+{
+    // After a larger unit, as in 1H30M, an M is minutes.
+    text += strcspn(text, "0123456789");
+    text += strspn(text, "0123456789. ");
+    return text[0] == 'M' && !isalpha((unsigned char)text[1]) ? CONFIG_MONTHS_OR_MINUTES : NULL;
+}
+
 /* --- Dates -------------------------------------------------------------------------------- */
 
 /* Exactly `count` digits at the start of *text, which goes past them. */
@@ -215,7 +223,10 @@ const char *time_read(const char *text, enum time_side side, int64_t now_ms, int
     }
     snprintf(trimmed, sizeof trimmed, "%.*s", SLICE_ARGS(given));
     memcpy(scratch, trimmed, sizeof scratch);
-    const char *error = NULL;
+    const char *error = duration_doubt(trimmed);
+    if (error != NULL) {
+        return error;
+    }
     if (decimal_parse(given, &number)) {
         error = read_number(number, ms);
         error = side == TIME_LIMIT && is_open_end(trimmed, number, now_ms) ? NULL : error;
@@ -234,6 +245,17 @@ enum cli_exit cli_time(struct cli *cli, const char *name, const char *text, enum
     const char *error =
         text == NULL ? NULL : time_read(text, side, (int64_t)clock_wall_ms(clock_system()), ms);
     return error == NULL ? CLI_OK : cli_fail(cli, CLI_USAGE, "--%s \"%s\": %s", name, text, error);
+}
+
+enum cli_exit cli_check_age(struct cli *cli, const char *name, const char *text)
+{
+    const struct config_key key = {.type = CONFIG_KEPT_SECONDS};
+    struct buf cause = {0};
+    const char *doubt = config_value_doubt(&key, slice_text(text), &cause) ? buf_text(&cause)
+                                                                           : duration_doubt(text);
+    enum cli_exit code = doubt == NULL ? CLI_OK : cli_fail(cli, CLI_USAGE, "--%s: %s", name, doubt);
+    buf_close(&cause);
+    return code;
 }
 
 enum cli_exit cli_time_or_number(struct cli *cli, const char *name, const char *text,

@@ -14,6 +14,10 @@ enum time_side {
 /* "250ms", "1.5h", "1h30m", "2 days". False for a bare number, and for part of a millisecond. */
 bool duration_parse(const char *text, int64_t *ms);
 
+/* NULL, or a static sentence if a duration could be read in two ways, such as "6M". Whatever
+ * selects data by its age must ask. */
+const char *duration_doubt(const char *text);
+
 /* Reads one of these into milliseconds since the epoch:
  *
  *   2026-11-22T20:57:26.123Z    the time, its seconds and the zone are optional; without a zone it
@@ -29,6 +33,10 @@ const char *time_read(const char *text, enum time_side side, int64_t now_ms, int
  * Errors: CLI_USAGE  reported. */
 WARN_UNUSED enum cli_exit cli_time(struct cli *cli, const char *name, const char *text,
                                    enum time_side side, int64_t *ms);
+
+/* Rejects a probable slip of the unit in the option --`name`, an age in seconds or a duration,
+ * beyond which data is deleted. Errors: CLI_USAGE  reported. */
+WARN_UNUSED enum cli_exit cli_check_age(struct cli *cli, const char *name, const char *text);
 
 /* cli_time() for the options of release 0.2, which took any number as milliseconds since the epoch.
  * An implausible one gets a warning. */

@@ -1,6 +1,7 @@
 #include "admin/migrate/metadata.h"
 
 #include "admin/format/output.h"
+#include "admin/migrate/apache_policies.h"
 #include "common/base/decimal.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/body_stats.h"
@@ -146,11 +147,19 @@ static bool conclude(struct copy *copy, const char *kind, const char *name, cons
 
 /* --- Users -------------------------------------------------------------------------------- */
 
-static void put_apache_policies(struct copy *copy, const char *name, json_t *policies)
+/* Apache keeps several entries for one resource only as a user's first policies. */
+static void put_apache_policies(struct copy *copy, const char *name, const json_t *policies)
 {
     struct command request;
-    json_t *acl =
-        json_pack("{s:o, s:O}", "subject", json_sprintf("User:%s", name), "policies", policies);
+    const char *conflict;
+    json_t *acl = json_pack("{s:o, s:o}", "subject", json_sprintf("User:%s", name), "policies",
+                            apache_policies(policies, &conflict));
+    if (conflict != NULL && copy->failure.size == 0) {
+        buf_printf(&copy->failure,
+                   "RocketMQ may ignore the Deny for some addresses of an Allow for %s; grant only "
+                   "the other addresses",
+                   conflict);
+    }
     command_init_request(&request, REQUEST_AUTH_CREATE_ACL, 1);
     command_add(&request, "subject", slice_text(json_member_word(acl, "subject")));
     submit(copy, &request, acl);
@@ -182,6 +191,9 @@ static void copy_user(struct copy *copy, const char *name, json_t *user)
                                  json_object_get(user, "userType"), "userStatus",
                                  json_object_get(user, "userStatus"), "policies",
                                  copy->to->raftmq ? policies : NULL);
+        if (copy->to->raftmq && policies == NULL) { // Earlier releases need the member.
+            json_object_set_new(body, "policies", json_array());
+        }
         if (!copy->dry && json_member_word(user, "password")[0] == '\0') {
             buf_put_text(&copy->failure, "only a super user can read its password");
         }

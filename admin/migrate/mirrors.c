@@ -61,7 +61,7 @@ bool mirror_refresh(struct cli *cli, struct mirror *mirror)
 
 enum cli_exit mirrors_open(struct cli *cli, const char *name, struct mirrors *mirrors)
 {
-    *mirrors = (struct mirrors){0};
+    *mirrors = (struct mirrors){.all = name == NULL};
     enum cli_exit code = brokers_find(cli, &mirrors->brokers);
     code = code == CLI_OK ? broker_check(cli, &mirrors->brokers, name) : code;
     const struct cluster_info *info = &mirrors->brokers.info;
@@ -130,6 +130,12 @@ const json_t *mirror_report(const struct mirror *mirror)
     return json_is_object(report) && recent ? report : NULL;
 }
 
+json_int_t mirror_last_store_ms(const struct mirror *mirror)
+{
+    const json_t *copy = json_object_get(mirror_report(mirror), "copy");
+    return json_member_number(copy != NULL ? copy : mirror->status, "lastStoreMs");
+}
+
 static bool is_copying(const struct mirror *mirror)
 {
     return mirror_phase_is_passive(mirror->phase) && mirror->phase != MIRROR_STOPPED;
@@ -152,6 +158,10 @@ static json_t *problems_of(const struct mirror *mirror)
         json_array_append_new(problems, json_string("the copy has stalled"));
     }
     json_array_extend(problems, json_object_get(report, "problems"));
+    if (json_member_word(status, "noRoom")[0] != '\0') {
+        json_array_append_new(
+            problems, json_sprintf("the copy waits: %s", json_member_word(status, "noRoom")));
+    }
     if (json_member_word(report, "failure")[0] != '\0') {
         json_array_append_new(problems, json_sprintf("the last cut-over was aborted: %s",
                                                      json_member_word(report, "failure")));
@@ -169,6 +179,18 @@ static json_t *warnings_of(const struct mirror *mirror)
             warnings, json_sprintf("the source's retention overtook the copy, and deleted %lld "
                                    "messages before they were copied",
                                    (long long)json_member_number(mirror->status, "gapMessages")));
+    }
+    if (json_member_number(report, "withoutTopic") > 0) {
+        json_array_append_new(warnings,
+                              json_sprintf("%lld waiting messages were not carried, because the "
+                                           "source has deleted their topic",
+                                           (long long)json_member_number(report, "withoutTopic")));
+    }
+    if (json_member_number(report, "repeatedHalves") > 0) {
+        json_array_append_new(
+            warnings, json_sprintf("%lld open half messages were the same message as another, and "
+                                   "count as one transaction with it",
+                                   (long long)json_member_number(report, "repeatedHalves")));
     }
     if (json_member_number(report, "warnings") > 0) {
         json_array_append_new(
@@ -190,11 +212,14 @@ static void copy_members(json_t *row, const json_t *from, const char *const *key
 
 json_t *mirror_row(const struct mirror *mirror)
 {
-    static const char *const of_status[] = {"messages", "bytes", "rate", "gapMessages", "promoted"};
+    static const char *const of_status[] = {"messages",    "bytes",    "rate",
+                                            "gapMessages", "promoted", "standby"};
     static const char *const of_carried[] = {"halves", "delays", "pops"};
     static const char *const of_copy[] = {"master", "topics",         "queues",   "lagMessages",
                                           "lagMs",  "bytesPerSecond", "silentMs", "stalled"};
-    static const char *const of_report[] = {"step", "verifiedMessages", "pauseMs"};
+    static const char *const of_report[] = {"step", "verifiedMessages", "pauseMs", "holders",
+                                            "verifiedIndex"};
+    static const char *const of_standby[] = {"index", "messages", "halves", "delays"};
     const json_t *source = json_object_get(mirror->status, "source");
     const json_t *report = mirror_report(mirror);
     json_t *row = json_pack(
@@ -207,10 +232,49 @@ json_t *mirror_row(const struct mirror *mirror)
                  OUTPUT_COUNT(of_carried));
     copy_members(row, is_copying(mirror) ? report : NULL, of_copy, OUTPUT_COUNT(of_copy));
     copy_members(row, report, of_report, OUTPUT_COUNT(of_report));
-    if (json_member_number(mirror->status, "lastStoreMs") > 0) {
-        json_object_set(row, "lastStoreTime", json_object_get(mirror->status, "lastStoreMs"));
+    copy_members(row, json_object_get(report, "copy"), of_standby, OUTPUT_COUNT(of_standby));
+    if (mirror_last_store_ms(mirror) > 0) {
+        json_object_set_new(row, "lastStoreTime", json_integer(mirror_last_store_ms(mirror)));
     }
     return row;
+}
+
+/* The target's own groups may register at the source's nameservers too. */
+static bool is_taken_care_of(const struct mirrors *mirrors, const char *name, const char *address)
+{
+    const struct cluster_info *info = &mirrors->brokers.info;
+    for (size_t i = 0; i < mirrors->count; i++) {
+        if (strcmp(mirrors->at[i].name, name) == 0) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < info->broker_count; i++) {
+        for (size_t k = 0; k < info->brokers[i].address_count; k++) {
+            if (slice_equals_text(info->brokers[i].addresses[k].address, address)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+json_t *mirrors_left_behind(const struct mirrors *mirrors, size_t *reporter)
+{
+    const char *name;
+    json_t *address;
+    for (*reporter = 0; mirrors->all && *reporter < mirrors->count; ++*reporter) {
+        json_t *added = json_object_get(mirror_report(&mirrors->at[*reporter]), "addedBrokers");
+        json_object_foreach(added, name, address)
+        {
+            if (!is_taken_care_of(mirrors, name, json_member_word(added, name))) {
+                return json_sprintf(
+                    "the source has a new broker, %s, that is not copied; add a broker group of "
+                    "that name and run `raftmq migrate start -b %s`, or choose the others with -b",
+                    name, name);
+            }
+        }
+    }
+    return NULL;
 }
 
 static void print_lines(FILE *out, const json_t *row, const char *key, const char *prefix)
@@ -233,8 +297,13 @@ bool mirrors_print(struct cli *cli, const struct mirrors *mirrors)
                                             {"PAUSE-MS", "pauseMs"}};
     json_t *rows = json_array();
     bool well = true;
+    size_t reporter;
+    json_t *left_behind = mirrors_left_behind(mirrors, &reporter);
     for (size_t i = 0; i < mirrors->count; i++) {
         json_t *row = mirror_row(&mirrors->at[i]);
+        if (left_behind != NULL && i == reporter) {
+            json_array_append_new(json_object_get(row, "problems"), left_behind);
+        }
         well = well && json_array_size(json_object_get(row, "problems")) == 0;
         json_array_append_new(rows, row);
     }

@@ -20,6 +20,7 @@ struct mirrors {
     struct brokers brokers;
     struct mirror *at;
     size_t count;
+    bool all; /* No group was chosen by name. */
 };
 
 /* The groups at the nameservers of `cli` that have a mirror or do not respond; only `name`, unless
@@ -45,8 +46,14 @@ enum cli_exit mirror_control(struct cli *cli, struct mirror *mirror, struct mirr
 
 /* The engine's report within the status; NULL if the leader has no recent one. Borrows. */
 const json_t *mirror_report(const struct mirror *mirror);
+/* The store time of the newest message, or that of a standby's newest entry; 0: none. */
+json_int_t mirror_last_store_ms(const struct mirror *mirror);
 /* A new object: one row of `migrate status`. Its "problems" are empty if all is well. */
 json_t *mirror_row(const struct mirror *mirror);
+/* A new sentence about a broker that the source has gained and that no group copies; NULL if there
+ * is none, or if not all mirrors were opened. *reporter is the index of the mirror that has seen
+ * it. */
+json_t *mirrors_left_behind(const struct mirrors *mirrors, size_t *reporter);
 /* Prints the rows of all, and their problems. Returns whether there is none. */
 bool mirrors_print(struct cli *cli, const struct mirrors *mirrors);
 

@@ -14,6 +14,9 @@
 /* A century: a longer copy never ends. */
 #define SECONDS_MAX 3.2e9
 
+/* Of a stock client. No response of a broker makes it poll sooner. */
+enum { ROUTE_POLL_SECONDS = 30 };
+
 struct plan {
     const struct plan_wishes *wishes;
     struct side *target;
@@ -199,6 +202,20 @@ static void add_estimate(struct plan *plan, struct survey *source, json_t *row)
     }
 }
 
+/* The bytes that a group takes before its retention deletes early. */
+static double room_of(const struct survey *group, const json_t *host)
+{
+    double room = json_number_value(json_object_get(host, "diskAvailable"));
+    double total = json_number_value(json_object_get(host, "diskTotal"));
+    double size_max = (double)text_number(group->config, "logSizeMax", 0);
+    if (text_is_true(group->config, "cleanFileForciblyEnable")) {
+        room -= total *
+                (double)(100 - text_number(group->config, "diskSpaceCleanForciblyRatio", 100)) /
+                100;
+    }
+    return size_max > 0 && size_max < room ? size_max : room;
+}
+
 static void judge_mirror(struct plan *plan, struct survey *group, int64_t bytes)
 {
     struct verdicts *verdicts = &plan->verdicts;
@@ -213,10 +230,11 @@ static void judge_mirror(struct plan *plan, struct survey *group, int64_t bytes)
                 "Use a new broker group, unless this one is the mirror already.",
                 "The broker group has stored messages, and a mirror starts only in an empty one.");
     }
-    if (host != NULL && json_number_value(json_object_get(host, "diskAvailable")) < (double)bytes) {
+    if (host != NULL && room_of(group, host) < (double)bytes) {
         verdict(verdicts, SEVERITY_BLOCKER, "target-disk", "target",
-                "Add disk space, or shorten the source's retention.",
-                "The disk of the group's leader has less room than the copy needs.");
+                "Add disk space, raise logSizeMax, or shorten the source's retention.",
+                "The copy does not fit below diskSpaceCleanForciblyRatio or logSizeMax at the "
+                "group's leader.");
     }
     json_decref(status);
     json_decref(host);
@@ -404,10 +422,11 @@ json_t *plan_make(struct cli *source, struct side *brokers, struct side *target,
         judge_ordered_topics(&plan.verdicts, source);
     }
     judge_target_access(&plan);
-    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:{s:I, s:I, s:o}, s:o}", "brokers", plan.brokers,
-                     "topics", rows_finish(plan.topics), "groups", rows_finish(plan.groups),
-                     "users", rows_finish(plan.users), "targetGroups", plan.target_groups,
-                     "estimate", "messages", (json_int_t)plan.messages, "bytes",
-                     (json_int_t)plan.bytes, "copySeconds", seconds_json(plan.seconds), "findings",
+    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:{s:I, s:I, s:o, s:i}, s:o}", "brokers",
+                     plan.brokers, "topics", rows_finish(plan.topics), "groups",
+                     rows_finish(plan.groups), "users", rows_finish(plan.users), "targetGroups",
+                     plan.target_groups, "estimate", "messages", (json_int_t)plan.messages, "bytes",
+                     (json_int_t)plan.bytes, "copySeconds", seconds_json(plan.seconds),
+                     "clientPauseSeconds", wishes->copies ? ROUTE_POLL_SECONDS : 0, "findings",
                      verdicts_finish(&plan.verdicts));
 }

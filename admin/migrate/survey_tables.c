@@ -254,6 +254,46 @@ static json_t *queues_of(const struct topic_stats *stats)
     return queues;
 }
 
+/* -1 after a trouble, which is noted. */
+static int64_t read_bound(struct survey *survey, const char *topic, size_t queue_id, int32_t code)
+{
+    static const char what[] = "the ends of a queue";
+    struct command request;
+    struct cli_reply reply = {0};
+    char id[DECIMAL_SIZE_MAX];
+    int64_t offset = -1;
+    snprintf(id, sizeof id, "%zu", queue_id);
+    command_init_request(&request, code, 1);
+    command_add(&request, "topic", slice_text(topic));
+    command_add(&request, "queueId", slice_text(id));
+    if (survey_call(survey, what, &request, &reply) &&
+        (reply.command.code != RESPONSE_SUCCESS ||
+         command_i64(&reply.command, "offset", true, &offset) != STATUS_OK || offset < 0 ||
+         offset > RETAINED_MAX)) {
+        offset = -1;
+        survey_note(survey, what, &reply);
+    }
+    cli_reply_close(&reply);
+    return offset;
+}
+
+/* The statistics of older Apache versions have only the write queues. */
+static void add_read_queues(struct survey *survey, const char *topic)
+{
+    json_t *queues = json_object_get(survey->queues, topic);
+    json_int_t count = json_member_number(json_object_get(survey->topics, topic), "readQueueNums");
+    for (size_t id = json_array_size(queues);
+         queues != NULL && (json_int_t)id < count && id < QUEUES_PER_TOPIC_MAX; id++) {
+        int64_t first = read_bound(survey, topic, id, REQUEST_GET_MIN_OFFSET);
+        int64_t end = first < 0 ? -1 : read_bound(survey, topic, id, REQUEST_GET_MAX_OFFSET);
+        if (end < 0) {
+            return;
+        }
+        json_array_append_new(
+            queues, json_pack("[I, I]", (json_int_t)(first < end ? first : end), (json_int_t)end));
+    }
+}
+
 /* False if the other topics need not be tried. */
 static bool read_queues(struct survey *survey, const char *topic)
 {
@@ -273,6 +313,9 @@ static bool read_queues(struct survey *survey, const char *topic)
     }
     body_close(&body);
     cli_reply_close(&reply);
+    if (!survey->raftmq) {
+        add_read_queues(survey, topic);
+    }
     return answered;
 }
 
