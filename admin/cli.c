@@ -68,15 +68,18 @@ static const struct cli_command *const nouns[] = {
     topic_commands,
     topic_place_commands,
     topic_lite_commands,
+    topic_rates_commands,
     topic_history_commands,
     group_edit_commands,
     group_commands,
+    producer_commands,
     leader_commands,
     txn_commands,
     message_commands,
     message_trace_commands,
     message_tail_commands,
     message_delayed_commands,
+    message_resend_commands,
     dlq_commands,
     offset_commands,
     config_commands,
@@ -88,6 +91,7 @@ static const struct cli_command *const nouns[] = {
     migrate_plan_commands,
     migrate_mirror_commands,
     migrate_switch_commands,
+    migrate_unfence_commands,
     migrate_drain_commands,
     bench_commands,
     support_commands,
@@ -167,13 +171,31 @@ enum cli_exit cli_denied(struct cli *cli, enum cli_exit code, const char *remark
     return cli_fail(cli, code, "%s", remark != NULL ? remark : "access denied");
 }
 
+struct cli cli_quiet(const struct cli *cli)
+{
+    struct cli quiet = *cli;
+    quiet.err = NULL;
+    quiet.denial = NULL;
+    quiet.missing = NULL;
+    quiet.denied = false;
+    return quiet;
+}
+
+enum cli_exit cli_conclude(const struct cli *cli, enum cli_exit code)
+{
+    return json_object_size(cli->missing) > 0 && (code == CLI_OK || code == CLI_NOT_FOUND)
+               ? CLI_UNREACHABLE
+               : code;
+}
+
 /* --- Parsing ------------------------------------------------------------------------------ */
 
 /* The flags of a command and the common ones, as getopt wants them. */
 struct flag_set {
     size_t count;
     const struct cli_flag *flags[CLI_FLAGS_MAX];
-    void *targets[CLI_FLAGS_MAX]; /* The options that each is stored in. */
+    void *targets[CLI_FLAGS_MAX];     /* The options that each is stored in. */
+    const char *given[CLI_FLAGS_MAX]; /* The value, once it has been parsed. */
     struct option longs[CLI_FLAGS_MAX + 2];
     char letters[2 * CLI_FLAGS_MAX + 3];
 };
@@ -211,7 +233,8 @@ static void flag_set_add(struct flag_set *set, const struct cli_flag *flags, voi
 static int64_t unit_ms(const struct cli_flag *flag)
 {
     struct slice unit = slice_text(flag->argument); // The console's own flags have none.
-    return slice_equals_text(unit, "MS") ? 1 : slice_equals_text(unit, "SECONDS") ? 1000 : 0;
+    bool seconds = slice_equals_text(unit, "SECONDS") || slice_equals_text(unit, "AGE");
+    return slice_equals_text(unit, "MS") ? 1 : seconds ? 1000 : 0;
 }
 
 static bool number_parse(const struct cli_flag *flag, const char *value, int64_t *number)
@@ -255,9 +278,39 @@ bool cli_flag_store(struct cli *cli, const struct cli_flag *flag, const char *va
             return false;
         }
         memcpy(field, &number, sizeof number);
-        return true;
+        return !slice_equals_text(slice_text(flag->argument), "AGE") ||
+               cli_check_age(cli, flag->name, value) == CLI_OK;
     }
     UNREACHABLE();
+}
+
+static bool is_common(const struct cli_flag *flag)
+{
+    const struct cli_flag *common = cli_common_flags;
+    while (common->name != NULL && common != flag) {
+        common++;
+    }
+    return common == flag;
+}
+
+/* A second name would replace the first, and the command would do less than it was told. Scripts
+ * override numbers and common options in that way on purpose. */
+static bool is_once(struct cli *cli, struct flag_set *set, size_t i, const char *value)
+{
+    const struct cli_flag *flag = set->flags[i];
+    const char *before = set->given[i];
+    set->given[i] = value;
+    if (before == NULL || flag->type == CLI_LIST || strcmp(before, value) == 0) {
+        return true;
+    }
+    if (flag->type == CLI_NUMBER || is_common(flag)) {
+        cli_fail(cli, CLI_OK, "--%s is given twice; the last one counts", flag->name);
+        return true;
+    }
+    cli_fail(cli, CLI_USAGE,
+             "--%s takes one value, but has \"%s\" and \"%s\"; run the command for each",
+             flag->name, before, value);
+    return false;
 }
 
 /* A command line, parsed. */
@@ -302,7 +355,8 @@ static enum cli_exit parse(struct cli *cli, struct invocation *call, int argc, c
         if (i == set.count) {
             return help_unknown_option(cli, command, argv[optind - 1]);
         }
-        if (!cli_flag_store(cli, set.flags[i], optarg, set.targets[i])) {
+        if (!is_once(cli, &set, i, optarg) ||
+            !cli_flag_store(cli, set.flags[i], optarg, set.targets[i])) {
             return CLI_USAGE;
         }
     }
@@ -332,6 +386,7 @@ static enum cli_exit common_apply(struct cli *cli, struct common_options *common
     const char *list =
         common->nameservers != NULL ? common->nameservers : nameservers_of_environment();
     cli->nameservers = nameservers_with_ports(list != NULL ? list : NAMESERVERS_DEFAULT, arena);
+    cli->default_nameservers = list == NULL;
     cli->timeout_ms = common->timeout_ms == 0 ? TIMEOUT_DEFAULT_MS : (uint32_t)common->timeout_ms;
     cli->tls = common->tls;
     cli->tls.on |= common->tls.trust_file != NULL || common->tls.certificate_file != NULL ||
@@ -364,15 +419,34 @@ enum cli_exit cli_connect(struct cli *cli)
     return CLI_OK;
 }
 
+enum cli_exit cli_reconnect(struct cli *cli, const char *nameservers)
+{
+    struct cli other = *cli;
+    other.nameservers = nameservers_with_ports(nameservers, cli->texts);
+    enum cli_exit code = cli_connect(&other);
+    if (code == CLI_OK) {
+        raftmq_client_close(cli->client);
+        *cli = other;
+    }
+    return code;
+}
+
 static enum cli_exit execute(struct cli *cli, const struct invocation *call)
 {
-    if (!call->dry_run) {
-        return call->command->run(cli, &call->options, call->arguments);
+    json_t *outer = cli->missing;
+    cli->missing = json_object();
+    cli->dry_run |= call->dry_run;
+    enum cli_exit code = (call->dry_run ? call->command->preview
+                                        : call->command->run)(cli, &call->options, call->arguments);
+    code = cli_conclude(cli, code);
+    json_decref(cli->missing);
+    cli->missing = outer;
+    if (call->dry_run && (code == CLI_OK || code == CLI_UNREACHABLE)) {
+        fflush(cli->out);
+        cli_fail(cli, CLI_OK, "dry run: nothing was changed%s",
+                 cli->unchecked ? "; a broker of another kind or release could not check it" : "");
     }
-    cli->dry_run = true;
-    enum cli_exit code = call->command->preview(cli, &call->options, call->arguments);
-    fflush(cli->out);
-    return code == CLI_OK ? cli_fail(cli, code, "dry run: nothing was changed") : code;
+    return code;
 }
 
 static enum cli_exit execute_connected(struct cli *cli, struct invocation *call)

@@ -43,30 +43,34 @@ struct cli_denial {
 };
 
 struct cli {
-    const char *nameservers; /* "host:port[;host:port…]" */
+    const char *nameservers;  /* "host:port[;host:port…]" */
+    bool default_nameservers; /* No option, variable or profile has named them. */
     struct cli_tls tls;
     struct credentials credentials; /* Those of `client`. */
     bool json;
-    bool dry_run;                 /* A command's preview is running. */
+    bool dry_run;                 /* Changes are sent as rehearsals, if they can be (call.h). */
+    bool unchecked;               /* A broker could not rehearse one. */
     uint32_t timeout_ms;          /* Of one request. */
     struct raftmq_client *client; /* While a command runs. */
     struct cli_denial *denial;    /* NULL: each denial is reported as the server words it. */
-    struct arena *texts;          /* Lasts as long as the command; NULL in the console. */
+    struct json_t *missing; /* If set, its keys are the broker groups reported as not reached. */
+    struct arena *texts;    /* Lasts as long as the command; NULL in the console. */
     FILE *out;
     FILE *err; /* NULL: failures are not reported. */
     /* For the console, which runs commands inside the broker. */
-    struct json_t *results; /* If set, an array that collects JSON output in place of `out`. */
-    size_t body_max;        /* If set, message bodies are decompressed and truncated to this. */
-    bool hides_messages;    /* A command that shows more than messages leaves them out. */
-    const char *on_behalf;  /* If set, every request carries it as FIELD_ON_BEHALF. */
-    uint64_t deadline_ms;   /* If set, no request is sent after this monotonic time. */
-    bool denied;            /* A server has responded NO_PERMISSION. */
+    struct json_t *results;      /* If set, an array that collects JSON output in place of `out`. */
+    struct json_t *continuation; /* If set, an object that takes the cursor of a search. */
+    size_t body_max;       /* If set, message bodies are decompressed and truncated to this. */
+    bool hides_messages;   /* A command that shows more than messages leaves them out. */
+    const char *on_behalf; /* If set, every request carries it as FIELD_ON_BEHALF. */
+    uint64_t deadline_ms;  /* If set, no request is sent after this monotonic time. */
+    bool denied;           /* A server has responded NO_PERMISSION. */
 };
 
 enum cli_flag_type {
     CLI_SWITCH, /* bool */
     CLI_TEXT,   /* const char *, as given */
-    CLI_NUMBER, /* int64_t in [min, max]; if its argument is MS or SECONDS, also "1h30m" */
+    CLI_NUMBER, /* int64_t in [min, max]; if its argument is MS, SECONDS or AGE, also "1h30m" */
     CLI_LIST,   /* struct cli_list: the flag may be repeated */
 };
 
@@ -101,8 +105,8 @@ struct cli_command {
     int arguments_max;
     bool local; /* Talks to no cluster: it has no client and no common flags. */
     enum cli_exit (*run)(struct cli *cli, const void *options, char **arguments);
-    /* If set, the command has --dry-run, which calls this instead: it shows what `run` would
-     * affect, and changes nothing. It may be `run` itself, which then looks at cli->dry_run. */
+    /* If set, the command has --dry-run, which calls this with cli->dry_run set. It should be
+     * `run` itself, or call it, so that the dry run fails wherever the action would. */
     enum cli_exit (*preview)(struct cli *cli, const void *options, char **arguments);
 };
 
@@ -124,6 +128,9 @@ bool cli_flag_store(struct cli *cli, const struct cli_flag *flag, const char *va
  * is reported. */
 enum cli_exit cli_connect(struct cli *cli);
 
+/* Replace cli->client by one for other nameservers, while a command runs. A failure is reported. */
+enum cli_exit cli_reconnect(struct cli *cli, const char *nameservers);
+
 /* One line for the person, "raftmq: …"; returns `code`. A failure right after a denial is
  * reported as that denial, with its remedy, and only once. */
 enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *format, ...)
@@ -131,6 +138,13 @@ enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *format, 
 
 /* Report a denial that was not the last response; NULL stands for the last remark of one. */
 enum cli_exit cli_denied(struct cli *cli, enum cli_exit code, const char *remark);
+
+/* A copy for requests whose failure is not the command's: it reports and notes nothing. */
+struct cli cli_quiet(const struct cli *cli);
+
+/* The result of a command that returned `code`. With a broker group missing, it is neither success
+ * nor "not found". */
+enum cli_exit cli_conclude(const struct cli *cli, enum cli_exit code);
 
 /* Advice that helps only at a command line: `hint`, or "" for the console. */
 static inline const char *cli_hint(const struct cli *cli, const char *hint)
@@ -143,8 +157,10 @@ extern const struct cli_command cluster_commands[];
 extern const struct cli_command topic_commands[];
 extern const struct cli_command topic_place_commands[];
 extern const struct cli_command topic_lite_commands[];
+extern const struct cli_command topic_rates_commands[];
 extern const struct cli_command topic_history_commands[];
 extern const struct cli_command group_commands[];
+extern const struct cli_command producer_commands[];
 extern const struct cli_command leader_commands[];
 extern const struct cli_command node_commands[];
 extern const struct cli_command txn_commands[];
@@ -164,6 +180,7 @@ extern const struct cli_command doctor_commands[];
 extern const struct cli_command group_edit_commands[];
 extern const struct cli_command message_tail_commands[];
 extern const struct cli_command message_delayed_commands[];
+extern const struct cli_command message_resend_commands[];
 extern const struct cli_command message_trace_commands[];
 extern const struct cli_command node_ready_commands[];
 extern const struct cli_command user_commands[];
@@ -178,6 +195,7 @@ extern const struct cli_command restore_commands[];
 extern const struct cli_command migrate_plan_commands[];
 extern const struct cli_command migrate_mirror_commands[];
 extern const struct cli_command migrate_switch_commands[];
+extern const struct cli_command migrate_unfence_commands[];
 extern const struct cli_command migrate_drain_commands[];
 
 #endif

@@ -26,7 +26,21 @@ static const char *variable(const char *name)
 
 const char *nameservers_of_environment(void)
 {
-    return getenv("RAFTMQ_NAMESRV") != NULL ? getenv("RAFTMQ_NAMESRV") : getenv("NAMESRV_ADDR");
+    const char *own = variable("RAFTMQ_NAMESRV");
+    return own != NULL ? own : variable("NAMESRV_ADDR");
+}
+
+/* The variable from which credentials_find() takes them; NULL if there is none. */
+static const char *credentials_variable(void)
+{
+    static const char *const names[] = {"RAFTMQ_ACCESS_KEY", "RAFTMQ_SECRET_KEY",
+                                        "RAFTMQ_CREDENTIALS_FILE"};
+    for (size_t i = 0; i < OUTPUT_COUNT(names); i++) {
+        if (variable(names[i]) != NULL) {
+            return names[i];
+        }
+    }
+    return NULL;
 }
 
 static const char *keep(struct arena *arena, struct buf *text)
@@ -177,6 +191,26 @@ static void fill_in(struct common_options *to, const struct common_options *from
     }
 }
 
+/* A variable beats a profile's credentials. It does not beat the nameservers of a profile that was
+ * named: a forgotten NAMESRV_ADDR would take the command to another cluster. */
+static void weigh_environment(struct cli *cli, const struct common_options *given,
+                              struct common_options *stored)
+{
+    const char *user = credentials_variable();
+    const char *nameservers = nameservers_of_environment();
+    if (user != NULL && stored->credentials_file != NULL) {
+        stored->credentials_file = NULL;
+        if (given->profile != NULL && given->credentials_file == NULL) {
+            cli_fail(cli, CLI_OK, "%s overrides the credentials of the profile", user);
+        }
+    }
+    if (given->nameservers == NULL && nameservers != NULL && stored->nameservers != NULL &&
+        strcmp(nameservers, stored->nameservers) != 0) {
+        cli_fail(cli, CLI_OK, "using the profile's nameservers %s, not the environment's %s",
+                 stored->nameservers, nameservers);
+    }
+}
+
 enum cli_exit profile_apply(struct cli *cli, struct common_options *options, struct arena *arena)
 {
     struct common_options stored = {0};
@@ -185,6 +219,7 @@ enum cli_exit profile_apply(struct cli *cli, struct common_options *options, str
         name = current_name(arena);
     }
     enum cli_exit code = name == NULL ? CLI_OK : load(cli, name, &stored, arena);
+    weigh_environment(cli, options, &stored);
     fill_in(options, &stored, arena);
     return code;
 }

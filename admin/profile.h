@@ -17,8 +17,8 @@ struct common_options {
 };
 
 /* Fills what *options lacks from the profile that --profile or $RAFTMQ_PROFILE names. Without
- * either, the current profile applies unless an option or a variable names nameservers. The texts
- * are in `arena`. Errors: CLI_USAGE  reported. */
+ * either, the current profile applies unless an option or a variable names nameservers. Credentials
+ * in the environment beat a profile's. The texts are in `arena`. Errors: CLI_USAGE  reported. */
 WARN_UNUSED enum cli_exit profile_apply(struct cli *cli, struct common_options *options,
                                         struct arena *arena);
 

@@ -1,15 +1,23 @@
 /* raftmq acl: the policies of replicated users. Brokers validate them. */
+#include "admin/cluster/fan_out.h"
 #include "admin/cluster/users.h"
 #include "admin/format/output.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 
-enum { ARGUMENTS_MAX = 1024 };
+#include <stdlib.h>
+#include <strings.h>
+
+enum {
+    ARGUMENTS_MAX = 1024,
+    PROBE_MS = 1000, /* A silent group must not hold up a deny in the others. */
+};
 
 struct acl_options {
     const char *broker;
-    const char *sources;
+    struct cli_list sources;
     bool fallback;
 };
 
@@ -41,59 +49,12 @@ static const char *policy_type(const struct acl_options *options)
     return options->fallback ? "Default" : "Custom";
 }
 
-static enum cli_exit put(struct cli *cli, const struct acl_options *options, char **arguments,
-                         const char *decision)
-{
-    if (options->sources != NULL && strchr(options->sources, '.') == NULL) {
-        return cli_fail(cli, CLI_USAGE, "--source: expected IPv4 addresses or CIDR blocks");
-    }
-    struct command request;
-    struct buf subject = {0};
-    json_t *entries = json_array();
-    for (char **resource = arguments + 2; *resource != NULL; resource++) {
-        json_array_append_new(entries, json_pack("{s:o, s:o, s:o, s:s}", "resource",
-                                                 json_slice(slice_text(*resource)), "actions",
-                                                 split(arguments[1]), "sourceIps",
-                                                 split(options->sources), "decision", decision));
-    }
-    buf_printf(&subject, "User:%s", arguments[0]);
-    json_t *acl = json_pack("{s:o, s:[{s:s, s:o}]}", "subject", json_slice(buf_slice(&subject)),
-                            "policies", "policyType", policy_type(options), "entries", entries);
-    command_init_request(&request, REQUEST_AUTH_CREATE_ACL, 1);
-    command_add(&request, "subject", buf_slice(&subject));
-    enum cli_exit code = users_change(cli, options->broker, &request, acl);
-    json_decref(acl);
-    buf_close(&subject);
-    return code;
-}
+/* --- Showing ------------------------------------------------------------------------------ */
 
-static enum cli_exit run_grant(struct cli *cli, const void *options, char **arguments)
-{
-    return put(cli, options, arguments, "Allow");
-}
-
-static enum cli_exit run_deny(struct cli *cli, const void *options, char **arguments)
-{
-    return put(cli, options, arguments, "Deny");
-}
-
-static enum cli_exit run_revoke(struct cli *cli, const void *opaque, char **arguments)
-{
-    const struct acl_options *options = opaque;
-    struct command request;
-    struct buf subject = {0};
-    if (arguments[1][0] == '\0') {
-        return cli_fail(cli, CLI_USAGE, "RESOURCE must not be empty");
-    }
-    buf_printf(&subject, "User:%s", arguments[0]);
-    command_init_request(&request, REQUEST_AUTH_DELETE_ACL, 1);
-    command_add(&request, "subject", buf_slice(&subject));
-    command_add(&request, "resource", slice_text(arguments[1]));
-    command_add(&request, "policyType", slice_text(policy_type(options)));
-    enum cli_exit code = users_change(cli, options->broker, &request, NULL);
-    buf_close(&subject);
-    return code;
-}
+static const struct column columns[] = {{"USER", "username"},     {"POLICY", "policyType"},
+                                        {"RESOURCE", "resource"}, {"DECISION", "decision"},
+                                        {"ACTIONS", "actions"},   {"SOURCES", "sourceIps"},
+                                        {"GROUPS", "groups"}};
 
 static void add_rows(const struct cli *cli, const json_t *user, json_t *rows)
 {
@@ -115,42 +76,301 @@ static void add_rows(const struct cli *cli, const json_t *user, json_t *rows)
     }
 }
 
-static enum cli_exit run_list(struct cli *cli, const void *opaque, char **arguments)
+/* Appends the entries of a user, or of all if `name` is NULL. */
+static enum cli_exit read_rows(struct cli *cli, const char *broker, const char *name, json_t *rows)
 {
-    static const struct column columns[] = {{"USER", "username"},     {"POLICY", "policyType"},
-                                            {"RESOURCE", "resource"}, {"DECISION", "decision"},
-                                            {"ACTIONS", "actions"},   {"SOURCES", "sourceIps"},
-                                            {"GROUPS", "groups"}};
-    const struct acl_options *options = opaque;
     json_t *users;
-    json_t *rows = json_array();
-    bool found = arguments[0] == NULL;
-    enum cli_exit code = users_merged(cli, options->broker, &users);
+    bool found = name == NULL;
+    enum cli_exit code = users_merged(cli, broker, &users);
     for (size_t i = 0; i < json_array_size(users); i++) {
         const json_t *user = json_array_get(users, i);
-        if (arguments[0] == NULL ||
-            slice_equals_text(json_get_text(user, "username"), arguments[0])) {
+        if (name == NULL || slice_equals_text(json_get_text(user, "username"), name)) {
             found = true;
             add_rows(cli, user, rows);
         }
     }
     json_decref(users);
-    for (size_t i = json_array_size(rows); cli->dry_run && i > 0; i--) { // Of `acl revoke`.
+    return code == CLI_OK && !found ? cli_fail(cli, CLI_NOT_FOUND, "no such user: %s", name) : code;
+}
+
+/* Brokers take a resource's type in any case. */
+static bool same_resource(const char *a, const char *b)
+{
+    size_t type = strcspn(a, ":");
+    return strncasecmp(a, b, type) == 0 && strcmp(a + type, b + type) == 0;
+}
+
+static void keep_named(json_t *rows, const struct acl_options *options, char **resources)
+{
+    for (size_t i = json_array_size(rows); i > 0; i--) {
         const json_t *row = json_array_get(rows, i - 1);
-        if (strcmp(json_member_word(row, "resource"), arguments[1]) != 0 ||
+        char **named = resources;
+        while (*named != NULL && !same_resource(json_member_word(row, "resource"), *named)) {
+            named++;
+        }
+        if (*named == NULL ||
             strcmp(json_member_word(row, "policyType"), policy_type(options)) != 0) {
             json_array_remove(rows, i - 1);
         }
     }
-    output_sort(rows, columns, 3);
+}
+
+/* Takes rows. */
+static void print_rows(struct cli *cli, json_t *rows)
+{
+    output_sort(rows, columns, 4);
     output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
-    return code == CLI_OK && !found ? cli_fail(cli, CLI_NOT_FOUND, "no such user: %s", arguments[0])
-                                    : code;
+}
+
+static enum cli_exit run_list(struct cli *cli, const void *opaque, char **arguments)
+{
+    const struct acl_options *options = opaque;
+    json_t *rows = json_array();
+    enum cli_exit code = read_rows(cli, options->broker, arguments[0], rows);
+    print_rows(cli, rows);
+    return code;
+}
+
+/* --- Changing ----------------------------------------------------------------------------- */
+
+/* `plans` maps each distinct response to a user with those policies, and the groups that gave it.
+ */
+static void note_plan(json_t *plans, const char *name, struct slice group, struct slice body)
+{
+    json_t *policies = json_parse(body);
+    policies_sort(policies);
+    char *text = json_dumps(policies, JSON_COMPACT | JSON_SORT_KEYS);
+    json_t *known = json_object_get(plans, text);
+    if (known != NULL) {
+        json_object_set_new(
+            known, "groups",
+            json_sprintf("%s,%.*s", json_member_word(known, "groups"), SLICE_ARGS(group)));
+    } else if (text != NULL) {
+        json_object_set_new(plans, text,
+                            json_pack("{s:o, s:o, s:O}", "username", json_slice(slice_text(name)),
+                                      "groups", json_slice(group), "policies", policies));
+    }
+    free(text);
+    json_decref(policies);
+}
+
+/* Has each group rehearse the change, and appends the entries that the user would then have. */
+static enum cli_exit rehearse(struct cli *cli, const char *broker, const char *name,
+                              const struct command *request, json_t *rows)
+{
+    struct fan_out fan;
+    json_t *plans = json_object();
+    const char *text;
+    json_t *plan;
+    fan_open(cli, &fan, broker);
+    FAN_OUT(group, &fan)
+    {
+        struct cli_reply reply = {0};
+        enum cli_exit code = ask_leader(cli, group, request, &reply);
+        if (code == CLI_OK && !reply.unchecked) {
+            note_plan(plans, name, group->name, reply.command.body);
+        }
+        fan_note(&fan, code);
+        cli_reply_close(&reply);
+    }
+    json_object_foreach(plans, text, plan)
+    {
+        add_rows(cli, plan, rows);
+    }
+    enum cli_exit code = fan_end(&fan, FAN_NOT_SHOWN);
+    json_decref(plans);
+    fan_close(&fan);
+    return code;
+}
+
+static bool has_word(const json_t *words, const char *word)
+{
+    bool found = false;
+    for (size_t i = 0; i < json_array_size(words); i++) {
+        const char *each = json_string_value(json_array_get(words, i));
+        found |= each != NULL && word != NULL && strcasecmp(each, word) == 0;
+    }
+    return found;
+}
+
+/* Does an entry name all the actions and addresses of an earlier one? */
+static bool covers(const json_t *entry, const json_t *earlier)
+{
+    const json_t *named = json_object_get(entry, "actions");
+    const json_t *actions = json_object_get(earlier, "actions");
+    const json_t *sources = json_object_get(entry, "sourceIps");
+    bool covered =
+        json_array_size(sources) == 0 || json_equal(sources, json_object_get(earlier, "sourceIps"));
+    for (size_t i = 0; i < json_array_size(actions) && !has_word(named, "All"); i++) {
+        covered &= has_word(named, json_string_value(json_array_get(actions, i)));
+    }
+    return covered;
+}
+
+/* Appends a user's entries if the group's leader keeps only one for each resource, as Apache and
+ * releases before 0.4 do. A failure is left for the change to report. */
+static void read_replaceable(const struct cli *cli, const struct broker_data *group,
+                             struct slice subject, json_t *rows)
+{
+    struct cli quiet = cli_quiet(cli);
+    struct command request;
+    struct cli_reply reply = {0};
+    quiet.json = true; // For rows with arrays.
+    quiet.timeout_ms = cli->timeout_ms < PROBE_MS ? cli->timeout_ms : PROBE_MS;
+    command_init_request(&request, REQUEST_RAFTMQ_ROSTER, 1);
+    bool replaces = call_leader(&quiet, group, &request, &reply) == CLI_OK &&
+                    reply.command.code == RESPONSE_REQUEST_CODE_NOT_SUPPORTED;
+    command_init_request(&request, REQUEST_AUTH_GET_ACL, 1);
+    command_add(&request, "subject", subject);
+    if (replaces && ask_leader(&quiet, group, &request, &reply) == CLI_OK) {
+        json_t *acl = json_parse(reply.command.body);
+        add_rows(&quiet, acl, rows);
+        json_decref(acl);
+    }
+    cli_reply_close(&reply);
+}
+
+/* `entry` stands for all new entries, which differ only in their resources. */
+static enum cli_exit check_denies_stay(struct cli *cli, const struct acl_options *options,
+                                       char **resources, struct slice subject, const json_t *entry)
+{
+    struct fan_out fan;
+    struct cli quiet = cli_quiet(cli);
+    json_t *rows = json_array();
+    enum cli_exit code = CLI_OK;
+    fan_open(&quiet, &fan, options->broker);
+    FAN_OUT(group, &fan)
+    {
+        read_replaceable(cli, group, subject, rows);
+    }
+    keep_named(rows, options, resources);
+    for (size_t i = 0; code == CLI_OK && i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (strcmp(json_member_word(row, "decision"), "Deny") == 0 && !covers(entry, row)) {
+            code = cli_fail(cli, CLI_FAILED,
+                            "this would lift the deny for %s, because a broker of another kind or "
+                            "release keeps one entry per resource; name all denied actions and "
+                            "sources too, or run `raftmq acl revoke` first",
+                            json_member_word(row, "resource"));
+        }
+    }
+    json_decref(rows);
+    fan_close(&fan);
+    return code;
+}
+
+static enum cli_exit send_entries(struct cli *cli, const struct acl_options *options,
+                                  char **arguments, const json_t *acl)
+{
+    struct command request;
+    command_init_request(&request, REQUEST_AUTH_CREATE_ACL, 1);
+    command_add(&request, "subject", json_get_text(acl, "subject"));
+    if (!cli->dry_run) {
+        return users_change(cli, options->broker, &request, acl);
+    }
+    json_t *rows = json_array();
+    char *body = json_dumps(acl, JSON_COMPACT);
+    request.body = slice_text(body);
+    enum cli_exit code = rehearse(cli, options->broker, arguments[0], &request, rows);
+    keep_named(rows, options, arguments + 2);
+    output_sort(rows, columns, 4);
+    output_changes(cli, rows, columns, OUTPUT_COUNT(columns));
+    free(body);
+    return code;
+}
+
+static enum cli_exit put(struct cli *cli, const struct acl_options *options, char **arguments,
+                         const char *decision)
+{
+    json_t *sources = json_array();
+    for (size_t i = 0; i < options->sources.count; i++) {
+        if (strchr(options->sources.items[i], '.') == NULL) {
+            json_decref(sources);
+            return cli_fail(cli, CLI_USAGE, "--source: expected IPv4 addresses or CIDR blocks");
+        }
+        json_t *some = split(options->sources.items[i]);
+        json_array_extend(sources, some);
+        json_decref(some);
+    }
+    struct buf subject = {0};
+    json_t *entries = json_array();
+    for (char **resource = arguments + 2; *resource != NULL; resource++) {
+        json_array_append_new(entries, json_pack("{s:o, s:o, s:O, s:s}", "resource",
+                                                 json_slice(slice_text(*resource)), "actions",
+                                                 split(arguments[1]), "sourceIps", sources,
+                                                 "decision", decision));
+    }
+    buf_printf(&subject, "User:%s", arguments[0]);
+    json_t *acl = json_pack("{s:o, s:[{s:s, s:o}]}", "subject", json_slice(buf_slice(&subject)),
+                            "policies", "policyType", policy_type(options), "entries", entries);
+    enum cli_exit code = check_denies_stay(cli, options, arguments + 2, buf_slice(&subject),
+                                           json_array_get(entries, 0));
+    code = code == CLI_OK ? send_entries(cli, options, arguments, acl) : code;
+    json_decref(acl);
+    json_decref(sources);
+    buf_close(&subject);
+    return code;
+}
+
+static enum cli_exit run_grant(struct cli *cli, const void *options, char **arguments)
+{
+    return put(cli, options, arguments, "Allow");
+}
+
+static enum cli_exit run_deny(struct cli *cli, const void *options, char **arguments)
+{
+    return put(cli, options, arguments, "Deny");
+}
+
+static void warn_of_revocation(struct cli *cli, char **arguments, const json_t *removed)
+{
+    bool denies = false;
+    for (size_t i = 0; i < json_array_size(removed); i++) {
+        denies |= strcmp(json_member_word(json_array_get(removed, i), "decision"), "Deny") == 0;
+    }
+    if (denies) {
+        cli_fail(cli, CLI_OK, "warning: without its deny for %s, broader grants of %s apply there",
+                 arguments[1], arguments[0]);
+    } else if (json_array_size(removed) == 0) {
+        cli_fail(cli, CLI_OK,
+                 "warning: %s had no entry for %s; `raftmq acl list` shows broader ones",
+                 arguments[0], arguments[1]);
+    }
+}
+
+static enum cli_exit run_revoke(struct cli *cli, const void *opaque, char **arguments)
+{
+    const struct acl_options *options = opaque;
+    struct command request;
+    struct buf subject = {0};
+    if (arguments[1][0] == '\0') {
+        return cli_fail(cli, CLI_USAGE, "RESOURCE must not be empty");
+    }
+    struct cli quiet = cli_quiet(cli);
+    json_t *removed = json_array();
+    bool complete = read_rows(&quiet, options->broker, arguments[0], removed) == CLI_OK;
+    keep_named(removed, options, arguments + 1);
+    buf_printf(&subject, "User:%s", arguments[0]);
+    command_init_request(&request, REQUEST_AUTH_DELETE_ACL, 1);
+    command_add(&request, "subject", buf_slice(&subject));
+    command_add(&request, "resource", slice_text(arguments[1]));
+    command_add(&request, "policyType", slice_text(policy_type(options)));
+    enum cli_exit code = users_change(cli, options->broker, &request, NULL);
+    if (cli->dry_run && (code == CLI_OK || code == CLI_UNREACHABLE)) {
+        print_rows(cli, json_incref(removed));
+    }
+    if ((code == CLI_OK || code == CLI_UNREACHABLE) && (complete || json_array_size(removed) > 0)) {
+        warn_of_revocation(cli, arguments, removed);
+    }
+    json_decref(removed);
+    buf_close(&subject);
+    return code;
 }
 
 static const struct cli_flag put_flags[] = {
-    {'s', "source", CLI_TEXT, "IP[/BITS][,...]", "only for clients at these IPv4 addresses",
-     offsetof(struct acl_options, sources), 0, 0},
+    {'s', "source", CLI_LIST, "IP[/BITS][,...]",
+     "only for clients at these IPv4 addresses (repeatable)", offsetof(struct acl_options, sources),
+     0, 0},
     {'d', "default", CLI_SWITCH, NULL,
      "use the Default policy, which applies if no other entry matches",
      offsetof(struct acl_options, fallback), 0, 0},
@@ -183,35 +403,40 @@ const struct cli_command acl_commands[] = {
         .notes =
             "ACTIONS: Pub, Sub, Create, Update, Delete, Get, List or All, separated by commas.\n"
             "RESOURCE: Topic:NAME, Group:NAME, Cluster:NAME or *. A NAME may end with *.\n"
-            "The entry replaces an earlier one for the same resource.\n",
+            "It replaces an earlier grant for the same resource, and lifts a deny for that "
+            "resource\n"
+            "only for these actions and sources.\n",
         .flags = put_flags,
         .options_size = sizeof(struct acl_options),
         .arguments_min = 3,
         .arguments_max = ARGUMENTS_MAX,
         .run = run_grant,
+        .preview = run_grant,
     },
     {
         .noun = "acl",
         .verb = "deny",
         .arguments = "USER ACTIONS RESOURCE...",
         .summary = "Make an exception to a broader grant",
+        .notes = "It adds to the user's entries for the same resource.\n",
         .flags = put_flags,
         .options_size = sizeof(struct acl_options),
         .arguments_min = 3,
         .arguments_max = ARGUMENTS_MAX,
         .run = run_deny,
+        .preview = run_deny,
     },
     {
         .noun = "acl",
         .verb = "revoke",
         .arguments = "USER RESOURCE",
-        .summary = "Remove a user's entry for a resource",
+        .summary = "Remove a user's grant and denies for a resource",
         .flags = revoke_flags,
         .options_size = sizeof(struct acl_options),
         .arguments_min = 2,
         .arguments_max = 2,
         .run = run_revoke,
-        .preview = run_list,
+        .preview = run_revoke,
     },
     {
         .noun = "acl",

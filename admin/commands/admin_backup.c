@@ -90,7 +90,7 @@ static enum cli_exit run_topic(struct cli *cli, const void *options, char **argu
     FLAG('w', "work", CLI_TEXT, "DIR", "for temporary files (default: $TMPDIR or /var/tmp)", work)
 #define FLAG_ACCEPT_LOSS                                                                           \
     FLAG('L', "accept-loss", CLI_SWITCH, NULL,                                                     \
-         "where the time cannot be restored, take the last point before it", accept_loss)
+         "restore what there is, although the time or history cannot be reached", accept_loss)
 
 static const struct cli_flag status_flags[] = {RECORD_FLAG_VIA(struct backup_status_options), {0}};
 static const struct cli_flag list_flags[] = {FLAG_CONFIG, FLAG_OUTPUT, {0}};
@@ -141,6 +141,7 @@ const struct cli_command backup_commands[] = {
      .arguments = "",
      .summary = "Show how far each broker group is archived",
      .notes =
+         "Every replica looks at its archive first, for as long as --timeout allows.\n"
          "Exit status 5: a backup is failing or behind, cannot be restored yet, or nodes differ.\n",
      .flags = status_flags,
      .options_size = sizeof(struct backup_status_options),
@@ -157,7 +158,7 @@ const struct cli_command backup_commands[] = {
      .verb = "verify",
      .arguments = "",
      .summary = "Read a cluster's whole backup, and restore its state on trial",
-     .notes = "Exit status 1: an object is corrupt or missing.\n",
+     .notes = "Exit status 1: an object is corrupt or missing, or the backup ends too early.\n",
      .flags = verify_flags,
      .options_size = sizeof(struct archive_tool_options),
      .local = true,
@@ -203,7 +204,7 @@ const struct cli_command restore_commands[] = {
      .arguments = "TOPIC",
      .summary = "Copy a topic from the archive into a running cluster",
      .notes = "Messages keep their queues, offsets and store times. Undecided and delayed ones\n"
-              "are only counted.\n",
+              "are only counted. After an interruption, run the same command again.\n",
      .flags = topic_flags,
      .options_size = sizeof(struct archive_tool_options),
      .arguments_min = 1,

@@ -3,12 +3,20 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/commands/admin_backup.h"
 #include "admin/format/output.h"
+#include "common/base/clock.h"
+#include "common/remoting/extension.h"
 
 #include <string.h>
+#include <unistd.h>
+
+enum { POLL_MS = 100 };
+
+static const char unchecked[] = "not checked yet";
 
 static const struct column columns[] = {
-    {"BROKER", "group"},       {"BACKUP", "backup"}, {"OLDEST", "oldestTime"}, {"LAG", "lag"},
-    {"LAG BYTES", "lagBytes"}, {"BYTES", "bytes"},   {"LAST GAP", "gapTime"},  {"HEALTH", "health"},
+    {"BROKER", "group"},     {"BACKUP", "backup"},       {"OLDEST", "oldestTime"},
+    {"LAG", "lag"},          {"LAG BYTES", "lagBytes"},  {"BYTES", "bytes"},
+    {"LAST GAP", "gapTime"}, {"CHECKED", "checkedTime"}, {"HEALTH", "health"},
 };
 
 static const json_t *leader_status(const json_t *group)
@@ -34,9 +42,14 @@ static const char *health_of(const json_t *status)
         return "needs feature level 3";
     }
     const char *health = archive_health(status);
-    return health_parse(health) != HEALTH_OK || json_is_true(json_object_get(archive, "restorable"))
-               ? health
-               : "no checkpoint yet";
+    if (health_parse(health) != HEALTH_OK) {
+        return health;
+    }
+    if (!json_is_true(json_object_get(archive, "restorable"))) {
+        return "no checkpoint yet";
+    }
+    const json_t *checked = json_object_get(archive, "checkedTime"); // Release 0.3 has none.
+    return checked != NULL && json_integer_value(checked) == 0 ? unchecked : health;
 }
 
 static bool lacks_first_key(const json_t *archive, const json_t *other)
@@ -75,15 +88,79 @@ static void check_replicas(const json_t *group, json_t *row)
     }
 }
 
-static json_t *row_of(const json_t *group)
+/* Did this replica follow at feature level 4, and take the request? */
+static bool was_asked(const json_t *before, const json_t *status)
+{
+    const json_t *replicas = json_object_get(before, "replicas");
+    bool found = false;
+    for (size_t i = 0; i < json_array_size(replicas); i++) {
+        const json_t *replica = json_array_get(replicas, i);
+        const json_t *former = json_object_get(replica, "status");
+        found |=
+            json_is_true(json_object_get(replica, "asked")) &&
+            json_equal(json_object_get(former, "memberId"), json_object_get(status, "memberId")) &&
+            json_equal(json_object_get(former, "term"), json_object_get(status, "term")) &&
+            json_member_number(former, "featureLevel") >= 4;
+    }
+    return found;
+}
+
+/* Paths and endpoints may differ between nodes. What counts is that each finds the statement that
+ * the leader had made before they were asked. */
+static void check_places(const json_t *group, const json_t *before, json_t *row)
+{
+    const json_t *stated = json_object_get(leader_status(before), "archive");
+    const json_t *replicas = json_object_get(group, "replicas");
+    for (size_t i = 0; i < json_array_size(replicas); i++) {
+        const json_t *status = json_object_get(json_array_get(replicas, i), "status");
+        const json_t *archive = json_object_get(status, "archive");
+        const char *error = json_string_value(json_object_get(archive, "seenError"));
+        bool silent = json_is_true(json_object_get(archive, "checking"));
+        json_int_t node = json_member_number(status, "memberId");
+        if (json_object_get(archive, "seenTime") == NULL) {
+            continue; // It leads, or is down.
+        }
+        if (json_member_number(stated, "completeTime") == 0 || !was_asked(before, status) ||
+            !json_equal(json_object_get(archive, "backup"), json_object_get(stated, "backup"))) {
+            json_object_set_new(row, "health", json_string(unchecked));
+            json_object_set_new(
+                row, "error",
+                json_sprintf("node %lld has yet to look for the leader's uploads", node));
+        } else if (json_member_number(archive, "seenTime") <
+                   json_member_number(stated, "completeTime")) {
+            json_object_set_new(row, "health", json_string("nodes differ"));
+            json_object_set_new(
+                row, "error",
+                json_sprintf("node %lld does not see what the leader uploads (%s); compare their "
+                             "archiveUrl and credentials",
+                             node,
+                             silent          ? "its archive does not respond"
+                             : error != NULL ? error
+                                             : "its archive has an older backup"));
+            return;
+        }
+    }
+}
+
+/* `before` is NULL if the replicas were not asked to look. */
+static json_t *row_of(const json_t *group, const json_t *before)
 {
     const json_t *status = leader_status(group);
     json_t *archive = json_object_get(status, "archive");
     json_t *row = json_pack("{s:O, s:s}", "group", json_object_get(group, "group"), "health",
                             health_of(status));
     json_object_update(row, archive);
+    if (row_health(row) == HEALTH_OK && before != NULL &&
+        json_is_true(json_object_get(archive, "reading"))) {
+        json_object_set_new(row, "health", json_string(unchecked));
+        json_object_set_new(row, "error", json_string("the leader's archive does not respond"));
+    }
     if (row_health(row) == HEALTH_OK) {
         check_replicas(group, row);
+    }
+    if (row_health(row) == HEALTH_OK && before != NULL &&
+        json_member_number(status, "featureLevel") >= 4) {
+        check_places(group, before, row);
     }
     return row;
 }
@@ -147,37 +224,127 @@ enum cli_exit running_backups(struct cli *cli, json_t **backups)
     return code;
 }
 
+/* Returns how many replicas are looking at their archive. With a `cli`, it first asks all to, and
+ * notes in each whether it has agreed. */
+static size_t count_checking(struct cli *cli, const json_t *groups)
+{
+    struct cli_reply reply = {0};
+    struct command request;
+    size_t count = 0;
+    command_init_request(&request, REQUEST_RAFTMQ_BACKUP_CHECK, 1);
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        const json_t *replicas = json_object_get(json_array_get(groups, i), "replicas");
+        for (size_t k = 0; k < json_array_size(replicas); k++) {
+            json_t *replica = json_array_get(replicas, k);
+            const json_t *archive = json_object_get(json_object_get(replica, "status"), "archive");
+            const json_t *checking = json_object_get(archive, "checking");
+            if (cli == NULL || checking == NULL) {
+                count +=
+                    json_is_true(checking) && !json_is_true(json_object_get(archive, "failing"));
+            } else if (cli_call(cli, json_member_word(replica, "address"), &request, &reply) &&
+                       reply.command.code == 0) {
+                json_object_set_new(replica, "asked", json_true());
+                count++;
+            }
+        }
+    }
+    cli_reply_close(&reply);
+    return count;
+}
+
+/* Leaders compare the archive with their state only every few minutes, so they are asked to do it
+ * now. The console polls, and takes their last result. *groups is as `before`, but later. */
+static enum cli_exit await_checks(struct cli *cli, const char *via, json_t *before, json_t **groups)
+{
+    struct cli quiet = cli_quiet(cli);
+    uint64_t until_ms = clock_monotonic_ms(clock_system()) + cli->timeout_ms;
+    bool waiting = cli->on_behalf == NULL && count_checking(&quiet, before) > 0;
+    *groups = json_incref(before);
+    while (waiting) {
+        usleep(POLL_MS * 1000);
+        json_decref(*groups);
+        if (ask_groups(&quiet, via, groups) != CLI_OK) {
+            return ask_groups(cli, via, groups); // It says why not.
+        }
+        waiting =
+            count_checking(NULL, *groups) > 0 && clock_monotonic_ms(clock_system()) < until_ms;
+    }
+    return CLI_OK;
+}
+
+static const json_t *same_group(const json_t *groups, const json_t *group)
+{
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        const json_t *other = json_array_get(groups, i);
+        if (json_equal(json_object_get(other, "group"), json_object_get(group, "group"))) {
+            return other;
+        }
+    }
+    return NULL;
+}
+
+/* Appends a row for each group. */
+static enum cli_exit check_groups(struct cli *cli, const char *via, json_t *rows)
+{
+    json_t *before;
+    json_t *groups = NULL;
+    enum cli_exit code = ask_groups(cli, via, &before);
+    code = code == CLI_OK ? await_checks(cli, via, before, &groups) : code;
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        const json_t *group = json_array_get(groups, i);
+        json_array_append_new(
+            rows, row_of(group, cli->on_behalf == NULL ? same_group(before, group) : NULL));
+    }
+    json_decref(before);
+    json_decref(groups);
+    return code;
+}
+
+static bool has_unchecked(const json_t *rows)
+{
+    bool found = false;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        found |= strcmp(json_member_word(json_array_get(rows, i), "health"), unchecked) == 0;
+    }
+    return found;
+}
+
 enum cli_exit run_backup_status(struct cli *cli, const void *options, char **arguments)
 {
-    json_t *groups;
-    enum cli_exit code =
-        ask_groups(cli, ((const struct backup_status_options *)options)->via, &groups);
+    const char *via = ((const struct backup_status_options *)options)->via;
+    uint64_t until_ms = clock_monotonic_ms(clock_system()) + cli->timeout_ms;
+    json_t *rows = json_array();
+    enum cli_exit code = check_groups(cli, via, rows);
     (void)arguments;
+    // After an election or a node's start, the next round can tell.
+    while (code == CLI_OK && cli->on_behalf == NULL && has_unchecked(rows) &&
+           clock_monotonic_ms(clock_system()) < until_ms) {
+        usleep(POLL_MS * 1000);
+        json_array_clear(rows);
+        code = check_groups(cli, via, rows);
+    }
     if (code != CLI_OK) {
+        json_decref(rows);
         return code;
     }
-    json_t *rows = json_array();
     size_t i;
-    json_t *item;
-    json_array_foreach(groups, i, item)
+    json_t *row;
+    json_array_foreach(rows, i, row)
     {
-        json_t *row = row_of(item);
         if (!cli->json && json_object_get(row, "lagMs") != NULL) {
             json_object_set_new(row, "lag", json_duration(json_member_number(row, "lagMs")));
         }
         code = row_health(row) == HEALTH_OK ? code : CLI_DEGRADED;
-        json_array_append_new(rows, row);
     }
     output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
     fflush(cli->out);
-    json_array_foreach(rows, i, item)
+    json_array_foreach(rows, i, row)
     {
-        if (!cli->json && json_object_get(item, "error") != NULL) {
-            cli_fail(cli, CLI_OK, "%s: %s", json_member_word(item, "group"),
-                     json_member_word(item, "error"));
+        if (!cli->json && json_object_get(row, "error") != NULL) {
+            cli_fail(cli, CLI_OK, "%s: %s", json_member_word(row, "group"),
+                     json_member_word(row, "error"));
         }
     }
     json_decref(rows);
-    json_decref(groups);
     return code;
 }

@@ -89,7 +89,7 @@ static enum cli_exit check_not_foreign(struct cli *cli, const char *via, const c
 {
     struct brokers brokers;
     struct record record = {0};
-    enum cli_exit code = brokers_find(cli, &brokers);
+    enum cli_exit code = brokers_registered(cli, &brokers);
     if (code == CLI_OK && brokers_group(&brokers, name) != NULL) {
         code = record_open(cli, via, &record);
         if (code == CLI_OK && topology_group_named(record.topology, slice_text(name)) == NULL) {

@@ -76,14 +76,22 @@ static void print_space_warnings(struct cli *cli, const json_t *replica)
     }
     json_int_t freeing_ms = json_integer_value(json_object_get(status, "freeingAgeMs"));
     if (freeing_ms > 0) {
-        fprintf(cli->out,
-                "warning: %s: retention is blocked; add disk space, or set fileReservedTimeMs=%lld "
-                "and reload, which deletes all messages older than %.1f hours\n",
-                group, freeing_ms, (double)freeing_ms / (60 * 60 * 1000));
+        fprintf(
+            cli->out,
+            "warning: %s: retention is blocked; add disk space, or set fileReservedTimeMs=%lldms "
+            "and reload, which deletes all messages older than %.1f hours\n",
+            group, freeing_ms, (double)freeing_ms / (60 * 60 * 1000));
     }
     if (deleted > 0 && role != NULL && strcmp(role, "leader") == 0) {
         fprintf(cli->out, "warning: %s: %lld messages were deleted early because disks were full\n",
                 group, deleted);
+    }
+    if (json_is_true(json_object_get(status, "retentionPaused")) && role != NULL &&
+        strcmp(role, "leader") == 0) {
+        fprintf(cli->out,
+                "warning: %s: retention is paused; `raftmq config set retentionPaused=false` "
+                "resumes it\n",
+                group);
     }
     json_int_t archived = json_member_number(status, "historyArchiveBytes") -
                           json_member_number(status, "historyDeadBytes");

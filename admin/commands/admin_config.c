@@ -1,7 +1,8 @@
 /* raftmq config list|get|set|unset. */
-#include "admin/cluster/brokers.h"
+#include "admin/cluster/copied_change.h"
 #include "admin/format/output.h"
 #include "common/base/config_syntax.h"
+#include "common/base/config_value.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
@@ -21,11 +22,14 @@ struct survey {
     struct command request;
     json_t *keys; /* Those to show, as an object's keys. Empty: as the options say. */
     json_t *rows;
-    size_t answered;
 };
 
-static const struct column columns[] = {
-    {"KEY", "key"}, {"BROKER", "broker"}, {"VALUE", "value"}, {"SOURCE", "source"}};
+/* The last one is shown only by a dry run. */
+static const struct column columns[] = {{"KEY", "key"},
+                                        {"BROKER", "broker"},
+                                        {"VALUE", "value"},
+                                        {"SOURCE", "source"},
+                                        {"PRESENT VALUE", "previous"}};
 
 static const char *text_of(const json_t *object, const char *key)
 {
@@ -40,26 +44,76 @@ static bool is_shown(const struct survey *survey, const json_t *row)
                : survey->options->all || json_is_true(json_object_get(row, "changeable"));
 }
 
-static enum cli_exit ask_group(struct survey *survey, const struct broker_data *broker)
+static void init_listing(struct command *request)
+{
+    command_init_request(request, REQUEST_GET_BROKER_CONFIG, 1);
+    command_add(request, FIELD_SETTINGS, slice_text("sources"));
+}
+
+/* The caller frees *listed. */
+static enum cli_exit read_listing(struct cli *cli, const struct broker_data *broker,
+                                  const struct command *request, json_t **listed)
 {
     struct cli_reply reply = {0};
-    enum cli_exit code = ask_leader(survey->cli, broker, &survey->request, &reply);
-    json_t *listed = code == CLI_OK ? json_parse(reply.command.body) : NULL;
-    if (code == CLI_OK && !json_is_array(listed)) {
-        code = cli_fail(survey->cli, CLI_FAILED,
-                        "%.*s does not list its settings: upgrade its nodes to 0.3",
+    enum cli_exit code = ask_leader(cli, broker, request, &reply);
+    *listed = code == CLI_OK ? json_parse(reply.command.body) : NULL;
+    if (code == CLI_OK && !json_is_array(*listed) && !reply.unchecked) {
+        code =
+            cli_fail(cli, CLI_FAILED, "%.*s does not list its settings: upgrade its nodes to 0.3",
+                     SLICE_ARGS(broker->name));
+    }
+    cli_reply_close(&reply);
+    return code;
+}
+
+/* Replaces what any replica has listed. Without a leader that stays, since it helps in an outage.
+ */
+static enum cli_exit read_from_leader(struct cli *cli, const struct broker_data *broker,
+                                      json_t **listed)
+{
+    struct command request;
+    json_t *current = NULL;
+    leader_read_init(&request, REQUEST_GET_BROKER_CONFIG);
+    command_add(&request, FIELD_SETTINGS, slice_text("sources"));
+    enum cli_exit code = read_listing(cli, broker, &request, &current);
+    if (code != CLI_OK) {
+        json_decref(current);
+        return cli_fail(cli, code, "%.*s: its values are one replica's and may be out of date",
                         SLICE_ARGS(broker->name));
+    }
+    json_decref(*listed);
+    *listed = current;
+    return CLI_OK;
+}
+
+static enum cli_exit ask_group(struct survey *survey, const struct broker_data *broker)
+{
+    struct cli *cli = survey->cli;
+    struct command listing;
+    json_t *present = NULL;
+    json_t *listed = NULL;
+    init_listing(&listing);
+    enum cli_exit code = cli->dry_run ? read_listing(cli, broker, &listing, &present) : CLI_OK;
+    code = code == CLI_OK ? read_listing(cli, broker, &survey->request, &listed) : code;
+    if (code == CLI_OK && survey->request.code == REQUEST_GET_BROKER_CONFIG) {
+        code = read_from_leader(cli, broker, &listed);
+    }
+    if (code == CLI_OK && listed == NULL) { // Release 0.3 cannot tell the result.
+        listed = json_incref(present);
     }
     for (size_t i = 0; i < json_array_size(listed); i++) {
         json_t *row = json_array_get(listed, i);
+        const json_t *before = json_array_get(present, i);
+        if (strcmp(text_of(before, "key"), text_of(row, "key")) == 0) {
+            json_object_set(row, "previous", json_object_get(before, "value"));
+        }
         if (is_shown(survey, row)) {
             json_object_set_new(row, "broker", json_slice(broker->name));
             json_array_append(survey->rows, row);
         }
     }
-    survey->answered += code == CLI_OK;
+    json_decref(present);
     json_decref(listed);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -67,7 +121,8 @@ static bool agree(const json_t *a, const json_t *b)
 {
     return strcmp(text_of(a, "key"), text_of(b, "key")) == 0 &&
            strcmp(text_of(a, "value"), text_of(b, "value")) == 0 &&
-           strcmp(text_of(a, "source"), text_of(b, "source")) == 0;
+           strcmp(text_of(a, "source"), text_of(b, "source")) == 0 &&
+           strcmp(text_of(a, "previous"), text_of(b, "previous")) == 0;
 }
 
 /* For a table: one row for a key on which all `groups` agree. Takes rows, sorted by key. */
@@ -90,43 +145,71 @@ static json_t *fold(json_t *rows, size_t groups)
     return folded;
 }
 
+/* A line for each distinct value in words, with what it deletes. */
+static void tell_effects(struct cli *cli, const json_t *rows)
+{
+    json_t *due = json_object(); /* Bytes, by line. */
+    struct buf line = {0};
+    const char *text;
+    json_t *bytes;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *words = text_of(row, "inWords");
+        const char *effect = text_of(row, "effect");
+        if (words[0] != '\0' || effect[0] != '\0') {
+            buf_clear(&line);
+            buf_printf(&line, "%s is %s%s%s.", text_of(row, "key"),
+                       words[0] != '\0' ? words : text_of(row, "value"),
+                       effect[0] != '\0' ? ": " : "", effect);
+            json_object_set_new(due, buf_text(&line),
+                                json_integer(json_member_number(due, buf_text(&line)) +
+                                             json_member_number(row, "dueBytes")));
+        }
+    }
+    json_object_foreach(due, text, bytes)
+    {
+        buf_clear(&line);
+        if (json_integer_value(bytes) > 0) {
+            buf_put_text(&line, " Beyond it now: ");
+            config_value_words(CONFIG_BYTES, json_integer_value(bytes), &line);
+            buf_put_text(&line, " of log.");
+        }
+        output_line(cli->out, "%s%s", text, buf_text(&line));
+    }
+    buf_close(&line);
+    json_decref(due);
+}
+
 /* Asks the broker groups in turn and prints the rows. Takes survey->keys. */
 static enum cli_exit run_survey(struct survey *survey)
 {
     struct cli *cli = survey->cli;
-    const char *only = survey->options->broker;
     bool changes = survey->request.code == REQUEST_UPDATE_BROKER_CONFIG;
-    struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
-    code = code == CLI_OK ? broker_check(cli, &brokers, only) : code;
-    size_t count = code == CLI_OK ? brokers.info.broker_count : 0;
+    struct fan_out fan;
     survey->rows = json_array();
-    for (size_t i = 0; i < count; i++) {
-        const struct broker_data *broker = &brokers.info.brokers[i];
-        enum cli_exit ended = broker_chosen(broker, only) ? ask_group(survey, broker) : CLI_OK;
-        code = code == CLI_OK ? ended : code;
-        if (changes && ended == CLI_FAILED && survey->answered == 0) {
-            break; // The others would reject it too, or the cluster would be left divided.
-        }
+    fan_open(cli, &fan, survey->options->broker);
+    size_t count = fan.count;
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, ask_group(survey, group));
+        fan.persists = fan.answered > 0; // Stopping now would leave the cluster more divided.
     }
+    enum cli_exit code = changes ? copied_change_end(&fan) : fan_end(&fan, FAN_NOT_SHOWN);
     if (code == CLI_OK && json_array_size(survey->rows) == 0) {
         code =
             cli_fail(cli, CLI_NOT_FOUND, "no such setting; `raftmq config list --all` shows all");
-    } else if (survey->answered > 0) {
+    } else if (fan.answered > 0 || json_array_size(survey->rows) > 0) {
         json_t *rows = json_incref(survey->rows);
         output_sort(rows, columns, 2);
-        output_rows(cli, cli->json || only != NULL || count == 1 ? rows : fold(rows, count),
-                    columns, OUTPUT_COUNT(columns));
+        output_rows(cli, cli->json || count == 1 ? rows : fold(rows, count), columns,
+                    OUTPUT_COUNT(columns) - !cli->dry_run);
     }
-    if (changes && code != CLI_OK && survey->answered > 0) {
-        cli_fail(cli, code,
-                 "%zu of %zu broker groups have the change; the cluster record brings it to the "
-                 "others when they can take it, and without a record you must repeat the command",
-                 survey->answered, count);
+    if (changes && !cli->json) {
+        tell_effects(cli, survey->rows);
     }
     json_decref(survey->rows);
     json_decref(survey->keys);
-    brokers_close(&brokers);
+    fan_close(&fan);
     return code;
 }
 
@@ -136,8 +219,7 @@ static enum cli_exit run_show(struct cli *cli, const void *options, char **argum
     if (arguments[0] != NULL) {
         json_object_set_new_nocheck(survey.keys, arguments[0], json_true());
     }
-    command_init_request(&survey.request, REQUEST_GET_BROKER_CONFIG, 1);
-    command_add(&survey.request, FIELD_SETTINGS, slice_text("sources"));
+    init_listing(&survey.request);
     return run_survey(&survey);
 }
 
@@ -163,11 +245,7 @@ static enum cli_exit send_change(struct survey *survey, struct buf *body, bool v
                                  const char *usage)
 {
     enum cli_exit code;
-    if (valid && survey->cli->dry_run) { // The values that would be replaced.
-        command_init_request(&survey->request, REQUEST_GET_BROKER_CONFIG, 1);
-        command_add(&survey->request, FIELD_SETTINGS, slice_text("sources"));
-        code = run_survey(survey);
-    } else if (valid) {
+    if (valid) {
         command_init_request(&survey->request, REQUEST_UPDATE_BROKER_CONFIG, 1);
         command_add(&survey->request, FIELD_SETTINGS,
                     slice_text(survey->options->broker != NULL ? "group" : "cluster"));

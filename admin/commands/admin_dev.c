@@ -336,7 +336,7 @@ static bool cluster_ready(const struct dev *dev, int leaders[MEMBERS_MAX])
     if (raftmq_client_new(&options, &quiet.client, NULL) != RAFTMQ_OK) {
         return false;
     }
-    bool ready = brokers_find(&quiet, &brokers) == CLI_OK &&
+    bool ready = brokers_registered(&quiet, &brokers) == CLI_OK &&
                  brokers.info.broker_count == (size_t)dev->options->nodes;
     for (size_t i = 0; ready && i < brokers.info.broker_count; i++) {
         const struct broker_data *group = &brokers.info.brokers[i];

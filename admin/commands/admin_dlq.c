@@ -32,6 +32,7 @@ static const struct cli_flag show_flags[] = {
      offsetof(struct dlq_show_options, all), 0, 0},
     {'m', "max", CLI_NUMBER, "COUNT", "maximum number of messages (default: 100)",
      offsetof(struct dlq_show_options, max), 1, LETTERS_MAX},
+    SEARCH_FLAGS(struct dlq_show_options),
     {0},
 };
 
@@ -56,7 +57,7 @@ static const struct cli_flag replay_flags[] = {
 static const struct cli_flag purge_flags[] = {
     {'b', "broker", CLI_TEXT, "BROKER", "only this broker group",
      offsetof(struct dlq_purge_options, broker), 0, 0},
-    {'O', "older-than", CLI_NUMBER, "SECONDS", "only messages dead-lettered longer ago than this",
+    {'O', "older-than", CLI_NUMBER, "AGE", "only messages dead-lettered longer ago than this",
      offsetof(struct dlq_purge_options, older_s), 1, INT32_MAX},
     {'y', "yes", CLI_SWITCH, NULL, "purge the messages (default: only report them)",
      offsetof(struct dlq_purge_options, yes), 0, 0},

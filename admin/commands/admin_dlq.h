@@ -3,6 +3,7 @@
 #define ADMIN_COMMANDS_ADMIN_DLQ_H
 
 #include "admin/cluster/dead_letters.h"
+#include "admin/cluster/search_limits.h"
 
 /* Which letters of a group a command is about; what is NULL or 0 does not matter. */
 struct letter_selection {
@@ -21,6 +22,7 @@ struct dlq_show_options {
     struct letter_selection selection;
     bool all; /* Settled ones, too. */
     int64_t max;
+    struct search_options search;
 };
 
 struct dlq_replay_options {

@@ -136,7 +136,7 @@ static bool selects(const struct letter_selection *selection)
 enum cli_exit run_dlq_replay(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct dlq_replay_options *options = opaque;
-    struct brokers brokers;
+    struct fan_out fan;
     struct letter_queues queues = {0};
     struct replay_run run = {
         .cli = cli, .options = options, .queues = &queues, .letters = arguments + 1};
@@ -146,10 +146,8 @@ enum cli_exit run_dlq_replay(struct cli *cli, const void *opaque, char **argumen
                         "which letters: name them, or select them by --topic, --key, --message-id "
                         "or --since, or say --all");
     }
-    enum cli_exit code = brokers_find(cli, &brokers);
-    if (code == CLI_OK) {
-        code = letter_queues_find(cli, &brokers, arguments[0], options->selection.broker, &queues);
-    }
+    fan_open(cli, &fan, options->selection.broker);
+    enum cli_exit code = letter_queues_find(cli, &fan, arguments[0], &queues);
     if (code == CLI_OK) {
         code = check_names(&run);
     }
@@ -166,7 +164,7 @@ enum cli_exit run_dlq_replay(struct cli *cli, const void *opaque, char **argumen
                       replayed_members, OUTPUT_COUNT(replayed_members));
     }
     letter_queues_close(&queues);
-    brokers_close(&brokers);
+    fan_close(&fan);
     return code;
 }
 
@@ -209,7 +207,7 @@ static enum cli_exit purge_queue(struct cli *cli, struct letter_queue *queue,
     }
     json_t *row = json_pack("{s:o, s:i, s:I}", "broker", json_slice(queue->broker->name), "queue",
                             queue->id, "letters", (json_int_t)(end - queue->mark));
-    code = options->yes && !cli->dry_run ? letter_queue_settle(cli, queue, end) : CLI_OK;
+    code = options->yes || cli->dry_run ? letter_queue_settle(cli, queue, end) : CLI_OK;
     if (code == CLI_OK) {
         json_array_append(rows, row);
     }
@@ -220,13 +218,11 @@ static enum cli_exit purge_queue(struct cli *cli, struct letter_queue *queue,
 enum cli_exit run_dlq_purge(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct dlq_purge_options *options = opaque;
-    struct brokers brokers;
+    struct fan_out fan;
     struct letter_queues queues = {0};
     json_t *rows = json_array();
-    enum cli_exit code = brokers_find(cli, &brokers);
-    if (code == CLI_OK) {
-        code = letter_queues_find(cli, &brokers, arguments[0], options->broker, &queues);
-    }
+    fan_open(cli, &fan, options->broker);
+    enum cli_exit code = letter_queues_find(cli, &fan, arguments[0], &queues);
     for (size_t i = 0; code == CLI_OK && i < queues.count; i++) {
         code = purge_queue(cli, &queues.queues[i], options, rows);
     }
@@ -240,6 +236,6 @@ enum cli_exit run_dlq_purge(struct cli *cli, const void *opaque, char **argument
         code = cli_fail(cli, CLI_FAILED, "nothing was changed; --yes settles these");
     }
     letter_queues_close(&queues);
-    brokers_close(&brokers);
+    fan_close(&fan);
     return code;
 }

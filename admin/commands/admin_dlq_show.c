@@ -37,7 +37,7 @@ static enum cli_exit collect_groups(struct cli *cli, const struct broker_data *b
     struct cli_reply reply = {0};
     struct body body = {0};
     struct topic_table table;
-    command_init_request(&request, REQUEST_GET_ALL_TOPIC_CONFIG, 1);
+    leader_read_init(&request, REQUEST_GET_ALL_TOPIC_CONFIG);
     enum cli_exit code = ask_leader(cli, broker, &request, &reply);
     if (code == CLI_OK && topic_table_decode(reply.command.body, &body, &table) != STATUS_OK) {
         code = cli_nonsense(cli, broker->name);
@@ -112,12 +112,12 @@ static enum cli_exit count_as_allowed(struct cli *cli, const struct letter_queue
     return CLI_OK;
 }
 
-static enum cli_exit count_group(struct cli *cli, const struct brokers *brokers, const char *group,
-                                 const char *broker, json_t *rows)
+static enum cli_exit count_group(struct cli *cli, struct fan_out *fan, const char *group,
+                                 json_t *rows)
 {
     struct letter_queues queues;
     struct letter_count count = {.exact = true};
-    enum cli_exit code = letter_queues_find(cli, brokers, group, broker, &queues);
+    enum cli_exit code = letter_queues_find(cli, fan, group, &queues);
     for (size_t i = 0; code == CLI_OK && i < queues.count; i++) {
         code = count_as_allowed(cli, &queues.queues[i], &count);
     }
@@ -140,24 +140,27 @@ enum cli_exit run_dlq_list(struct cli *cli, const void *opaque, char **arguments
 {
     (void)arguments;
     const struct dlq_list_options *options = opaque;
-    struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
+    struct fan_out fan;
     json_t *groups = json_object();
     json_t *rows = json_array();
-    code = code == CLI_OK ? broker_check(cli, &brokers, options->broker) : code;
-    for (size_t i = 0; code == CLI_OK && i < brokers.info.broker_count; i++) {
-        if (broker_chosen(&brokers.info.brokers[i], options->broker)) {
-            code = collect_groups(cli, &brokers.info.brokers[i], groups);
-        }
+    fan_open(cli, &fan, options->broker);
+    FAN_OUT(broker, &fan)
+    {
+        fan_note(&fan, collect_groups(cli, broker, groups));
     }
+    fan_end(&fan, "its dead letters are not counted");
+    enum cli_exit code = fan_has_result(&fan) ? CLI_OK : fan.code;
     const char *group;
     json_t *unused;
     json_object_foreach(groups, group, unused)
     {
-        code = code == CLI_OK ? count_group(cli, &brokers, group, options->broker, rows) : code;
+        if (code == CLI_OK) {
+            fan_again(&fan);
+            code = count_group(cli, &fan, group, rows);
+        }
     }
     json_decref(groups);
-    brokers_close(&brokers);
+    fan_close(&fan);
     if (code != CLI_OK) {
         json_decref(rows);
         return code;
@@ -206,9 +209,28 @@ static enum cli_exit state_of(struct cli *cli, const struct letter_queue *queue,
     return code;
 }
 
-static enum cli_exit show_queue(struct cli *cli, const struct letter_queue *queue,
-                                const struct dlq_show_options *options, json_t *rows)
+struct listing {
+    const struct dlq_show_options *options;
+    struct queue_cursor from;
+    uint64_t deadline_ms;
+    json_t *rows;
+    bool advanced; /* So the time limit applies. */
+    bool stopped;
+};
+
+static void stop_at(struct cli *cli, struct listing *listing, const struct letter_queue *queue,
+                    int64_t offset, bool late)
 {
+    char id[LETTER_ID_SIZE];
+    letter_id_format(queue, offset, id);
+    search_tell_cursor(cli, late, id, listing->rows);
+    listing->stopped = true;
+}
+
+static enum cli_exit show_queue(struct cli *cli, const struct letter_queue *queue,
+                                struct listing *listing)
+{
+    const struct dlq_show_options *options = listing->options;
     struct letter_reader reader = {
         .queue = queue,
         .next = options->all ? queue->first : queue->mark,
@@ -216,9 +238,18 @@ static enum cli_exit show_queue(struct cli *cli, const struct letter_queue *queu
     };
     struct message letter;
     enum cli_exit code = CLI_OK;
-    while ((int64_t)json_array_size(rows) < options->max &&
-           letter_reader_next(cli, &reader, &letter, &code)) {
+    int order = queue_cursor_order(&listing->from, queue->broker->name, queue->id);
+    if (order == 0 && listing->from.offset > reader.next) {
+        reader.next = listing->from.offset;
+    }
+    while (order >= 0 && letter_reader_next(cli, &reader, &letter, &code)) {
         const char *state;
+        bool full = (int64_t)json_array_size(listing->rows) == options->max;
+        if (full || (listing->advanced && search_is_late(listing->deadline_ms))) {
+            stop_at(cli, listing, queue, letter.queue_offset, !full);
+            break;
+        }
+        listing->advanced = true;
         if (!letter_selected(&options->selection, &letter)) {
             continue;
         }
@@ -227,7 +258,7 @@ static enum cli_exit show_queue(struct cli *cli, const struct letter_queue *queu
             break;
         }
         if (options->all || strcmp(state, "open") == 0) {
-            json_array_append_new(rows, letter_json(cli, queue, &letter, state));
+            json_array_append_new(listing->rows, letter_json(cli, queue, &letter, state));
         }
     }
     letter_reader_close(&reader);
@@ -261,26 +292,29 @@ static enum cli_exit show_one(struct cli *cli, const struct letter_queues *queue
 enum cli_exit run_dlq_show(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct dlq_show_options *options = opaque;
-    struct brokers brokers;
+    struct fan_out fan;
     struct letter_queues queues = {0};
-    enum cli_exit code = brokers_find(cli, &brokers);
-    if (code == CLI_OK) {
-        code = letter_queues_find(cli, &brokers, arguments[0], options->selection.broker, &queues);
+    struct listing listing = {.options = options,
+                              .deadline_ms = search_deadline(cli, &options->search)};
+    if (queue_cursor_parse(cli, options->search.cursor, &listing.from) != CLI_OK) {
+        return CLI_USAGE;
     }
+    fan_open(cli, &fan, options->selection.broker);
+    enum cli_exit code = letter_queues_find(cli, &fan, arguments[0], &queues);
     if (code == CLI_OK && arguments[1] != NULL) {
         code = show_one(cli, &queues, arguments[1]);
     } else if (code == CLI_OK) {
-        json_t *rows = json_array();
-        for (size_t i = 0; code == CLI_OK && i < queues.count; i++) {
-            code = show_queue(cli, &queues.queues[i], options, rows);
+        listing.rows = json_array();
+        for (size_t i = 0; code == CLI_OK && !listing.stopped && i < queues.count; i++) {
+            code = show_queue(cli, &queues.queues[i], &listing);
         }
         if (code == CLI_OK) {
-            output_rows(cli, rows, letter_columns, OUTPUT_COUNT(letter_columns));
+            output_rows(cli, listing.rows, letter_columns, OUTPUT_COUNT(letter_columns));
         } else {
-            json_decref(rows);
+            json_decref(listing.rows);
         }
     }
     letter_queues_close(&queues);
-    brokers_close(&brokers);
+    fan_close(&fan);
     return code;
 }

@@ -65,6 +65,21 @@ static void check_nameserver(struct doctor *doctor, const char *address, size_t 
     cli_reply_close(&reply);
 }
 
+/* By the value in effect, which may have been set at run time. */
+static bool deletes_when_full(struct doctor *doctor, const char *address)
+{
+    struct command request;
+    struct cli_reply reply = {0};
+    command_init_request(&request, REQUEST_GET_BROKER_CONFIG, 1);
+    json_t *settings = cli_call(doctor->cli, address, &request, &reply)
+                           ? findings_shared_settings(reply.command.body)
+                           : NULL;
+    bool deletes = strcmp(text_of(settings, "cleanFileForciblyEnable"), "false") != 0;
+    json_decref(settings);
+    cli_reply_close(&reply);
+    return deletes;
+}
+
 static void check_node(struct doctor *doctor, const char *node, const char *address)
 {
     struct cli_reply reply = {0};
@@ -74,11 +89,13 @@ static void check_node(struct doctor *doctor, const char *node, const char *addr
         add_failure(doctor, "settings", node, "Check the node's log and run the command again.",
                     &reply);
     }
+    bool deletes = deletes_when_full(doctor, address);
     int64_t sent_ms = (int64_t)clock_wall_ms(clock_system());
     json_t *host = ask(doctor, address, REQUEST_RAFTMQ_DIAGNOSE, &reply)
                        ? json_parse(reply.command.body)
                        : NULL;
     if (host != NULL) {
+        json_object_set_new(host, "deletesWhenFull", json_boolean(deletes));
         findings_add_host(doctor->findings, node, host, sent_ms,
                           (int64_t)clock_wall_ms(clock_system()));
     } else {

@@ -1,4 +1,5 @@
 /* raftmq group: consumer groups, who is in them and how far they are. */
+#include "admin/cluster/fan_out.h"
 #include "admin/cluster/inventory.h"
 #include "admin/cluster/lite_lag.h"
 #include "admin/commands/admin_recover.h"
@@ -250,10 +251,11 @@ static void print(struct cli *cli, json_t *result)
     }
     json_t *age = json_duration(json_member_number(result, "lagMs"));
     bool aged = json_member_number(result, "lagMs") > 0;
-    output_line(cli->out, "%s: %lld messages behind%s%s, %zu clients",
-                json_member_word(result, "group"), json_member_number(result, "lag"),
-                aged ? ", the oldest by " : "", aged ? json_string_value(age) : "",
-                json_array_size(members));
+    output_line(cli->out, "%s: %s%lld messages behind%s%s, %zu clients",
+                json_member_word(result, "group"),
+                json_object_size(cli->missing) > 0 ? "at least " : "",
+                json_member_number(result, "lag"), aged ? ", the oldest by " : "",
+                aged ? json_string_value(age) : "", json_array_size(members));
     json_decref(age);
     if (json_member_number(result, "disagreeing") > 0) {
         output_line(cli->out, "The clients' subscriptions disagree, so messages may be skipped.");
@@ -317,18 +319,21 @@ static enum cli_exit run_describe(struct cli *cli, const void *options, char **a
 {
     (void)options;
     const char *group = arguments[0];
-    struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
+    struct fan_out fan;
+    fan_open(cli, &fan, NULL);
     json_t *result =
         json_pack("{s:o, s:i, s:[], s:[], s:[]}", "group", json_slice(slice_text(group)), "lag", 0,
                   "members", "queues", "settings");
     json_t *queues = json_object_get(result, "queues");
     int64_t lag = 0;
     bool detailed = true;
-    for (size_t i = 0; code == CLI_OK && i < brokers.info.broker_count; i++) {
-        code = describe_at(cli, group, &brokers.info.brokers[i], result, &lag, &detailed);
+    FAN_OUT(broker, &fan)
+    {
+        fan_note(&fan, describe_at(cli, group, broker, result, &lag, &detailed));
     }
-    brokers_close(&brokers);
+    enum cli_exit code = fan_end(&fan, "its queues and its lag are not shown");
+    bool shows = fan_has_result(&fan);
+    fan_close(&fan);
     bool exists = json_array_size(json_object_get(result, "settings")) > 0;
     bool idle =
         json_array_size(queues) == 0 && json_array_size(json_object_get(result, "members")) == 0;
@@ -340,9 +345,10 @@ static enum cli_exit run_describe(struct cli *cli, const void *options, char **a
     }
     output_sort(queues, queue_columns, 3);
     add_totals(result, lag);
-    if (code == CLI_OK && cli->json) {
+    shows = shows && code != CLI_NOT_FOUND;
+    if (shows && cli->json) {
         output_json(cli, json_incref(result));
-    } else if (code == CLI_OK) {
+    } else if (shows) {
         print(cli, result);
     }
     json_decref(result);

@@ -1,11 +1,13 @@
 /* raftmq group create|delete. */
+#include "admin/cluster/fan_out.h"
 #include "admin/cluster/group_copies.h"
-#include "admin/cluster/inventory.h"
+#include "admin/cluster/roster.h"
 #include "admin/cluster/spread.h"
-#include "admin/cluster/topic_places.h"
 #include "admin/format/output.h"
+#include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 
 struct edit_options {
@@ -26,21 +28,24 @@ struct edit {
                            const struct group_config *existing);
     json_t *rows;
     struct group_config model; /* For `create`: what a broker group gets that lacks it. */
+    json_t *recorded;          /* roster_group_settings(), once a broker group was not reached. */
+    struct buf kept;           /* put_kept() of the broker group that was changed last. */
 };
 
+/* The last one is for deletions. */
 static const struct column columns[] = {
-    {"GROUP", "group"}, {"BROKER", "broker"}, {"RESULT", "result"}};
+    {"GROUP", "group"}, {"BROKER", "broker"}, {"RESULT", "result"}, {"UNREAD", "unread"}};
 
 static enum cli_exit submit(struct edit *edit, const struct broker_data *broker,
                             const struct command *request, const char *result)
 {
     struct cli_reply reply = {0};
-    enum cli_exit code =
-        edit->cli->dry_run ? CLI_OK : ask_leader(edit->cli, broker, request, &reply);
+    enum cli_exit code = ask_leader(edit->cli, broker, request, &reply);
     if (code == CLI_OK) {
         json_array_append_new(edit->rows,
-                              json_pack("{s:o, s:o, s:s}", "group", json_slice(edit->name),
-                                        "broker", json_slice(broker->name), "result", result));
+                              json_pack("{s:o, s:o, s:o}", "group", json_slice(edit->name),
+                                        "broker", json_slice(broker->name), "result",
+                                        json_outcome(edit->cli, result)));
     }
     cli_reply_close(&reply);
     return code;
@@ -85,6 +90,28 @@ static void change_attributes(struct group_config *config, bool exists, const ch
     config->attribute_count = count;
 }
 
+static void change_fields(struct group_config *config, const struct edit_options *options)
+{
+    if (options->retries >= 0) {
+        config->retry_times_max = (int32_t)options->retries;
+    }
+    if (options->orderly || options->concurrent) {
+        config->consume_orderly = options->orderly;
+    }
+}
+
+/* Two configurations give the same text if they are equal after the change. */
+static void put_kept(struct group_config config, const struct edit_options *options,
+                     struct buf *out)
+{
+    struct arena arena = {0};
+    change_fields(&config, options);
+    change_attributes(&config, false, options->attributes, &arena);
+    buf_clear(out);
+    group_config_encode(&config, out);
+    arena_close(&arena);
+}
+
 static enum cli_exit create_on(struct edit *edit, const struct broker_data *broker,
                                const struct group_config *existing)
 {
@@ -92,12 +119,8 @@ static enum cli_exit create_on(struct edit *edit, const struct broker_data *brok
     struct group_config config = existing != NULL ? *existing : edit->model;
     struct command request;
     struct buf body = {0};
-    if (options->retries >= 0) {
-        config.retry_times_max = (int32_t)options->retries;
-    }
-    if (options->orderly || options->concurrent) {
-        config.consume_orderly = options->orderly;
-    }
+    const struct group_config before = config;
+    change_fields(&config, options);
     struct arena arena = {0};
     change_attributes(&config, existing != NULL, options->attributes, &arena);
     group_config_encode(&config, &body);
@@ -105,23 +128,36 @@ static enum cli_exit create_on(struct edit *edit, const struct broker_data *brok
     command_init_request(&request, REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, 1);
     request.body = buf_slice(&body);
     enum cli_exit code = submit(edit, broker, &request, existing != NULL ? "updated" : "created");
+    if (code == CLI_OK) {
+        put_kept(before, options, &edit->kept);
+    }
     buf_close(&body);
     return code;
 }
 
-/* A consumer group needs no settings to read a topic. Quiet, because Delete does not imply Get. */
-static bool reads_on(const struct edit *edit, const struct broker_data *broker)
+/* The number of its queues with offsets, and in *unread their lag. A consumer group needs no
+ * settings to read a topic. Quiet, because Delete does not imply Get; *unread is then NULL. */
+static size_t read_offsets(const struct edit *edit, const struct broker_data *broker,
+                           json_t **unread)
 {
-    struct cli quiet = *edit->cli;
+    struct cli quiet = cli_quiet(edit->cli);
     struct command request;
-    json_t *detail = NULL;
-    quiet.err = NULL;
-    command_init_request(&request, REQUEST_RAFTMQ_GROUP_DETAIL, 1);
+    struct cli_reply reply = {0};
+    struct body body = {0};
+    struct consume_stats stats = {0};
+    json_int_t lag = 0;
+    command_init_request(&request, REQUEST_GET_CONSUME_STATS, 1);
     command_add(&request, "consumerGroup", edit->name);
-    bool reads = ask_if_supported(&quiet, broker, &request, &detail) == CLI_OK &&
-                 json_array_size(json_object_get(detail, "queues")) > 0;
-    json_decref(detail);
-    return reads;
+    bool known = ask_leader(&quiet, broker, &request, &reply) == CLI_OK &&
+                 consume_stats_decode(reply.command.body, &body, &stats) == STATUS_OK;
+    size_t count = known ? stats.count : 0;
+    for (size_t i = 0; i < count; i++) {
+        lag += stats.entries[i].broker_offset - stats.entries[i].consumer_offset;
+    }
+    *unread = known ? json_integer(lag) : NULL;
+    body_close(&body);
+    cli_reply_close(&reply);
+    return count;
 }
 
 static enum cli_exit delete_on(struct edit *edit, const struct broker_data *broker,
@@ -133,10 +169,15 @@ static enum cli_exit delete_on(struct edit *edit, const struct broker_data *brok
     command_add(&request, "groupName", edit->name);
     command_add(&request, "cleanOffset", clean);
     command_add(&request, "removeOffset", clean); // The field's name before RocketMQ 5.0.
-    if (existing == NULL && (edit->options->keep_offsets || !reads_on(edit, broker))) {
-        return CLI_OK;
-    }
-    return submit(edit, broker, &request, edit->cli->dry_run ? "would be deleted" : "deleted");
+    json_t *unread = NULL;
+    size_t offsets = edit->options->keep_offsets ? 0 : read_offsets(edit, broker, &unread);
+    size_t row = json_array_size(edit->rows);
+    // Such a group needs no settings, and no request lists its offsets in LMQs.
+    offsets += !edit->options->keep_offsets && slice_starts_with(edit->name, LMQ_PREFIX);
+    enum cli_exit code =
+        existing == NULL && offsets == 0 ? CLI_OK : submit(edit, broker, &request, "deleted");
+    json_object_set_new(json_array_get(edit->rows, row), "unread", unread);
+    return code;
 }
 
 static enum cli_exit edit_on(struct edit *edit, const struct broker_data *broker)
@@ -151,18 +192,46 @@ static enum cli_exit edit_on(struct edit *edit, const struct broker_data *broker
     return code;
 }
 
-/* A broker group that does not respond is reported when its turn to be changed comes. The model
- * borrows from *kept. */
-static void survey(struct edit *edit, const struct brokers *brokers, struct body *kept)
+/* The record's word on a broker group. With HOLDS, *config borrows from *body. */
+static enum holding recall(struct edit *edit, const struct brokers *brokers,
+                           const struct broker_data *broker, struct body *body,
+                           struct group_config *config)
+{
+    if (edit->recorded == NULL) {
+        edit->recorded = roster_group_settings(edit->cli, brokers, edit->name);
+    }
+    const json_t *settings =
+        json_object_getn(edit->recorded, (const char *)broker->name.data, broker->name.size);
+    if (!json_is_string(settings)) {
+        return json_is_false(settings) ? HOLDS_NOT : HOLDS_MAYBE;
+    }
+    return group_config_decode(slice_text(json_string_value(settings)), body, config) == STATUS_OK
+               ? HOLDS
+               : HOLDS_MAYBE;
+}
+
+/* Chooses the model, which borrows from *kept. Fails if the consumer group may exist only where
+ * nobody can see it. Other failures are reported when the broker group's turn comes. */
+static enum cli_exit survey(struct edit *edit, const struct brokers *brokers, struct body *kept)
 {
     struct cli quiet = *edit->cli;
+    const struct broker_data *unknown = NULL;
+    bool exists = false;
     quiet.err = NULL;
     edit->model = group_config_default(edit->name);
     for (size_t i = 0; i < brokers->info.broker_count; i++) {
+        const struct broker_data *broker = &brokers->info.brokers[i];
         struct body body = {0};
         struct group_table table;
-        (void)group_table_read(&quiet, &brokers->info.brokers[i], edit->name, &body, &table);
+        struct group_config recorded;
+        enum cli_exit code = group_table_read(&quiet, broker, edit->name, &body, &table);
         const struct group_config *found = group_table_find(&table, edit->name);
+        if (code == CLI_UNREACHABLE) {
+            enum holding holding = recall(edit, brokers, broker, &body, &recorded);
+            found = holding == HOLDS ? &recorded : NULL;
+            unknown = holding == HOLDS_MAYBE && unknown == NULL ? broker : unknown;
+        }
+        exists |= found != NULL;
         if (found != NULL && group_config_is_default(&edit->model)) {
             edit->model = *found;
             body_close(kept);
@@ -171,66 +240,95 @@ static void survey(struct edit *edit, const struct brokers *brokers, struct body
             body_close(&body);
         }
     }
+    return exists || unknown == NULL
+               ? CLI_OK
+               : tell_maybe_there(edit->cli, unknown, edit->name, edit->options->broker);
+}
+
+/* The record writes all settings, so it must not get a change for a broker group that has others.
+ */
+static bool may_spread(struct edit *edit, const struct fan_out *fan, const struct spread *spread)
+{
+    bool alike = true;
+    for (size_t i = 0; alike && edit->apply == create_on && i < fan->brokers.info.broker_count;
+         i++) {
+        const struct broker_data *broker = &fan->brokers.info.brokers[i];
+        if (json_object_getn(spread->reached, (const char *)broker->name.data, broker->name.size) !=
+            NULL) {
+            continue;
+        }
+        struct body body = {0};
+        struct buf kept = {0};
+        struct group_config config;
+        enum holding holding = recall(edit, &fan->brokers, broker, &body, &config);
+        if (holding == HOLDS) {
+            put_kept(config, edit->options, &kept);
+        }
+        alike = holding == HOLDS_NOT ||
+                (holding == HOLDS && slice_equals(buf_slice(&kept), buf_slice(&edit->kept)));
+        if (holding == HOLDS && !alike) {
+            cli_fail(edit->cli, CLI_OK, "%.*s has other settings for %.*s, which stay as they are",
+                     SLICE_ARGS(broker->name), SLICE_ARGS(edit->name));
+        }
+        buf_close(&kept);
+        body_close(&body);
+    }
+    return alike;
 }
 
 /* A broker group that is down does not keep the change from the others. */
-static enum cli_exit edit_chosen(struct edit *edit, const struct brokers *brokers)
+static enum cli_exit edit_chosen(struct edit *edit, struct fan_out *fan)
 {
     struct spread spread;
-    enum cli_exit worst = CLI_OK;
     spread_init(&spread);
-    for (size_t i = 0; i < brokers->info.broker_count; i++) {
-        const struct broker_data *broker = &brokers->info.brokers[i];
-        if (broker_chosen(broker, edit->options->broker) &&
-            (worst == CLI_OK || worst == CLI_UNREACHABLE)) {
-            enum cli_exit code = edit_on(edit, broker);
-            worst = code != CLI_OK ? code : worst;
-            if (code == CLI_OK) {
-                spread_note_reached(&spread, broker);
-            }
+    FAN_OUT(broker, fan)
+    {
+        enum cli_exit code = edit_on(edit, broker);
+        fan_note(fan, code);
+        if (code == CLI_OK) {
+            spread_note_reached(&spread, broker);
         }
     }
-    if (edit->options->broker == NULL && (worst == CLI_OK || worst == CLI_UNREACHABLE) &&
-        !edit->cli->dry_run) {
-        enum spread_change change = edit->apply == create_on      ? SPREAD_GROUP
-                                    : edit->options->keep_offsets ? SPREAD_GROUP_SETTINGS_DELETION
-                                                                  : SPREAD_GROUP_DELETION;
-        if (!spread_to_rest(edit->cli, &spread, change, edit->name) && change != SPREAD_GROUP &&
-            worst == CLI_OK) {
-            worst = tell_missing(edit->cli, brokers, "repeat the command when the group is back");
-        }
-    }
+    enum spread_change change = edit->apply == create_on      ? SPREAD_GROUP
+                                : edit->options->keep_offsets ? SPREAD_GROUP_SETTINGS_DELETION
+                                                              : SPREAD_GROUP_DELETION;
+    bool recorded = edit->options->broker == NULL && fan_has_result(fan) &&
+                    may_spread(edit, fan, &spread) &&
+                    spread_to_rest(edit->cli, &spread, change, edit->name);
     spread_close(&spread);
-    return worst;
+    if (recorded && json_array_size(edit->rows) == 0) { // Not proof that it does not exist.
+        return fan_end(fan, "no other broker group has the consumer group");
+    }
+    return recorded ? fan->code : fan_end(fan, "repeat the command when the group is back");
 }
 
 static enum cli_exit edit_everywhere(struct edit *edit)
 {
     struct cli *cli = edit->cli;
-    struct brokers brokers;
+    struct fan_out fan;
     if (!group_name_valid(edit->name)) {
         return cli_fail(cli, CLI_USAGE,
                         "invalid group name; use the characters A-Z a-z 0-9 _ - %% |");
     }
     struct body model = {0};
     edit->rows = json_array();
-    enum cli_exit code = brokers_find(cli, &brokers);
-    if (code == CLI_OK) {
-        code = broker_check(cli, &brokers, edit->options->broker);
+    fan_open(cli, &fan, edit->options->broker);
+    if (fan.code == CLI_OK && edit->apply == create_on) {
+        fan.code = survey(edit, &fan.brokers, &model);
     }
-    if (code == CLI_OK && edit->apply == create_on) {
-        survey(edit, &brokers, &model);
-    }
-    code = code == CLI_OK ? edit_chosen(edit, &brokers) : code;
+    enum cli_exit code = fan.code == CLI_OK ? edit_chosen(edit, &fan) : fan.code;
     if (json_array_size(edit->rows) > 0) {
-        output_rows(cli, json_incref(edit->rows), columns, OUTPUT_COUNT(columns));
+        output_rows(cli, json_incref(edit->rows), columns,
+                    OUTPUT_COUNT(columns) - (edit->apply == create_on));
     } else if (code == CLI_OK) {
         code = cli_fail(cli, CLI_NOT_FOUND, "consumer group %.*s does not exist",
                         SLICE_ARGS(edit->name));
     }
     json_decref(edit->rows);
+    json_decref(edit->recorded);
+    buf_close(&edit->kept);
     body_close(&model);
-    brokers_close(&brokers);
+    fan_close(&fan);
     return code;
 }
 
@@ -299,6 +397,7 @@ const struct cli_command group_edit_commands[] = {
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_create,
+        .preview = run_create,
     },
     {
         .noun = "group",

@@ -1,10 +1,12 @@
 /* raftmq message: send one, take it back, get one by its id, find some by key. What a consumer does
  * is in admin_message_pop.c. */
 #include "admin/commands/admin_message.h"
-#include "admin/cluster/lookup.h"
+#include "admin/cluster/fan_out.h"
+#include "admin/cluster/key_walk.h"
 #include "admin/format/message_json.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
+#include "common/base/base64url.h"
 #include "common/base/clock.h"
 #include "common/base/decimal.h"
 #include "common/base/random.h"
@@ -33,7 +35,7 @@ struct send_options {
     struct cli_list properties;
 };
 
-enum { DELAY_LEVEL_MAX = 1024, ACKS_MAX = 1024 };
+enum { DELAY_LEVEL_MAX = 1024, ACKS_MAX = 1024, FOUND_MAX = 100000 };
 
 static const struct send_options send_defaults = {.queue_id = -1};
 
@@ -63,13 +65,14 @@ struct query_options {
     int64_t since_s; /* 0: however old. */
     bool unique;
     struct match_options match;
+    struct search_options search;
 };
 
 static const struct query_options query_defaults = {.max = 32};
 
 static const struct cli_flag query_flags[] = {
     {'m', "max", CLI_NUMBER, "COUNT", "maximum per broker group (default: 32)",
-     offsetof(struct query_options, max), 1, 64},
+     offsetof(struct query_options, max), 1, FOUND_MAX},
     {'s', "since", CLI_NUMBER, "SECONDS", "only messages stored within this time",
      offsetof(struct query_options, since_s), 1, INT32_MAX},
     {'w', "time", CLI_TEXT, "TIME", "only messages stored from this time on",
@@ -77,6 +80,7 @@ static const struct cli_flag query_flags[] = {
     MATCH_FLAGS(struct query_options),
     {'u', "unique", CLI_SWITCH, NULL, "treat KEY as a producer-assigned message id",
      offsetof(struct query_options, unique), 0, 0},
+    SEARCH_FLAGS(struct query_options),
     {0},
 };
 
@@ -336,14 +340,72 @@ static enum cli_exit run_send(struct cli *cli, const void *opaque, char **argume
     return code;
 }
 
+/* The leader asks each broker group that may have a copy, and fails without its response. While
+ * producers can create topics, that is every group. */
+static enum cli_exit reach_holders(struct cli *cli, const char *topic)
+{
+    struct fan_out fan;
+    struct route route;
+    struct command request;
+    struct cli_reply reply = {0};
+    bool creates = false;
+    (void)route_read(cli, TOPIC_DEFAULT, &route, &creates);
+    route_close(&route);
+    if (creates) {
+        fan_open(cli, &fan, NULL);
+    } else {
+        fan_open_topic(cli, &fan, topic, NULL);
+    }
+    command_init_request(&request, REQUEST_GET_TOPIC_CONFIG, 1);
+    command_add(&request, "topic", slice_text(topic));
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, call_leader(cli, group, &request, &reply));
+    }
+    enum cli_exit code = fan_end(&fan, "it may have a copy of the message");
+    cli_reply_close(&reply);
+    fan_close(&fan);
+    return code;
+}
+
+/* The handle is base64url of "v1 TOPIC BROKER ...". */
+static enum cli_exit rehearse_recall(struct cli *cli, const char *topic, const char *handle)
+{
+    struct buf text = {0};
+    char broker[NAME_MAX_SIZE + 1];
+    bool valid = base64url_decode(slice_text(handle), &text) &&
+                 sscanf(buf_text(&text), "v1 %*s %255s", broker) == 1;
+    buf_close(&text);
+    if (!valid) {
+        return cli_fail(cli, CLI_USAGE, "the topic or the recall handle is not valid");
+    }
+    struct fan_out fan;
+    struct command request;
+    struct cli_reply reply = {0};
+    command_init_request(&request, REQUEST_RECALL_MESSAGE, 1);
+    command_add(&request, "topic", slice_text(topic));
+    command_add(&request, "recallHandle", slice_text(handle));
+    fan_open_topic(cli, &fan, topic, broker);
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, ask_leader(cli, group, &request, &reply));
+    }
+    enum cli_exit code = fan_end(&fan, "it has the message");
+    cli_reply_close(&reply);
+    fan_close(&fan);
+    return code == CLI_OK && !cli->unchecked ? reach_holders(cli, topic) : code;
+}
+
 static enum cli_exit run_recall(struct cli *cli, const void *options, char **arguments)
 {
     static const struct column members[] = {{"topic", "topic"}, {"result", "result"}};
     (void)options;
     struct raftmq_error error;
     enum cli_exit code = topic_check(cli, arguments[0]);
-    if (code == CLI_OK && !cli->dry_run &&
-        raftmq_recall(cli->client, arguments[0], arguments[1], 0, &error) != RAFTMQ_OK) {
+    if (code == CLI_OK && cli->dry_run) {
+        code = rehearse_recall(cli, arguments[0], arguments[1]);
+    } else if (code == CLI_OK &&
+               raftmq_recall(cli->client, arguments[0], arguments[1], 0, &error) != RAFTMQ_OK) {
         code = cli_client_failed(cli, &error);
     }
     if (code == CLI_OK) {
@@ -382,7 +444,9 @@ static enum cli_exit locate(struct cli *cli, const char *name, struct host *host
     if (code == CLI_OK) {
         code = broker_check(cli, &brokers, name);
     }
-    if (code == CLI_OK && !broker_host(brokers_group(&brokers, name), host)) {
+    if (code == CLI_OK && broker_is_down(brokers_group(&brokers, name))) {
+        code = tell_down(cli, brokers_group(&brokers, name), "the message cannot be read");
+    } else if (code == CLI_OK && !broker_host(brokers_group(&brokers, name), host)) {
         code = cli_nonsense(cli, slice_text("nameserver"));
     }
     brokers_close(&brokers);
@@ -440,30 +504,55 @@ static enum cli_exit run_get(struct cli *cli, const void *opaque, char **argumen
     return code;
 }
 
+static enum cli_exit tell_none(struct cli *cli, const struct key_walk *walk,
+                               const struct lookup *lookup)
+{
+    const struct message_match *match = lookup->match;
+    bool narrowed = match_filters(match) || match->from_ms > 0 || match->until_ms < INT64_MAX;
+    if (key_walk_is_complete(walk) && match->unreadable == 0) {
+        return cli_fail(cli, CLI_NOT_FOUND, "no %smessage of %s has the key %s%s",
+                        walk->cursor == NULL ? "" : "further ", lookup->topic, lookup->key,
+                        narrowed ? " and matches the filter" : "");
+    }
+    output_rows(cli, json_array(), found_columns, OUTPUT_COUNT(found_columns));
+    return cli_fail(cli, walk->fan.code == CLI_OK ? CLI_DEGRADED : walk->fan.code,
+                    "nothing was found, but the search is incomplete");
+}
+
 static enum cli_exit run_query(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct query_options *options = opaque;
     struct message_match match;
-    const struct lookup lookup = {arguments[0], arguments[1], options->unique, options->max,
-                                  &match};
-    json_t *rows = json_array();
-    enum cli_exit code = match_open(cli, &options->match, &match);
+    struct key_walk walk;
+    const struct lookup lookup = {.topic = arguments[0],
+                                  .key = arguments[1],
+                                  .unique = options->unique,
+                                  .max = options->max,
+                                  .match = &match};
+    if (match_open(cli, &options->match, &match) != CLI_OK) {
+        return CLI_USAGE;
+    }
     int64_t since_ms = (int64_t)clock_wall_ms(clock_system()) - (options->since_s * 1000);
     if (options->since_s > 0 && since_ms > match.from_ms) {
         match.from_ms = since_ms;
     }
-    code = code == CLI_OK ? lookup_topic(cli, &lookup, rows) : code;
-    match_close(&match);
-    if (code == CLI_OK && json_array_size(rows) == 0) {
-        code = cli_fail(cli, CLI_NOT_FOUND, "no message of %s has the key %s", arguments[0],
-                        arguments[1]);
+    json_t *rows = json_array();
+    key_walk_open(cli, &walk, lookup.topic, &options->search);
+    FAN_OUT(group, &walk.fan)
+    {
+        key_walk_visit(&walk, group, &lookup, rows);
     }
-    if (code != CLI_OK) {
-        json_decref(rows);
-        return code;
+    enum cli_exit code = key_walk_end(&walk);
+    key_walk_tell_cursor(&walk, rows);
+    if (json_array_size(rows) > 0) {
+        output_rows(cli, json_incref(rows), found_columns, OUTPUT_COUNT(found_columns));
+    } else if (fan_has_result(&walk.fan)) {
+        code = tell_none(cli, &walk, &lookup);
     }
-    output_rows(cli, rows, found_columns, OUTPUT_COUNT(found_columns));
-    return CLI_OK;
+    json_decref(rows);
+    key_walk_close(&walk);
+    match_close(cli, &match);
+    return code;
 }
 
 const struct cli_command message_commands[] = {
@@ -511,6 +600,9 @@ const struct cli_command message_commands[] = {
         .verb = "query",
         .arguments = "TOPIC KEY",
         .summary = "Find messages by a key, a message id or an offset id",
+        .notes =
+            "It shows the newest matches of each broker group, and a cursor if there are more.\n"
+            "Exit status 5 means that an incomplete search has found none.\n",
         .flags = query_flags,
         .defaults = &query_defaults,
         .options_size = sizeof query_defaults,

@@ -1,5 +1,5 @@
 /* raftmq message delayed. */
-#include "admin/cluster/brokers.h"
+#include "admin/cluster/fan_out.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
 #include "common/remoting/extension.h"
@@ -36,23 +36,6 @@ static enum cli_exit ask_group(struct cli *cli, const struct broker_data *broker
     return code;
 }
 
-static enum cli_exit ask_groups(struct cli *cli, const char *topic, const char *only,
-                                const struct command *request, json_t *rows)
-{
-    struct route route;
-    enum cli_exit code = route_find(cli, topic, &route);
-    if (code == CLI_OK && only != NULL && route_broker(&route, slice_text(only)) == NULL) {
-        code = cli_fail(cli, CLI_NOT_FOUND, "%s is not on %s", topic, only);
-    }
-    for (size_t i = 0; code == CLI_OK && i < route.route.broker_count; i++) {
-        if (broker_chosen(&route.route.brokers[i], only)) {
-            code = ask_group(cli, &route.route.brokers[i], request, rows);
-        }
-    }
-    route_close(&route);
-    return code;
-}
-
 static enum cli_exit run_delayed(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct delayed_options *options = opaque;
@@ -68,18 +51,34 @@ static enum cli_exit run_delayed(struct cli *cli, const void *opaque, char **arg
     command_add(&request, "topic", slice_text(arguments[0]));
     command_add_i64(&request, "beginTimestamp", from_ms, &scratch);
     command_add_i64(&request, "maxNum", options->max, &scratch);
-    enum cli_exit code = ask_groups(cli, arguments[0], options->broker, &request, rows);
-    buf_close(&scratch);
-    if (code != CLI_OK) {
-        json_decref(rows);
-        return code;
+    struct fan_out fan;
+    bool capped = false;
+    fan_open_topic(cli, &fan, arguments[0], options->broker);
+    FAN_OUT(group, &fan)
+    {
+        size_t before = json_array_size(rows);
+        fan_note(&fan, ask_group(cli, group, &request, rows));
+        capped |= json_array_size(rows) - before == (size_t)options->max;
     }
+    enum cli_exit code = fan_end(&fan, FAN_NOT_SHOWN);
     output_sort(rows, columns, 2);
     while (json_array_size(rows) > (size_t)options->max) {
         json_array_remove(rows, json_array_size(rows) - 1);
+        capped = true;
     }
-    output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
-    return CLI_OK;
+    capped = capped && output_marks_more(cli, rows);
+    if (fan_has_result(&fan)) {
+        output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
+    }
+    if (fan_has_result(&fan) && capped) {
+        const json_t *last = json_array_get(rows, json_array_size(rows) - 1);
+        cli_fail(cli, CLI_OK, "only the first %lld are shown; continue with --time %lld",
+                 (long long)options->max, json_member_number(last, columns[0].key));
+    }
+    json_decref(rows);
+    fan_close(&fan);
+    buf_close(&scratch);
+    return code;
 }
 
 static const struct cli_flag flags[] = {

@@ -1,5 +1,5 @@
 /* raftmq message pop, ack: one receives messages of a group, another may say that they are done. */
-#include "admin/cluster/brokers.h"
+#include "admin/cluster/fan_out.h"
 #include "admin/commands/admin_message.h"
 #include "admin/format/message_json.h"
 #include "common/remoting/codes.h"
@@ -73,7 +73,7 @@ static enum cli_exit ack_printed(struct cli *cli, char **arguments,
 }
 
 static enum cli_exit receive(struct cli *cli, const struct pop_options *options, char **arguments,
-                             struct raftmq_simple_consumer *consumer)
+                             struct raftmq_simple_consumer *consumer, size_t *received)
 {
     struct raftmq_messages *messages;
     struct raftmq_error error;
@@ -88,6 +88,7 @@ static enum cli_exit receive(struct cli *cli, const struct pop_options *options,
     for (size_t i = 0; i < messages->count; i++) {
         json_array_append_new(rows, received_json(&messages->messages[i]));
     }
+    *received = messages->count;
     output_rows(cli, rows, popped_columns, OUTPUT_COUNT(popped_columns));
     enum cli_exit code = CLI_OK;
     if (options->ack && messages->count > 0) {
@@ -123,10 +124,22 @@ enum cli_exit run_pop(struct cli *cli, const void *opaque, char **arguments)
         RAFTMQ_OK) {
         return cli_client_failed(cli, &error);
     }
-    enum cli_exit code = topic_check(cli, arguments[0]);
-    if (code == CLI_OK) {
-        code = receive(cli, options, arguments, consumer);
+    struct fan_out fan;
+    size_t received = 0;
+    fan_open_topic(cli, &fan, arguments[0], NULL);
+    bool routed = fan.route.route.broker_count > 0;
+    enum cli_exit code = fan.code == CLI_OK && routed
+                             ? receive(cli, options, arguments, consumer, &received)
+                             : fan.code;
+    // A script that gets messages must go on to process them.
+    struct cli warning = *cli;
+    warning.missing = received > 0 ? NULL : cli->missing;
+    for (size_t i = 0; i < fan.count; i++) {
+        if (broker_is_down(fan.groups[i])) {
+            tell_down(&warning, fan.groups[i], "its messages cannot be received now");
+        }
     }
+    fan_close(&fan);
     raftmq_simple_consumer_close(consumer);
     return code;
 }

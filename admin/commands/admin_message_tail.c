@@ -2,7 +2,9 @@
  *
  * Each round asks every broker group once for its queue bounds and pulls only the queues that grew,
  * so an idle topic costs the same however many queues it has. */
+#include "admin/cluster/fan_out.h"
 #include "admin/cluster/lookup.h"
+#include "admin/cluster/search_limits.h"
 #include "admin/format/message_json.h"
 #include "common/base/utf8.h"
 #include "common/remoting/body_stats.h"
@@ -12,6 +14,7 @@
 #include "common/remoting/unpack.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <time.h>
 #include <uv.h>
 
@@ -31,6 +34,7 @@ struct tail_options {
     int64_t queue;
     int64_t max;
     const char *broker;
+    struct search_options search;
 };
 
 struct tail {
@@ -39,8 +43,15 @@ struct tail {
     const char *topic;
     struct message_match match;
     json_t *offsets; /* The next offset to read, by "broker:queue". */
-    bool started;    /* The first round is over. */
+    json_t *waited;  /* As keys: the groups that the first round lacked; NULL until its end. */
     int64_t printed;
+    struct queue_cursor from;
+    uint64_t deadline_ms;
+    bool advanced; /* So the time limit applies. */
+    bool late;
+    bool skipped;    /* A queue has messages before the default start. */
+    struct buf stop; /* The cursor, once the search has stopped early. */
+    json_t *held;    /* The JSON row that reaches --max, until its cursor is known. */
 };
 
 struct cursor {
@@ -104,14 +115,17 @@ static void print_message(struct tail *tail, struct slice broker, struct message
         json_object_set_new(json, "broker", json_slice(broker));
         if (tail->cli->results != NULL) {
             json_array_append(tail->cli->results, json);
+        } else if (tail->printed + 1 == tail->options->max) {
+            json_array_append(tail->held, json);
         } else {
             output_json_line(tail->cli->out, json);
+            fputc('\n', tail->cli->out);
         }
         json_decref(json);
     } else {
         print_line(tail->cli->out, broker, &message, tag);
+        fputc('\n', tail->cli->out);
     }
-    fputc('\n', tail->cli->out);
     tail->printed++;
     buf_close(&body);
 }
@@ -119,6 +133,17 @@ static void print_message(struct tail *tail, struct slice broker, struct message
 static bool wants_more(const struct tail *tail)
 {
     return tail->printed < tail->options->max && ferror(tail->cli->out) == 0;
+}
+
+/* Must the search end here, with messages left to read? */
+static bool stops_at(struct tail *tail, const struct cursor *cursor)
+{
+    tail->late = wants_more(tail) && tail->advanced && search_is_late(tail->deadline_ms);
+    if (tail->late || !wants_more(tail)) {
+        buf_printf(&tail->stop, "%.*s:%d:%" PRId64, SLICE_ARGS(cursor->broker->name), cursor->queue,
+                   cursor->next);
+    }
+    return tail->stop.size > 0;
 }
 
 static enum cli_exit take_response(struct tail *tail, struct cursor *cursor,
@@ -133,11 +158,15 @@ static enum cli_exit take_response(struct tail *tail, struct cursor *cursor,
     if (command_i64(response, "nextBeginOffset", true, &cursor->next) != STATUS_OK) {
         return cli_nonsense(tail->cli, broker);
     }
-    for (struct slice rest = response->body; rest.size > 0 && wants_more(tail);) {
+    for (struct slice rest = response->body; rest.size > 0;) {
         struct message message;
         size_t size;
         if (message_decode(rest, &message, &size) != STATUS_OK) {
             return cli_nonsense(tail->cli, broker);
+        }
+        if (!wants_more(tail)) {
+            cursor->next = message.queue_offset;
+            break;
         }
         print_message(tail, broker, message);
         rest = slice_from(rest, size);
@@ -197,6 +226,12 @@ static enum cli_exit seek_time(struct tail *tail, const struct cursor *cursor, i
     return code;
 }
 
+static bool is_first_visit(const struct tail *tail, const struct broker_data *group)
+{
+    return tail->waited == NULL ||
+           json_object_getn(tail->waited, (const char *)group->name.data, group->name.size) != NULL;
+}
+
 static enum cli_exit read_queue(struct tail *tail, struct cursor *cursor)
 {
     const struct tail_options *options = tail->options;
@@ -210,20 +245,54 @@ static enum cli_exit read_queue(struct tail *tail, struct cursor *cursor)
     }
     if (known != NULL) {
         cursor->next = json_integer_value(known);
+    } else if (queue_cursor_order(&tail->from, cursor->broker->name, cursor->queue) == 0) {
+        cursor->next = tail->from.offset;
     } else if (options->match.from != NULL) {
         code = seek_time(tail, cursor, tail->match.from_ms, &cursor->next);
     } else if (options->offset >= 0) {
         cursor->next = options->offset;
-    } else if (!tail->started) { // A queue that appears later is read from its beginning.
+    } else if (is_first_visit(tail, cursor->broker)) {
+        // A queue that appears later is read from its beginning.
         cursor->next = cursor->end - (options->last >= 0 ? options->last : LAST_DEFAULT);
+        tail->skipped |= options->last < 0 && cursor->next > cursor->first;
     }
     cursor->next = cursor->next < cursor->first ? cursor->first : cursor->next;
     for (int64_t previous = -1; code == CLI_OK && previous < cursor->next &&
-                                cursor->next < cursor->end && wants_more(tail);) {
+                                cursor->next < cursor->end && !stops_at(tail, cursor);) {
         previous = cursor->next;
         code = pull(tail, cursor);
+        tail->advanced = true;
     }
     json_object_set_new(tail->offsets, key, json_integer(cursor->next));
+    return code;
+}
+
+static int by_queue(const void *left, const void *right)
+{
+    const struct cursor *a = left;
+    const struct cursor *b = right;
+    return (a->queue > b->queue) - (a->queue < b->queue);
+}
+
+static enum cli_exit read_queues(struct tail *tail, const struct broker_data *broker,
+                                 const struct topic_stats *stats)
+{
+    struct cursor *cursors = mem_alloc((stats->count + 1) * sizeof *cursors);
+    enum cli_exit code = CLI_OK;
+    for (size_t i = 0; i < stats->count; i++) {
+        cursors[i] = (struct cursor){.broker = broker,
+                                     .queue = stats->entries[i].queue.queue_id,
+                                     .first = stats->entries[i].offset_min,
+                                     .end = stats->entries[i].offset_max};
+    }
+    qsort(cursors, stats->count, sizeof *cursors, by_queue);
+    for (size_t i = 0; code == CLI_OK && i < stats->count && tail->stop.size == 0; i++) {
+        if ((tail->options->queue < 0 || tail->options->queue == cursors[i].queue) &&
+            queue_cursor_order(&tail->from, broker->name, cursors[i].queue) >= 0) {
+            code = read_queue(tail, &cursors[i]);
+        }
+    }
+    free(cursors);
     return code;
 }
 
@@ -239,33 +308,57 @@ static enum cli_exit read_broker(struct tail *tail, const struct broker_data *br
     if (code == CLI_OK && topic_stats_decode(reply.command.body, &body, &stats) != STATUS_OK) {
         code = cli_nonsense(tail->cli, broker->name);
     }
-    for (size_t i = 0; code == CLI_OK && i < stats.count; i++) {
-        struct cursor cursor = {.broker = broker,
-                                .queue = stats.entries[i].queue.queue_id,
-                                .first = stats.entries[i].offset_min,
-                                .end = stats.entries[i].offset_max};
-        if (tail->options->queue < 0 || tail->options->queue == cursor.queue) {
-            code = read_queue(tail, &cursor);
-        }
-    }
+    code = code == CLI_OK ? read_queues(tail, broker, &stats) : code;
     body_close(&body);
     cli_reply_close(&reply);
     return code;
 }
 
+/* CLI_OK also if only some groups respond; cli->missing has the others. */
 static enum cli_exit read_round(struct tail *tail)
 {
-    struct route route;
-    enum cli_exit code = route_find(tail->cli, tail->topic, &route);
-    size_t count = code == CLI_OK ? route.route.broker_count : 0;
-    for (size_t i = 0; i < count; i++) {
-        if (broker_chosen(&route.route.brokers[i], tail->options->broker)) {
-            enum cli_exit result = read_broker(tail, &route.route.brokers[i]);
-            code = code == CLI_OK ? result : code;
-        }
+    struct fan_out fan;
+    fan_open_topic(tail->cli, &fan, tail->topic, tail->options->broker);
+    FAN_OUT(group, &fan)
+    {
+        bool skips =
+            tail->stop.size > 0 || queue_cursor_order(&tail->from, group->name, INT32_MAX) < 0;
+        fan_note(&fan, skips ? CLI_OK : read_broker(tail, group));
     }
-    route_close(&route);
+    fan_end(&fan, "its messages are not shown");
+    enum cli_exit code = fan_has_result(&fan) ? CLI_OK : fan.code;
+    fan_close(&fan);
     return code;
+}
+
+/* A failover or a nameserver restart does not end it. */
+static enum cli_exit follow(struct tail *tail)
+{
+    bool whole = json_object_size(tail->cli->missing) == 0;
+    while (wants_more(tail) && !search_is_late(tail->deadline_ms)) {
+        uv_sleep(whole ? POLL_MS : RETRY_MS);
+        json_object_clear(tail->cli->missing); // A group that is back catches up in this round.
+        enum cli_exit code = read_round(tail);
+        if (code == CLI_FAILED) {
+            return code;
+        }
+        whole = code == CLI_OK && json_object_size(tail->cli->missing) == 0;
+    }
+    return CLI_OK;
+}
+
+static void tell_limits(struct tail *tail)
+{
+    // Scripts may read JSON rows together with standard error.
+    bool has_rows = tail->cli->json && tail->cli->results == NULL && tail->printed > 0;
+    if (tail->skipped && match_filters(&tail->match) && !has_rows) {
+        cli_fail(tail->cli, CLI_OK,
+                 "only the last %d messages of each queue were searched; --offset 0 searches all",
+                 LAST_DEFAULT);
+    }
+    if (tail->stop.size > 0 && ferror(tail->cli->out) == 0) {
+        search_tell_cursor(tail->cli, tail->late, buf_text(&tail->stop), tail->held);
+    }
 }
 
 static enum cli_exit run_tail(struct cli *cli, const void *opaque, char **arguments)
@@ -278,23 +371,37 @@ static enum cli_exit run_tail(struct cli *cli, const void *opaque, char **argume
     if (options->follow && options->match.until != NULL) {
         return cli_fail(cli, CLI_USAGE, "use only one of --follow and --until");
     }
-    if (match_open(cli, &options->match, &tail.match) != CLI_OK) {
+    if (options->follow && options->search.cursor != NULL) {
+        return cli_fail(cli, CLI_USAGE, "use only one of --follow and --cursor");
+    }
+    if (queue_cursor_parse(cli, options->search.cursor, &tail.from) != CLI_OK ||
+        match_open(cli, &options->match, &tail.match) != CLI_OK) {
         return CLI_USAGE;
     }
     tail.offsets = json_object();
+    tail.held = json_array();
+    tail.deadline_ms = search_deadline(cli, &options->search);
     enum cli_exit code = read_round(&tail);
-    if (code == CLI_OK && json_object_size(tail.offsets) == 0) {
+    if (code == CLI_OK && json_object_size(tail.offsets) == 0 &&
+        json_object_size(cli->missing) == 0) {
         code = cli_fail(cli, CLI_NOT_FOUND, "%s has no such broker group or queue", tail.topic);
     }
-    tail.started = true;
-    // A failover or a nameserver restart does not end --follow.
-    for (enum cli_exit last = CLI_OK; code == CLI_OK && options->follow && wants_more(&tail);) {
-        uv_sleep(last == CLI_OK ? POLL_MS : RETRY_MS);
-        last = read_round(&tail);
-        code = last == CLI_FAILED ? last : CLI_OK;
+    tail.waited = json_object();
+    json_object_update(tail.waited, cli->missing);
+    if (code == CLI_OK && options->follow) {
+        code = follow(&tail);
+    } else if (code == CLI_OK) {
+        tell_limits(&tail);
     }
+    if (json_array_size(tail.held) > 0) {
+        output_json_line(cli->out, json_array_get(tail.held, 0));
+        fputc('\n', cli->out);
+    }
+    json_decref(tail.held);
+    buf_close(&tail.stop);
     json_decref(tail.offsets);
-    match_close(&tail.match);
+    json_decref(tail.waited);
+    match_close(cli, &tail.match);
     return code;
 }
 
@@ -317,6 +424,7 @@ static const struct cli_flag flags[] = {
      INT32_MAX},
     {'m', "max", CLI_NUMBER, "COUNT", "stop after this many messages",
      offsetof(struct tail_options, max), 1, INT64_MAX},
+    SEARCH_FLAGS(struct tail_options),
     {0},
 };
 

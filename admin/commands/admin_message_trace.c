@@ -1,6 +1,7 @@
 /* raftmq message trace: all that the cluster knows of one message, in order of time. */
 #include "admin/cluster/client_traces.h"
-#include "admin/cluster/lookup.h"
+#include "admin/cluster/consumer_states.h"
+#include "admin/cluster/key_walk.h"
 #include "admin/cluster/transactions.h"
 #include "admin/format/message_json.h"
 #include "common/base/decimal.h"
@@ -15,11 +16,14 @@
 #define CLIENT_TRACES "the clients' traces"
 
 enum {
-    MESSAGES_MAX = 8,    /* Per broker group. */
-    CONSUMERS_MAX = 100, /* Consumer groups that are asked about. */
-    RETRIES_MAX = 32,    /* As many as a query by id returns. */
-    WAITING_MAX = 200,   /* Delayed messages that are read to find one, since no index has them. */
+    MESSAGES_MAX = 8,  /* Per broker group. */
+    RETRIES_MAX = 32,  /* Per message and consumer group. */
+    WAITING_MAX = 200, /* Delayed messages that are read to find one, since no index has them. */
     BODY_MAX = 64 * 1024,
+};
+
+struct trace_options {
+    struct search_options search;
 };
 
 struct trace {
@@ -163,9 +167,14 @@ static void add_copies(struct trace *trace, const struct broker_data *broker, co
     char topic[TOPIC_NAME_DERIVED_MAX + 16];
     json_t *copies = json_array();
     snprintf(topic, sizeof topic, "%s%s", dead ? "%DLQ%" : "%RETRY%", group);
-    const struct lookup lookup = {.topic = topic, .key = id, .unique = true, .max = RETRIES_MAX};
+    struct lookup_progress progress = {0};
+    const struct lookup lookup = {
+        .topic = topic, .key = id, .unique = true, .max = RETRIES_MAX, .progress = &progress};
     note_gap(trace, lookup_broker(&trace->quiet, broker, &lookup, copies),
              dead ? "dead-letter messages" : "retries");
+    if (progress.more) {
+        note_gap(trace, CLI_FAILED, "retries and dead letters before a group's last 32");
+    }
     if (!dead) {
         find_waiting(trace, broker, topic, id, copies);
     }
@@ -186,33 +195,15 @@ static void add_copies(struct trace *trace, const struct broker_data *broker, co
     json_decref(copies);
 }
 
-static void add_position(struct trace *trace, const struct broker_data *broker, const char *group,
-                         const json_t *message, json_t *events)
+static void add_state(const json_t *group, const json_t *message, bool failed, json_t *events)
 {
-    struct command request;
-    struct cli_reply reply = {0};
-    char queue[DECIMAL_SIZE_MAX];
-    int64_t next = 0;
-    int64_t offset = json_member_number(message, "offset");
-    command_init_request(&request, REQUEST_QUERY_CONSUMER_OFFSET, 1);
-    command_add(&request, "consumerGroup", slice_text(group));
-    command_add(&request, "topic", slice_text(trace->topic));
-    command_add(&request, "queueId",
-                slice_of(queue, decimal_format(json_member_number(message, "queue"), queue)));
-    command_add(&request, "setZeroIfNotFound", slice_text("false"));
-    enum cli_exit code = ask_leader(&trace->quiet, broker, &request, &reply);
-    note_gap(trace, code, "consumer offsets");
-    if (code == CLI_OK && command_i64(&reply.command, "offset", true, &next) == STATUS_OK) {
-        if (next > offset) {
-            add_event(events, 0, "passed", group, "the group is at offset %lld", (long long)next);
-        } else {
-            add_event(events, 0, "unread", group, "%lld messages come before it",
-                      (long long)(offset - next));
-        }
-    } else if (code == CLI_NOT_FOUND) {
-        add_event(events, 0, "no offset", group, "the group has committed none in this queue");
+    const char *name = json_member_word(group, "group");
+    struct consumer_state state = consumer_state_of(group, message, failed);
+    if (json_member_number(group, "popTime") > 0) {
+        add_event(events, json_member_number(group, "popTime"), "popped", name, "delivery %lld",
+                  (long long)json_member_number(group, "deliveries"));
     }
-    cli_reply_close(&reply);
+    add_event(events, 0, state.name, name, "%s", state.detail);
 }
 
 /* An orderly consumer sends its dead letter to any broker group. */
@@ -233,30 +224,34 @@ static void add_failures(struct trace *trace, const struct broker_data *broker, 
 static void add_consumers(struct trace *trace, const struct broker_data *broker,
                           const json_t *message, json_t *events)
 {
-    struct command request;
     const char *id = json_member_word(message, "id");
-    command_init_request(&request, REQUEST_QUERY_TOPIC_CONSUME_BY_WHO, 1);
-    command_add(&request, "topic", slice_text(trace->topic));
-    json_t *body = ask(trace, broker, &request, "consumer groups");
-    json_t *groups = json_object_get(body, "groupList");
-    if (json_array_size(groups) > CONSUMERS_MAX) {
+    const char *lmqs =
+        json_member_word(json_object_get(message, "properties"), PROPERTY_MULTI_DISPATCH);
+    json_t *body;
+    note_gap(trace, consumer_facts_read(&trace->quiet, broker, message, &body), "consumer groups");
+    json_t *groups = json_object_get(body, "groups");
+    if (json_is_true(json_object_get(body, "truncated"))) {
         note_gap(trace, CLI_FAILED, "consumer groups beyond the first 100");
     }
-    json_t *others = json_copy(trace->dead_groups); // They may have no offset, or none any more.
-    for (size_t i = 0; i < json_array_size(groups) && i < CONSUMERS_MAX; i++) {
-        const char *group = json_string_value(json_array_get(groups, i));
-        if (group == NULL || group_is_system(slice_text(group))) {
-            continue;
-        }
-        add_position(trace, broker, group, message, events);
-        add_failures(trace, broker, group, id, events);
-        json_object_del(others, group);
+    if (json_is_true(json_object_get(body, "withheld"))) {
+        note_gap(trace, CLI_FAILED, "consumer offsets");
     }
-    if (json_object_size(others) > CONSUMERS_MAX) {
+    json_t *others = json_copy(trace->dead_groups); // They may have no offset, or none any more.
+    for (size_t i = 0; i < json_array_size(groups) && i < CONSUMER_GROUPS_MAX; i++) {
+        const json_t *group = json_array_get(groups, i);
+        size_t before = json_array_size(events);
+        add_failures(trace, broker, json_member_word(group, "group"), id, events);
+        add_state(group, message, json_array_size(events) > before, events);
+        json_object_del(others, json_member_word(group, "group"));
+    }
+    if (lmqs[0] != '\0') {
+        add_event(events, 0, "unknown", NULL, "consumers of its LMQs are not traced: %s", lmqs);
+    }
+    if (json_object_size(others) > CONSUMER_GROUPS_MAX) {
         note_gap(trace, CLI_FAILED, "dead letters of some groups that have no offset in the topic");
     }
     void *at = json_object_iter(others);
-    for (size_t i = 0; at != NULL && i < CONSUMERS_MAX; i++) {
+    for (size_t i = 0; at != NULL && i < CONSUMER_GROUPS_MAX; i++) {
         add_failures(trace, broker, json_object_iter_key(at), id, events);
         at = json_object_iter_next(others, at);
     }
@@ -299,39 +294,35 @@ static json_t *begin(const json_t *message)
 
 /* --- The three states of a message -------------------------------------------------------- */
 
-static enum cli_exit trace_visible(struct trace *trace, const struct broker_data *broker)
+static void trace_visible(struct trace *trace, const struct broker_data *broker, json_t *message)
 {
-    const struct lookup lookup = {.topic = trace->topic, .key = trace->key, .max = MESSAGES_MAX};
-    json_t *rows = json_array();
-    enum cli_exit code = lookup_broker(trace->cli, broker, &lookup, rows);
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        json_t *message = json_array_get(rows, i);
-        json_t *events = begin(message);
-        if (json_object_get(message, "halfPosition") != NULL) {
-            add_commit(trace, broker, message, events);
-        }
-        add_event(events, json_member_number(message, "storeTime"), "stored", NULL,
-                  "visible in %.*s, queue %lld, at offset %lld", SLICE_ARGS(broker->name),
-                  (long long)json_member_number(message, "queue"),
-                  (long long)json_member_number(message, "offset"));
-        add_consumers(trace, broker, message, events);
-        finish(trace, message, events);
+    json_t *events = begin(message);
+    if (json_object_get(message, "halfPosition") != NULL) {
+        add_commit(trace, broker, message, events);
     }
-    json_decref(rows);
-    return code;
+    add_event(events, json_member_number(message, "storeTime"), "stored", NULL,
+              "visible in %.*s, queue %lld, at offset %lld", SLICE_ARGS(broker->name),
+              (long long)json_member_number(message, "queue"),
+              (long long)json_member_number(message, "offset"));
+    add_consumers(trace, broker, message, events);
+    finish(trace, message, events);
 }
 
 static enum cli_exit trace_halves(struct trace *trace, const struct broker_data *broker,
                                   const char *state)
 {
     const struct txn_selection selection = {
-        .state = state, .topic = trace->topic, .key = trace->key, .max = MESSAGES_MAX};
+        .state = state, .topic = trace->topic, .key = trace->key, .max = MESSAGES_MAX + 1};
     json_t *rows = json_array();
     enum cli_exit code = txn_list(&trace->quiet, broker, &selection, rows);
     // Earlier releases reject that state, and have no such transactions.
     bool unknown = code == CLI_FAILED && strcmp(state, "contradicted") == 0;
     note_gap(trace, unknown ? CLI_OK : code, "transactions");
-    for (size_t i = 0; i < json_array_size(rows); i++) {
+    if (json_array_size(rows) > MESSAGES_MAX) {
+        note_gap(trace, CLI_FAILED,
+                 "further transactions with the key; `raftmq txn list --key` has them");
+    }
+    for (size_t i = 0; i < json_array_size(rows) && i < MESSAGES_MAX; i++) {
         const json_t *transaction = json_array_get(rows, i);
         if (json_object_get(trace->halves, json_member_word(transaction, "id")) != NULL) {
             continue;
@@ -354,6 +345,9 @@ static void trace_waiting(struct trace *trace, const struct broker_data *broker)
 {
     json_t *rows = json_array();
     find_waiting(trace, broker, trace->topic, trace->key, rows);
+    if (json_array_size(rows) > MESSAGES_MAX) {
+        note_gap(trace, CLI_FAILED, "further delayed messages with the key");
+    }
     for (size_t i = 0; i < json_array_size(rows) && i < MESSAGES_MAX; i++) {
         json_t *message = json_array_get(rows, i);
         json_t *events = begin(message);
@@ -371,6 +365,9 @@ static void trace_invisible(struct trace *trace, const struct broker_data *broke
     for (size_t s = 0; s < OUTPUT_COUNT(open_states); s++) {
         if (trace_halves(trace, broker, open_states[s]) == CLI_UNREACHABLE) {
             note_gap(trace, CLI_UNREACHABLE, "waiting delays");
+            note_missing(trace->cli, broker);
+            cli_fail(trace->cli, CLI_UNREACHABLE, "%.*s: no leader responds",
+                     SLICE_ARGS(broker->name));
             return;
         }
     }
@@ -420,25 +417,77 @@ static void find_dead_groups(struct trace *trace)
     cli_reply_close(&reply);
 }
 
-/* Fills trace->brokers, and appends each one's first match to `found`. A broker group without a
- * leader is reported and left out, since the message may be in another. */
-static enum cli_exit find_brokers(struct trace *trace, const struct topic_route *route,
-                                  json_t *found)
+/* Fills trace->brokers, and appends their matches to `found`. */
+static void find_messages(struct trace *trace, struct key_walk *walk, json_t *found)
 {
-    const struct lookup lookup = {.topic = trace->topic, .key = trace->key, .max = 1};
-    trace->brokers = mem_alloc((route->broker_count + 1) * sizeof(const struct broker_data *));
-    for (size_t i = 0; i < route->broker_count; i++) {
-        enum cli_exit code = lookup_any_id(trace->cli, &route->brokers[i], &lookup, found);
-        if (code == CLI_OK) {
-            trace->brokers[trace->broker_count++] = &route->brokers[i];
-        } else if (code != CLI_UNREACHABLE) {
-            return code;
+    const struct lookup lookup = {.topic = trace->topic, .key = trace->key, .max = MESSAGES_MAX};
+    trace->brokers = mem_alloc((walk->fan.count + 1) * sizeof(const struct broker_data *));
+    FAN_OUT(group, &walk->fan)
+    {
+        if (key_walk_visit(walk, group, &lookup, found) == CLI_OK) {
+            trace->brokers[trace->broker_count++] = group;
         }
     }
-    return CLI_OK;
 }
 
-static enum cli_exit run_trace(struct cli *cli, const void *options, char **arguments)
+static void trace_all(struct trace *trace, const struct key_walk *walk, json_t *found)
+{
+    const struct lookup by_id = {.topic = trace->topic,
+                                 .key = json_member_word(json_array_get(found, 0), "id"),
+                                 .max = MESSAGES_MAX};
+    json_t *rows = json_array();
+    if (json_array_size(found) > 0) {
+        find_dead_groups(trace);
+    }
+    // A message that is read by its offset id may be a half message, or still wait.
+    bool by_position = json_array_size(found) > 0 && !has_key(json_array_get(found, 0), trace->key);
+    trace->key = by_position ? by_id.key : trace->key;
+    for (size_t i = 0; i < trace->broker_count; i++) {
+        const struct broker_data *broker = trace->brokers[i];
+        json_array_clear(rows);
+        if (by_position) {
+            note_gap(trace, lookup_broker(&trace->quiet, broker, &by_id, rows), "visible messages");
+        }
+        const json_t *visible = by_position ? rows : found;
+        for (size_t k = 0; k < json_array_size(visible); k++) {
+            json_t *message = json_array_get(visible, k);
+            if (slice_equals_text(broker->name, json_member_word(message, "broker"))) {
+                trace_visible(trace, broker, message);
+            }
+        }
+        if (walk->cursor == NULL) {
+            trace_invisible(trace, broker);
+        }
+    }
+    json_decref(rows);
+}
+
+static enum cli_exit conclude(struct trace *trace, const struct key_walk *walk, const char *key)
+{
+    struct cli *cli = trace->cli;
+    bool outage = trace->outage || walk->fan.code != CLI_OK;
+    bool whole = !outage && key_walk_is_complete(walk);
+    bool found = json_array_size(trace->traces) > 0;
+    if (found || !whole) {
+        print(trace);
+    }
+    for (void *at = json_object_iter(trace->gaps); at != NULL;
+         at = json_object_iter_next(trace->gaps, at)) {
+        cli_fail(cli, CLI_OK, "not read: %s", json_object_iter_key(at));
+    }
+    if (found) {
+        return outage ? CLI_UNREACHABLE : CLI_OK;
+    }
+    if (!whole) {
+        return cli_fail(cli, outage ? CLI_UNREACHABLE : CLI_DEGRADED,
+                        "nothing was found, but the search is incomplete");
+    }
+    return cli_fail(cli, CLI_NOT_FOUND, "no %smessage of %s has the key or id %s%s",
+                    walk->cursor == NULL ? "" : "further ", trace->topic, key,
+                    json_object_size(trace->gaps) > 0 ? " in the parts that were read" : "");
+}
+
+static enum cli_exit run_trace(struct cli *cli, const void *opaque, char **arguments)
 {
     struct cli bounded = *cli;
     bounded.body_max = cli->body_max == 0 ? BODY_MAX : cli->body_max;
@@ -450,40 +499,21 @@ static enum cli_exit run_trace(struct cli *cli, const void *options, char **argu
                           .gaps = json_object(),
                           .halves = json_object(),
                           .dead_groups = json_object()};
-    struct route route = {0};
+    const struct trace_options *options = opaque;
+    struct key_walk walk;
     json_t *found = json_array();
-    (void)options;
     trace.quiet.err = NULL;
     trace.quiet.denial = NULL;
-    enum cli_exit code = route_find(&bounded, trace.topic, &route);
-    code = code == CLI_OK ? find_brokers(&trace, &route.route, found) : code;
-    const json_t *first = json_array_get(found, 0);
-    if (first != NULL && !has_key(first, trace.key)) { // An offset id.
-        trace.key = json_member_word(first, "id");
-    }
-    if (first != NULL) {
-        find_dead_groups(&trace);
-    }
-    for (size_t i = 0; code == CLI_OK && i < trace.broker_count; i++) {
-        const struct broker_data *broker = trace.brokers[i];
-        code = trace_visible(&trace, broker);
-        trace_invisible(&trace, broker);
-    }
-    if (code == CLI_OK && json_array_size(trace.traces) > 0) {
-        print(&trace);
-    }
-    for (void *at = json_object_iter(trace.gaps); code == CLI_OK && at != NULL;
-         at = json_object_iter_next(trace.gaps, at)) {
-        cli_fail(cli, CLI_OK, "not read: %s", json_object_iter_key(at));
-    }
-    if (code == CLI_OK && json_array_size(trace.traces) == 0) {
-        bool whole = !trace.outage && trace.broker_count == route.route.broker_count;
-        code = cli_fail(cli, whole ? CLI_NOT_FOUND : CLI_UNREACHABLE,
-                        "no message of %s has the key or id %s%s", arguments[0], arguments[1],
-                        whole ? "" : " in the broker groups that respond");
+    key_walk_open(&bounded, &walk, trace.topic, &options->search);
+    find_messages(&trace, &walk, found);
+    enum cli_exit code = key_walk_end(&walk);
+    if (fan_has_result(&walk.fan)) {
+        trace_all(&trace, &walk, found);
+        key_walk_tell_cursor(&walk, trace.traces);
+        code = conclude(&trace, &walk, arguments[1]);
     }
     cli->denied |= bounded.denied;
-    route_close(&route);
+    key_walk_close(&walk);
     json_decref(found);
     json_decref(trace.traces);
     json_decref(trace.gaps);
@@ -493,15 +523,20 @@ static enum cli_exit run_trace(struct cli *cli, const void *options, char **argu
     return code;
 }
 
+static const struct cli_flag flags[] = {SEARCH_FLAGS(struct trace_options), {0}};
+
 const struct cli_command message_trace_commands[] = {
     {.noun = "message",
      .verb = "trace",
      .arguments = "TOPIC KEY|ID",
      .summary = "Show what became of a message: its transaction, delay, consumers and retries",
-     .notes = "It also finds half messages, rolled-back ones and the 200 soonest delays. `passed`\n"
-              "means that a group's offset is beyond the message, which a filter or a reset may\n"
-              "also cause. A part that you may not read, or a broker group without a leader, is\n"
-              "left out and named.\n",
+     .notes =
+         "It also finds half messages, rolled-back ones and the 200 soonest delays. `passed`\n"
+         "means that a group's offset is beyond the message, which a late start or a reset may\n"
+         "also cause. It shows the newest 8 messages of each broker group, and a cursor if\n"
+         "there are more. A part that cannot be read is left out and named.\n",
+     .flags = flags,
+     .options_size = sizeof(struct trace_options),
      .arguments_min = 2,
      .arguments_max = 2,
      .run = run_trace},

@@ -2,6 +2,7 @@
 #include "admin/format/output.h"
 #include "admin/migrate/mirrors.h"
 #include "admin/migrate/sides.h"
+#include "common/remoting/codes.h"
 
 #include <stdlib.h>
 
@@ -11,6 +12,7 @@ struct mirror_options {
     struct source_options source;
     struct side_choice choice;
     int64_t rate_mib;
+    bool standby;
 };
 
 /* What the nodes need to read the source themselves. */
@@ -79,6 +81,30 @@ static enum cli_exit check_targets(struct cli *cli, const struct side *from, con
     return CLI_OK;
 }
 
+/* The source says whether this user may read its log, and whether its release can give it. */
+static enum cli_exit check_logs(struct cli *cli, struct cli *source, const struct side *from)
+{
+    static const uint8_t nothing[4]; // A call without an action.
+    enum cli_exit code = CLI_OK;
+    for (size_t i = 0; code == CLI_OK && i < from->count; i++) {
+        struct command request;
+        struct cli_reply reply = {0};
+        command_init_request(&request, REQUEST_RAFTMQ_LOG_READ, 0);
+        request.body = slice_of(nothing, sizeof nothing);
+        code = call_leader(source, from->surveys[i].broker, &request, &reply);
+        if (code == CLI_OK && reply.command.code == RESPONSE_REQUEST_CODE_NOT_SUPPORTED) {
+            code = cli_fail(cli, CLI_FAILED,
+                            "nothing was started: %s at the source is not raftmq at feature level "
+                            "4; without --standby, its queues are copied",
+                            from->surveys[i].name);
+        } else if (code == CLI_OK && reply.command.code != RESPONSE_SUCCESS) {
+            code = cli_refused(cli, slice_text(from->surveys[i].name), &reply.command);
+        }
+        cli_reply_close(&reply);
+    }
+    return code;
+}
+
 /* A copy that is resumed without --rate must not burden its source more than before. */
 static enum cli_exit choose_rate(struct cli *cli, struct mirror *mirror, int64_t rate_mib,
                                  int64_t *rate)
@@ -95,7 +121,7 @@ static enum cli_exit choose_rate(struct cli *cli, struct mirror *mirror, int64_t
 static enum cli_exit run_start(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct mirror_options *options = opaque;
-    struct mirror_wish wish = {.action = "start"};
+    struct mirror_wish wish = {.action = options->standby ? "standby" : "start"};
     struct cli source;
     struct side from = {0};
     struct side to = {0};
@@ -106,6 +132,7 @@ static enum cli_exit run_start(struct cli *cli, const void *opaque, char **argum
     code = code == CLI_OK ? side_open_source(&source, options->choice, &to, &from) : code;
     code = code == CLI_OK ? side_read(cli, &from, 0) : code;
     code = code == CLI_OK ? check_targets(cli, &from, &to) : code;
+    code = code == CLI_OK && options->standby ? check_logs(cli, &source, &from) : code;
     for (size_t i = 0; code == CLI_OK && i < from.count; i++) {
         struct mirror mirror = {.group = side_find(&to, from.surveys[i].name)->broker};
         code = choose_rate(cli, &mirror, options->rate_mib, &wish.rate);
@@ -208,6 +235,8 @@ static const struct cli_flag start_flags[] = {
     SOURCE_FLAGS(struct mirror_options),
     SIDE_CHOICE_FLAGS(struct mirror_options),
     RATE_FLAG("copy at most so many MiB a second per broker (default: as before, or 0: no limit)"),
+    {6, "standby", CLI_SWITCH, NULL, "follow the whole log of a raftmq source",
+     offsetof(struct mirror_options, standby), 0, 0},
     {0},
 };
 

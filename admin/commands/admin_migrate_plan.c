@@ -95,6 +95,10 @@ static void print_plan(FILE *out, const json_t *plan, bool copies)
                 (long long)json_member_number(estimate, "messages"),
                 (double)json_member_number(estimate, "bytes") / MIB, known ? "about " : "",
                 known ? json_string_value(time) : "an unknown time");
+        fprintf(out,
+                "At each broker's cut-over, clients' requests to it fail for up to %lld s: until "
+                "their next route poll.\n",
+                (long long)json_member_number(estimate, "clientPauseSeconds"));
         json_decref(time);
     }
 }

@@ -122,6 +122,17 @@ static enum cli_exit control(struct cli *cli, struct mirror *mirror, struct mirr
                : mirror_control(cli, mirror, wish);
 }
 
+static enum cli_exit check_none_left_behind(struct switching *switching, const char *prefix)
+{
+    size_t reporter;
+    json_t *text = mirrors_left_behind(&switching->mirrors, &reporter);
+    enum cli_exit code = text == NULL ? CLI_OK
+                                      : cli_fail(switching->cli, CLI_FAILED, "%s%s", prefix,
+                                                 json_string_value(text));
+    json_decref(text);
+    return code;
+}
+
 /* `act` changes the mirrors, which are then shown. */
 static enum cli_exit run_on_mirrors(struct cli *cli, const struct switch_options *options,
                                     enum cli_exit (*act)(struct switching *switching))
@@ -152,8 +163,13 @@ static enum cli_exit run_on_mirrors(struct cli *cli, const struct switch_options
 
 /* --- cutover ------------------------------------------------------------------------------ */
 
-static enum cli_exit report_abort(struct cli *cli, struct mirror *mirror)
+struct reason {
+    char text[LINE_SIZE * 3]; /* Empty, or it begins with a colon. */
+};
+
+static struct reason await_failure(struct cli *cli, struct mirror *mirror)
 {
+    struct reason reason;
     uint64_t deadline_ms = now_ms() + REASON_WAIT_MS;
     while (json_member_word(mirror_report(mirror), "failure")[0] == '\0' &&
            mirror->phase == MIRROR_COPYING && now_ms() < deadline_ms) {
@@ -161,9 +177,15 @@ static enum cli_exit report_abort(struct cli *cli, struct mirror *mirror)
         mirror_refresh(cli, mirror);
     }
     const char *failure = json_member_word(mirror_report(mirror), "failure");
+    snprintf(reason.text, sizeof reason.text, "%s%s", failure[0] == '\0' ? "" : ": ", failure);
+    return reason;
+}
+
+static enum cli_exit report_abort(struct cli *cli, struct mirror *mirror)
+{
     return cli_fail(cli, CLI_FAILED,
-                    "the cut-over of %s was aborted, and the source serves again%s%s", mirror->name,
-                    failure[0] == '\0' ? "" : ": ", failure);
+                    "the cut-over of %s was aborted, and the source is as before%s", mirror->name,
+                    await_failure(cli, mirror).text);
 }
 
 static enum cli_exit cut_over(struct switching *switching)
@@ -171,9 +193,13 @@ static enum cli_exit cut_over(struct switching *switching)
     struct cli *cli = switching->cli;
     const struct switch_options *options = switching->options;
     bool first = true;
-    enum cli_exit code = confirm_change(
-        switching, mirror_phase_is_passive,
-        "will reject writes there and leave the route, and raftmq serves the clients instead");
+    enum cli_exit code = check_none_left_behind(switching, "nothing was changed: ");
+    code = code != CLI_OK
+               ? code
+               : confirm_change(switching, mirror_phase_is_passive,
+                                "will reject writes there and leave the route, and raftmq serves "
+                                "the clients instead; their requests to it fail until their next "
+                                "route poll, by default for up to 30 s");
     for (size_t i = 0; code == CLI_OK && i < switching->mirrors.count; i++) {
         struct mirror *mirror = &switching->mirrors.at[i];
         if (!is_unfinished(mirror->phase)) {
@@ -193,7 +219,7 @@ static enum cli_exit cut_over(struct switching *switching)
                 code == CLI_OK && !has_switched(mirror->phase) ? report_abort(cli, mirror) : code;
         }
     }
-    return code;
+    return code == CLI_OK ? check_none_left_behind(switching, "the cut-over is done, but ") : code;
 }
 
 /* --- abort -------------------------------------------------------------------------------- */
@@ -239,11 +265,19 @@ static enum cli_exit check_lost(struct switching *switching, const struct mirror
                         mirror->name,
                         report == NULL ? "may be alive" : "has responded within the last 10 s");
     }
-    json_t *age = json_duration(json_member_number(mirror->status, "clockMs") -
-                                json_member_number(mirror->status, "lastStoreMs"));
-    bool copied = json_member_number(mirror->status, "lastStoreMs") > 0;
+    json_t *age =
+        json_duration(json_member_number(mirror->status, "clockMs") - mirror_last_store_ms(mirror));
+    bool copied = mirror_last_store_ms(mirror) > 0;
+    bool standby = json_is_true(json_object_get(mirror->status, "standby"));
+    const json_t *problems = standby ? json_object_get(mirror_report(mirror), "problems") : NULL;
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        output_line(cli->err, "%s: %s", mirror->name,
+                    json_string_value(json_array_get(problems, i)));
+    }
     output_line(cli->err, "%s: %s%s%s; %lld more were known to be at the source.", mirror->name,
-                copied ? "the newest message is " : "no message was copied",
+                !copied ? standby ? "no majority is known to hold a copy" : "no message was copied"
+                : standby ? "the newest entry is "
+                          : "the newest message is ",
                 copied ? json_string_value(age) : "", copied ? " old" : "",
                 (long long)json_member_number(report, "lagMessages"));
     json_decref(age);
@@ -272,6 +306,14 @@ static enum cli_exit promote(struct switching *switching)
             code = control(cli, &mirrors->at[i], (struct mirror_wish){.action = "promote"});
         }
     }
+    for (size_t i = 0; code == CLI_OK && !cli->dry_run && i < mirrors->count; i++) {
+        struct mirror *mirror = &mirrors->at[i];
+        code = has_switched(mirror->phase) ? CLI_OK : follow(cli, mirror);
+        if (code == CLI_OK && !has_switched(mirror->phase)) {
+            code = cli_fail(cli, CLI_FAILED, "the promotion of %s was aborted%s", mirror->name,
+                            await_failure(cli, mirror).text);
+        }
+    }
     return code;
 }
 
@@ -288,6 +330,7 @@ static enum cli_exit finish(struct switching *switching)
                         buf_text(&names));
     }
     buf_close(&names);
+    code = code == CLI_OK ? check_none_left_behind(switching, "nothing was changed: ") : code;
     code = code == CLI_OK ? confirm_change(switching, is_done,
                                            "will leave its nameservers, unless they are raftmq's "
                                            "own, and clients that still ask there lose the route")

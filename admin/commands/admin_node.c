@@ -1,5 +1,6 @@
 /* raftmq node: the servers of a cluster, and which groups they belong to. */
 #include "admin/cluster/client_drain.h"
+#include "admin/cluster/fan_out.h"
 #include "admin/cluster/member_change.h"
 #include "admin/cluster/operations.h"
 #include "admin/cluster/replica_status.h"
@@ -80,22 +81,29 @@ static enum cli_exit parse_id(struct cli *cli, const char *text, int64_t *id)
     return CLI_OK;
 }
 
-/* Do something for every chosen group in turn; the first failure ends it. */
+/* Do something for every chosen group in turn; the first failure ends it, but a group that is
+ * wholly down does not. */
 static enum cli_exit
 for_groups(struct cli *cli, const struct node_options *options,
            enum cli_exit (*work)(struct cli *cli, const struct broker_data *group, void *context),
            void *context)
 {
-    struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
-    code = code == CLI_OK ? broker_check(cli, &brokers, options->broker) : code;
-    for (size_t i = 0; code == CLI_OK && i < brokers.info.broker_count; i++) {
-        const struct broker_data *group = &brokers.info.brokers[i];
-        if (broker_chosen(group, options->broker)) {
-            code = work(cli, group, context);
+    struct fan_out fan;
+    fan_open(cli, &fan, options->broker);
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, work(cli, group, context));
+        if (fan.code != CLI_OK) {
+            break;
         }
     }
-    brokers_close(&brokers);
+    // Further steps go on with the other groups, and the note makes the command fail in the end.
+    enum cli_exit code = fan.code;
+    if (json_object_size(cli->missing) == 0) {
+        fan_end(&fan, FAN_NOT_CHANGED);
+    }
+    code = fan.answered == 0 ? fan.code : code;
+    fan_close(&fan);
     return code;
 }
 
@@ -237,8 +245,12 @@ static enum cli_exit preview_group(struct cli *cli, const struct broker_data *gr
     json_t *members = json_array();
     enum cli_exit code = status_is_denied(status) ? cli_denied(cli, CLI_FAILED, NULL) : CLI_OK;
     int64_t leaving = change->ids[change->count - 1];
+    // What a replacement's later steps meet depends on its first.
+    code = code == CLI_OK
+               ? member_step(cli, group, change->ids[0], change->steps[0], change->deadline_ms)
+               : code;
     list_members(members, status);
-    for (size_t i = 0; i < json_array_size(members); i++) {
+    for (size_t i = 0; code == CLI_OK && i < json_array_size(members); i++) {
         json_t *row = json_array_get(members, i);
         if (json_member_number(row, "id") == leaving &&
             strcmp(json_member_word(row, "membership"), "none") != 0) {

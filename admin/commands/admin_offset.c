@@ -1,10 +1,11 @@
 /* raftmq offset: where a consumer group goes on. How far it is tells `group describe`. */
-#include "admin/cluster/brokers.h"
+#include "admin/cluster/fan_out.h"
 #include "admin/cluster/group_copies.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 
 enum { TIME_LATEST = -1, TIME_EARLIEST = 0, UNSET = -1 };
@@ -45,11 +46,16 @@ static const struct column reset_columns[] = {{"BROKER", "broker"},     {"QUEUE"
                                               {"OFFSET", "offset"},     {"PREVIOUS", "previous"},
                                               {"REPLAYED", "replayed"}, {"SKIPPED", "skipped"}};
 
+static bool is_lmq(const char *topic)
+{
+    return slice_starts_with(slice_text(topic), LMQ_PREFIX);
+}
+
 /* One request, which also Apache RocketMQ understands, to one broker group. *absent: the consumer
  * group has never been there, which the caller tells. */
 static enum cli_exit reset_broker(struct cli *cli, const struct broker_data *broker,
                                   const struct reset_options *options, int64_t time_ms,
-                                  json_t *rows, bool *absent)
+                                  json_t *rows, bool *absent, bool *unchecked)
 {
     struct command request;
     struct buf scratch = {0};
@@ -68,10 +74,13 @@ static enum cli_exit reset_broker(struct cli *cli, const struct broker_data *bro
         command_add_i64(&request, "offset", options->offset, &scratch);
     }
     enum cli_exit code = call_leader(cli, broker, &request, &reply);
-    *absent = code == CLI_OK && reply.command.code == RESPONSE_SUBSCRIPTION_GROUP_NOT_EXIST;
+    *unchecked = code == CLI_OK && reply.unchecked;
+    *absent = code == CLI_OK &&
+              (reply.command.code == RESPONSE_SUBSCRIPTION_GROUP_NOT_EXIST ||
+               (reply.command.code == RESPONSE_TOPIC_NOT_EXIST && is_lmq(options->topic)));
     if (code == CLI_OK && !*absent && reply.command.code != RESPONSE_SUCCESS) {
         code = cli_refused(cli, broker->name, &reply.command);
-    } else if (code == CLI_OK && !*absent &&
+    } else if (code == CLI_OK && !*absent && !*unchecked &&
                offset_table_decode(reply.command.body, &body, &offsets, &count) != STATUS_OK) {
         code = cli_nonsense(cli, broker->name);
     }
@@ -136,7 +145,7 @@ static enum cli_exit check_group(struct cli *cli, const struct broker_data *brok
     return code;
 }
 
-/* What reset_broker() would give. */
+/* What reset_broker() would give, at a broker that cannot rehearse it. */
 static enum cli_exit preview_broker(struct cli *cli, const struct route *route,
                                     const struct broker_data *broker,
                                     const struct reset_options *options, int64_t time_ms,
@@ -246,35 +255,34 @@ static enum cli_exit target_of(struct cli *cli, const struct reset_options *opti
 
 /* Reset the group wherever it has been. A broker group that has none of its consumers yet is no
  * reason to leave out the next one. */
-static enum cli_exit reset_all(struct cli *cli, const struct route *route,
+static enum cli_exit reset_all(struct cli *cli, struct fan_out *fan,
                                const struct reset_options *options, int64_t time_ms, json_t *rows)
 {
     struct buf without = {0};
-    enum cli_exit code = CLI_OK;
     size_t reset = 0;
-    for (size_t i = 0; code == CLI_OK && i < route->route.broker_count; i++) {
-        const struct broker_data *broker = &route->route.brokers[i];
+    FAN_OUT(broker, fan)
+    {
         bool absent = false;
-        if (!broker_chosen(broker, options->broker)) {
-            continue;
-        }
         struct before before = {0};
         size_t first = json_array_size(rows);
         read_before(cli, broker, options, &before);
-        code = cli->dry_run ? preview_broker(cli, route, broker, options, time_ms, rows, &absent)
-                            : reset_broker(cli, broker, options, time_ms, rows, &absent);
+        bool unchecked;
+        enum cli_exit code = reset_broker(cli, broker, options, time_ms, rows, &absent, &unchecked);
+        if (unchecked) {
+            code = preview_broker(cli, &fan->route, broker, options, time_ms, rows, &absent);
+        }
         add_differences(rows, first, &before);
+        fan_note(fan, code);
         reset += code == CLI_OK && !absent;
         if (absent) {
             buf_printf(&without, "%s%.*s", without.size == 0 ? "" : ", ", SLICE_ARGS(broker->name));
         }
     }
+    enum cli_exit code = fan_end(fan, "its queues are not reset; " FAN_NOT_CHANGED);
     if (code == CLI_OK && reset == 0) {
-        code = without.size == 0 ? cli_fail(cli, CLI_NOT_FOUND, "no such broker group has topic %s",
-                                            options->topic)
-                                 : cli_fail(cli, CLI_NOT_FOUND, "%s: no such consumer group: %s",
-                                            buf_text(&without), options->group);
-    } else if (without.size > 0) {
+        code = cli_fail(cli, CLI_NOT_FOUND, "%s: no such %sconsumer group: %s", buf_text(&without),
+                        is_lmq(options->topic) ? "LMQ, or no such " : "", options->group);
+    } else if (without.size > 0 && !is_lmq(options->topic)) {
         fprintf(cli->err, "raftmq: %s: %s has not been there, and will begin as a new group\n",
                 buf_text(&without), options->group);
     }
@@ -286,17 +294,20 @@ static enum cli_exit run_reset(struct cli *cli, const void *opaque, char **argum
 {
     (void)arguments;
     const struct reset_options *options = opaque;
-    struct route route = {0};
+    struct fan_out fan;
     int64_t time_ms = 0;
     enum cli_exit code = target_of(cli, options, &time_ms);
-    if (code == CLI_OK) {
-        code = route_find(cli, options->topic, &route);
+    if (code != CLI_OK) {
+        return code;
     }
     json_t *rows = json_array();
-    if (code == CLI_OK) {
-        code = reset_all(cli, &route, options, time_ms, rows);
+    if (is_lmq(options->topic)) { // It has no route.
+        fan_open(cli, &fan, options->broker);
+    } else {
+        fan_open_topic(cli, &fan, options->topic, options->broker);
     }
-    route_close(&route);
+    code = reset_all(cli, &fan, options, time_ms, rows);
+    fan_close(&fan);
     if (json_array_size(rows) > 0 || code == CLI_OK) { // Also what was reset before it failed.
         output_sort(rows, reset_columns, 2);
         output_rows(cli, rows, reset_columns, OUTPUT_COUNT(reset_columns));
@@ -314,9 +325,9 @@ const struct cli_command offset_commands[] = {
         .summary = "Reset a consumer group's offsets in a topic",
         .notes = "Running consumers continue from the new offsets at their next pull; progress\n"
                  "on messages in flight is discarded. Apache RocketMQ 4.9 needs a running\n"
-                 "consumer with an offset in each queue. If one broker group fails, the earlier\n"
-                 "ones stay reset: run the command again. `raftmq group describe` shows the\n"
-                 "offsets.\n",
+                 "consumer with an offset in each queue. If one broker group fails, the others\n"
+                 "stay reset: repeat the command for it with -b. `raftmq group describe`\n"
+                 "shows the offsets.\n",
         .flags = reset_flags,
         .defaults = &reset_defaults,
         .options_size = sizeof reset_defaults,

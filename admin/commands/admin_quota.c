@@ -1,5 +1,5 @@
 /* raftmq quota list|get|set|delete. */
-#include "admin/cluster/brokers.h"
+#include "admin/cluster/copied_change.h"
 #include "admin/format/output.h"
 #include "common/remoting/extension.h"
 
@@ -22,6 +22,7 @@ struct survey {
     struct command request;
     json_t *rows; /* By scope, name, limit and value. */
     size_t answered;
+    size_t unaware; /* Of those, the groups that do not know the subject. */
 };
 
 static const struct column columns[] = {
@@ -30,7 +31,7 @@ static const struct column columns[] = {
     {"DELAYED", "delayed"}, {"REJECTED", "rejected"}, {"BROKERS", "brokers"},
 };
 
-static enum cli_exit add_subject(struct survey *survey)
+static enum cli_exit add_subject(const struct survey *survey, struct command *request)
 {
     const struct quota_options *options = survey->options;
     const char *const names[] = {options->user, options->topic, options->group};
@@ -43,10 +44,10 @@ static enum cli_exit add_subject(struct survey *survey)
         valid |= is_default;
         given += names[i] == NULL ? 0 : (names[i][0] == '\0' ? 2 : 1);
         if (is_default || names[i] != NULL) {
-            command_add(&survey->request, "scope", slice_text(scopes[i]));
+            command_add(request, "scope", slice_text(scopes[i]));
         }
         if (names[i] != NULL) {
-            command_add(&survey->request, "name", slice_text(names[i]));
+            command_add(request, "name", slice_text(names[i]));
         }
     }
     return valid && given == 1 ? CLI_OK
@@ -92,8 +93,15 @@ static enum cli_exit ask_group(struct survey *survey, const struct broker_data *
 {
     struct cli_reply reply = {0};
     enum cli_exit code = ask_leader(survey->cli, broker, &survey->request, &reply);
-    json_t *subjects =
-        code == CLI_OK && survey->rows != NULL ? json_parse(reply.command.body) : NULL;
+    // Only the rehearsal of new limits has a result. That of a deletion shows what is there.
+    if (code == CLI_OK && survey->request.code == REQUEST_RAFTMQ_SET_QUOTA &&
+        reply.command.body.size == 0) {
+        struct command listing;
+        command_init_request(&listing, REQUEST_RAFTMQ_LIST_QUOTAS, 1);
+        code = add_subject(survey, &listing);
+        code = code == CLI_OK ? ask_leader(survey->cli, broker, &listing, &reply) : code;
+    }
+    json_t *subjects = code == CLI_OK ? json_parse(reply.command.body) : NULL;
     for (size_t i = 0; i < json_array_size(subjects); i++) {
         json_t *subject = json_array_get(subjects, i);
         const char *name;
@@ -104,6 +112,7 @@ static enum cli_exit ask_group(struct survey *survey, const struct broker_data *
         }
     }
     survey->answered += code == CLI_OK;
+    survey->unaware += json_is_false(json_object_get(json_array_get(subjects, 0), "exists"));
     json_decref(subjects);
     cli_reply_close(&reply);
     return code;
@@ -111,28 +120,17 @@ static enum cli_exit ask_group(struct survey *survey, const struct broker_data *
 
 static enum cli_exit ask_all(struct survey *survey)
 {
-    struct cli *cli = survey->cli;
-    const char *only = survey->options->broker;
-    bool changes = survey->request.code == REQUEST_RAFTMQ_SET_QUOTA;
-    struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
-    code = code == CLI_OK ? broker_check(cli, &brokers, only) : code;
-    size_t count = code == CLI_OK ? brokers.info.broker_count : 0;
-    for (size_t i = 0; i < count; i++) {
-        const struct broker_data *broker = &brokers.info.brokers[i];
-        enum cli_exit ended = broker_chosen(broker, only) ? ask_group(survey, broker) : CLI_OK;
-        code = code == CLI_OK ? ended : code;
-        if (ended == CLI_FAILED && survey->answered == 0) {
-            break; // The others would reject it too.
-        }
+    struct fan_out fan;
+    fan_open(survey->cli, &fan, survey->options->broker);
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, ask_group(survey, group));
+        fan.persists = fan.answered > 0; // Stopping now would leave the cluster more divided.
     }
-    if (changes && code != CLI_OK && survey->answered > 0) {
-        cli_fail(cli, code,
-                 "%zu of %zu broker groups have the change; the cluster record brings it to the "
-                 "others when they can take it, and without a record you must repeat the command",
-                 survey->answered, count);
-    }
-    brokers_close(&brokers);
+    enum cli_exit code = survey->request.code == REQUEST_RAFTMQ_SET_QUOTA
+                             ? copied_change_end(&fan)
+                             : fan_end(&fan, FAN_NOT_SHOWN);
+    fan_close(&fan);
     return code;
 }
 
@@ -152,14 +150,14 @@ static void print_rows(struct survey *survey)
     output_rows(survey->cli, rows, columns, OUTPUT_COUNT(columns));
 }
 
-enum showing { SHOW_ALL, SHOW_ONE, SHOW_CHANGED };
+enum showing { SHOW_ALL, SHOW_ONE };
 
 static enum cli_exit show(struct cli *cli, const struct quota_options *options,
                           enum showing showing)
 {
     struct survey survey = {.cli = cli, .options = options, .rows = json_object()};
     command_init_request(&survey.request, REQUEST_RAFTMQ_LIST_QUOTAS, 1);
-    enum cli_exit code = showing == SHOW_ALL ? CLI_OK : add_subject(&survey);
+    enum cli_exit code = showing == SHOW_ALL ? CLI_OK : add_subject(&survey, &survey.request);
     code = code == CLI_OK ? ask_all(&survey) : code;
     if (code == CLI_OK && showing == SHOW_ONE && json_object_size(survey.rows) == 0) {
         code = cli_fail(cli, CLI_NOT_FOUND, "no quota applies");
@@ -182,12 +180,22 @@ static enum cli_exit run_get(struct cli *cli, const void *options, char **argume
     return show(cli, options, SHOW_ONE);
 }
 
+static void warn_unknown(struct cli *cli, const struct quota_options *options)
+{
+    const char *name = options->user != NULL ? options->user : options->topic;
+    cli_fail(cli, CLI_OK, "warning: there is no %s %s; the quota applies once it exists",
+             options->user != NULL ? "user"
+             : name != NULL        ? "topic"
+                                   : "consumer group",
+             name != NULL ? name : options->group);
+}
+
 static enum cli_exit change(struct cli *cli, const void *options, char **arguments, bool sets)
 {
-    struct survey survey = {.cli = cli, .options = options};
+    struct survey survey = {.cli = cli, .options = options, .rows = json_object()};
     struct buf limits = {0};
     command_init_request(&survey.request, REQUEST_RAFTMQ_SET_QUOTA, 1);
-    enum cli_exit code = add_subject(&survey);
+    enum cli_exit code = add_subject(&survey, &survey.request);
     for (char **word = arguments; code == CLI_OK && *word != NULL; word++) {
         if ((strchr(*word, '=') != NULL) != sets || strpbrk(*word, ",*") != NULL ||
             (*word)[0] == '\0') {
@@ -197,15 +205,18 @@ static enum cli_exit change(struct cli *cli, const void *options, char **argumen
         }
         buf_printf(&limits, "%s%s", limits.size == 0 ? "" : ",", *word);
     }
-    if (code == CLI_OK && cli->dry_run) {
-        buf_close(&limits);
-        return show(cli, options, SHOW_CHANGED);
-    }
     command_add(&survey.request, "limits",
                 arguments[0] == NULL ? slice_text("*") : buf_slice(&limits));
     code = code == CLI_OK ? ask_all(&survey) : code;
     buf_close(&limits);
-    return code == CLI_OK ? show(cli, options, SHOW_CHANGED) : code;
+    if (survey.answered > 0) {
+        print_rows(&survey);
+    }
+    if (sets && survey.answered > 0 && survey.unaware == survey.answered) {
+        warn_unknown(cli, options);
+    }
+    json_decref(survey.rows);
+    return code;
 }
 
 static enum cli_exit run_set(struct cli *cli, const void *options, char **arguments)
@@ -268,13 +279,14 @@ const struct cli_command quota_commands[] = {
             "Each broker group enforces a limit by itself. Rates, per second: messagesIn, "
             "bytesIn,\n"
             "messagesOut, bytesOut. Counts: connections, transactions, delays, topics, groups.\n"
-            "Bytes may end in KiB, MiB or GiB. The value unlimited overrides a default.\n",
+            "Bytes may end in a unit, as in 10MB. The value unlimited overrides a default.\n",
         .flags = change_flags,
         .defaults = &defaults,
         .options_size = sizeof defaults,
         .arguments_min = 1,
         .arguments_max = LIMITS_MAX,
         .run = run_set,
+        .preview = run_set,
     },
     {
         .noun = "quota",

@@ -1,9 +1,9 @@
-/* raftmq topic: create and delete. */
-#include "admin/cluster/brokers.h"
+/* raftmq topic create, and the table of the basic topic commands. */
+#include "admin/cluster/fan_out.h"
 #include "admin/cluster/inventory.h"
-#include "admin/cluster/replica_status.h"
 #include "admin/cluster/spread.h"
 #include "admin/cluster/topic_places.h"
+#include "admin/commands/admin_topic_delete.h"
 #include "admin/commands/admin_topic_list.h"
 #include "admin/commands/topic_expiry.h"
 #include "admin/format/output.h"
@@ -49,25 +49,12 @@ static const struct cli_flag create_flags[] = {
     {0},
 };
 
-struct delete_options {
-    const char *broker;
-};
-
-static const struct cli_flag delete_flags[] = {
-    {'b', "broker", CLI_TEXT, "BROKER", "only in this broker group",
-     offsetof(struct delete_options, broker), 0, 0},
-    {0},
-};
-
 /* The last one is shown only if the retention changes. */
 static const struct column created_columns[] = {{"TOPIC", "topic"},
                                                 {"BROKER", "broker"},
                                                 {"QUEUES", "writeQueues"},
                                                 {"RESULT", "result"},
                                                 {"EXPIRING", "expiring"}};
-
-static const struct column deleted_columns[] = {
-    {"TOPIC", "topic"}, {"BROKER", "broker"}, {"MESSAGES", "messages"}, {"RESULT", "result"}};
 
 /* --- Create and change -------------------------------------------------------------------- */
 
@@ -131,14 +118,11 @@ static enum cli_exit create_at(struct cli *cli, const struct topic_places *place
         int64_t count = topic_count_expiring(cli, places->topic, place->broker, retention_ms);
         json_object_set_new(row, "expiring", count < 0 ? json_null() : json_integer(count));
     }
-    enum cli_exit code = cli->dry_run ? CLI_OK
-                         : !exists && model != NULL
+    enum cli_exit code = !exists && model != NULL
                              ? topic_copy(cli, places, place->broker, &config, options->attributes)
                              : topic_write(cli, place->broker, &config, options->attributes);
     if (code == CLI_OK) {
-        json_object_set_new(
-            row, "result",
-            json_sprintf("%s%s", cli->dry_run ? "would be " : "", exists ? "updated" : "created"));
+        json_object_set_new(row, "result", json_outcome(cli, exists ? "updated" : "created"));
         json_array_append(rows, row);
     }
     json_decref(row);
@@ -202,10 +186,13 @@ static enum cli_exit create_in(struct cli *cli, struct topic_places *places,
     }
     struct spread spread;
     spread_init(&spread);
-    bool spreads = named == NULL && model == NULL && !cli->dry_run;
+    bool spreads = named == NULL && model == NULL;
     for (size_t i = 0; i < places->count; i++) {
         struct topic_place *place = &places->places[i];
         enum cli_exit code = CLI_OK;
+        if (broker_is_down(place->broker)) {
+            continue;
+        }
         if (is_written(place, model, options) && place->state == PLACE_UNKNOWN) {
             code = topic_place_read(cli, places->topic, place); // This time it says why not.
         }
@@ -220,13 +207,15 @@ static enum cli_exit create_in(struct cli *cli, struct topic_places *places,
     }
     spreads = spreads && spread_to_rest(cli, &spread, SPREAD_NEW_TOPIC, slice_text(places->topic));
     spread_close(&spread);
-    if (named == NULL) {
-        enum cli_exit missing = tell_missing(
-            cli, &places->brokers,
-            spreads         ? "the creation is pending"
-            : model == NULL ? "create the topic again with -b when the group is back"
-                            : "if it has the topic, create the topic again when the group is back");
-        worst = missing != CLI_OK ? missing : worst;
+    const char *consequence =
+        spreads         ? "the creation is pending"
+        : model == NULL ? "create the topic again with -b when the group is back"
+                        : "if it has the topic, create the topic again when the group is back";
+    for (size_t i = 0; i < places->count; i++) {
+        const struct topic_place *place = &places->places[i];
+        if (broker_is_down(place->broker) && is_written(place, model, options)) {
+            worst = tell_down(cli, place->broker, consequence);
+        }
     }
     return worst;
 }
@@ -240,6 +229,10 @@ static enum cli_exit put_changes(struct cli *cli, const struct create_options *o
     bool removes = strcmp(options->retention, "default") == 0;
     int64_t ms = 0;
     char value[RESERVE_TEXT_SIZE];
+    const char *doubt = duration_doubt(options->retention);
+    if (doubt != NULL) {
+        return cli_fail(cli, CLI_USAGE, "--retention %s: %s", options->retention, doubt);
+    }
     if (!unlimited && !removes && (!duration_parse(options->retention, &ms) || ms <= 0)) {
         return cli_fail(cli, CLI_USAGE,
                         "--retention takes a duration with its unit, such as 36h or 90d, or "
@@ -254,6 +247,19 @@ static enum cli_exit put_changes(struct cli *cli, const struct create_options *o
     return CLI_OK;
 }
 
+static void tell_retention(struct cli *cli, const char *topic, uint64_t retention_ms,
+                           const json_t *rows)
+{
+    json_int_t expiring = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        expiring += json_member_number(json_array_get(rows, i), "expiring");
+    }
+    json_t *age = json_duration((json_int_t)retention_ms);
+    cli_fail(cli, CLI_OK, "messages of %s %s deleted after %s; %lld are older now", topic,
+             cli->dry_run ? "would be" : "are", json_string_value(age), expiring);
+    json_decref(age);
+}
+
 static enum cli_exit create(struct cli *cli, const struct create_options *options, char **arguments)
 {
     if (options->order && options->no_order) {
@@ -262,10 +268,17 @@ static enum cli_exit create(struct cli *cli, const struct create_options *option
     struct topic_places places;
     enum cli_exit code = topic_places_open(cli, arguments[0], options->broker, &places);
     json_t *rows = json_array();
+    places.creates = true;
     code = code == CLI_OK ? create_in(cli, &places, options, rows) : code;
     bool expires = false;
     for (size_t i = 0; i < json_array_size(rows); i++) {
         expires |= json_object_get(json_array_get(rows, i), "expiring") != NULL;
+    }
+    uint64_t retention_ms;
+    if (json_array_size(rows) > 0 && (!cli->json || cli->on_behalf != NULL) &&
+        retention_of_changes(options->attributes, (struct slice){0}, &retention_ms) &&
+        retention_ms != RESERVE_DEFAULT && retention_ms != RESERVE_UNLIMITED) {
+        tell_retention(cli, arguments[0], retention_ms, rows);
     }
     output_changes(cli, rows, created_columns, OUTPUT_COUNT(created_columns) - !expires);
     topic_places_close(&places);
@@ -280,131 +293,6 @@ static enum cli_exit run_create(struct cli *cli, const void *opaque, char **argu
     options.attributes = changes.size > 0 ? buf_text(&changes) : options.attributes;
     code = code == CLI_OK ? create(cli, &options, arguments) : code;
     buf_close(&changes);
-    return code;
-}
-
-/* --- Delete ------------------------------------------------------------------------------- */
-
-/* Send a request to the leaders of all groups; all must say yes. */
-static enum cli_exit call_leaders(struct cli *cli, const struct brokers *brokers,
-                                  const struct command *request, struct spread *spread)
-{
-    enum cli_exit worst = CLI_OK;
-    for (size_t i = 0; i < brokers->info.broker_count; i++) {
-        struct cli_reply reply = {0};
-        enum cli_exit code = ask_leader(cli, &brokers->info.brokers[i], request, &reply);
-        // A rejection outweighs an outage, which the record can make up for.
-        worst = code != CLI_OK && (worst == CLI_OK || worst == CLI_UNREACHABLE) ? code : worst;
-        if (code == CLI_OK) {
-            spread_note_reached(spread, &brokers->info.brokers[i]);
-        }
-        cli_reply_close(&reply);
-    }
-    return worst;
-}
-
-static enum cli_exit delete_at(struct cli *cli, const char *topic, const char *broker)
-{
-    struct topic_places places;
-    enum cli_exit code = topic_places_open(cli, topic, broker, &places);
-    struct topic_place *place = topic_places_find(&places, broker);
-    code = code == CLI_OK ? topic_place_read(cli, topic, place) : code;
-    if (code == CLI_OK && place->state == PLACE_ABSENT) {
-        code = cli_fail(cli, CLI_NOT_FOUND, "%s has no topic %s", broker, topic);
-    }
-    if (code == CLI_OK && place->config.write_queues > 0 && topic_may_have_keys(&place->config)) {
-        cli_fail(cli, CLI_OK, KEYS_MOVE, topic);
-    }
-    code = code == CLI_OK ? topic_delete_at(cli, place) : code;
-    topic_places_close(&places);
-    return code;
-}
-
-static enum cli_exit delete_everywhere(struct cli *cli, const char *topic)
-{
-    struct brokers brokers;
-    struct route route;
-    enum cli_exit code = route_find(cli, topic, &route);
-    route_close(&route);
-    if (code != CLI_OK) {
-        return code;
-    }
-    struct spread spread;
-    spread_init(&spread);
-    code = brokers_find(cli, &brokers);
-    if (code == CLI_OK) {
-        struct command request;
-        command_init_request(&request, REQUEST_DELETE_TOPIC_IN_BROKER, 1);
-        command_add(&request, "topic", slice_text(topic));
-        code = call_leaders(cli, &brokers, &request, &spread);
-    }
-    bool recorded = (code == CLI_OK || code == CLI_UNREACHABLE) &&
-                    spread_to_rest(cli, &spread, SPREAD_TOPIC_DELETION, slice_text(topic));
-    spread_close(&spread);
-    if (code == CLI_OK ||
-        recorded) { // Brokers first: what they still have they would register again.
-        struct command request;
-        command_init_request(&request, REQUEST_DELETE_TOPIC_IN_NAMESRV, 1);
-        command_add(&request, "topic", slice_text(topic));
-        if (call_all_nameservers(cli, &request) == 0) {
-            code = cli_fail(cli, CLI_UNREACHABLE, "deleted, but no nameserver could be told");
-        }
-        enum cli_exit missing =
-            tell_missing(cli, &brokers,
-                         recorded ? "the deletion is pending"
-                                  : "if it has the topic, delete it again when the group is back");
-        code = missing != CLI_OK ? missing : code;
-    }
-    brokers_close(&brokers);
-    return code;
-}
-
-/* A row for each broker group that has the topic. Counting needs a right that deleting does not. */
-static json_t *count_messages(struct cli *cli, const char *topic, const char *broker)
-{
-    struct cli quiet = *cli;
-    struct route route;
-    json_t *rows = json_array();
-    quiet.err = NULL;
-    quiet.denial = NULL;
-    size_t count = route_find(&quiet, topic, &route) == CLI_OK ? route.route.broker_count : 0;
-    for (size_t i = 0; i < count; i++) {
-        const struct broker_data *group = &route.route.brokers[i];
-        if (!broker_chosen(group, broker)) {
-            continue;
-        }
-        json_t *queues = json_array();
-        json_int_t messages = 0;
-        bool known = topic_queues_at(&quiet, topic, group, queues) == CLI_OK;
-        for (size_t q = 0; q < json_array_size(queues); q++) {
-            messages += json_member_number(json_array_get(queues, q), "messages");
-        }
-        json_array_append_new(rows, json_pack("{s:s, s:o, s:o?, s:s}", "topic", topic, "broker",
-                                              json_slice(group->name), "messages",
-                                              known ? json_integer(messages) : NULL, "result",
-                                              cli->dry_run ? "would be deleted" : "deleted"));
-        json_decref(queues);
-    }
-    route_close(&route);
-    output_sort(rows, deleted_columns, 2);
-    return rows;
-}
-
-static enum cli_exit run_delete(struct cli *cli, const void *opaque, char **arguments)
-{
-    const char *broker = ((const struct delete_options *)opaque)->broker;
-    const char *topic = arguments[0];
-    json_t *rows = count_messages(cli, topic, broker);
-    enum cli_exit code = cli->dry_run     ? topic_check(cli, topic)
-                         : broker != NULL ? delete_at(cli, topic, broker)
-                                          : delete_everywhere(cli, topic);
-    if (code == CLI_OK && cli->dry_run && json_array_size(rows) == 0) {
-        code = cli_fail(cli, CLI_NOT_FOUND, "that broker group has no topic %s", topic);
-    }
-    if (code != CLI_OK) {
-        json_array_clear(rows);
-    }
-    output_changes(cli, rows, deleted_columns, OUTPUT_COUNT(deleted_columns));
     return code;
 }
 
@@ -454,13 +342,14 @@ const struct cli_command topic_commands[] = {
         .arguments = "TOPIC",
         .summary = "Delete a topic with all its messages",
         .notes =
+            "Delayed messages are deleted too, and PENDING half messages can no longer commit.\n"
             "`raftmq topic withdraw` takes a topic off a broker group without losing messages.\n",
-        .flags = delete_flags,
-        .options_size = sizeof(struct delete_options),
+        .flags = topic_delete_flags,
+        .options_size = sizeof(struct topic_delete_options),
         .arguments_min = 1,
         .arguments_max = 1,
-        .run = run_delete,
-        .preview = run_delete,
+        .run = run_topic_delete,
+        .preview = run_topic_delete,
     },
     {.noun = NULL},
 };

@@ -1,8 +1,8 @@
 /* raftmq topic: purge, usage. */
-#include "admin/cluster/brokers.h"
-#include "admin/cluster/topic_places.h"
+#include "admin/cluster/fan_out.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
+#include "common/base/clock.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/reserve_time.h"
@@ -67,7 +67,7 @@ static enum cli_exit ask_object(struct cli *cli, const struct broker_data *group
 
 /* --- Purge -------------------------------------------------------------------------------- */
 
-static void summarize(struct cli *cli, const char *topic, const json_t *rows)
+static void summarize(struct cli *cli, const char *topic, int64_t before_ms, const json_t *rows)
 {
     json_int_t messages = 0;
     json_int_t remaining = 0;
@@ -79,43 +79,26 @@ static void summarize(struct cli *cli, const char *topic, const json_t *rows)
     }
     output_line(cli->out, "%s %lld messages of %s, keeping %lld and %lld delayed or half messages",
                 cli->dry_run ? "would delete" : "deleted", messages, topic, remaining, waiting);
-}
-
-/* It goes on after a failure, so that the rows tell all that was deleted. */
-static enum cli_exit purge_groups(struct cli *cli, const struct route *route,
-                                  const struct purge_options *options,
-                                  const struct command *request, json_t *rows)
-{
-    enum cli_exit worst = CLI_OK;
-    for (size_t i = 0; i < route->route.broker_count; i++) {
-        const struct broker_data *group = &route->route.brokers[i];
-        json_t *row = NULL;
-        if (!broker_chosen(group, options->broker)) {
-            continue;
-        }
-        // A repetition of --all would also take what has arrived since.
-        enum cli_exit code = ask_object(cli, group, request, !cli->dry_run, &row);
-        if (code == CLI_OK) {
-            json_object_set_new(row, "broker", json_slice(group->name));
-            json_object_set_new(row, "dryRun", json_boolean(cli->dry_run));
-            json_array_append(rows, row);
-        }
-        json_decref(row);
-        worst = code != CLI_OK ? code : worst;
+    if (before_ms > 0) {
+        json_t *age = json_duration((json_int_t)clock_wall_ms(clock_system()) - before_ms);
+        output_line(cli->out, "those are the messages that are older than %s",
+                    json_string_value(age));
+        json_decref(age);
     }
-    return worst;
 }
 
-/* Routes forget a broker group that is wholly down. */
-static enum cli_exit tell_unpurged(struct cli *cli)
+static enum cli_exit purge_group(struct cli *cli, const struct broker_data *group,
+                                 const struct command *request, json_t *rows)
 {
-    struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
+    json_t *row;
+    // A repetition of --all would also take what has arrived since.
+    enum cli_exit code = ask_object(cli, group, request, !cli->dry_run, &row);
     if (code == CLI_OK) {
-        code = tell_missing(cli, &brokers,
-                            "if it has the topic, purge it with -b when the group is back");
+        json_object_set_new(row, "broker", json_slice(group->name));
+        json_object_set_new(row, "dryRun", json_boolean(cli->dry_run));
+        json_array_append(rows, row);
     }
-    brokers_close(&brokers);
+    json_decref(row);
     return code;
 }
 
@@ -139,25 +122,22 @@ static enum cli_exit run_purge(struct cli *cli, const void *opaque, char **argum
         snprintf(before, sizeof before, "%" PRId64, before_ms);
         command_add(&request, "before", slice_text(before));
     }
-    struct route route;
+    struct fan_out fan;
     json_t *rows = json_array();
-    code = route_find(cli, arguments[0], &route);
-    if (code == CLI_OK && options->broker != NULL &&
-        route_broker(&route, slice_text(options->broker)) == NULL) {
-        code = cli_fail(cli, CLI_NOT_FOUND, "%s has no topic %s", options->broker, arguments[0]);
+    fan_open_topic(cli, &fan, arguments[0], options->broker);
+    fan.persists = true;
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, purge_group(cli, group, &request, rows));
     }
-    code = code == CLI_OK ? purge_groups(cli, &route, options, &request, rows) : code;
-    route_close(&route);
+    code = fan_end(&fan, "if it has the topic, purge it with -b when the group is back");
+    fan_close(&fan);
     if (json_array_size(rows) > 0) {
         output_sort(rows, purge_columns, 1);
         output_rows(cli, json_incref(rows), purge_columns, OUTPUT_COUNT(purge_columns));
     }
     if (json_array_size(rows) > 0 && !cli->json) {
-        summarize(cli, arguments[0], rows);
-    }
-    if (json_array_size(rows) > 0 && options->broker == NULL) {
-        enum cli_exit missing = tell_unpurged(cli);
-        code = code == CLI_OK ? missing : code;
+        summarize(cli, arguments[0], before_ms, rows);
     }
     json_decref(rows);
     return code;
@@ -193,25 +173,21 @@ static enum cli_exit run_usage(struct cli *cli, const void *opaque, char **argum
 {
     const struct usage_options *options = opaque;
     const char *topic = arguments[0];
-    struct brokers brokers;
+    struct fan_out fan;
     struct command request;
     json_t *rows = json_array();
     command_init_request(&request, REQUEST_RAFTMQ_TOPIC_USAGE, 1);
     if (topic != NULL) {
         command_add(&request, "topic", slice_text(topic));
     }
-    enum cli_exit code = brokers_find(cli, &brokers);
-    size_t count = code == CLI_OK ? brokers.info.broker_count : 0;
-    for (size_t i = 0; i < count && (code == CLI_OK || code == CLI_UNREACHABLE); i++) {
-        enum cli_exit one = usage_of_group(cli, &brokers.info.brokers[i], &request,
-                                           options->all || topic != NULL, rows);
-        code = one != CLI_OK ? one : code;
+    fan_open(cli, &fan, NULL);
+    fan_excuse_others(&fan, topic);
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, usage_of_group(cli, group, &request, options->all || topic != NULL, rows));
     }
-    if (count > 0 && (code == CLI_OK || code == CLI_UNREACHABLE)) {
-        enum cli_exit missing = tell_missing(cli, &brokers, "its topics are not shown");
-        code = code == CLI_OK ? missing : code;
-    }
-    brokers_close(&brokers);
+    enum cli_exit code = fan_end(&fan, "its topics are not shown");
+    fan_close(&fan);
     if (code == CLI_OK && topic != NULL && json_array_size(rows) == 0) {
         code = cli_fail(cli, CLI_NOT_FOUND, "no broker group has the topic %s", topic);
     }

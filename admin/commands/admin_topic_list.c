@@ -1,5 +1,6 @@
 #include "admin/commands/admin_topic_list.h"
 
+#include "admin/cluster/fan_out.h"
 #include "admin/cluster/inventory.h"
 #include "admin/cluster/topic_places.h"
 #include "admin/format/output.h"
@@ -163,26 +164,29 @@ static void print_details(FILE *out, const json_t *queues)
 enum cli_exit run_topic_describe(struct cli *cli, const void *options, char **arguments)
 {
     (void)options;
-    struct route route;
-    enum cli_exit code = route_find(cli, arguments[0], &route);
+    struct fan_out fan;
     json_t *rows = json_array();
     bool withheld = false;
-    for (size_t i = 0; code == CLI_OK && i < route.route.broker_count; i++) {
-        if (!is_leftover(cli, arguments[0], &route, &route.route.brokers[i])) {
-            code = describe_at(cli, arguments[0], &route.route.brokers[i], rows, &withheld);
+    fan_open_topic(cli, &fan, arguments[0], NULL);
+    FAN_OUT(group, &fan)
+    {
+        if (!is_leftover(cli, arguments[0], &fan.route, group)) {
+            fan_note(&fan, describe_at(cli, arguments[0], group, rows, &withheld));
         }
     }
-    route_close(&route);
-    if (code == CLI_OK) {
+    enum cli_exit code = fan_end(&fan, FAN_NOT_SHOWN);
+    if (fan_has_result(&fan)) {
         output_sort(rows, queue_columns, 2);
         output_rows(cli, json_incref(rows), queue_columns, OUTPUT_COUNT(queue_columns));
+        if (!cli->json) {
+            print_details(cli->out, rows);
+        }
+        if (withheld) {
+            cli_fail(cli, CLI_OK,
+                     "some consumer groups are left out: a group's lag needs Get on it");
+        }
     }
-    if (code == CLI_OK && !cli->json) {
-        print_details(cli->out, rows);
-    }
-    if (code == CLI_OK && withheld) {
-        cli_fail(cli, CLI_OK, "some consumer groups are left out: a group's lag needs Get on it");
-    }
+    fan_close(&fan);
     json_decref(rows);
     return code;
 }

@@ -1,5 +1,5 @@
 /* raftmq topic lite: a topic's lite topics, and how far their consumer groups lag. */
-#include "admin/cluster/brokers.h"
+#include "admin/cluster/fan_out.h"
 #include "admin/format/output.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
@@ -111,29 +111,34 @@ static bool keep_first(json_t *rows, int64_t names)
 static enum cli_exit run_lite(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct lite_options *options = opaque;
-    struct brokers brokers;
+    struct fan_out fan;
     json_t *rows = json_array();
     int64_t count = -1;
-    enum cli_exit code = brokers_find(cli, &brokers);
-    code = code == CLI_OK ? broker_check(cli, &brokers, options->broker) : code;
-    for (size_t i = 0; code == CLI_OK && i < brokers.info.broker_count; i++) {
-        if (broker_chosen(&brokers.info.brokers[i], options->broker)) {
-            code = read_broker(cli, &brokers.info.brokers[i], arguments[0], options, rows, &count);
-        }
+    fan_open(cli, &fan, options->broker);
+    fan_excuse_others(&fan, arguments[0]);
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, read_broker(cli, group, arguments[0], options, rows, &count));
     }
-    brokers_close(&brokers);
+    enum cli_exit code = fan_end(&fan, FAN_NOT_SHOWN);
     if (code == CLI_OK && count < 0) {
         code = cli_fail(cli, CLI_NOT_FOUND, "no such topic: %s", arguments[0]);
-    }
-    if (code == CLI_OK) {
+    } else if (fan_has_result(&fan)) {
         output_sort(rows, columns, 3);
         bool full = keep_first(rows, options->max);
         output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
-        if (full && count > options->max && !cli->json) {
-            output_line(cli->out, "%lld in all; continue with --after %s", (long long)count,
-                        json_member_word(json_array_get(rows, json_array_size(rows) - 1), "name"));
+        if (full && count > options->max) {
+            const char *last =
+                json_member_word(json_array_get(rows, json_array_size(rows) - 1), "name");
+            if (cli->on_behalf != NULL) {
+                cli_fail(cli, CLI_OK, "%lld in all; continue after %s", (long long)count, last);
+            } else if (!cli->json) {
+                output_line(cli->out, "%lld in all; continue with --after %s", (long long)count,
+                            last);
+            }
         }
     }
+    fan_close(&fan);
     json_decref(rows);
     return code;
 }

@@ -1,6 +1,7 @@
 /* raftmq topic expand|resize|withdraw|remains: change where a topic is, without losing messages.
  *
  * Each change is one topic configuration in a broker group, which does the rest by itself. */
+#include "admin/cluster/fan_out.h"
 #include "admin/cluster/topic_places.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
@@ -56,20 +57,29 @@ static const struct column lag_columns[] = {{"BROKER", "broker"},
 
 /* --- Plans -------------------------------------------------------------------------------- */
 
-/* Read the topic from all broker groups. Those that the command may change must respond. */
+/* Read the topic from all broker groups. Those that the command may change must respond, unless
+ * they are wholly down; the command then changes the others, and fails in the end. */
 static enum cli_exit change_open(struct change *change, const char *topic)
 {
     struct cli *cli = change->cli;
     struct topic_places *places = &change->places;
     enum cli_exit code = topic_places_open(cli, topic, change->options->broker, places);
     for (size_t i = 0; code == CLI_OK && i < places->count; i++) {
-        if (broker_chosen(places->places[i].broker, change->options->broker)) {
+        const struct broker_data *group = places->places[i].broker;
+        if (broker_chosen(group, change->options->broker) &&
+            (change->options->broker != NULL || !broker_is_down(group))) {
             code = topic_place_read(cli, topic, &places->places[i]);
         }
     }
     if (code == CLI_OK) {
         topic_places_survey(cli, places);
         code = topic_places_model(cli, places, &change->model);
+    }
+    for (size_t i = 0; code == CLI_OK && change->options->broker == NULL && i < places->count;
+         i++) {
+        if (places->places[i].state == PLACE_UNKNOWN) {
+            tell_down(cli, places->places[i].broker, FAN_NOT_CHANGED);
+        }
     }
     if (code == CLI_OK && change->model == NULL) {
         cli_fail(cli, CLI_NOT_FOUND, "no broker group has queues of topic %s", topic);
@@ -167,9 +177,12 @@ static enum cli_exit expand(struct change *change)
     }
     code = code == CLI_OK ? plan_confirm(change, json_incref(plan)) : code;
     json_decref(plan);
-    for (size_t i = 0; code == CLI_OK && !change->options->dry_run && i < places->count; i++) {
-        if (gets[i]) {
-            code = topic_copy(change->cli, places, places->places[i].broker, config, NULL);
+    for (size_t i = 0; code == CLI_OK && i < places->count; i++) {
+        const struct broker_data *group = places->places[i].broker;
+        if (gets[i] && broker_is_down(group)) {
+            tell_down(change->cli, group, FAN_NOT_CHANGED);
+        } else if (gets[i]) {
+            code = topic_copy(change->cli, places, group, config, NULL);
         }
     }
     free(gets);
@@ -204,7 +217,7 @@ static enum cli_exit resize(struct change *change)
     }
     code = code == CLI_OK ? plan_confirm(change, json_incref(plan)) : code;
     json_decref(plan);
-    for (size_t i = 0; code == CLI_OK && !change->options->dry_run && i < places->count; i++) {
+    for (size_t i = 0; code == CLI_OK && i < places->count; i++) {
         struct topic_config config = places->places[i].config;
         config.read_queues = queues;
         config.write_queues = queues;
@@ -270,29 +283,28 @@ static enum cli_exit run_remains(struct cli *cli, const void *opaque, char **arg
 {
     const struct place_options *options = opaque;
     const char *topic = arguments[0];
-    struct brokers brokers;
+    struct fan_out fan;
     json_t *rows = json_array();
-    enum cli_exit code = brokers_find(cli, &brokers);
-    code = code == CLI_OK ? broker_check(cli, &brokers, options->broker) : code;
-    for (size_t i = 0; code == CLI_OK && i < brokers.info.broker_count; i++) {
+    fan_open(cli, &fan, options->broker);
+    fan_excuse_others(&fan, topic);
+    FAN_OUT(group, &fan)
+    {
         json_t *remains = NULL;
-        if (broker_chosen(&brokers.info.brokers[i], options->broker)) {
-            code = remains_read(cli, &brokers.info.brokers[i], topic, &remains);
-        }
+        fan_note(&fan, remains_read(cli, group, topic, &remains));
         if (remains != NULL) {
             json_array_append_new(rows, remains);
         }
     }
-    brokers_close(&brokers);
+    enum cli_exit code = fan_end(&fan, "what remains there is unknown");
     if (code == CLI_OK && json_array_size(rows) == 0) {
         code = cli_fail(cli, CLI_NOT_FOUND, "no such topic: %s", topic == NULL ? "" : topic);
-    }
-    if (code == CLI_OK) {
+    } else if (fan_has_result(&fan)) {
         output_rows(cli, json_incref(rows), remains_columns, OUTPUT_COUNT(remains_columns));
+        if (!cli->json) {
+            print_lags(cli, rows);
+        }
     }
-    if (code == CLI_OK && !cli->json) {
-        print_lags(cli, rows);
-    }
+    fan_close(&fan);
     json_decref(rows);
     return code;
 }
@@ -382,7 +394,7 @@ static enum cli_exit begin_withdrawal(const struct change *change, const struct 
     snprintf(mark, sizeof mark, "+" ATTRIBUTE_WITHDRAW "=%lld",
              (long long)change->options->grace_s);
     enum cli_exit code = topic_write(cli, place->broker, &config, mark);
-    if (code == CLI_OK) {
+    if (code == CLI_OK && !cli->dry_run) {
         cli_fail(cli, CLI_OK,
                  "producers have %lld s to learn the route; the withdrawal goes on after Ctrl-C",
                  (long long)change->options->grace_s);
@@ -437,11 +449,8 @@ static enum cli_exit withdraw(struct change *change)
         code = plan_confirm(change, plan);
     }
     code = code == CLI_OK ? retention_confirm(change, place) : code;
-    if (code != CLI_OK || change->options->dry_run) {
-        return code;
-    }
-    code = is_withdrawn(place) ? CLI_OK : begin_withdrawal(change, place);
-    return code == CLI_OK ? await_gone(change, place) : code;
+    code = code != CLI_OK || is_withdrawn(place) ? code : begin_withdrawal(change, place);
+    return code == CLI_OK && !cli->dry_run ? await_gone(change, place) : code;
 }
 
 /* --- The commands ------------------------------------------------------------------------- */
@@ -450,6 +459,7 @@ static enum cli_exit run_change(struct cli *cli, const void *options, const char
                                 enum cli_exit (*carry_out)(struct change *change))
 {
     struct change change = {.cli = cli, .options = options};
+    cli->dry_run = change.options->dry_run;
     enum cli_exit code = change_open(&change, topic);
     code = code == CLI_OK ? carry_out(&change) : code;
     topic_places_close(&change.places);

@@ -2,6 +2,7 @@
  *
  * A transaction is named BROKER:POSITION, the broker group and the position of its half message in
  * that group's log. */
+#include "admin/cluster/fan_out.h"
 #include "admin/cluster/transactions.h"
 #include "admin/format/message_json.h"
 #include "admin/format/output.h"
@@ -103,53 +104,49 @@ static const struct column shown_members[] = {
 };
 static const struct column hidden_member = {"message", "messageError"};
 
-/* The first `state_count` states are allowed. Always close *brokers. */
-static struct list_outcome select_all(struct cli *cli, const struct list_options *options,
-                                      size_t state_count, struct brokers *brokers, json_t *rows)
+/* The first `state_count` states are allowed. Always close *fan. */
+static enum cli_exit select_all(struct cli *cli, const struct list_options *options,
+                                size_t state_count, struct fan_out *fan, json_t *rows)
 {
     static const char *const states[] = {"pending", "expired", "contradicted", "committed",
                                          "rolledback"};
     struct txn_selection selection = options->selection;
     size_t s = 0;
-    *brokers = (struct brokers){0};
+    *fan = (struct fan_out){.code = CLI_USAGE};
     while (s < state_count && strcmp(selection.state, states[s]) != 0) {
         s++;
     }
     if (s == state_count) {
-        cli_fail(cli, CLI_USAGE, "--state: %s is not one of pending, expired, contradicted%s",
-                 selection.state, state_count > 3 ? ", committed, rolledback" : "");
-        return (struct list_outcome){.code = CLI_USAGE};
+        return cli_fail(cli, CLI_USAGE,
+                        "--state: %s is not one of pending, expired, contradicted%s",
+                        selection.state, state_count > 3 ? ", committed, rolledback" : "");
     }
     if (selection.key != NULL && selection.key[0] == '\0') {
-        return (struct list_outcome){.code = cli_fail(cli, CLI_USAGE, "--key is empty")};
+        return cli_fail(cli, CLI_USAGE, "--key is empty");
     }
-    enum cli_exit code = cli_time(cli, "before", options->before, TIME_LIMIT, &selection.before_ms);
+    if (cli_time(cli, "before", options->before, TIME_LIMIT, &selection.before_ms) != CLI_OK) {
+        return CLI_USAGE;
+    }
     selection.before_ms += options->before != NULL && selection.before_ms == 0; // Not "any".
-    code = code == CLI_OK ? brokers_find(cli, brokers) : code;
-    code = code == CLI_OK ? broker_check(cli, brokers, options->broker) : code;
-    struct list_outcome outcome = {.code = code};
-    bool goes_on = code == CLI_OK;
-    for (size_t i = 0; goes_on && i < brokers->info.broker_count; i++) {
-        if (broker_chosen(&brokers->info.brokers[i], options->broker)) {
-            goes_on =
-                list_note(&outcome, txn_list(cli, &brokers->info.brokers[i], &selection, rows));
-        }
+    fan_open(cli, fan, options->broker);
+    FAN_OUT(group, fan)
+    {
+        fan_note(fan, txn_list(cli, group, &selection, rows));
     }
-    return outcome;
+    return fan_end(fan, "its transactions are left out");
 }
 
 static enum cli_exit run_list(struct cli *cli, const void *options, char **arguments)
 {
-    struct brokers brokers;
+    struct fan_out fan;
     json_t *rows = json_array();
     (void)arguments;
-    const struct list_outcome outcome = select_all(cli, options, 5, &brokers, rows);
-    enum cli_exit code;
-    if (list_end(cli, &outcome, &code)) {
+    enum cli_exit code = select_all(cli, options, 5, &fan, rows);
+    if (fan_has_result(&fan)) {
         output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
     }
     json_decref(rows);
-    brokers_close(&brokers);
+    fan_close(&fan);
     return code;
 }
 
@@ -195,12 +192,13 @@ static enum cli_exit run_resolve(struct cli *cli, const void *opaque, char **arg
         return cli_fail(cli, CLI_USAGE,
                         "resend and dismiss need --state contradicted, and only they take it");
     }
-    struct brokers brokers;
+    struct fan_out fan;
     json_t *rows = json_array();
-    bool decides = options->yes && !cli->dry_run;
-    enum cli_exit code = select_all(cli, options, 3, &brokers, rows).code;
-    if (code == CLI_OK) {
-        code = decides ? decide_all(cli, &brokers, action, rows) : code;
+    bool decides = options->yes || cli->dry_run;
+    enum cli_exit code = select_all(cli, options, 3, &fan, rows);
+    if (fan_has_result(&fan)) {
+        enum cli_exit decided = decides ? decide_all(cli, &fan.brokers, action, rows) : CLI_OK;
+        code = decided != CLI_OK ? decided : code;
         output_rows(cli, json_incref(rows), resolved, OUTPUT_COUNT(resolved) - !decides);
     }
     if (code == CLI_OK && !options->yes && !cli->dry_run && json_array_size(rows) > 0) {
@@ -208,7 +206,7 @@ static enum cli_exit run_resolve(struct cli *cli, const void *opaque, char **arg
                         json_array_size(rows));
     }
     json_decref(rows);
-    brokers_close(&brokers);
+    fan_close(&fan);
     return code;
 }
 
@@ -318,9 +316,18 @@ static enum cli_exit settle(struct cli *cli, const char *id, const char *action,
     json_t *outcome = NULL;
     enum cli_exit code = target_find(cli, id, &brokers, &broker, &position);
     code = code == CLI_OK ? txn_decide(cli, broker, position, action, force, &outcome) : code;
-    if (outcome != NULL && cli->json) {
+    json_t *transaction = NULL;
+    if (outcome != NULL && cli->dry_run) {
+        code = txn_read(cli, broker, position, &transaction);
+    }
+    if (transaction != NULL) {
+        json_object_set(transaction, "result", json_object_get(outcome, "result"));
+        add_message(cli, broker, position, transaction);
+        print_transaction(cli, transaction);
+    } else if (code == CLI_OK && cli->json) {
         output_json(cli, json_incref(outcome));
-    } else if (outcome != NULL) {
+    }
+    if (code == CLI_OK && !cli->json) {
         output_line(cli->out, "%s: %s", id, json_member_word(outcome, "result"));
     }
     json_decref(outcome);
@@ -367,40 +374,47 @@ static enum cli_exit run_recheck(struct cli *cli, const void *options, char **ar
     return settle(cli, arguments[0], "recheck", false);
 }
 
+static enum cli_exit forget_at(struct cli *cli, const struct broker_data *broker, const char *name,
+                               json_t *rows)
+{
+    struct command request;
+    struct cli_reply reply = {0};
+    command_init_request(&request, REQUEST_RAFTMQ_TXN_FORGET, 1);
+    command_add(&request, "brokerName", slice_text(name));
+    enum cli_exit code = call_leader(cli, broker, &request, &reply);
+    if (code == CLI_OK && reply.command.code == RESPONSE_SUCCESS) {
+        json_array_append_new(rows,
+                              json_pack("{s:o, s:s}", "broker", json_slice(broker->name), "result",
+                                        cli->dry_run ? "would be told" : "no longer waits"));
+    } else if (code == CLI_OK && reply.command.code != RESPONSE_QUERY_NOT_FOUND &&
+               reply.command.code != status_response_code(STATUS_NOT_SUPPORTED)) {
+        code = cli_refused(cli, broker->name, &reply.command);
+    }
+    cli_reply_close(&reply);
+    return code;
+}
+
 static enum cli_exit run_forget(struct cli *cli, const void *options, char **arguments)
 {
-    (void)options;
-    struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
-    if (code == CLI_OK && brokers_group(&brokers, arguments[0]) != NULL) {
-        code = cli_fail(cli, CLI_FAILED,
-                        "%s is still registered with the nameserver; stop it first", arguments[0]);
-    }
-    size_t count = code == CLI_OK ? brokers.info.broker_count : 0;
     static const struct column forgotten[] = {{"BROKER", "broker"}, {"RESULT", "result"}};
+    (void)options;
+    struct fan_out fan;
     json_t *rows = json_array();
-    for (size_t i = 0; i < count; i++) {
-        const struct broker_data *broker = &brokers.info.brokers[i];
-        struct command request;
-        struct cli_reply reply = {0};
-        command_init_request(&request, REQUEST_RAFTMQ_TXN_FORGET, 1);
-        command_add(&request, "brokerName", slice_text(arguments[0]));
-        enum cli_exit result = cli->dry_run ? CLI_OK : call_leader(cli, broker, &request, &reply);
-        int32_t response = cli->dry_run ? RESPONSE_SUCCESS : reply.command.code;
-        if (result == CLI_OK && response != RESPONSE_SUCCESS &&
-            response != RESPONSE_QUERY_NOT_FOUND &&
-            response != status_response_code(STATUS_NOT_SUPPORTED)) {
-            result = cli_refused(cli, broker->name, &reply.command);
-        }
-        if (result == CLI_OK && response == RESPONSE_SUCCESS) {
-            json_array_append_new(
-                rows, json_pack("{s:o, s:s}", "broker", json_slice(broker->name), "result",
-                                cli->dry_run ? "would be told" : "no longer waits"));
-        }
-        code = result == CLI_OK ? code : result;
-        cli_reply_close(&reply);
+    fan_open(cli, &fan, NULL);
+    const struct broker_data *gone = brokers_group(&fan.brokers, arguments[0]);
+    if (gone != NULL && !broker_is_down(gone)) {
+        fan_note(&fan, cli_fail(cli, CLI_FAILED,
+                                "%s is still registered with the nameserver; stop it first",
+                                arguments[0]));
     }
-    brokers_close(&brokers);
+    fan.persists = fan.code == CLI_OK;
+    fan_excuse(&fan, gone);
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, forget_at(cli, group, arguments[0], rows));
+    }
+    enum cli_exit code = fan_end(&fan, "repeat the command when the group is back");
+    fan_close(&fan);
     bool known = json_array_size(rows) > 0;
     output_changes(cli, rows, forgotten, OUTPUT_COUNT(forgotten));
     return code == CLI_OK && !known
@@ -454,7 +468,7 @@ const struct cli_command txn_commands[] = {
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_commit,
-        .preview = run_show,
+        .preview = run_commit,
     },
     {
         .noun = "txn",
@@ -465,7 +479,7 @@ const struct cli_command txn_commands[] = {
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_rollback,
-        .preview = run_show,
+        .preview = run_rollback,
     },
     {
         .noun = "txn",
@@ -476,6 +490,7 @@ const struct cli_command txn_commands[] = {
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_recheck,
+        .preview = run_recheck,
     },
     {
         .noun = "txn",
@@ -490,7 +505,7 @@ const struct cli_command txn_commands[] = {
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_resend,
-        .preview = run_show,
+        .preview = run_resend,
     },
     {
         .noun = "txn",
@@ -501,7 +516,7 @@ const struct cli_command txn_commands[] = {
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_dismiss,
-        .preview = run_show,
+        .preview = run_dismiss,
     },
     {
         .noun = "txn",

@@ -1,4 +1,5 @@
 /* raftmq user: replicated users. Secrets pass through files, never through arguments or output. */
+#include "admin/cluster/fan_out.h"
 #include "admin/cluster/users.h"
 #include "admin/format/output.h"
 #include "common/remoting/body_json.h"
@@ -107,10 +108,20 @@ static enum cli_exit list(struct cli *cli, const struct user_options *options, c
     return code;
 }
 
-/* `user list`, and the preview of `user delete NAME`. */
 static enum cli_exit run_list(struct cli *cli, const void *options, char **arguments)
 {
     return list(cli, options, arguments[0]);
+}
+
+/* Shows the user who would go. Quiet, because Update does not imply Get. */
+static enum cli_exit preview_delete(struct cli *cli, const void *options, char **arguments)
+{
+    enum cli_exit code = run_delete(cli, options, arguments);
+    if (code == CLI_OK || code == CLI_UNREACHABLE) {
+        struct cli quiet = cli_quiet(cli);
+        list(&quiet, options, arguments[0]);
+    }
+    return code;
 }
 
 static bool is_replicated(const json_t *user)
@@ -140,14 +151,12 @@ static enum cli_exit sync_user(const struct sync *sync, const struct broker_data
         return CLI_OK;
     }
     init_request(&request, copy ? REQUEST_RAFTMQ_PUT_USER : REQUEST_AUTH_DELETE_USER, name);
-    bool dry = sync->cli->dry_run;
-    enum cli_exit code =
-        dry ? CLI_OK : users_send(sync->cli, group, &request, copy ? wanted : NULL);
+    enum cli_exit code = users_send(sync->cli, group, &request, copy ? wanted : NULL);
     if (code == CLI_OK) {
         json_array_append_new(sync->rows,
-                              json_pack("{s:o, s:s, s:s+}", "group", json_slice(group->name),
-                                        "username", name, "result", dry ? "would be " : "",
-                                        copy ? "copied" : "deleted"));
+                              json_pack("{s:o, s:s, s:o}", "group", json_slice(group->name),
+                                        "username", name, "result",
+                                        json_outcome(sync->cli, copy ? "copied" : "deleted")));
     }
     return code;
 }
@@ -173,25 +182,25 @@ static enum cli_exit run_sync(struct cli *cli, const void *opaque, char **argume
         {"GROUP", "group"}, {"USER", "username"}, {"RESULT", "result"}};
     const struct user_options *options = opaque;
     struct sync sync = {.cli = cli, .prune = options->prune};
-    struct brokers brokers;
-    enum cli_exit code = brokers_find(cli, &brokers);
-    code = code == CLI_OK ? broker_check(cli, &brokers, arguments[0]) : code;
-    code = code == CLI_OK ? broker_check(cli, &brokers, options->broker) : code;
-    code = code == CLI_OK ? users_of_group(cli, brokers_group(&brokers, arguments[0]), &sync.wanted)
-                          : code;
+    struct fan_out fan;
+    fan_open(cli, &fan, options->broker);
+    const struct broker_data *source = brokers_group(&fan.brokers, arguments[0]);
+    enum cli_exit code =
+        fan.code == CLI_OK ? broker_check(cli, &fan.brokers, arguments[0]) : fan.code;
+    code = code == CLI_OK ? users_of_group(cli, source, &sync.wanted) : code;
     if (code == CLI_OK) {
         sync.rows = json_array();
-        for (size_t i = 0; i < brokers.info.broker_count; i++) {
-            const struct broker_data *group = &brokers.info.brokers[i];
-            if (broker_chosen(group, options->broker) && !broker_chosen(group, arguments[0])) {
-                enum cli_exit result = sync_group(&sync, group);
-                code = code == CLI_OK ? result : code;
-            }
+        fan.persists = true;
+        fan_excuse(&fan, source);
+        FAN_OUT(group, &fan)
+        {
+            fan_note(&fan, sync_group(&sync, group));
         }
+        code = fan_end(&fan, FAN_NOT_CHANGED);
         output_rows(cli, sync.rows, columns, OUTPUT_COUNT(columns));
     }
     json_decref(sync.wanted);
-    brokers_close(&brokers);
+    fan_close(&fan);
     return code;
 }
 
@@ -257,7 +266,7 @@ const struct cli_command user_commands[] = {
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_delete,
-        .preview = run_list,
+        .preview = preview_delete,
     },
     {
         .noun = "user",

@@ -35,7 +35,7 @@ static bool read_default(struct cli *cli, const struct broker_data *broker, uint
     struct config_line line;
     int64_t hours = 0;
     int64_t ms = 0;
-    command_init_request(&request, REQUEST_GET_BROKER_CONFIG, 1);
+    leader_read_init(&request, REQUEST_GET_BROKER_CONFIG);
     bool known = ask_leader(cli, broker, &request, &reply) == CLI_OK;
     struct config_reader reader = {.rest = reply.command.body};
     while (known && config_reader_next(&reader, &line)) {

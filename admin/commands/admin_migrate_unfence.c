@@ -1,0 +1,391 @@
+/* raftmq migrate unfence: undoes a cut-over's fence at the source, without the mirror. */
+#include "admin/format/output.h"
+#include "admin/migrate/sides.h"
+#include "common/base/config_syntax.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/source_fence.h"
+
+struct unfence_options {
+    struct source_options source;
+    struct side_choice choice;
+    bool yes;
+    bool force;
+};
+
+struct rescue {
+    struct cli *cli;
+    struct cli source; /* Quiet. */
+    const struct unfence_options *options;
+    json_t *rows; /* {broker, address, result, settings}; until they are printed, with "changes". */
+};
+
+/* --- The note ----------------------------------------------------------------------------- */
+
+struct note {
+    json_t *json;  /* The newest; NULL if there is none. */
+    bool doubtful; /* A nameserver that does not respond may have a newer one. */
+};
+
+static struct note read_note(struct rescue *rescue, const char *broker)
+{
+    struct note note = {0};
+    struct slice rest = slice_text(rescue->source.nameservers);
+    struct slice item;
+    struct name address;
+    while (config_next_item(&rest, ';', &item) && name_set(&address, item)) {
+        struct command request;
+        struct cli_reply reply = {0};
+        struct slice value = {0};
+        command_init_request(&request, REQUEST_GET_KV_CONFIG, 1);
+        command_add(&request, "namespace", slice_text(FENCE_NAMESPACE));
+        command_add(&request, "key", slice_text(broker));
+        if (!cli_call(&rescue->source, address.text, &request, &reply)) {
+            note.doubtful = true;
+        } else if (command_find(&reply.command, "value", &value)) {
+            json_t *found = json_parse(value);
+            bool newer =
+                json_member_number(found, "timeMs") > json_member_number(note.json, "timeMs");
+            json_decref(newer ? note.json : found);
+            note.json = newer ? found : note.json;
+        }
+        cli_reply_close(&reply);
+    }
+    return note;
+}
+
+static bool is_switching(const struct note *note)
+{
+    return json_is_true(json_object_get(note->json, "switching"));
+}
+
+/* --- One server --------------------------------------------------------------------------- */
+
+static enum cli_exit ask(struct rescue *rescue, const char *address, int32_t code, const char *body,
+                         struct cli_reply *reply)
+{
+    struct command request;
+    command_init_request(&request, code, 1);
+    request.body = slice_text(body);
+    if (!cli_call(&rescue->source, address, &request, reply)) {
+        return CLI_UNREACHABLE;
+    }
+    return reply->command.code == RESPONSE_SUCCESS
+               ? CLI_OK
+               : cli_refused(rescue->cli, slice_text(address), &reply->command);
+}
+
+static bool is(const json_t *config, const char *key, const char *value)
+{
+    return strcmp(json_member_word(config, key), value) == 0;
+}
+
+/* Only these values are a fence beyond doubt. The hold begins with one of them, and ends with it.
+ */
+static bool is_fenced(const json_t *config)
+{
+    for (size_t i = 0; i < FENCE_SETTING_COUNT; i++) {
+        if (strcmp(fence_settings[i].value, FENCE_YEAR_2100) == 0 &&
+            is(config, fence_settings[i].key, FENCE_YEAR_2100)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* NULL if the setting is to stay. `old` is NULL without a note. */
+static const char *old_value(const struct fence_setting *setting, const json_t *config,
+                             const json_t *old, bool replicated)
+{
+    bool role = strcmp(setting->key, FENCE_ROLE) == 0;
+    // Without a note, the hold shows which server was the master.
+    bool held = is(config, "transactionTimeOut", FENCE_YEAR_2100);
+    const char *value = old != NULL                     ? json_member_word(old, setting->key)
+                        : !held && !setting->everywhere ? ""
+                        : role && replicated            ? "SYNC_MASTER"
+                                                        : setting->usual;
+    // A replica that has lost an election since is a slave by right.
+    bool stays = value[0] == '\0' || strcmp(value, setting->value) == 0 ||
+                 strchr(value, '\n') != NULL || !is(config, setting->key, setting->value) ||
+                 (role && !is(config, "brokerId", "0"));
+    return stays ? NULL : value;
+}
+
+/* One request's body for each level, in the order of sending. */
+static json_t *changes_of(const json_t *config, const json_t *old, bool replicated)
+{
+    json_t *changes = json_array();
+    for (int level = LEVEL_STOP; level >= LEVEL_HOLD; level--) {
+        struct buf lines = {0};
+        for (size_t i = 0; i < FENCE_SETTING_COUNT; i++) {
+            const char *value = (int)fence_settings[i].level == level
+                                    ? old_value(&fence_settings[i], config, old, replicated)
+                                    : NULL;
+            if (value != NULL) {
+                buf_printf(&lines, "%s=%s\n", fence_settings[i].key, value);
+            }
+        }
+        if (lines.size > 0) {
+            json_array_append_new(changes, json_slice(buf_slice(&lines)));
+        }
+        buf_close(&lines);
+    }
+    return changes;
+}
+
+static json_t *one_line(const json_t *changes)
+{
+    struct buf text = {0};
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        buf_put_text(&text, json_string_value(json_array_get(changes, i)));
+    }
+    for (size_t i = 0; i < text.size; i++) {
+        text.data[i] = text.data[i] == '\n' ? ' ' : text.data[i];
+    }
+    json_t *line = json_slice(slice_of(text.data, text.size - (text.size > 0)));
+    buf_close(&text);
+    return line;
+}
+
+static enum cli_exit plan_server(struct rescue *rescue, const char *broker, const char *address,
+                                 const struct note *note, bool replicated)
+{
+    struct cli_reply reply = {0};
+    enum cli_exit code = ask(rescue, address, REQUEST_GET_BROKER_CONFIG, "", &reply);
+    json_t *config = code == CLI_OK ? survey_parse_config(reply.command.body) : NULL;
+    const json_t *old = json_object_get(json_object_get(note->json, "members"), address);
+    bool fenced = is(config, "brokerName", broker) && is_fenced(config);
+    json_t *changes = fenced ? changes_of(config, old, replicated) : json_array();
+    json_array_append_new(rescue->rows,
+                          json_pack("{s:s, s:s, s:s, s:o, s:o}", "broker", broker, "address",
+                                    address, "result",
+                                    config == NULL ? "unreachable"
+                                    : fenced       ? "fenced"
+                                                   : "not fenced",
+                                    "settings", one_line(changes), "changes", changes));
+    code = code == CLI_UNREACHABLE ? CLI_OK : code;
+    if (fenced && is(config, "brokerPermission", "0")) {
+        code = cli_fail(rescue->cli, CLI_FAILED,
+                        "nothing was changed: raftmq has replaced %s, and has its later messages; "
+                        "recover raftmq, and drain it to go back; -b chooses another broker",
+                        broker);
+    } else if (fenced && (is_switching(note) || note->doubtful) && !rescue->options->force) {
+        code = cli_fail(rescue->cli, CLI_FAILED,
+                        "nothing was changed: %s, so raftmq may have taken messages for %s; start "
+                        "raftmq, or give --force and never start that broker group's data again",
+                        note->doubtful ? "a nameserver of the source does not respond"
+                                       : "the switch had begun",
+                        broker);
+    } else if (fenced && old == NULL) {
+        output_line(rescue->cli->err,
+                    "%s: no nameserver has the old settings of %s, so Apache's defaults stand in. "
+                    "Nor is it known that raftmq did not switch.",
+                    broker, address);
+    }
+    json_decref(config);
+    cli_reply_close(&reply);
+    return code;
+}
+
+/* --- A raftmq source ---------------------------------------------------------------------- */
+
+static enum cli_exit ask_group(struct rescue *rescue, const struct broker_data *group, int32_t code,
+                               const char *state, struct cli_reply *reply)
+{
+    struct command request;
+    command_init_request(&request, code, 1);
+    if (state != NULL) {
+        command_add(&request, "state", slice_text(state));
+    }
+    if (call_leader(&rescue->source, group, &request, reply) != CLI_OK) {
+        return cli_fail(rescue->cli, CLI_UNREACHABLE,
+                        "%.*s has no leader that responds; start its nodes",
+                        SLICE_ARGS(group->name));
+    }
+    return reply->command.code == RESPONSE_SUCCESS
+               ? CLI_OK
+               : cli_refused(rescue->cli, group->name, &reply->command);
+}
+
+/* Its fence does not show whether the mirror has switched. */
+static enum cli_exit plan_group(struct rescue *rescue, const struct survey *survey)
+{
+    struct cli_reply reply = {0};
+    enum cli_exit code =
+        ask_group(rescue, survey->broker, REQUEST_RAFTMQ_MIRROR_STATUS, NULL, &reply);
+    json_t *status = code == CLI_OK ? json_parse(reply.command.body) : NULL;
+    if (is(status, "fence", "fenced") && rescue->options->force) {
+        json_array_append_new(rescue->rows,
+                              json_pack("{s:s, s:s, s:s, s:s}", "broker", survey->name, "address",
+                                        "", "result", "fenced", "settings", ""));
+    } else if (is(status, "fence", "fenced")) {
+        code = cli_fail(rescue->cli, CLI_FAILED,
+                        "nothing was changed: a mirror may have taken messages for %s; start the "
+                        "mirror, or give --force and never start that broker group's data again",
+                        survey->name);
+    } else if (code == CLI_OK) {
+        code = cli_fail(rescue->cli, CLI_FAILED,
+                        "nothing was changed: raftmq serves %s; -b chooses another broker",
+                        survey->name);
+    }
+    json_decref(status);
+    cli_reply_close(&reply);
+    return code;
+}
+
+static enum cli_exit restore_group(struct rescue *rescue, const struct survey *survey, json_t *row)
+{
+    struct cli_reply reply = {0};
+    enum cli_exit code =
+        ask_group(rescue, survey->broker, REQUEST_RAFTMQ_MIRROR_FENCE, "none", &reply);
+    json_object_set_new(row, "result", json_string(code == CLI_OK ? "restored" : "failed"));
+    cli_reply_close(&reply);
+    return code;
+}
+
+/* --- All of them -------------------------------------------------------------------------- */
+
+static enum cli_exit plan_broker(struct rescue *rescue, const struct survey *survey)
+{
+    const struct broker_data *broker = survey->broker;
+    struct note note = read_note(rescue, survey->name);
+    json_t *addresses = json_object();
+    enum cli_exit code = CLI_OK;
+    const char *address;
+    json_t *unused;
+    json_object_update(addresses, json_object_get(note.json, "members"));
+    for (size_t i = 0; i < broker->address_count; i++) {
+        struct name listed;
+        if (name_set(&listed, broker->addresses[i].address)) {
+            json_object_set_new(addresses, listed.text, json_null());
+        }
+    }
+    json_object_foreach(addresses, address, unused)
+    {
+        if (code == CLI_OK) {
+            code =
+                plan_server(rescue, survey->name, address, &note, json_object_size(addresses) > 1);
+        }
+    }
+    json_decref(addresses);
+    json_decref(note.json);
+    return code;
+}
+
+static enum cli_exit restore(struct rescue *rescue, json_t *row)
+{
+    const json_t *changes = json_object_get(row, "changes");
+    const char *broker = json_member_word(row, "broker");
+    enum cli_exit code = CLI_OK;
+    for (size_t i = 0; code == CLI_OK && i < json_array_size(changes); i++) {
+        struct cli_reply reply = {0};
+        code = ask(rescue, json_member_word(row, "address"), REQUEST_UPDATE_BROKER_CONFIG,
+                   json_string_value(json_array_get(changes, i)), &reply);
+        cli_reply_close(&reply);
+    }
+    json_object_set_new(row, "result",
+                        json_string(code == CLI_OK            ? "restored"
+                                    : code == CLI_UNREACHABLE ? "unreachable"
+                                                              : "failed"));
+    // raftmq looks at the fence after it has announced the switch, so one of the two sees the
+    // other.
+    struct note note = read_note(rescue, broker);
+    if (code == CLI_OK && is_switching(&note) && !rescue->options->force) {
+        code = cli_fail(
+            rescue->cli, CLI_FAILED,
+            "raftmq is running, and began to switch %s meanwhile; see `raftmq migrate status`",
+            broker);
+    }
+    json_decref(note.json);
+    return code == CLI_UNREACHABLE ? CLI_OK : code;
+}
+
+static size_t count_rows(const json_t *rows, const char *result)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        count += is(json_array_get(rows, i), "result", result);
+    }
+    return count;
+}
+
+static enum cli_exit unfence(struct rescue *rescue, const struct side *side)
+{
+    static const struct column columns[] = {{"BROKER", "broker"},
+                                            {"ADDRESS", "address"},
+                                            {"RESULT", "result"},
+                                            {"SETTINGS", "settings"}};
+    struct cli *cli = rescue->cli;
+    bool acts = count_rows(rescue->rows, "fenced") > 0 && !cli->dry_run;
+    enum cli_exit code = acts ? source_confirm(cli, rescue->options->yes,
+                                               "its fenced brokers get their old settings back")
+                              : CLI_OK;
+    if (code != CLI_OK) {
+        return code;
+    }
+    for (size_t i = 0; i < json_array_size(rescue->rows); i++) {
+        json_t *row = json_array_get(rescue->rows, i);
+        const struct survey *survey = side_find(side, json_member_word(row, "broker"));
+        enum cli_exit one = !acts || !is(row, "result", "fenced") ? CLI_OK
+                            : survey->raftmq ? restore_group(rescue, survey, row)
+                                             : restore(rescue, row);
+        code = code == CLI_OK ? one : code;
+        json_object_del(row, "changes");
+    }
+    output_rows(cli, json_incref(rescue->rows), columns, OUTPUT_COUNT(columns));
+    return code == CLI_OK && count_rows(rescue->rows, "unreachable") > 0
+               ? cli_fail(cli, CLI_UNREACHABLE,
+                          "not all servers respond; start them, and repeat this command")
+               : code;
+}
+
+static enum cli_exit run_unfence(struct cli *cli, const void *opaque, char **arguments)
+{
+    const struct unfence_options *options = opaque;
+    const struct side nobody = {0};
+    struct rescue rescue = {.cli = cli, .options = options, .rows = json_array()};
+    struct cli source;
+    struct side side = {0};
+    (void)arguments;
+    enum cli_exit code = source_open(cli, &options->source, &source);
+    code = code == CLI_OK ? side_open_source(&source, options->choice, &nobody, &side) : code;
+    rescue.source = cli_quiet(&source);
+    for (size_t i = 0; code == CLI_OK && i < side.count; i++) {
+        code = side.surveys[i].raftmq ? plan_group(&rescue, &side.surveys[i])
+                                      : plan_broker(&rescue, &side.surveys[i]);
+    }
+    code = code == CLI_OK ? unfence(&rescue, &side) : code;
+    json_decref(rescue.rows);
+    side_close(&side);
+    source_close(&source);
+    return code;
+}
+
+static const struct cli_flag unfence_flags[] = {
+    SOURCE_FLAGS(struct unfence_options),
+    SIDE_CHOICE_FLAGS(struct unfence_options),
+    {'y', "yes", CLI_SWITCH, NULL, "do not ask for confirmation",
+     offsetof(struct unfence_options, yes), 0, 0},
+    {6, "force", CLI_SWITCH, NULL, "also if raftmq may have begun to serve",
+     offsetof(struct unfence_options, force), 0, 0},
+    {0},
+};
+
+static const struct unfence_options defaults = {0};
+
+const struct cli_command migrate_unfence_commands[] = {
+    {.noun = "migrate",
+     .verb = "unfence",
+     .arguments = "",
+     .summary = "Give Apache's brokers their settings back, if raftmq died during a cut-over",
+     .notes =
+         "It needs no running raftmq; with one, use `migrate abort`. It changes the source, and\n"
+         "needs confirmation. A cut-over that raftmq resumes afterwards is aborted.\n"
+         "With --force it also unfences a raftmq source whose mirror died.\n",
+     .flags = unfence_flags,
+     .defaults = &defaults,
+     .options_size = sizeof defaults,
+     .run = run_unfence,
+     .preview = run_unfence},
+    {0},
+};

@@ -1,0 +1,15 @@
+/* raftmq topic delete. */
+#ifndef ADMIN_COMMANDS_ADMIN_TOPIC_DELETE_H
+#define ADMIN_COMMANDS_ADMIN_TOPIC_DELETE_H
+
+#include "admin/cli.h"
+
+struct topic_delete_options {
+    const char *broker;
+};
+
+extern const struct cli_flag topic_delete_flags[];
+
+enum cli_exit run_topic_delete(struct cli *cli, const void *options, char **arguments);
+
+#endif
