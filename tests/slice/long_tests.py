@@ -21,6 +21,7 @@ COSTLY = {
     "interop": {
         "test_deployments": "needs the deployment tools",
         "test_migrate.": "starts clusters of Apache brokers",
+        "test_migrate_aged.": "starts clusters of Apache brokers",
         "test_migrate_plan.": "starts clusters of Apache brokers",
         "test_mirror.": "starts clusters of Apache brokers",
         "test_scaling_load": "takes minutes",

@@ -252,6 +252,15 @@ static enum status member_change(void *context, uint64_t member_id, enum member_
     return replica->change_status;
 }
 
+static enum status member_rehearse(void *context, uint64_t member_id, enum member_action action,
+                                   const char **why)
+{
+    (void)member_id;
+    (void)action;
+    (void)why;
+    return ((const struct harness_replica *)context)->change_status;
+}
+
 static void port_storage(void *context, struct storage_view *view)
 {
     const struct harness_replica *replica = context;
@@ -368,9 +377,9 @@ static void replica_open(struct harness *harness, size_t id)
         .run_store_job = port_run_store_job,
         .transfer = port_transfer,
         .suspect = port_suspect,
-        .members = {replica, member_change, member_ready, member_preferred, member_followers,
-                    member_hears_leader, member_client_host, member_belongs, member_recover,
-                    member_drain, member_spare, member_accept_loss, member_clocks},
+        .members = {replica, member_change, member_rehearse, member_ready, member_preferred,
+                    member_followers, member_hears_leader, member_client_host, member_belongs,
+                    member_recover, member_drain, member_spare, member_accept_loss, member_clocks},
         .storage = port_storage,
         .describe = port_describe,
         .leader_out = port_leader_out,

@@ -91,8 +91,8 @@ static void submit(void *context, struct archive_job *job)
 
 static void archive_begin(void)
 {
-    static const struct object_store_ops ops = {store_put, store_get, store_list, store_remove,
-                                                store_close};
+    static const struct object_store_ops ops = {store_put,    store_get,   store_list,
+                                                store_remove, store_close, NULL};
     static struct object_store store = {&ops};
     struct temp_directory directory;
     struct object_call call = {0};

@@ -9,12 +9,19 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum { CHECKS_PER_RESTORE = 8 };
+enum { CHECKS_PER_RESTORE = 8, CHANGES_KEPT = 256 };
+
+struct change {
+    uint64_t index;
+    uint64_t term;
+    uint64_t acknowledged_ms; /* The log's time. */
+};
 
 /* A machine that follows the ledger, and so is ahead of or level with every replica. */
 struct shadow {
     struct kv *kv;
     struct machine *machine;
+    struct change changes[CHANGES_KEPT]; /* The latest, as a ring. */
     uint64_t
         restorable_ms; /* Since when there has been a backup without a gap; 0: there is none. */
 };
@@ -143,6 +150,54 @@ static void check_listing(const struct archived_log *log, const struct shadow *s
     }
 }
 
+void sim_backup_on_acknowledged(const struct broker *broker, const struct replica_entry *entry)
+{
+    if (checker.plan == NULL || machine_backup(broker->machine)->changed_index != entry->index) {
+        return;
+    }
+    for (size_t i = 0; i < sim_group_count(); i++) {
+        if (strcmp(sim_group_name(i), broker->group->name.text) == 0) {
+            checker.shadows[i].changes[entry->index % CHANGES_KEPT] =
+                (struct change){entry->index, broker->state.term, broker_now_ms(broker)};
+        }
+    }
+}
+
+/* Another leader's clock may be behind, so only changes of the stated entry's term are compared. */
+static void check_statement(const struct archived_log *log, const struct ledger_group *group,
+                            const struct shadow *shadow)
+{
+    const struct statement *statement = &log->statement;
+    const char *name = group->name.text;
+    if (statement->index == 0 || statement->index >= group->entry_capacity) {
+        return;
+    }
+    if (archived_log_lacks_end(log)) {
+        sim_violation("backup", "%s states entry %" PRIu64 ", which the store lacks", name,
+                      statement->index);
+    }
+    for (size_t i = 0; i < CHANGES_KEPT; i++) {
+        const struct change *change = &shadow->changes[i];
+        if (change->index > statement->index && change->acknowledged_ms <= statement->time_ms &&
+            change->term == group->entries[statement->index].term) {
+            sim_violation("backup", "%s calls its backup complete without entry %" PRIu64, name,
+                          change->index);
+        }
+    }
+    checker.counts.statements++;
+}
+
+static void check_packs(const struct archived_log *log, const struct shadow *shadow)
+{
+    struct pack_losses losses;
+    const struct restored_state state = {.machine = shadow->machine};
+    require(restored_state_survey(&state, log, &losses), log->signature.place.group.text,
+            log->call);
+    if (losses.count > 0) {
+        sim_violation("backup", "%s", losses.text);
+    }
+}
+
 static void check_group(size_t place, unsigned restores)
 {
     const struct ledger_group *group = ledger_group(slice_text(sim_group_name(place)));
@@ -163,6 +218,8 @@ static void check_group(size_t place, unsigned restores)
     require(signature_get(archive, &call, backup->lineage, &signature), group->name.text, &call);
     require(archived_log_open(&log, archive, &call, &signature), group->name.text, &call);
     check_listing(&log, shadow);
+    check_statement(&log, group, shadow);
+    check_packs(&log, shadow);
     if (restores > 0 && backup_restorable(backup) &&
         restore(&log, group, RESTORE_NEWEST) < backup->changed_index &&
         backup->changed_index <= backup->index) {
@@ -224,5 +281,6 @@ struct sim_backup_counts sim_backup_close(void)
         }
         shadow_close(&checker.shadows[i]);
     }
+    checker.plan = NULL;
     return checker.counts;
 }

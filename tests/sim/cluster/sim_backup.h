@@ -7,14 +7,20 @@
 
 #include <stdbool.h>
 
+struct broker;
+struct replica_entry;
+
 struct sim_backup_counts {
     uint64_t restores;
     uint64_t restores_from_expired; /* Of backups whose beginning had been deleted. */
     uint64_t gaps;
+    uint64_t statements; /* That were checked. */
 };
 
 /* Borrows the plan. */
 void sim_backup_open(const struct sim_plan *plan);
+/* A leader has applied an entry of its own. */
+void sim_backup_on_acknowledged(const struct broker *broker, const struct replica_entry *entry);
 /* At any moment. */
 void sim_backup_check(void);
 /* Has every group, the metadata group included, archived all its changes? */

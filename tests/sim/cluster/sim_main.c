@@ -92,6 +92,7 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("object store faults", r->objects.faults)                                                    \
     X("backups restored", r->backups.restores)                                                     \
     X("restores after an expiry", r->backups.restores_from_expired)                                \
+    X("statements checked", r->backups.statements)                                                 \
     X("gaps in backups", r->backups.gaps)                                                          \
     X("messages imported", r->mirror.imported)                                                     \
     X("imports rejected", r->mirror.repeats)                                                       \

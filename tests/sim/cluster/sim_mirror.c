@@ -213,7 +213,11 @@ static void start(void)
 {
     struct buf text = {0};
     struct buf status = {0};
-    buf_printf(&text, "{\"kind\":\"apache\",\"nameservers\":\"%s\"}", sim_nameserver_addresses());
+    const struct sim_plan *plan = source_get()->plan;
+    // The copy of an Apache broker would wait for an operator to make room.
+    bool tight = plan->log_size_max > 0 || plan->crowded || plan->body_max > MESSAGE_BODY_MAX / 4;
+    buf_printf(&text, "{\"kind\":\"%s\",\"nameservers\":\"%s\"}", tight ? "raftmq" : "apache",
+               sim_nameserver_addresses());
     control("start", buf_slice(&text), &status);
     const char *id = strstr(buf_text(&status), "\"id\":") + strlen("\"id\":");
     const char *now = strstr(buf_text(&status), "\"clockMs\":") + strlen("\"clockMs\":");

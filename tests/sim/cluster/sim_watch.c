@@ -8,6 +8,7 @@
 #include "raft-glue/log/segment_log_internal.h"
 #include "raft-glue/net/fetch.h"
 #include "raft-glue/net/shared_links_internal.h"
+#include "tests/sim/cluster/sim_backup.h"
 #include "tests/sim/cluster/sim_forward.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger.h"
@@ -82,6 +83,9 @@ void __wrap_broker_apply(struct broker *broker, const struct replica_entry *entr
     }
     sim_forward_configure(broker);
     __real_broker_apply(broker, entry, proposal);
+    if (proposal != NULL) {
+        sim_backup_on_acknowledged(broker, entry);
+    }
     if (ledger_follows) {
         ledger_apply(group_of(broker), who(), entry);
         ledger_history_end();

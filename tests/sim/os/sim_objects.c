@@ -96,7 +96,11 @@ static void change(const char *key, struct slice bytes)
         memmove(old, old + 1, (--world.count - at) * sizeof *old);
         world.counts.removes++;
     } else if (bytes.size > 0 && old != NULL) {
-        check_unchanged(old, bytes);
+        if (strcmp(strrchr(key, '/'), "/statement") != 0) {
+            check_unchanged(old, bytes);
+        }
+        buf_clear(&old->bytes);
+        buf_put_slice(&old->bytes, bytes);
     } else if (bytes.size > 0) {
         world.sorted = mem_realloc(world.sorted, (world.count + 1) * sizeof *old);
         memmove(world.sorted + at + 1, world.sorted + at, (world.count++ - at) * sizeof *old);
@@ -236,11 +240,19 @@ static void close_store(struct object_store *store)
 enum status object_store_open(const struct object_store_options *options, struct object_call *call,
                               struct object_store **out)
 {
-    static const struct object_store_ops ops = {put, get, list, remove_object, close_store};
+    static const struct object_store_ops ops = {put, get, list, remove_object, close_store, NULL};
     static struct object_store store = {&ops};
     (void)call;
     ASSERT(strcmp(options->url, SIM_ARCHIVE_URL) == 0);
     *out = &store;
+    return STATUS_OK;
+}
+
+enum status object_store_check_files(const struct object_store_options *options,
+                                     struct object_call *call)
+{
+    (void)options;
+    (void)call;
     return STATUS_OK;
 }
 

@@ -175,6 +175,7 @@ static bool answer(void *context, const struct command *request, struct command 
         return false;
     case REQUEST_HEART_BEAT:
         return answer_heartbeat(response, scratch);
+    case REQUEST_RAFTMQ_ROSTER:
     case REQUEST_RAFTMQ_STATUS:
         return answer_status(response, scratch);
     case REQUEST_PULL_MESSAGE:

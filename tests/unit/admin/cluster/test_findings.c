@@ -35,6 +35,9 @@ static void each_measurement_has_its_own_finding(void **state)
         {"{\"fsyncMicros\":30000}", "fsync"},
         {"{\"fsyncError\":\"Read-only file system\"}", "fsync"},
         {"{\"diskAvailable\":20}", "disk"},
+        {"{\"diskTotal\":1e11,\"diskAvailable\":1e10,\"deletesWhenFull\":true}", "disk"},
+        {"{\"diskTotal\":1e11,\"diskAvailable\":1e10,\"deletesWhenFull\":false}", ""},
+        {"{\"diskTotal\":1e11,\"diskAvailable\":1e9,\"deletesWhenFull\":false}", "disk"},
         {"{\"diskReserve\":26}", "disk"},
         {"{\"descriptorsOpen\":900}", "descriptors"},
         {"{\"connectionsMax\":10000}", "descriptors"},
@@ -51,10 +54,21 @@ static void a_slow_network_is_not_clock_skew(void **state)
     assert_problems("{\"requestTime\":13990,\"responseTime\":13991}", 14000, "");
 }
 
+static void nodes_on_one_host_may_have_their_own_ports(void **state)
+{
+    (void)state;
+    json_t *shared = findings_shared_settings(
+        slice_text("grpcServerPort=8081\nhttpPort=1\nlistenPort=2\nportStep=10\n"));
+    assert_int_equal(json_object_size(shared), 1);
+    assert_non_null(json_object_get(shared, "portStep"));
+    json_decref(shared);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_measurement_has_its_own_finding),
+        cmocka_unit_test(nodes_on_one_host_may_have_their_own_ports),
         cmocka_unit_test(a_slow_network_is_not_clock_skew),
     };
     return cmocka_run_group_tests_name("findings", tests, NULL, NULL);

@@ -25,11 +25,14 @@ static void transactions_are_listed_page_by_page(void **state)
     assert_int_equal(run("txn list -m 1 -n @ -o json"), CLI_OK);
     assert_int_equal(script.asked, 1);
     assert_string_equal(script.last[3], "1");
+    assert_contains(output, "\"more\": true");
     json_t *rows = json_loads(output, 0, NULL);
     assert_int_equal(json_array_size(rows), 1);
     assert_string_equal(json_string_value(json_object_get(json_array_get(rows, 0), "broker")),
                         "broker-a");
     json_decref(rows);
+    assert_int_equal(run("txn list -m 1 -n @"), CLI_OK);
+    assert_contains(errors, "broker-a has more transactions than the first 1");
 }
 
 static void one_transaction_is_shown(void **state)

@@ -36,6 +36,8 @@ static void times_are_read(void **state)
         {"15m", NOW + 900000},
         {"in 2 days", NOW + 172800000},
         {"1h 30m ago", NOW - 5400000},
+        {"1H30M ago", NOW - 5400000},
+        {"5MIN", NOW + 300000},
         {"-1.5s", NOW - 1500},
     };
     int64_t ms = -1;
@@ -61,6 +63,9 @@ static void implausible_and_ambiguous_times_are_rejected(void **state)
         "99999999999999999999",
         "11/10/2023",
         "noon",
+        "1M", // Months or minutes.
+        "6 M ago",
+        "-1M2d",
         "ago",
         "5 parsecs ago",
         "100000d ago",

@@ -212,12 +212,58 @@ static void a_transaction_with_a_delivery_time_waits_for_its_commit_and_its_time
     assert_int_equal(stored_in(0, "T") + stored_in(1, "T") + stored_in(2, "T"), 1);
 }
 
+static void a_batch_with_many_short_properties_is_stored(void **state)
+{
+    enum { MESSAGES = 256, PROPERTIES = 30 };
+    static const char names[] = "abcdefghijklmnopqrstuvwxyz0123";
+    (void)state;
+    Pb__Property *properties[PROPERTIES];
+    Pb__Message *messages[MESSAGES];
+    for (size_t i = 0; i < PROPERTIES; i++) {
+        properties[i] = PROTO_NEW(&world.arena, property);
+        properties[i]->key = properties[i]->value = proto_bytes(slice_of(names + i, 1));
+    }
+    for (size_t i = 0; i < MESSAGES; i++) {
+        messages[i] = outgoing("T", "", slice_text("m"));
+        messages[i]->n_user_properties = PROPERTIES;
+        messages[i]->user_properties = properties;
+    }
+    Pb__SendMessageRequest *send = PROTO_NEW(&world.arena, send_message_request);
+    send->n_messages = MESSAGES;
+    send->messages = messages;
+    assert_int_equal(call_code(client, "SendMessage", &send->base), PB__CODE__OK);
+    assert_int_equal(stored_in(0, "T") + stored_in(1, "T") + stored_in(2, "T"), MESSAGES);
+}
+
+static void a_closed_topic_has_a_route_without_permissions(void **state)
+{
+    (void)state;
+    put_topic_in(1, "Closed", 4, 0);
+    Pb__Address *address = PROTO_NEW(&world.arena, address);
+    Pb__QueryRouteRequest *query = PROTO_NEW(&world.arena, query_route_request);
+    query->topic = resource("Closed");
+    query->endpoints = PROTO_NEW(&world.arena, endpoints);
+    query->endpoints->n_addresses = 1;
+    query->endpoints->addresses = &address;
+    struct stream *stream = stream_open(client, "QueryRoute", &query->base, 3000);
+    stream_wait(stream);
+    Pb__QueryRouteResponse *route = stream_next(stream, &pb__query_route_response__descriptor);
+    assert_int_equal(route->status->code, PB__CODE__OK);
+    assert_int_equal(route->n_message_queues, 4);
+    assert_int_equal(route->message_queues[0]->permission, PB__PERMISSION__NONE);
+    assert_true(slice_equals_text(proto_slice(route->message_queues[0]->broker->name), "broker-b"));
+    assert_int_equal(send_one(client, outgoing("Closed", "", slice_text("m"))),
+                     PB__CODE__FORBIDDEN);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
     const struct CMUnitTest tests[] = {
         TEST(nothing_goes_to_a_group_that_the_nameserver_lists_as_read_only),
         TEST(a_transaction_with_a_delivery_time_waits_for_its_commit_and_its_time),
+        TEST(a_batch_with_many_short_properties_is_stored),
+        TEST(a_closed_topic_has_a_route_without_permissions),
         TEST(only_the_keys_of_that_group_move),
         TEST(a_hung_nameserver_stops_no_send),
         TEST(a_queue_that_is_gone_is_replaced),

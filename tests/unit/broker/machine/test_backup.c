@@ -1,6 +1,7 @@
 /* What a group records of its backup, and the messages of a restored topic. */
 #include "broker/machine/backup.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/lite.h"
 #include "common/remoting/message.h"
 #include "tests/support/machine_fixture.h"
 
@@ -161,6 +162,40 @@ static void test_a_refill_keeps_offsets_and_times_and_applies_once(void **state)
     assert_int_equal(search.count, 1);
 }
 
+static enum status refill_lite(const int64_t *offsets, size_t count)
+{
+    struct buf bytes = {0};
+    for (size_t i = 0; i < count; i++) {
+        buf_put_le64(&bytes, 7);
+        message_encode(&(struct message){.topic = slice_text("orders"),
+                                         .body = slice_text("body"),
+                                         .queue_offset = offsets[i],
+                                         .store_host.port = IMPORTED_STORE_PORT,
+                                         .properties = slice_text("__LITE_TOPIC\001room\002")},
+                       &bytes);
+    }
+    entry_put_refill_lite(&driver.entry,
+                          &(struct operation_refill_lite){slice_text("orders"), buf_slice(&bytes)});
+    buf_close(&bytes);
+    return driver_apply(&driver).status;
+}
+
+static void test_a_lite_refill_applies_once_and_whole_or_not_at_all(void **state)
+{
+    struct lite_queue queue;
+    (void)state;
+    entry_put_feature_level(&driver.entry, FEATURE_LEVEL_4);
+    driver_apply(&driver);
+    assert_int_equal(refill_lite((int64_t[]){40, 41}, 2), STATUS_OK);
+    assert_int_equal(refill_lite((int64_t[]){41, 42}, 2), STATUS_OK);
+    assert_int_equal(refill_lite((int64_t[]){43, 45}, 2), STATUS_MIRROR_OFFSET);
+    driver_restart_unchanged(&driver);
+    const struct lite_place place = {slice_text("orders"), slice_text("room")};
+    assert_int_equal(lite_queue_read(driver.machine, place, &queue), STATUS_OK);
+    assert_int_equal(queue.first, 7);
+    assert_int_equal(queue.next, 10);
+}
+
 #define BACKUP_TEST(test) cmocka_unit_test_setup_teardown(test, open_backup, close_driver)
 
 int main(void)
@@ -172,6 +207,7 @@ int main(void)
         BACKUP_TEST(test_an_upload_from_before_a_rewind_does_not_count),
         BACKUP_TEST(test_a_restored_group_takes_a_new_lineage),
         BACKUP_TEST(test_a_refill_keeps_offsets_and_times_and_applies_once),
+        BACKUP_TEST(test_a_lite_refill_applies_once_and_whole_or_not_at_all),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,6 +16,15 @@ static void level_1_has_no_row_and_a_raised_level_survives_a_restart(void **stat
     assert_int_equal(machine_feature_level(driver.machine), FEATURE_LEVEL_2);
 }
 
+static void a_late_proposal_of_a_lower_level_changes_nothing(void **state)
+{
+    (void)state;
+    entry_put_feature_level(&driver.entry, FEATURE_LEVEL_4);
+    entry_put_feature_level(&driver.entry, FEATURE_LEVEL_3);
+    driver_apply(&driver);
+    assert_int_equal(machine_feature_level(driver.machine), FEATURE_LEVEL_4);
+}
+
 static void an_unsupported_level_does_not_decode(void **state)
 {
     (void)state;
@@ -48,6 +57,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ORDERS_TEST(level_1_has_no_row_and_a_raised_level_survives_a_restart),
+        ORDERS_TEST(a_late_proposal_of_a_lower_level_changes_nothing),
         ORDERS_TEST(an_unsupported_level_does_not_decode),
         ORDERS_TEST(a_store_of_a_later_level_is_rejected_and_not_called_corrupt),
     };

@@ -203,6 +203,36 @@ static void test_apply_rejects_writes_to_a_mirror_and_to_a_fenced_group(void **s
     assert_int_equal(act(MIRROR_START), STATUS_EXISTS);
 }
 
+static void expect_fence(enum mirror_fence to, uint64_t by, enum mirror_fence fence, uint64_t owner)
+{
+    const struct operation_mirror asked = {.action = MIRROR_FENCE, .to = (uint8_t)to, .number = by};
+    assert_int_equal(apply(OPERATION_MIRROR, asked).status, STATUS_OK);
+    driver_restart_unchanged(&driver);
+    assert_int_equal(mirror()->fence, fence);
+    assert_int_equal(mirror()->fence_owner, owner);
+}
+
+static void test_a_fence_has_an_owner_from_level_4_on(void **state)
+{
+    (void)state;
+    assert_int_equal(act(MIRROR_PROMOTE), STATUS_OK);
+    expect_fence(FENCE_FENCED, 7, FENCE_FENCED, 0);
+    entry_put_feature_level(&driver.entry, FEATURE_LEVEL_4);
+    driver_apply(&driver);
+    expect_fence(FENCE_NONE, 7, FENCE_NONE, 0);
+    expect_fence(FENCE_FENCED, 7, FENCE_FENCED, 7);
+    expect_fence(FENCE_FENCED, 8, FENCE_FENCED, 7);
+    expect_fence(FENCE_FENCED, 0, FENCE_FENCED, 7);
+    expect_fence(FENCE_NONE, 8, FENCE_FENCED, 7);
+    expect_fence(FENCE_NONE, 7, FENCE_NONE, 0);
+    expect_fence(FENCE_FENCED, 0, FENCE_FENCED, FENCE_OWNER_UNNAMED);
+    expect_fence(FENCE_NONE, 7, FENCE_FENCED, FENCE_OWNER_UNNAMED);
+    expect_fence(FENCE_REPLACED, 8, FENCE_REPLACED, 0);
+    expect_fence(FENCE_NONE, 8, FENCE_REPLACED, 0);
+    expect_fence(FENCE_FENCED, 8, FENCE_REPLACED, 0);
+    expect_fence(FENCE_NONE, 0, FENCE_NONE, 0);
+}
+
 static void test_the_cluster_record_does_not_delete_a_mirrored_topic(void **state)
 {
     (void)state;
@@ -422,14 +452,40 @@ static void test_a_listing_of_deliveries_goes_on_within_a_queue(void **state)
     buf_close(&records);
 }
 
+static void test_a_standby_takes_no_imports_and_freezes_for_its_takeover(void **state)
+{
+    (void)state;
+    const struct operation_mirror start = {.action = MIRROR_START, .data = slice_text("{}")};
+    const struct item_key setting = item_key(ITEM_SETTING, slice_text("key"));
+    raise_level();
+    assert_int_equal(apply(OPERATION_STANDBY, start).status, STATUS_NOT_SUPPORTED);
+    entry_put_feature_level(&driver.entry, FEATURE_LEVEL_4);
+    driver_apply(&driver);
+    assert_int_equal(apply(OPERATION_STANDBY, start).status, STATUS_OK);
+    assert_int_equal(import(0, 1, ""), STATUS_MIRROR_PHASE);
+    assert_int_equal(step(MIRROR_COPYING, MIRROR_TAKING_OVER), STATUS_MIRROR_PHASE);
+    assert_int_equal(act(MIRROR_PROMOTE), STATUS_OK);
+    assert_int_equal(machine_gate(driver.machine), STATUS_MIRRORING);
+    assert_int_equal(step(MIRROR_PROMOTING, MIRROR_TAKING_OVER), STATUS_OK);
+    assert_int_equal(act(MIRROR_ABORT), STATUS_MIRROR_PHASE);
+    assert_int_equal(act(MIRROR_SET_SOURCE), STATUS_MIRROR_PHASE);
+    entry_put_item(&driver.entry, &(struct operation_item){ITEM_WRITE, 0, item_key_slice(&setting),
+                                                           slice_text("1")});
+    assert_int_equal(driver_apply(&driver).status, STATUS_MIRRORING);
+}
+
 #define MIRROR_TEST(test) cmocka_unit_test_setup_teardown(test, open_mirror, close_driver)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            test_a_standby_takes_no_imports_and_freezes_for_its_takeover, open_with_orders,
+            close_driver),
         ORDERS_TEST(test_only_an_empty_group_of_level_3_starts),
         MIRROR_TEST(test_the_engine_takes_only_its_own_steps),
         MIRROR_TEST(test_apply_rejects_writes_to_a_mirror_and_to_a_fenced_group),
+        MIRROR_TEST(test_a_fence_has_an_owner_from_level_4_on),
         MIRROR_TEST(test_the_cluster_record_does_not_delete_a_mirrored_topic),
         MIRROR_TEST(test_old_store_times_are_found_by_time_and_by_key),
         MIRROR_TEST(test_a_gap_is_explicit_and_counted),

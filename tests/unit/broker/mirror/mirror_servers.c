@@ -2,6 +2,7 @@
 #include "broker/mirror/links/reader.h"
 #include "broker/mirror/pending/waiting.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/names.h"
 #include "common/remoting/response_status.h"
 #include "tests/unit/broker/mirror/mirror_world.h"
 
@@ -48,15 +49,21 @@ static void put_bounds(struct world *world, const struct command *request, struc
     buf_put_text(body, "{\"offsetTable\":{");
     for (int32_t id = 0; id < json_get_i32(world->topics, topic.text, 0); id++) {
         const struct fake_queue *queue = store_queue(&world->source, topic.text, id);
+        if (queue->unlisted) {
+            break;
+        }
         buf_printf(body,
                    "%s{\"topic\":\"%s\",\"brokerName\":\"broker-a\",\"queueId\":%d}:"
-                   "{\"minOffset\":%" PRId64 ",\"maxOffset\":%" PRId64 "}",
-                   id == 0 ? "" : ",", topic.text, id, queue->first, queue->next);
+                   "{\"minOffset\":%" PRId64 ",\"maxOffset\":%" PRId64
+                   ",\"lastUpdateTimestamp\":%" PRId64 "}",
+                   id == 0 ? "" : ",", topic.text, id, queue->first, queue->next,
+                   queue->updated_ms);
     }
     buf_put_text(body, "}}");
 }
 
-static void serve_by_index(struct world *world, const struct command *request, struct buf *body)
+static void serve_by_index(struct world *world, const struct command *request,
+                           struct draft *response, struct buf *body)
 {
     const struct fake_queue *queue = store_queue_of(&world->source, request);
     struct slice rest = buf_slice(&queue->messages);
@@ -64,7 +71,8 @@ static void serve_by_index(struct world *world, const struct command *request, s
     int64_t from = field_number(request, "index");
     json_t *entries = json_array();
     for (struct slice at = rest; messages_next(&rest, &message); at = rest) {
-        if (message.physical_offset == field_number(request, "offset")) {
+        if (message.physical_offset == field_number(request, "offset") &&
+            message.queue_offset >= queue->expired) {
             buf_put(body, at.data, at.size - rest.size);
         }
         if (message.queue_offset >= from &&
@@ -73,10 +81,16 @@ static void serve_by_index(struct world *world, const struct command *request, s
                 entries, json_pack("{s:I}", "physicOffset", (json_int_t)message.physical_offset));
         }
     }
-    if (request->code == REQUEST_QUERY_CONSUME_QUEUE) {
+    if (request->code == REQUEST_QUERY_CONSUME_QUEUE &&
+        (from < queue->first || from < queue->indexed || from >= queue->next)) {
+        response->command.remark = slice_text("Index 0 of 0@T is not exist!");
+    } else if (request->code == REQUEST_QUERY_CONSUME_QUEUE) {
         put_json(body,
                  json_pack("{s:O, s:I, s:I}", "queueData", entries, "minQueueIndex",
                            (json_int_t)queue->first, "maxQueueIndex", (json_int_t)queue->next));
+    } else if (body->size == 0) {
+        response->command.code = RESPONSE_SYSTEM_ERROR;
+        response->command.remark = slice_text("can not find message by the offset, 1");
     }
     json_decref(entries);
 }
@@ -88,8 +102,15 @@ static bool serve_table(struct world *world, int32_t code, struct buf *body)
     if (code == REQUEST_GET_BROKER_CLUSTER_INFO) {
         buf_printf(body,
                    "{\"brokerAddrTable\":{\"broker-a\":{\"cluster\":\"Old\",\"brokerName\":"
-                   "\"broker-a\",\"brokerAddrs\":{0:\"%s\"}}}}",
+                   "\"broker-a\",\"brokerAddrs\":{0:\"%s\"}}",
                    mirror_phase_is_passive(world->phase) ? SOURCE_ADDRESS : "127.0.0.1:1");
+        if (world->other_broker != NULL) {
+            buf_printf(body,
+                       ",\"%s\":{\"cluster\":\"Old\",\"brokerName\":\"%s\","
+                       "\"brokerAddrs\":{0:\"127.0.0.1:4\"}}",
+                       world->other_broker, world->other_broker);
+        }
+        buf_put_text(body, "}}");
     } else if (code == REQUEST_GET_ALL_TOPIC_CONFIG) {
         json_t *table = json_object();
         json_object_foreach(world->topics, key, value)
@@ -99,14 +120,15 @@ static bool serve_table(struct world *world, int32_t code, struct buf *body)
                                           "writeQueueNums", value, "attributes", "reserve.time",
                                           "9"));
         }
-        put_json(body, json_pack("{s:o}", "topicConfigTable", table));
+        put_json(body, json_pack("{s:o, s:{s:I}}", "topicConfigTable", table, "dataVersion",
+                                 "counter", (json_int_t)world->topic_version));
     } else if (code == REQUEST_GET_ALL_SUBSCRIPTIONGROUP_CONFIG) {
-        buf_put_text(body, "{\"subscriptionGroupTable\":{\"W\":{\"groupName\":\"W\"}}}");
+        buf_printf(body, "{\"subscriptionGroupTable\":{%s}}",
+                   world->no_groups ? "" : "\"W\":{\"groupName\":\"W\"}");
     } else if (code == REQUEST_GET_ALL_MESSAGE_REQUEST_MODE) {
         buf_put_text(body, "{\"messageRequestModeMap\":{\"T\":{\"W\":{\"mode\":\"POP\"}}}}");
     } else if (code == REQUEST_AUTH_LIST_USER) {
-        buf_put_text(body, "[{\"username\":\"admin\",\"password\":\"theirs\"},"
-                           "{\"username\":\"shop\",\"password\":\"p\"}]");
+        json_append(world->users, body);
     } else if (code == REQUEST_AUTH_LIST_ACL) {
         buf_put_text(body, "[{\"subject\":\"User:shop\",\"policies\":[{}]}]");
     } else if (code == REQUEST_GET_ALL_CONSUMER_OFFSET) {
@@ -143,6 +165,9 @@ void source_serve(struct world *world, const struct command *request, struct dra
         buf_put_be64(body, 0);
         buf_put_be64(body, (uint64_t)world->wheel_offset);
         break;
+    case REQUEST_GET_MIN_OFFSET:
+        draft_number(response, "offset", store_queue_of(&world->source, request)->first);
+        break;
     case REQUEST_GET_MAX_OFFSET:
         draft_number(response, "offset", store_queue_of(&world->source, request)->next);
         break;
@@ -151,10 +176,22 @@ void source_serve(struct world *world, const struct command *request, struct dra
         break;
     case REQUEST_QUERY_CONSUME_QUEUE:
     case REQUEST_VIEW_MESSAGE_BY_ID:
-        serve_by_index(world, request, body);
+        serve_by_index(world, request, response, body);
         break;
     case REQUEST_UPDATE_BROKER_CONFIG:
         update_config(world, request->body);
+        break;
+    case REQUEST_PUT_KV_CONFIG:
+    case REQUEST_DELETE_KV_CONFIG:
+        ASSERT(slice_equals_text(field_text(request, "namespace"), "RAFTMQ_FENCE"));
+        buf_clear(&world->fence_note);
+        buf_put_slice(&world->fence_note, field_text(request, "value"));
+        break;
+    case REQUEST_END_TRANSACTION: // A commit would store a message.
+        ASSERT(field_number(request, "commitOrRollback") == SYS_FLAG_ROLLBACK);
+        ASSERT(strcmp(world_config(world, "brokerRole"), "SLAVE") != 0);
+        world_store(world, TOPIC_HALF_OP, 0, "TAGS=d",
+                    name_of(field_text(request, "tranStateTableOffset")).text);
         break;
     default:
         ASSERT(request->code == REQUEST_GET_KVLIST_BY_NAMESPACE); // Others might change something.
@@ -209,6 +246,23 @@ static enum status import(struct world *world, const struct command *request,
     return fits ? STATUS_OK : STATUS_MIRROR_OFFSET;
 }
 
+/* Twins are one transaction here, so a withdrawal ends it under all its keys. */
+static void withdraw(struct world *world, const char *key)
+{
+    const json_t *gone = json_object_get(world->carried, key);
+    const char *other;
+    json_t *row;
+    json_object_foreach(world->carried, other, row)
+    {
+        if (json_get_i64(gone, "kind", 0) == MIRROR_HALF && json_object_get(gone, "lost") == NULL &&
+            row != gone &&
+            json_equal(json_object_get(row, "twin"), json_object_get(gone, "twin"))) {
+            json_object_set_new(row, "lost", json_true());
+        }
+    }
+    json_object_del(world->carried, key);
+}
+
 static void carry(struct world *world, const struct mirror_record *record)
 {
     char key[2 * NAME_MAX_SIZE + 2];
@@ -216,13 +270,16 @@ static void carry(struct world *world, const struct mirror_record *record)
     struct slice bytes = record->message;
     snprintf(key, sizeof key, "%" PRIu64, record->key);
     if (messages_next(&bytes, &message)) {
-        json_object_set_new(world->carried, key,
-                            json_pack("{s:i, s:s, s:s, s:I}", "kind", record->kind, "id",
-                                      name_of(property_text(&message, "UNIQ_KEY")).text, "topic",
-                                      name_of(message.topic).text, "timeMs",
-                                      (json_int_t)record->time_ms));
+        json_t *twin = json_sprintf("%d %.*s %.*s %.*s", record->kind, SLICE_ARGS(message.body),
+                                    SLICE_ARGS(property_text(&message, "UNIQ_KEY")),
+                                    SLICE_ARGS(property_text(&message, "recipient")));
+        json_object_set_new(
+            world->carried, key,
+            json_pack("{s:o, s:i, s:i, s:s, s:s, s:I}", "twin", twin, "queueId", message.queue_id,
+                      "kind", record->kind, "id", name_of(property_text(&message, "UNIQ_KEY")).text,
+                      "topic", name_of(message.topic).text, "timeMs", (json_int_t)record->time_ms));
     } else if (record->kind == MIRROR_WITHDRAW) {
-        json_object_del(world->carried, key);
+        withdraw(world, key);
     } else if (record->kind == MIRROR_POPS_CLEAR) {
         json_array_clear(world->pops);
     } else if (record->kind == MIRROR_POP) {
@@ -240,10 +297,12 @@ static void put_queues(const struct world *world, struct buf *body)
     for (size_t i = 0; i < world->home.count; i++) {
         const struct fake_queue *queue = &world->home.queues[i];
         json_array_append_new(
-            rows, json_pack("{s:s, s:i, s:I, s:I, s:I, s:o}", "topic", queue->topic, "queueId",
-                            queue->id, "first", (json_int_t)queue->first, "next",
-                            (json_int_t)queue->next, "since", (json_int_t)queue->since, "checksum",
-                            json_sprintf("%016" PRIx64, queue->checksum)));
+            rows,
+            json_pack("{s:I, s:s, s:i, s:I, s:I, s:I, s:o}", "expiredMs",
+                      (json_int_t)world->expired_ms, "topic", queue->topic, "queueId", queue->id,
+                      "first", (json_int_t)(queue->gap ? queue->since : queue->first), "next",
+                      (json_int_t)queue->next, "since", (json_int_t)queue->since, "checksum",
+                      json_sprintf("%016" PRIx64, queue->checksum)));
     }
     put_json(body, rows);
 }
@@ -272,9 +331,14 @@ static enum status change(struct world *world, const struct command *request,
                             json_stringn((const char *)attributes.data, attributes.size));
     } else if (request->code == REQUEST_DELETE_TOPIC_IN_BROKER) {
         json_object_del(world->home_topics, topic.text);
+    } else if (request->code == REQUEST_DELETE_SUBSCRIPTIONGROUP &&
+               slice_equals_text(field_text(request, "cleanOffset"), "true")) {
+        json_object_del(world->home_offsets, "T@W");
     } else if (request->code == REQUEST_RAFTMQ_PUT_USER) {
         ASSERT(!slice_equals_text(field_text(request, "username"), "admin"));
         ASSERT(strstr(buf_text(&world->notes), "\"users\"") != NULL);
+        json_object_set_new(world->home_users, name_of(field_text(request, "username")).text,
+                            json_loadb((const char *)rest.data, rest.size, 0, NULL));
     }
     while (request->code == REQUEST_RAFTMQ_MIRROR_CARRY &&
            mirror_record_next(&rest, &record) == STATUS_OK) {
@@ -283,16 +347,63 @@ static enum status change(struct world *world, const struct command *request,
     return STATUS_OK;
 }
 
+static void put_carried(const struct world *world, const struct command *request, struct buf *body)
+{
+    bool only_lost = field_text(request, "lost").size > 0;
+    const char *key;
+    json_t *row;
+    json_object_foreach(world->carried, key, row)
+    {
+        if (!only_lost || json_object_get(row, "lost") != NULL) {
+            mirror_record_put(
+                &(struct mirror_record){.kind = MIRROR_WITHDRAW, .key = strtoull(key, NULL, 10)},
+                body);
+        }
+    }
+}
+
+/* The model has one queue with offsets for each topic, and one group that pops. */
+static void put_progress(const struct world *world, const struct command *request, struct buf *body)
+{
+    bool popped = slice_equals_text(field_text(request, "kind"), "popped");
+    struct mirror_record record = {
+        .kind = MIRROR_POP, .topic = slice_text("T"), .group = slice_text("W")};
+    const char *key;
+    json_t *offset;
+    for (size_t i = 0; popped && i < json_array_size(world->pops); i++) {
+        record.offset = json_integer_value(json_array_get(world->pops, i));
+        mirror_record_put(&record, body);
+    }
+    json_object_foreach(popped ? NULL : world->home_offsets, key, offset)
+    {
+        record = (struct mirror_record){
+            .kind = MIRROR_OFFSET, .group = slice_text(key), .offset = json_integer_value(offset)};
+        record.topic = text_split(&record.group, '@');
+        mirror_record_put(&record, body);
+    }
+}
+
+static void put_users(const struct world *world, struct buf *body)
+{
+    json_t *users = json_array();
+    const char *name;
+    json_t *user;
+    json_object_foreach(world->home_users, name, user)
+    {
+        json_array_append(users, user);
+    }
+    put_json(body, users);
+}
+
 void home_serve(struct world *world, const struct command *request, struct draft *response,
                 struct buf *body)
 {
     enum status status = STATUS_OK;
-    const char *key;
-    json_t *row;
     if (request->code == REQUEST_RAFTMQ_MIRROR_SOURCE ||
         request->code == REQUEST_RAFTMQ_MIRROR_STEP) {
         status = request->code == REQUEST_RAFTMQ_MIRROR_STEP ? step(world, request) : STATUS_OK;
-        put_json(body, json_pack("{s:s, s:b, s:i, s:I, s:I, s:s, s:{s:s, s:s, s:s, s:s}}", "phase",
+        put_json(body, json_pack("{s:s, s:s, s:b, s:i, s:I, s:I, s:s, s:{s:s, s:s, s:s, s:s}}",
+                                 "noRoom", world->no_room == NULL ? "" : world->no_room, "phase",
                                  mirror_phases[world->phase].name, "promoted", world->promoted,
                                  "id", 9, "rate", (json_int_t)world->rate, "notesRevision",
                                  (json_int_t)world->revision, "notes", buf_text(&world->notes),
@@ -305,14 +416,11 @@ void home_serve(struct world *world, const struct command *request, struct draft
     } else if (request->code == REQUEST_RAFTMQ_MIRROR_QUEUES) {
         put_queues(world, body);
     } else if (request->code == REQUEST_RAFTMQ_MIRROR_CARRIED) {
-        json_object_foreach(world->carried, key, row)
-        {
-            mirror_record_put(
-                &(struct mirror_record){.kind = MIRROR_WITHDRAW, .key = strtoull(key, NULL, 10)},
-                body);
-        }
+        put_carried(world, request, body);
+    } else if (request->code == REQUEST_RAFTMQ_MIRROR_PENDING) {
+        put_progress(world, request, body);
     } else if (request->code == REQUEST_AUTH_LIST_USER) {
-        buf_put_text(body, "[{\"username\":\"admin\",\"source\":\"replicated\"}]");
+        put_users(world, body);
     } else if (!store_serve(&world->home, INT32_MAX, request, response, body)) {
         status = change(world, request, response);
     }

@@ -95,6 +95,7 @@ struct world *world_new(void)
         "\"timerStopEnqueue\":\"false\",\"timerEnableRetryUntilSuccess\":\"false\","
         "\"reviveScanTime\":\"10000\",\"transactionTimeOut\":\"6000\",\"reviveQueueNum\":\"1\","
         "\"startAcceptSendRequestTimeStamp\":\"0\",\"messageDelayLevel\":\"1h\","
+        "\"transactionOpBatchInterval\":\"3000\","
         "\"timerWheelEnable\":\"true\",\"timerPrecisionMs\":\"1000\"}",
         0, NULL);
     world->topics = json_pack("{s:i}", "T", 2);
@@ -103,6 +104,10 @@ struct world *world_new(void)
     world->carried = json_object();
     world->pops = json_array();
     world->home_offsets = json_object();
+    world->home_users =
+        json_pack("{s:{s:s, s:s}}", "admin", "username", "admin", "source", "replicated");
+    world->users = json_pack("[{s:s, s:s}, {s:s, s:s}]", "username", "admin", "password", "theirs",
+                             "username", "shop", "password", "p");
     start_engine(world);
     return world;
 }
@@ -127,12 +132,14 @@ void world_free(struct world *world)
         buf_close(&world->source.queues[i].messages);
         buf_close(&world->home.queues[i].messages);
     }
-    json_t *all[] = {world->config,  world->topics, world->offsets,      world->home_topics,
-                     world->carried, world->pops,   world->home_offsets, world->report};
+    json_t *all[] = {world->config,  world->topics,    world->offsets,      world->home_topics,
+                     world->carried, world->pops,      world->home_offsets, world->report,
+                     world->users,   world->home_users};
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         json_decref(all[i]);
     }
     buf_close(&world->notes);
+    buf_close(&world->fence_note);
     free(world);
 }
 
@@ -257,6 +264,27 @@ static void serve_pull(const struct fake_queue *queue, int32_t pull_max,
     draft_number(response, "minOffset", queue->first);
     draft_number(response, "maxOffset", queue->next);
     count = count < pull_max ? count : pull_max;
+    if (response->command.code == RESPONSE_SUCCESS && from == 0 && queue->began_log) {
+        message_encode(&(struct message){.queue_offset = queue->next - 1,
+                                         .physical_offset = 1 << 30,
+                                         .topic = slice_text("Other")},
+                       body);
+        return;
+    }
+    if (response->command.code == RESPONSE_SUCCESS && from < queue->indexed) {
+        response->command.code = RESPONSE_PULL_NOT_FOUND;
+        draft_number(response, "nextBeginOffset", queue->indexed);
+        return;
+    }
+    // Apache steps over what is gone, for a bounded number of entries.
+    int64_t kept =
+        from < queue->expired ? queue->expired : from + (from > 0 && from == queue->hole);
+    if (response->command.code == RESPONSE_SUCCESS && (kept > from + 8 || kept == queue->next)) {
+        response->command.code = RESPONSE_PULL_RETRY_IMMEDIATELY;
+        draft_number(response, "nextBeginOffset", kept < from + 8 ? kept : from + 8);
+    }
+    from = kept;
+    count = from < queue->hole && from + count > queue->hole ? queue->hole - from : count;
     for (struct slice at = rest; response->command.code == 0 && messages_next(&rest, &message) &&
                                  message.queue_offset < from + count;
          at = rest) {
@@ -288,24 +316,37 @@ bool store_serve(struct fake_store *store, int32_t pull_max, const struct comman
     return true;
 }
 
-int64_t world_store(struct world *world, const char *topic, int32_t id, const char *properties,
-                    const char *body)
+static int64_t store(struct world *world, struct fake_queue *queue, const char *properties,
+                     const char *body, int64_t half_position)
 {
-    struct fake_queue *queue = store_queue(&world->source, topic, id);
+    queue->updated_ms = (int64_t)wall_ms(world);
     struct buf text = {0};
     for (const char *at = properties; *at != '\0'; at++) {
         buf_put_u8(&text, *at == '=' ? 1 : *at == ';' ? 2 : (uint8_t)*at);
     }
-    const struct message message = {.queue_id = id,
+    const struct message message = {.queue_id = queue->id,
+                                    .sys_flag = half_position > 0 ? SYS_FLAG_COMMIT : 0,
+                                    .prepared_offset = half_position,
                                     .queue_offset = queue->next++,
                                     .physical_offset = world->position += 1000,
                                     .store_time_ms = (int64_t)wall_ms(world),
-                                    .topic = slice_text(topic),
+                                    .topic = slice_text(queue->topic),
                                     .body = slice_text(body),
                                     .properties = buf_slice(&text)};
     message_encode(&message, &queue->messages);
     buf_close(&text);
     return message.physical_offset;
+}
+
+int64_t world_store(struct world *world, const char *topic, int32_t id, const char *properties,
+                    const char *body)
+{
+    return store(world, store_queue(&world->source, topic, id), properties, body, 0);
+}
+
+void world_commit(struct world *world, int64_t half_position, const char *properties)
+{
+    store(world, store_queue(&world->source, "T", 0), properties, "half", half_position);
 }
 
 bool world_queues_equal(struct world *world, const char *topic, int32_t id)
@@ -346,7 +387,8 @@ const char *world_carried(const struct world *world)
     json_object_foreach(world->carried, key, row)
     {
         ASSERT(count < sizeof ids / sizeof ids[0]);
-        ids[count++] = json_string_value(json_object_get(row, "id"));
+        ids[count] = json_string_value(json_object_get(row, "id"));
+        count += json_object_get(row, "lost") == NULL;
     }
     qsort(ids, count, sizeof ids[0], compare_texts);
     text[0] = '\0';

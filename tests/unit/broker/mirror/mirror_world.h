@@ -16,7 +16,13 @@ struct fake_queue {
     int64_t next;
     int64_t since;
     uint64_t checksum;
+    int64_t expired; /* Lower offsets are gone although `first` does not say so, as in 4.9. */
+    int64_t indexed; /* The index files of lower offsets are gone too. */
+    int64_t hole;    /* An offset above 0 that is gone. */
+    int64_t updated_ms;
     bool unpullable;
+    bool unlisted;       /* It is beyond the write queues, so the topic's statistics lack it. */
+    bool began_log;      /* Its offset 0 was at position 0 of the commit log. */
     bool gap;            /* What precedes `first` is a gap in a raftmq source's history. */
     struct buf messages; /* From `since` on. */
 };
@@ -55,6 +61,11 @@ struct world {
     int64_t position;
     int32_t pull_max;
     size_t config_writes;
+    int64_t topic_version;
+    bool no_groups; /* Otherwise it has the consumer group W. */
+    json_t *users;
+    const char *other_broker; /* That the nameserver lists too; or NULL. */
+    struct buf fence_note;    /* At the nameserver. */
 
     /* The own group. */
     struct fake_store home;
@@ -65,9 +76,12 @@ struct world {
     int64_t revision;
     struct buf notes;
     int64_t gap_messages;
-    json_t *carried;      /* "key" to {"kind", "id", "topic", "timeMs"}. */
+    json_t *carried;      /* "key" to {"kind", "id", "topic", "timeMs", "twin", "lost"}. */
     json_t *pops;         /* Their offsets. */
     json_t *home_offsets; /* "topic@group" to the offset in queue 0. */
+    json_t *home_users;   /* By name. */
+    int64_t expired_ms;   /* Retention by age deletes what was stored before. */
+    const char *no_room;  /* Or NULL. */
     json_t *report;
 };
 
@@ -83,10 +97,12 @@ struct fake_queue *store_queue(struct fake_store *store, const char *topic, int3
 /* Stores a message at the source, and returns its position. Properties are "name=value;...". */
 int64_t world_store(struct world *world, const char *topic, int32_t id, const char *properties,
                     const char *body);
+/* Stores the commit of the half message at that position in queue 0 of T. */
+void world_commit(struct world *world, int64_t half_position, const char *properties);
 void world_set_offset(struct world *world, const char *key, int64_t offset);
 const char *world_config(const struct world *world, const char *key);
 bool world_queues_equal(struct world *world, const char *topic, int32_t id);
-/* The UNIQ_KEYs of what is carried, sorted and separated by spaces. Static text. */
+/* The UNIQ_KEYs of what is carried and not lost, sorted and separated by spaces. Static text. */
 const char *world_carried(const struct world *world);
 
 /* One of each kind that waits, and of each kind that no longer does. */

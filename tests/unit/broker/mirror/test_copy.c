@@ -152,7 +152,7 @@ static void test_a_source_that_shrank_is_not_followed(void **state)
     fill(world, "T", 0, 20);
     world_run(world, STALL_MS + 1000);
     assert_int_equal(store_queue(&world->home, "T", 0)->next, 10);
-    assert_true(has_problem(world, "below the copy"));
+    assert_true(has_problem(world, "no longer continues the copy"));
     assert_true(json_get_bool(world->report, "stalled", false));
 
     // The remedy that the problem names.

@@ -37,6 +37,10 @@ static void put_right(struct buf *page, unsigned actions, enum resource_rule res
                                           [ON_GROUP] = "consumer group",
                                           [ON_TOPIC_GROUP] = "topic and consumer group"};
     const char *joint = "";
+    if (resource == ON_STORED) {
+        buf_put_text(page, "Any user; filtered by its rights");
+        return;
+    }
     if (resource == ON_NODE || resource == ON_QUESTION) {
         buf_put_text(page, resource == ON_NODE ? "Cluster key" : "As asked");
         return;

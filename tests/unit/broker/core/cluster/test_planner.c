@@ -266,6 +266,23 @@ static void a_dead_founder_does_not_block_its_decommission(void **state)
     free(waits);
 }
 
+static void a_canceled_decommission_does_not_undo_the_next_one(void **state)
+{
+    (void)state;
+    struct waits *waits = mem_zalloc(sizeof *waits);
+    start_nodes(1, 3, 0);
+    add_groups(1);
+    start_nodes(4, 4, 0);
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 3});
+    change((struct change){.action = CHANGE_CANCEL, .operation = plan.operation});
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 3});
+    assert_int_equal(plan.blockers, 0);
+    sightings_group(&sightings, &topology->groups[1])->report.voters = topology->groups[1].replicas;
+    driver_step(topology, &sightings, 1, waits);
+    assert_int_equal(topology->nodes[3].state, NODE_LEAVING);
+    free(waits);
+}
+
 /* If the first operation were canceled, the second would do more than its warning said. */
 static void a_replica_is_not_removed_on_the_strength_of_one_that_is_yet_to_come(void **state)
 {
@@ -339,6 +356,7 @@ int main(void)
         PLAN_TEST(a_plan_warns_before_it_lowers_fault_tolerance),
         PLAN_TEST(a_repeated_command_follows_the_running_operation),
         PLAN_TEST(a_decommission_that_lost_its_target_is_planned_again),
+        PLAN_TEST(a_canceled_decommission_does_not_undo_the_next_one),
         PLAN_TEST(a_dead_founder_does_not_block_its_decommission),
         PLAN_TEST(a_group_with_the_only_copy_of_a_topic_is_not_retired),
         PLAN_TEST(a_move_from_an_unknown_node_is_not_taken_for_done),

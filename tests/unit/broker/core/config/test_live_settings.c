@@ -105,6 +105,12 @@ static void one_bad_line_changes_nothing(void **state)
         {"nosuch=1", NO_PERMISSION, "nosuch is not a setting"},
         {"brokerPermission=8", INVALID, "brokerPermission"},
         {"fileReservedTime=30m", INVALID, "fileReservedTime"},
+        {"logSizeMax=200", INVALID, "only 200 bytes"},
+        {"fileReservedTimeMs=90", INVALID, "only 90 milliseconds"},
+        {"fileReservedTimeMs=604800", INVALID, "only 10 minutes 4 seconds"},
+        {"fileReservedTimeMs=6M", INVALID, "months or minutes"},
+        {"fileReservedTime=120M", INVALID, "months or minutes"},
+        {"transactionAgeMax=259200", INVALID, "without a unit"},
         {"autoCreateTopicEnable=no way", INVALID, "autoCreateTopicEnable"},
         {"logLevel=loud", INVALID, "debug, info"},
         {"logLevel=warn\\u0000x", INVALID, "logLevel"},
@@ -120,6 +126,33 @@ static void one_bad_line_changes_nothing(void **state)
     update(NULL, "# only a comment\n", INVALID);
     update("node", "transactionCheckMax=3", INVALID);
     assert_int_equal(harness->entry_count, entries);
+}
+
+static void a_small_value_that_is_meant_is_taken(void **state)
+{
+    (void)state;
+    update(NULL, "fileReservedTimeMs=600000\nlogSizeMax=200M\ntransactionTimeOut=1M", 0);
+    update(NULL, "fileReservedTimeMs=90ms", 0);
+    assert_int_equal(live_retention_ms(live), 90);
+    merge(LIVE_LOG_SIZE_MAX, "200", harness->now_ms + hour_ms); // As release 0.3 stored it.
+    assert_int_equal(live_log_size_max(live), 200);
+}
+
+static void values_come_with_their_meaning(void **state)
+{
+    (void)state;
+    assert_true(shows("sources", "\"unit\":\"hours\",\"description\":\"Age at which messages"));
+    assert_true(shows("sources", "\"inWords\":\"3 days\""));
+    for (int segment = 0; segment < 4; segment++) {
+        harness_next_segment(harness);
+        send_to("T", 0);
+    }
+    harness_advance(harness, 2000);
+    char due[64];
+    snprintf(due, sizeof due, "longer\",\"dueBytes\":%llu}", 3ULL * SEGMENT_SIZE);
+    struct slice body = update("cluster", "fileReservedTimeMs=1s", 0).body;
+    assert_true(slice_contains(body, "messages older than 1 second are deleted"));
+    assert_true(slice_contains(body, due));
 }
 
 static void the_later_scope_wins_whatever_the_clocks_say(void **state)
@@ -216,7 +249,7 @@ static void one_key_of_a_pair_combines_with_the_file(void **state)
 
 static void retention_follows(void **state)
 {
-    static const char *const limits[] = {"logSizeMax=1", "logSizeMax=\nfileReservedTimeMs=1s"};
+    static const char *const limits[] = {"logSizeMax=1B", "logSizeMax=\nfileReservedTimeMs=1s"};
     (void)state;
     for (size_t i = 0; i < 2; i++) {
         update(NULL, "logSizeMax=", 0);
@@ -268,6 +301,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(below_level_3_the_reason_is_given, open_level_1,
                                         close_harness),
         TEST(one_bad_line_changes_nothing),
+        TEST(a_small_value_that_is_meant_is_taken),
+        TEST(values_come_with_their_meaning),
         TEST(the_later_scope_wins_whatever_the_clocks_say),
         TEST(a_follower_relays_the_change_and_reads_it_from_its_store),
         TEST(the_permission_limits_requests_and_routes),

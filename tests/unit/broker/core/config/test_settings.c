@@ -2,9 +2,12 @@
 #include "tests/support/test.h"
 
 #include "broker/core/config/settings.h"
+#include "broker/core/config/settings_rocketmq.h"
+#include "common/base/config_syntax.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 /* Load with overrides, the list ending with NULL. */
 static enum status load(struct settings *settings, const char *const *overrides)
@@ -85,8 +88,6 @@ static void readers_stay_at_the_leader_unless_told_otherwise(void **state)
     settings_close(&settings);
     const char *const nothing[] = {"accessMessageInMemoryMaxRatio=0", NULL};
     assert_int_equal(load(&settings, nothing), STATUS_INVALID_ARGUMENT);
-    const char *const more[] = {"accessMessageInMemoryMaxRatio=101", NULL};
-    assert_int_equal(load(&settings, more), STATUS_INVALID_ARGUMENT);
 }
 
 static void delay_levels_are_rocketmqs_unless_told_otherwise(void **state)
@@ -345,6 +346,45 @@ static void idle_groups_send_fewer_heartbeats_unless_configured(void **state)
     }
 }
 
+/* Loads it, and expects this in the log; NULL: nothing. */
+static void expect_warning(struct settings *settings, const char *assignment, const char *part)
+{
+    char text[1024] = "";
+    struct log log;
+    FILE *file = tmpfile();
+    log_init(&log, file, LOG_WARN, "test");
+    assert_int_equal(settings_load(settings, NULL, &assignment, 1, &log), STATUS_OK);
+    assert_true(pread(fileno(file), text, sizeof text - 1, 0) >= 0);
+    fclose(file);
+    assert_true(part == NULL ? text[0] == '\0' : strstr(text, part) != NULL);
+    settings_close(settings);
+}
+
+static void a_probable_slip_of_the_unit_starts_with_a_warning(void **state)
+{
+    (void)state;
+    struct settings settings;
+    expect_warning(&settings, "fileReservedTimeMs=6M", "months or minutes");
+    assert_int_equal(settings.retention_ms, 360000);
+    expect_warning(&settings, "logSizeMax=200", "only 200 bytes");
+    expect_warning(&settings, "archiveRestoreWindowMs=86400", "only 1 minute 26 seconds");
+    expect_warning(&settings, "fileReservedTimeMs=90ms", NULL);
+}
+
+static void rocketmqs_tuning_beyond_our_range_is_capped(void **state)
+{
+    (void)state;
+    struct settings settings;
+    char assignment[128];
+    expect_warning(&settings, "maxTransferCountOnMessageInMemory=1024", "its maximum, 256");
+    assert_int_equal(settings.pull_messages_max, 256);
+    struct slice rest = slice_text(settings_rocketmq_capped);
+    for (struct slice name; config_next_item(&rest, ' ', &name);) {
+        snprintf(assignment, sizeof assignment, "%.*s=2147483647", SLICE_ARGS(name));
+        expect_warning(&settings, assignment, "capped");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -356,6 +396,8 @@ int main(void)
         cmocka_unit_test(delay_levels_are_rocketmqs_unless_told_otherwise),
         cmocka_unit_test(groups_step_through_ports_and_numbers),
         cmocka_unit_test(a_group_may_begin_with_its_machine_room),
+        cmocka_unit_test(a_probable_slip_of_the_unit_starts_with_a_warning),
+        cmocka_unit_test(rocketmqs_tuning_beyond_our_range_is_capped),
         cmocka_unit_test(every_mistake_is_refused),
         cmocka_unit_test(values_too_long_for_their_place_are_refused),
         cmocka_unit_test(too_many_nameservers_or_groups_are_refused),

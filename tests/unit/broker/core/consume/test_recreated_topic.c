@@ -1,7 +1,8 @@
 /* Consumers that keep running while their topic is deleted and created again. */
+#include "broker/machine/fork.h"
 #include "tests/unit/broker/core/consume/pop_fixture.h"
 
-enum { OFFSET_MOVED = 21, TOPIC_NOT_EXIST = 17 };
+enum { RETRY = 20, OFFSET_MOVED = 21, TOPIC_NOT_EXIST = 17 };
 
 /* Skips the notices to the group's members. */
 static struct command response(int32_t code)
@@ -83,7 +84,8 @@ static void so_does_a_consumer_whose_pull_was_held(void **state)
     send_pull(consumer, 1, "10", "6", "*");
     delete_topic();
     send_some("", 5);
-    assert_int_equal(next_offset(OFFSET_MOVED), 0);
+    assert_int_equal(next_offset(RETRY), 10);
+    assert_int_equal(pull("10", OFFSET_MOVED), 0);
 }
 
 static void and_one_that_pulled_while_the_topic_was_gone(void **state)
@@ -110,24 +112,46 @@ static void and_a_member_that_had_an_offset(void **state)
     assert_int_equal(pull("0", 0), 15);
 }
 
-static void a_group_that_comes_much_later_begins_where_it_likes(void **state)
+/* As raftmq_pull() does. Without an offset, its group may be any tool's. */
+static void and_one_that_neither_joins_nor_waits(void **state)
+{
+    (void)state;
+    send_some("", 10);
+    delete_topic();
+    send_some("", 15);
+    send_pull(consumer, 1, "10", "4", "*");
+    assert_int_equal(next_offset(0), 15);
+    commit("2");
+    send_pull(consumer, 1, "10", "4", "*");
+    assert_int_equal(next_offset(OFFSET_MOVED), 2);
+    send_pull(consumer, 1, "2", "4", "*");
+    assert_int_equal(next_offset(0), 15);
+    send_pull(consumer, 1, "10", "4", "*");
+    assert_int_equal(next_offset(0), 15);
+}
+
+static void a_group_that_comes_weeks_later_begins_where_it_likes(void **state)
 {
     (void)state;
     join("CLUSTERING");
     send_some("", 10);
     delete_topic();
     send_some("", 15);
-    harness->now_ms += (uint64_t)3600 * 1000;
-    assert_int_equal(pull("10", 0), 15);
+    harness->now_ms += 2 * FORK_WATCH_MS;
+    send_some("", 1);
+    assert_int_equal(pull("10", 0), 16);
 }
 
-static void a_broadcasting_consumer_is_not_moved(void **state)
+static void a_broadcasting_consumer_goes_back_without_a_move(void **state)
 {
     (void)state;
     join("BROADCASTING");
     send_some("", 10);
     delete_topic();
     send_some("", 15);
+    assert_int_equal(pull("10", RETRY), 0);
+    assert_int_equal(pull("10", RETRY), 0); // It has not heard that.
+    assert_int_equal(pull("0", 0), 15);
     assert_int_equal(pull("10", 0), 15);
 }
 
@@ -150,8 +174,9 @@ int main(void)
         POP_TEST(so_does_a_consumer_whose_pull_was_held),
         POP_TEST(and_one_that_pulled_while_the_topic_was_gone),
         POP_TEST(and_a_member_that_had_an_offset),
-        POP_TEST(a_group_that_comes_much_later_begins_where_it_likes),
-        POP_TEST(a_broadcasting_consumer_is_not_moved),
+        POP_TEST(and_one_that_neither_joins_nor_waits),
+        POP_TEST(a_group_that_comes_weeks_later_begins_where_it_likes),
+        POP_TEST(a_broadcasting_consumer_goes_back_without_a_move),
         POP_TEST(a_push_consumer_has_an_offset_from_its_first_pull),
     };
     return cmocka_run_group_tests_name("recreated_topic", tests, NULL, NULL);

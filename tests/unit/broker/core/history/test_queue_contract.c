@@ -1,6 +1,7 @@
 /* One contract for an ordinary queue, a lite topic and an LMQ: each case runs against all three. */
 #include "broker/machine/remains.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 #include "tests/support/history_scene.h"
 
 #include <stdio.h>
@@ -204,6 +205,141 @@ static void deleting_it_by_name_takes_its_messages_and_offsets(void **state)
     assert_string_equal(read_from(neighbour->read_as, 0), "xy");
 }
 
+static void a_consumer_of_a_deleted_queue_skips_nothing_of_the_next(void **state)
+{
+    (void)state;
+    send_all(own, "abc");
+    commit(BILLING, 3);
+    harness_send(scene.client, REQUEST_HEART_BEAT, 1, 0,
+                 slice_text("{\"clientID\":\"c\",\"consumerDataSet\":[{\"groupName\":\"" BILLING
+                            "\",\"consumeType\":\"CONSUME_PASSIVELY\",\"messageModel\":"
+                            "\"CLUSTERING\",\"subscriptionDataSet\":[]}]}"),
+                 NULL);
+    scene_advance(2000);
+    for (struct command frame = {0}; harness_receive(scene.client, &frame);) {
+    }
+    delete_topic(own->read_as);
+    scene_topic(own->topic, own->attributes);
+    send_all(own, "defgh");
+    commit(BILLING, 3);
+    assert_int_equal(committed(BILLING), -1);
+    assert_string_equal(read_from(own->read_as, 3), "defgh");
+}
+
+/* Stock consumers commit one-way, and a new leader may get that before their heartbeat. */
+static void nor_does_one_whose_heartbeat_is_late(void **state)
+{
+    (void)state;
+    a_consumer_of_a_deleted_queue_skips_nothing_of_the_next(state);
+    delete_topic(own->read_as);
+    scene_topic(own->topic, own->attributes);
+    send_all(own, "ijklm");
+    struct harness_pipe *unknown = harness_connect(scene.leader, 50999);
+    harness_send(unknown, REQUEST_UPDATE_CONSUMER_OFFSET, 1, COMMAND_FLAG_ONEWAY, NO_BODY,
+                 "consumerGroup", BILLING, "topic", own->read_as, "queueId", "0", "commitOffset",
+                 "3", NULL);
+    scene_settle();
+    assert_int_equal(committed(BILLING), -1);
+    harness_pipe_free(unknown);
+}
+
+static void a_trim_of_later_messages_leaves_its_history(void **state)
+{
+    (void)state;
+    send_all(own, "abc");
+    scene_grow(3);
+    scene_topic(own->topic, "-reserve.time");
+    send_all(own, "x");
+    scene_grow(3);
+    send_all(own, "d");
+    scene_advance(2000);
+    assert_string_equal(read_from(own->read_as, 0), "abcd");
+}
+
+static void subscribe_lite(const char *retries)
+{
+    char group[128];
+    snprintf(group, sizeof group,
+             "{\"groupName\":\"agents\",\"retryMaxTimes\":%s,"
+             "\"attributes\":{\"+lite.bind.topic\":\"Chats\"}}",
+             retries);
+    harness_send(scene.client, REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, 1, 0, slice_text(group),
+                 NULL);
+    scene_response(0);
+    harness_send(scene.client, REQUEST_RAFTMQ_LITE_SYNC, 1, 0, slice_text("chat-17"), "topic",
+                 own->topic, "consumerGroup", "agents", "clientId", "c", "action", "0", NULL);
+    scene_response(0);
+}
+
+static void a_lite_consumer_steps_over_what_a_trim_took(void **state)
+{
+    char letters[16] = "";
+    a_trim_of_later_messages_leaves_its_history(state);
+    subscribe_lite("16");
+    for (int pops = 0; pops < 12 && strlen(letters) < 8; pops++) {
+        harness_send(scene.client, REQUEST_RAFTMQ_LITE_POP, 1, 0, NO_BODY, "topic", own->topic,
+                     "consumerGroup", "agents", "clientId", "c", "maxMsgNums", "32",
+                     "invisibleTime", "60000", "pollTime", "0", NULL);
+        struct command response = any_response();
+        struct message message;
+        size_t size;
+        if (message_decode(response.body, &message, &size) == STATUS_OK) {
+            char handle[384];
+            assert_int_equal(size, response.body.size); // The batch fails, so they come singly.
+            letters[strlen(letters)] = (char)message.body.data[0];
+            snprintf(handle, sizeof handle, "%lld %lld 60000 999 0 %s 0 %lld",
+                     (long long)message.queue_offset, (long long)expect_field(&response, "popTime"),
+                     scene.leader->broker.group->name.text, (long long)message.queue_offset);
+            harness_send(scene.client, REQUEST_RAFTMQ_LITE_SETTLE, 1, 0, NO_BODY, "topic",
+                         own->topic, "consumerGroup", "agents", "liteTopic", "chat-17", "extraInfo",
+                         handle, NULL);
+            scene_response(0);
+        }
+        scene_advance(300);
+    }
+    assert_string_equal(letters, "abcd");
+}
+
+static struct command pop_lite(void)
+{
+    harness_send(scene.client, REQUEST_RAFTMQ_LITE_POP, 1, 0, NO_BODY, "topic", own->topic,
+                 "consumerGroup", "agents", "clientId", "c", "maxMsgNums", "1", "invisibleTime",
+                 "100", "pollTime", "0", NULL);
+    return any_response();
+}
+
+static void an_exhausted_message_that_a_trim_took_holds_up_nothing(void **state)
+{
+    (void)state;
+    scene_send(own->topic, "__LITE_TOPIC\001chat-18\002", "history");
+    scene_grow(3);
+    scene_topic(own->topic, "-reserve.time");
+    send_all(own, "x");
+    subscribe_lite("0");
+    assert_string_equal(scene_bodies(pop_lite().body), "x");
+    scene_grow(3);
+    send_all(own, "d");
+    struct command response = {.code = RESPONSE_PULL_NOT_FOUND};
+    for (int i = 0; i < 4 && response.code != 0; i++) {
+        scene_advance(1000);
+        response = pop_lite();
+    }
+    assert_string_equal(scene_bodies(response.body), "d");
+}
+
+static void an_orderly_consumer_can_lock_it(void **state)
+{
+    char body[256];
+    (void)state;
+    snprintf(body, sizeof body,
+             "{\"consumerGroup\":\"" BILLING "\",\"clientId\":\"c\",\"mqSet\":[{\"topic\":\"%s\","
+             "\"brokerName\":\"%s\",\"queueId\":0}]}",
+             own->read_as, scene.leader->broker.group->name.text);
+    harness_send(scene.client, REQUEST_LOCK_BATCH_MQ, 1, 0, slice_text(body), NULL);
+    assert_true(slice_contains(scene_response(0).body, own->read_as));
+    harness_reopen(scene.leader);
+}
+
 static void a_withdrawal_waits_for_unread_messages(void **state)
 {
     (void)state;
@@ -381,6 +517,9 @@ static void so_does_one_that_was_fed_at_level_3(void **state)
     harness_raise_level(scene.harness);
     scene_purge(neighbour->topic, 0, false, 0);
     assert_string_equal(read_from(own->read_as, 0), "abc");
+    delete_topic(neighbour->topic);
+    scene_topic(neighbour->topic, UNLIMITED);
+    assert_string_equal(read_from(own->read_as, 0), "abc");
     scene_grow(3);
     assert_string_equal(read_from(own->read_as, 0), "abc");
     scene_purge(own->topic, 0, false, 0);
@@ -400,6 +539,12 @@ int main(void)
         ALL(its_history_outlasts_the_purge_and_deletion_of_a_neighbour),
         ALL(a_deleted_topic_takes_its_messages),
         ALL(deleting_it_by_name_takes_its_messages_and_offsets),
+        ALL(a_consumer_of_a_deleted_queue_skips_nothing_of_the_next),
+        ALL(nor_does_one_whose_heartbeat_is_late),
+        ALL(a_trim_of_later_messages_leaves_its_history),
+        ON(lite, a_lite_consumer_steps_over_what_a_trim_took),
+        ON(lite, an_exhausted_message_that_a_trim_took_holds_up_nothing),
+        ALL(an_orderly_consumer_can_lock_it),
         ALL(a_withdrawal_waits_for_unread_messages),
         ALL(offsets_go_on_after_retention_has_emptied_it),
         ALL(a_successor_goes_on_behind_the_last_consumed_message),

@@ -99,6 +99,43 @@ static void a_batch_counts_with_all_its_messages(void **state)
     buf_close(&body);
 }
 
+static void a_thread_with_batches_above_the_rate_only_slows_down(void **state)
+{
+    (void)state;
+    struct buf body = {0};
+    for (int i = 0; i < 30; i++) {
+        static const uint8_t message[23] = {[3] = 23, [19] = 1, [20] = 'x'};
+        buf_put(&body, message, sizeof message);
+    }
+    set_quota("topic", "T", "messagesIn=20");
+    for (struct harness_replica *replica = leader; replica <= follower; replica++) {
+        struct harness_pipe *ann = connect_as(replica, "ann");
+        struct outcomes outcomes = {0};
+        uint64_t began_ms = harness->now_ms;
+        for (int32_t opaque = 1; opaque <= 4; opaque++) {
+            harness_send(ann, REQUEST_SEND_BATCH_MESSAGE, opaque, 0, buf_slice(&body), "a", "P",
+                         "b", "T", "e", "0", "f", "0", "g", "1", "h", "0", "m", "true", NULL);
+            while (collect(ann, &outcomes) == 0) {
+                harness_advance(harness, BROKER_TICK_MS);
+            }
+        }
+        assert_int_equal(outcomes.stored, 4);
+        assert_true(harness->now_ms - began_ms >= 3500);
+    }
+    buf_close(&body);
+}
+
+static void sizes_are_written_as_in_settings(void **state)
+{
+    (void)state;
+    int64_t value;
+    assert_true(quota_value_parse(QUOTA_TOPIC, QUOTA_BYTES_IN, slice_text("10MB"), &value));
+    assert_int_equal(value, 10 << 20);
+    assert_true(quota_value_parse(QUOTA_TOPIC, QUOTA_BYTES_OUT, slice_text("1.5k"), &value));
+    assert_int_equal(value, 1536);
+    assert_false(quota_value_parse(QUOTA_TOPIC, QUOTA_MESSAGES_IN, slice_text("10MB"), &value));
+}
+
 static void order_holds_when_a_quota_comes_and_goes(void **state)
 {
     (void)state;
@@ -327,6 +364,8 @@ int main(void)
         SECURED_TEST(a_producer_is_delayed_first_and_rejected_late),
         SECURED_TEST(followers_do_not_multiply_a_rate),
         SECURED_TEST(a_batch_counts_with_all_its_messages),
+        SECURED_TEST(a_thread_with_batches_above_the_rate_only_slows_down),
+        cmocka_unit_test(sizes_are_written_as_in_settings),
         SECURED_TEST(order_holds_when_a_quota_comes_and_goes),
         SECURED_TEST(a_relayed_send_does_not_overtake_an_open_batch),
         SECURED_TEST(commits_heartbeats_and_other_topics_pass_held_sends),

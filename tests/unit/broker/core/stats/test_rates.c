@@ -142,6 +142,31 @@ static void totals_are_kept_as_days_begin(void **state)
     assert_int_equal(totals.got_yesterday, 10);
 }
 
+static void a_trend_has_steps_for_the_time_that_was_counted(void **state)
+{
+    (void)state;
+    struct rate_trend trend;
+    rates_trend(&rates, RATE_TOPIC_PUT_NUMS, slice_text("T"), RATE_HOUR, &trend);
+    assert_int_equal(trend.count, 0);
+    flow(600, 10);
+    flow(900, 30);
+    rates_trend(&rates, RATE_TOPIC_PUT_NUMS, slice_text("T"), RATE_HOUR, &trend);
+    assert_int_equal(trend.count, 3);
+    assert_int_equal((int)trend.per_second[0], 30);
+    assert_int_equal((int)trend.per_second[1], 20);
+    assert_int_equal((int)trend.per_second[2], 10);
+    flow(UINT64_C(25) * 3600 + 70, 2); // Each ring has wrapped.
+    for (enum rate_span span = RATE_MINUTE; span <= RATE_DAY; span++) {
+        rates_trend(&rates, RATE_TOPIC_PUT_NUMS, slice_text("T"), span, &trend);
+        assert_int_equal(trend.count, span == RATE_DAY ? 24 : 6);
+        for (size_t i = 0; i < trend.count; i++) {
+            assert_int_equal((int)(trend.per_second[i] * 100 + 0.5), 200);
+        }
+    }
+    rates_trend(&rates, RATE_TOPIC_GET_NUMS, slice_text("T"), RATE_DAY, &trend);
+    assert_true(trend.count == 24 && trend.per_second[0] == 0);
+}
+
 #define rates_test(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -151,6 +176,7 @@ int main(void)
         rates_test(an_hour_and_a_day_have_their_own_samples),
         rates_test(what_stood_still_for_a_day_is_forgotten),
         rates_test(a_new_one_has_the_rate_of_its_own_time),
+        rates_test(a_trend_has_steps_for_the_time_that_was_counted),
         rates_test(keys_are_bounded),
         rates_test(a_long_pause_costs_no_samples),
         rates_test(totals_are_kept_as_days_begin),
