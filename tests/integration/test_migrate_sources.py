@@ -15,6 +15,7 @@ from pathlib import Path
 from cluster import BINARIES, Cluster, wait_for
 from operations import send_half, wait_for_level
 from remoting import RESPONSE, encode, send_fields
+from secured import SecuredCluster, secret_of
 
 BLOCKERS, USAGE, UNREACHABLE, WARNINGS = 1, 2, 4, 5
 CLI = Path(BINARIES, "raftmq")
@@ -34,11 +35,16 @@ class Scripted(socketserver.ThreadingTCPServer):
                                             "30m 1h 2h", "brokerPermission": 6}
         self.topics, self.static, self.overrides, self.requests = {}, {}, {}, []
         self.length = 0  # Of every queue.
+        self.bodies = {}  # The last of each code.
+        self.note = None  # Of a fence.
 
     def respond(self, code, fields, body):
         self.requests.append((code, fields))
+        self.bodies[code] = body
         if code == 25:
-            self.config.update([body.decode().strip().split("=")])
+            self.config.update(line.split("=") for line in body.decode().split())
+        if code == 101 and self.note:
+            return {"value": json.dumps(self.note)}, ""
         if code in self.overrides:
             return {}, self.overrides[code]
         if code == 21:
@@ -203,6 +209,38 @@ class Plan(unittest.TestCase):
         self.assertEqual(self.source.config["brokerPermission"], 6)
         self.assertEqual(run("writes", "--force", *sides).returncode, 0)
         self.assertEqual(self.source.config["brokerPermission"], "4")
+
+    def test_users_are_copied_in_both_directions(self):
+        cluster = self.enterContext(SecuredCluster(nodes=1, groups=1))
+        cluster.wait_ready()
+        cluster.add_user("careful", "Pub,Sub", "Topic:Guarded")
+        cluster.cli("acl", "deny", "careful", "Pub", "Topic:Guarded")
+        self.source.config |= {"authenticationEnabled": "true", "authorizationEnabled": "true"}
+        self.source.overrides = {3005: [{"username": "nobody", "password": secret_of("nobody")}],
+                                 3010: []}
+        for side in ("raftmq", "apache"):
+            cluster.cli("migrate", "metadata", side, "--yes", "--source", self.source.address)
+        self.assertIn("nobody", cluster.cli("user", "list"))
+        (policy,) = json.loads(self.source.bodies[3006])["policies"]
+        self.assertCountEqual([(each["decision"], each["actions"]) for each in policy["entries"]],
+                              [("Allow", ["Sub"]), ("Deny", ["Pub"])])
+
+    def test_unfence_restores_the_noted_settings_until_the_switch(self):
+        old = {"brokerRole": "SYNC_MASTER", "transactionTimeOut": "2345",
+               "startAcceptSendRequestTimeStamp": "0"}
+        config = self.source.config
+        config |= dict.fromkeys(old, "4102444800000")
+        config |= {"brokerName": "old", "brokerId": "0", "brokerRole": "SLAVE"}
+        self.source.note = {"timeMs": 1, "switching": True, "members": {self.source.address: old}}
+        unfence = ("unfence", "--source", self.source.address)
+        self.assertIn("the switch had begun", run(*unfence, "--yes").stderr)
+        self.source.note["switching"] = False
+        self.assertIn("--yes confirms it", run(*unfence).stderr)
+        self.assertIn("brokerRole=SYNC_MASTER", run(*unfence, "--dry-run").stdout)
+        self.assertEqual(config["brokerRole"], "SLAVE")
+        self.assertIn("restored", run(*unfence, "--yes").stdout)
+        self.assertEqual({key: config[key] for key in old}, old)
+        self.assertIn("not fenced", run(*unfence).stdout)
 
     def test_a_closed_raftmq_serves_clients_with_an_old_route(self):
         cluster = self.enterContext(Cluster(nodes=1, groups=1))

@@ -4,6 +4,7 @@ import json
 import unittest
 
 from cluster import wait_for
+from consumers import Running
 from mirror import FENCED
 from mirroring import (COMMIT, HOUR_MS, ROLLBACK, Mirror, acknowledge, commit_offset, decide,
                        essence, keys, offset_of, pop, send, send_half, send_timer)
@@ -101,6 +102,11 @@ class Standby(unittest.TestCase):
         mirror.wait("a problem", lambda status: status["report"].get("problems"))
         mirror.control("promote")
         self.check_served(LOST, ["in-flight", "new"])
+        # This consumer has read three messages at the source that the standby never got.
+        new = self.connect(self.standby, LOST)
+        offsets = [int(send(new, "Orders", 0, f"after-{number}").fields["queueOffset"])
+                   for number in range(5)]
+        self.assertEqual(len(Running("Shipping", "Orders", offsets[3]).catch_up(new)), 5)
         self.source.start(1)
         wait_for("the returned source's fence",
                  lambda: Mirror(self.source, LOST).status()["fence"] == "replaced")

@@ -154,6 +154,7 @@ class CutOversThatFail(Sites):
     def test_a_user_who_may_not_fence_and_a_source_that_is_lost(self):
         self.begin(nodes=1, groups=2)
         self.first.add_user("reader", "Sub,Get,List", "Topic:*", "Group:*", "Cluster:*")
+        self.second.add_user("reader")  # It may not read secrets, so the mirror cannot bring it.
         reader = mirror_of(self.first, self.second, "reader")
         reader.run("start")
         mirrors = [Mirror(self.second, group) for group in self.second.group_names]

@@ -191,6 +191,8 @@ class Source(Apache):
             with self.connect(name) as connection:
                 tables += [loose_json(connection.invoke(code).body)[member] for code, member in (
                     (21, "topicConfigTable"), (201, "subscriptionGroupTable"), (43, "offsetTable"))]
+                wait_for("Apache's first statistics",
+                         lambda: connection.invoke(28, expect=None).code == 0)
                 tables.append(loose_json(connection.invoke(28).body)["table"]["commitLogMaxOffset"])
             tables.append(self.config(name))
         return tables

@@ -91,9 +91,6 @@ INTENDED = [
          ("route more-write", queues("WRITE", "WRITE", "READ_WRITE"),
           queues("READ_WRITE", "WRITE", "WRITE"))]),
     Difference(
-        "A topic can be neither read nor written", "a route of unusable queues", "FORBIDDEN",
-        "The SDK reports the cause", [("route closed", queues("NONE", "NONE"), "FORBIDDEN")]),
-    Difference(
         "A push consumer's topic cannot be read", "FORBIDDEN", "an empty assignment",
         "The consumer stops receiving until the topic can be read again",
         [(f"assignment of route-write-only, orderly {orderly}", ("FORBIDDEN", []), ("OK", []))

@@ -45,7 +45,8 @@ def batched(body):
 class Tasks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.page = cls.enterClassContext(chromium()).new_page(viewport=DESKTOP)
+        cls.browser = cls.enterClassContext(chromium())
+        cls.page = cls.browser.new_page(viewport=DESKTOP)
         cls.page.set_default_timeout(60000)
         archive = cls.enterClassContext(DirectoryArchive())
         cluster = cls.cluster = cls.enterClassContext(SecuredWebCluster(settings={
@@ -210,6 +211,16 @@ class Tasks(unittest.TestCase):
         self.assertEqual(self.expired(), late)
         wait_for("both", lambda: {b"pay bulk-1", b"pay bulk-2"} <= set(self.paid()))
 
+    def test_a_capped_search_is_continued(self):
+        for number in range(40):
+            send(self.broker, "events-009", f"item {number}.".encode(), KEYS="many")
+        self.visit("messages?topic=events-009&key=many&body=item")
+        self.see("These are not all")
+        self.capture("continue")
+        self.click("Continue the search")
+        self.see("item 0.", "tbody")
+        self.assertEqual(self.page.locator("tbody tr").count(), 8)
+
     def test_a_live_tail_shows_what_matches(self):
         self.visit("messages?topic=events-001&sql=amount+>+5&live=true")
         self.see("Waiting for the next one")
@@ -240,7 +251,8 @@ class Tasks(unittest.TestCase):
                 ("groups/spare", "Delete", {}, "Delete", "billing"),
                 ("quotas", "Set a quota", {"Name": "guest", "Value": "77"}, "Set quota", "77"),
                 ("quotas", "Remove messagesIn", {}, "Remove", "1–1 of 1"),
-                ("settings", "Change fileReservedTime", {"New value": "73"}, "Change", "Cluster"),
+                ("settings", "Change fileReservedTime", {"New value (hours)": "73"}, "Change",
+                 "Cluster"),
                 ("settings", "Reset fileReservedTime", {}, "Reset", "72"),
                 ("users?filter=guest", "Revoke", {}, "Revoke", "No rights"),
                 ("users?tab=users", "Disable guest", {}, "Disable", "Disabled"),
@@ -260,6 +272,84 @@ class Tasks(unittest.TestCase):
                 self.see(outcome)
         self.assertNotIn("events-003", self.cluster.cli("topic", "list"))
         self.assertNotIn("spare", self.cluster.cli("group", "list"))
+
+    def download(self, name):
+        with self.page.expect_download() as download:
+            self.page.get_by_role("button", name=name).click()
+        return Path(download.value.path()).read_bytes()
+
+    def test_a_message_is_downloaded_whole_and_resent(self):
+        body = bytes(range(256)) * 300
+        send(self.broker, "events-004", body, KEYS="large", UNIQ_KEY="D" * 32)
+        self.visit("messages?topic=events-004&key=large")
+        self.see("Only the first 64 KiB")
+        self.assertEqual(self.download("Download body"), body)
+        self.assertEqual(json.loads(self.download("Download as JSON"))["bodyHex"], body.hex())
+        self.visit("groups")
+        self.click("Create consumer group")
+        self.type("Name", "auditor")
+        self.confirm("Create group")
+        self.clicks = 0
+        self.visit("topics/events-004")
+        self.click("Inspect")
+        self.click("Resend")
+        self.type("Consumer group", "auditor")
+        self.click("Preview")
+        self.see("may not expect this message", "dialog .preview")
+        self.capture("dialog-resend")
+        self.click("Resend", within="dialog footer")
+        self.see("was resent", "#toasts")
+        self.assertEqual([copy.body for copy in read_queue(self.broker, "%RETRY%auditor", 0)],
+                         [body])
+
+    def test_a_new_application_sees_its_own_topic_in_chinese(self):
+        self.visit("users?tab=users")
+        self.click("Create user")
+        self.type("Name", "till")
+        self.click("Create user", within="dialog footer")
+        secret = self.page.locator("dialog .secret").inner_text()
+        self.capture("dialog-secret")
+        self.assertIn(f"secretKey={secret}\n".encode(), self.download("Download credentials"))
+        self.confirm("Close")
+        self.assertNotIn(secret, self.page.content())
+        self.cluster.create_topic("Topics")  # Also a text of the interface.
+        self.cluster.cli("acl", "grant", "till", "Pub,Get", "Topic:Topics")
+
+        self.page = self.enterContext(self.browser.new_page(viewport=DESKTOP, locale="zh-CN"))
+        self.page.on("pageerror", lambda error: self.problems.append(error))
+        self.visit("")
+        self.type("用户", "till")
+        self.type("密码", secret)
+        self.page.keyboard.press("Enter")
+        self.see("您有权限的主题")
+        self.assertEqual(self.page.locator("tbody a").all_inner_texts(), ["Topics"])
+        self.assertEqual(self.page.locator("aside nav a:visible").all_inner_texts(),
+                         ["消息", "主题", "消费者组"])
+        self.capture("application")
+        self.visit("topics/Topics?tab=trends")
+        self.see("最近一小时")
+        self.assertEqual(self.page.locator("main > header :is(h1, button)").all_inner_texts(),
+                         ["Topics", "刷新", "发送消息"])
+        self.page.get_by_role("button", name="English").click()
+        self.see("Last hour")
+        self.visit("groups")
+        self.see("No consumer groups")
+
+    def test_a_page_names_a_missing_group_and_explains_a_setting(self):
+        def respond(route):
+            route.fulfill(json={"total": 1, "missing": ["broker-x"], "notice": MARKUP, "items": [{
+                "key": "k", "value": "72", "source": "default", "broker": "broker-a",
+                "unit": "hours", "description": "how long messages stay"}]})
+
+        self.page.route("**/api/v1/config/list*", respond, times=1)
+        self.visit("settings")
+        self.see("no response from broker-x", "[role=alert]")
+        self.see(MARKUP, "[role=alert]")
+        self.see("72 hours", "tr:has-text('How long messages stay')")
+        call(self.broker, 34, {"clientID": MARKUP, "producerDataSet": [{"groupName": "tills"}]})
+        self.click("Producers", "link")
+        self.see(MARKUP, "tr:has-text('tills')")
+        self.assertFalse(self.page.get_by_text("broker-x").is_visible())
 
     def test_a_mistyped_group_does_not_exist(self):
         self.visit("groups/biling")
@@ -291,6 +381,8 @@ class Tasks(unittest.TestCase):
                 ("long", "topics/" + "n" * 127, "No messages"),
                 ("topic", "topics/orders", "order 860"),
                 ("topic-consumers", "topics/orders?tab=consumers", "billing"),
+                ("topic-trends", "topics/orders?tab=trends", "Last day"),
+                ("producers", "producers", "first heartbeat"),
                 ("topic-settings", "topics/orders?tab=settings", "Read and write"),
                 ("groups", "groups?sort=lag", "861"),
                 ("dead-letter-groups", "dead-letters", "mailer"),

@@ -9,8 +9,9 @@ sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
 
 from agent import AgentError, java, java_built  # noqa: E402
 from archives import DirectoryArchive  # noqa: E402
-from backups import QUICK, destroy, replace_nodes, restore_nodes, start_nodes, wait_archived  # noqa: E402
-from cluster import wait_for  # noqa: E402
+from backups import (QUICK, destroy, now_ms, replace_nodes, restore_nodes, send,  # noqa: E402
+                     start_nodes, wait_archived)
+from cluster import Cluster, wait_for  # noqa: E402
 from secured import SecuredCluster, secret_of  # noqa: E402
 from tier import long_only  # noqa: E402
 
@@ -74,6 +75,35 @@ class JavaRestore(unittest.TestCase):
         wait_for("the rest", lambda: all(map(client.seen, [*unread, *kept, "fresh"])), 120)
         self.assertEqual({client.seen(key) for key in consumed + unread + kept}, {1})
         self.assertEqual({client.seen(key) for key in undone}, {0})
+
+    def test_running_consumers_skip_nothing_after_a_restore_to_an_earlier_time(self):
+        archive = self.enterContext(DirectoryArchive())
+        cluster = self.enterContext(Cluster(settings={**QUICK, **archive.settings}))
+        cluster.wait_ready()
+        cluster.create_topic("T", 1)
+        clients = {}
+        for version in "4.9.8", "5.5.0":
+            for kind, rest in ("consumer", ["*"]), ("broadcast", []), ("sqlpuller", ["TRUE"]):
+                name = f"{kind}{version[0]}"
+                clients[name] = self.enterContext(java(version, cluster, fast=False, name=name))
+                clients[name](kind, name, "T", *rest)
+
+        def send_and_await(name, count):
+            keys = [f"{name}-{number}" for number in range(count)]
+            for key in keys:
+                send(cluster, "T", b"body", KEYS=key)
+            for name, client in clients.items():
+                wait_for(f"the last message at {name}", lambda c=client: c.seen(keys[-1]), 180)
+                wait_for(f"all messages at {name}", lambda c=client: all(map(c.seen, keys)))
+
+        send_and_await("old", 50)
+        moment = now_ms()
+        send_and_await("lost", 100)
+        wait_archived(cluster, through=moment)
+        destroy(cluster)
+        restore_nodes(cluster, "--to", moment)
+        start_nodes(cluster)
+        send_and_await("new", 150)
 
 
 if __name__ == "__main__":

@@ -176,6 +176,12 @@ class OtherSources(Case):
         report = self.check_filled(source, version="4.9.4", kind="master", timers=0)
         self.assertIn(("access", "aclEnable"), found(report, "warning"))
         self.assertEqual(run(source, "plan", "--no-target").returncode, WARNINGS)
+        # Its statistics leave out a queue that is only read. `migrate remains` counts the same way.
+        source.create_topic("Draining", 2)
+        with source.connect("broker-a") as connection:
+            connection.invoke(310, send_fields("Draining", 1, {}), b"unread")
+        source.create_topic("Draining", 2, writeQueueNums="1")
+        self.assertEqual(plan(source)["brokers"][0]["messages"], 11)
 
     def test_a_dledger_group(self):
         require("5.5.0")

@@ -181,7 +181,7 @@ class Migration(unittest.TestCase):
 
     def check_retired(self):
         own = {self.cluster.address(node, GROUP) for node in self.cluster.nodes}
-        self.assertIn(self.source.routes()[GROUP]["0"], own)
+        wait_for("the route", lambda: self.source.routes()[GROUP].get("0") in own)
         with self.source.connect_nameserver() as nameserver:
             route = loose_json(nameserver.invoke(105, {"topic": "Orders"}).body)
         self.assertEqual([data["perm"] for data in route["queueDatas"]], [6])

@@ -314,6 +314,18 @@ class Rpcs(unittest.TestCase):
                          (self.topic, sent.message_id))
         self.assertEqual(self.three.ack(handle_of(again)), pb.OK)
 
+    def test_a_resent_message_arrives_again(self):
+        sent = self.one.send()
+        self.assertEqual(self.one.ack(handle_of(self.one.receive()[0])), pb.OK)
+        (row,) = json.loads(
+            self.cluster.cli("message", "query", self.topic, sent.message_id, "-ojson"))
+        self.one.call("Heartbeat")
+        self.cluster.cli("message", "resend", self.topic,
+                         f"{row['broker']}:{row['queue']}:{row['offset']}", self.topic)
+        (again,) = self.one.receive()
+        self.assertEqual((again.topic.name, again.system_properties.message_id),
+                         (self.topic, sent.message_id))
+
     def test_a_replayed_message_waits_for_a_consumer_of_its_topic(self):
         self.cluster.create_topic("Mails")
         self.cluster.cli("group", "create", self.topic, "-r0")

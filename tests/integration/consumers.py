@@ -1,0 +1,45 @@
+"""A pulling consumer that keeps its position as Java's push consumer does."""
+
+from operations import call, heartbeat
+from remoting import messages
+
+NOT_FOUND, RETRY, MOVED = 19, 20, 21
+COMMIT, SUSPEND, LITE = 1, 2, 16
+
+
+class Running:
+    """It outlives its connections. `got` has the bodies that it was given."""
+
+    def __init__(self, group, topic, offset=0, model="CLUSTERING", client="client", lite=False):
+        self.group, self.topic, self.model, self.client = group, topic, model, client
+        self.position = offset
+        self.flags = SUSPEND | (LITE if lite else COMMIT if model == "CLUSTERING" else 0)
+        self.got = []
+
+    def pull(self, connection):
+        commits = self.model == "CLUSTERING"
+        frame = call(connection, 11, expect=None, consumerGroup=self.group, topic=self.topic,
+                     queueId=0, queueOffset=self.position, maxMsgNums=32, sysFlag=self.flags,
+                     commitOffset=self.position, suspendTimeoutMillis=1, subVersion=0,
+                     expressionType="TAG")
+        assert frame.code in (0, NOT_FOUND, RETRY, MOVED), (frame.code, frame.remark)
+        assert commits or frame.code != MOVED, "a broadcasting client would not follow"
+        self.got += [message.body for message in messages(frame.body)]
+        self.position = int(frame.fields["nextBeginOffset"])
+        return frame.code
+
+    def catch_up(self, connection):
+        """Announces itself, reports its progress, and reads to the end. Returns the new bodies."""
+        before = len(self.got)
+        heartbeat(connection, self.group, self.topic, client=self.client, messageModel=self.model)
+        if self.model == "CLUSTERING":
+            call(connection, 15, consumerGroup=self.group, topic=self.topic, queueId=0,
+                 commitOffset=self.position, expect=None)
+        for _ in range(100):
+            if self.pull(connection) == NOT_FOUND:
+                return self.got[before:]
+        raise AssertionError(f"{self.group} does not reach the end")
+
+
+def numbered(name, count):
+    return [f"{name}-{number}".encode() for number in range(count)]
