@@ -1,7 +1,7 @@
 /* One call to the archive that a broker's settings name, for test_object_stores.py.
  *
- *   archive_tool put KEY | get KEY | read KEY OFFSET SIZE | list PREFIX | remove KEY |
- *                fill PREFIX COUNT     then SETTING=VALUE...
+ *   archive_tool put KEY | get KEY | read KEY OFFSET SIZE OBJECT_SIZE | list PREFIX |
+ *                remove KEY | fill PREFIX COUNT     then SETTING=VALUE...
  *
  * Bytes go through standard input and output. A failure prints "STATUS: reason" and exits with 1.
  */
@@ -60,7 +60,8 @@ static enum status run(struct archive *archive, struct object_call *call, char *
     }
     if (strcmp(words[0], "read") == 0) {
         call->hurried = true;
-        return archive_read(archive, call, key, number(words[2]), number(words[3]), out);
+        const struct archive_range range = {number(words[2]), number(words[3]), number(words[4])};
+        return archive_read(archive, call, key, range, out);
     }
     if (strcmp(words[0], "list") == 0) {
         return archive_list(archive, call, key, print_object, out);

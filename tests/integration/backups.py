@@ -7,10 +7,11 @@ import subprocess
 import time
 from pathlib import Path
 
-from cluster import METADATA_GROUP, wait_for
+from cluster import BINARIES, METADATA_GROUP, wait_for
 from ports import port_run
 from remoting import read_queue, send_fields
 
+TOOL = Path(BINARIES, "..", "tests", "archive_tool")
 QUICK = {"archiveIntervalMs": 300, "checkpointIntervalMs": 200, "leaderBalanceDelayMs": 0}
 
 
@@ -39,6 +40,16 @@ def tool_json(cluster, *words, expect=0):
     return json.loads(tool(cluster, *words, "-o", "json", expect=expect).stdout)
 
 
+def objects(archive, part=""):
+    """The names of an archive's objects that contain `part`, whatever its store is."""
+    return [key for key in archive_tool(archive, "list", "").decode().split()[::2] if part in key]
+
+
+def archive_tool(archive, *words, data=b""):
+    settings = (f"{key}={value}" for key, value in archive.settings.items())
+    return subprocess.check_output([TOOL, *words, *settings], input=data)
+
+
 def by_group(rows):
     return {row["group"]: row for row in rows}
 
@@ -49,12 +60,13 @@ def archive_of(cluster, group):
     return ((leader and cluster.status(leader, group)) or {}).get("archive", {})
 
 
-def wait_archived(cluster, seconds=60):
-    """Until all changes are archived, under the id of the cluster record."""
+def wait_archived(cluster, seconds=60, through=0):
+    """Until all changes are archived, under the id of the cluster record. A restore to a time also
+    needs the statements `through` it, which idle groups make only once in an interval."""
     def archived(group):
         archive = archive_of(cluster, group)
         return (archive.get("restorable") and "clusterId" in archive and archive["lagBytes"] == 0
-                and not archive["failing"])
+                and not archive["failing"] and archive.get("completeTime", through) >= through)
 
     for group in (*cluster.group_names, METADATA_GROUP):
         wait_for(f"the backup of {group}", lambda group=group: archived(group), seconds)

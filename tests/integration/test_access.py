@@ -16,7 +16,7 @@ GROUP = "broker-a"
 USERS = {"admin", "reader", "writer", "other_topic", "other_group"}
 # Written independently of the dispatch tables, so a new request code fails until it is added here.
 BROKER_RULES = (
-    (USERS, "RAFTMQ_AUTHORIZE"),
+    (USERS, "RAFTMQ_AUTHORIZE RAFTMQ_ROSTER RAFTMQ_RIGHTS RAFTMQ_SUMMARY"),
     ({"admin", "writer"}, """SEND_MESSAGE SEND_MESSAGE_V2 SEND_BATCH_MESSAGE SEND_REPLY_MESSAGE
         SEND_REPLY_MESSAGE_V2 RECALL_MESSAGE END_TRANSACTION"""),
     ({"admin", "reader"}, """PULL_MESSAGE LITE_PULL_MESSAGE QUERY_CONSUMER_OFFSET HEART_BEAT
@@ -26,7 +26,8 @@ BROKER_RULES = (
         RAFTMQ_LITE_SYNC RAFTMQ_LITE_POP RAFTMQ_LITE_SETTLE RAFTMQ_LITE_LIST"""),
     ({"admin", "reader", "other_group"}, """QUERY_MESSAGE SEARCH_OFFSET_BY_TIMESTAMP GET_MAX_OFFSET
         GET_MIN_OFFSET GET_EARLIEST_MSG_STORETIME VIEW_MESSAGE_BY_ID GET_TOPIC_STATS_INFO
-        QUERY_TOPIC_CONSUME_BY_WHO QUERY_CONSUME_QUEUE RAFTMQ_LIST_DELAYED RAFTMQ_TOPIC_DETAIL"""),
+        QUERY_TOPIC_CONSUME_BY_WHO QUERY_CONSUME_QUEUE RAFTMQ_LIST_DELAYED RAFTMQ_TOPIC_DETAIL
+        RAFTMQ_MESSAGE_STATE RAFTMQ_TOPIC_RATES"""),
     ({"admin", "reader", "other_group", "writer"}, "GET_TOPIC_CONFIG"),
     ({"admin", "reader", "other_topic"}, """UNREGISTER_CLIENT GET_CONSUMER_LIST_BY_GROUP
         GET_CONSUMER_CONNECTION_LIST GET_CONSUMER_RUNNING_INFO CONSUME_MESSAGE_DIRECTLY
@@ -48,12 +49,13 @@ BROKER_RULES = (
         RAFTMQ_MIRROR_STATUS RAFTMQ_MIRROR_STEP RAFTMQ_MIRROR_IMPORT RAFTMQ_MIRROR_CARRY
         RAFTMQ_MIRROR_QUEUES RAFTMQ_MIRROR_CARRIED RAFTMQ_MIRROR_REPORT RAFTMQ_MIRROR_FENCE
         RAFTMQ_MIRROR_PENDING RAFTMQ_REFILL RAFTMQ_PURGE_TOPIC RAFTMQ_TOPIC_USAGE
-        RAFTMQ_SUMMARY RAFTMQ_TIMELINE"""),
+        RAFTMQ_TIMELINE RAFTMQ_BACKUP_FLUSH RAFTMQ_BACKUP_CHECK RAFTMQ_REFILL_LITE
+        RAFTMQ_LOG_READ"""),
     (set(), """RAFTMQ_FORWARD_HELLO RAFTMQ_CHANNEL_CLOSED RAFTMQ_PROPOSE RAFTMQ_SPARE
         RAFTMQ_CHANNEL_STALLED RAFTMQ_TXN_CLAIM RAFTMQ_TXN_CLOCK RAFTMQ_GATEWAY_HELLO RAFTMQ_REVOKE
         RAFTMQ_NEWS RAFTMQ_CATCH_UP
         RAFTMQ_NODE_REPORT RAFTMQ_GROUP_SYNC RAFTMQ_TOPIC_HOLDERS RAFTMQ_HOLDER_NOTICE
-        RAFTMQ_MIRROR_SOURCE"""),
+        RAFTMQ_MIRROR_SOURCE RAFTMQ_STANDBY"""),
 )
 NAMESERVER_RULES = (
     (USERS | {"anonymous", "wrongly signed", "unknown"}, """GET_ROUTEINFO_BY_TOPIC GET_KV_CONFIG
@@ -121,7 +123,8 @@ class Access(unittest.TestCase):
                     given = fields | ({"topic": "Tx"} if expected.get(name) == {"admin"} else {})
                     responses = {
                         role: connection.invoke(
-                            name, {} if name == "RAFTMQ_AUTHORIZE" else given, BODY, expect=None)
+                            name, {} if expected.get(name) == USERS and name.startswith("RAFTMQ")
+                            else given, BODY, expect=None)
                         for role, connection in connections.items()}
                     if name in expected:
                         self.assertEqual({role for role, response in responses.items()

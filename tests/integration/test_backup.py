@@ -1,10 +1,10 @@
-"""The loss of a whole cluster under load, and its restore from MinIO by docs/backup.md."""
+"""The loss of a whole cluster under load, and its restore from S3 by docs/backup.md."""
 
 import json
 import threading
 import unittest
 
-from archives import Minio
+from archives import Minio, SeaweedFS
 from backups import (QUICK, archive_of, bodies, by_group, config, destroy, now_ms, quiet_moment,
                      read, replace_nodes, restore_nodes, send, start_nodes, tool, tool_json,
                      wait_archived)
@@ -12,9 +12,10 @@ from cluster import METADATA_GROUP, wait_for
 from manual import Page
 from operations import call, end, send_half
 from remoting import RemotingError, send_fields
+from s3_gateway import DISTANT_S, Gateway
 from secured import SecuredCluster, Signed
 from test_record_commands import wait_current
-from tier import by_tier
+from tier import by_tier, long_only
 from web import commit_offset
 
 CONFIG = "/etc/raftmq/broker.conf"
@@ -61,6 +62,9 @@ class Load(threading.Thread):
 
 
 class Disaster(unittest.TestCase):
+    def store(self):
+        return Minio()
+
     def typed(self, start, node=None, **replacements):
         return self.page.words(start, {CONFIG: config(self.cluster, node), **replacements})
 
@@ -161,7 +165,7 @@ class Disaster(unittest.TestCase):
             self.assertEqual(len(wait_for("one index", states)), 1)
 
     def test_all_disks_are_lost(self):
-        archive = self.enterContext(Minio())
+        archive = self.enterContext(self.store())
         self.page = Page("backup.md")
         self.cluster = cluster = self.enterContext(SecuredCluster(settings={
             **QUICK, **archive.settings, "archiveIntervalMs": 1000,
@@ -188,6 +192,7 @@ class Disaster(unittest.TestCase):
         self.assertEqual(len(delayed), 3)
         self.assertNotIn("orders", cluster.cli("topic", "list"))
         wait_current(cluster)
+        cluster.cli(*self.typed("config set"))
         self.check_replicas_agree()
 
         wait_archived(cluster)
@@ -220,6 +225,18 @@ class Disaster(unittest.TestCase):
         self.assertNotIn(original, tool(cluster, *self.typed("backup list")).stdout)
         tool(cluster, *self.typed("backup verify"), "--from", own)
         self.assertEqual(self.page.untyped, set())
+
+
+@long_only
+class DisasterAtADistance(Disaster):
+    def store(self):
+        return Gateway(Minio(), DISTANT_S)
+
+
+@long_only
+class DisasterOnSeaweedFS(Disaster):
+    def store(self):
+        return SeaweedFS()
 
 
 if __name__ == "__main__":

@@ -132,7 +132,8 @@ class Previews(BackupTest):
         words = shlex.split(plan["command"])[1:]
         tool(cluster, *words, "--dry-run")
         self.assertFalse(Path(cluster.directory, "node-1").exists())
-        return [line for line in tool(cluster, *words).stderr.splitlines() if "retention" in line]
+        return [line for line in tool(cluster, *words).stderr.splitlines()
+                if "deletes old messages" in line]
 
     @long_only
     def test_the_operator_learns_what_would_happen(self):
@@ -149,15 +150,15 @@ class Previews(BackupTest):
         sent_ms = now_ms()
         moment, _ = quiet_moment(cluster)
         send(cluster, "Long", b"after")
-        wait_archived(cluster)
+        wait_archived(cluster, through=moment)
         destroy(cluster)
         wait_for("the message's age", lambda: now_ms() > sent_ms + 2000)
         # T's segment is one of the newest two, which stay.
         warning, = self.warnings("--to", moment, fileReservedTimeMs=1000)
-        self.assertRegex(warning, r"broker-a: .* of Brief \(topics affected: 1\).*restore topic")
+        self.assertRegex(warning, r"broker-a: once retention resumes.* of Brief \(.*: 1\)")
 
     @long_only
-    def test_the_remedy_for_the_default_retention_works(self):
+    def test_the_default_retention_waits_for_the_operator(self):
         cluster = self.start()
         send(cluster, "T", *[bytes(4 * MIB - 1024)] * 33)
         self.send_archived(b"last")
@@ -166,11 +167,12 @@ class Previews(BackupTest):
         self.assertEqual(self.warnings(), [])
         wait_for("the messages' age", lambda: now_ms() > sent_ms + 1000)
         warning, = self.warnings(fileReservedTimeMs=1000)
-        self.assertRegex(warning, "of T .*fileReservedTime=0")
-        self.assertEqual(self.warnings(fileReservedTime=0), [])
-        cluster.settings["fileReservedTime"] = 0
+        self.assertRegex(warning, "once retention resumes.* of T ")
+        cluster.settings["fileReservedTimeMs"] = 1000
         start_nodes(cluster)
         self.assertEqual(len(bodies(cluster, "T")), 34)
+        cluster.cli("config", "set", "retentionPaused=false")
+        wait_for("their deletion", lambda: len(bodies(cluster, "T")) < 34)
 
 
 if __name__ == "__main__":

@@ -147,6 +147,20 @@ class Client(OneCluster):
                     if event.what == "done":
                         expected = max(expected, event.offset + 1)
 
+    def test_a_broadcasting_member_goes_back_once_in_a_topic_that_returns(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        self.cluster.create_topic("Daily", queues=QUEUES)
+        for name, count in ("old", 8), ("new", 12), ("next", 4):
+            if name == "new":
+                self.cluster.cli_when_well("topic", "delete", "Daily")
+                self.cluster.create_topic("Daily", queues=QUEUES)
+            texts = {f"{name} {n}" for n in range(count)}
+            self.send("Daily", sorted(texts))
+            member = self.start("broadcasting", "Readers", "Daily", directory)
+            wait_for(f"the {name} ones", lambda m=member, t=texts: t <= set(m.bodies()))
+            self.assertEqual(member.stop(), 0)
+            self.assertCountEqual(member.bodies(), texts)
+
     def test_broadcasting_members_get_all_and_go_on_where_they_were(self):
         self.cluster.create_topic("News", queues=QUEUES)
         directories = [tempfile.mkdtemp(prefix="raftmq-test-") for _ in range(2)]

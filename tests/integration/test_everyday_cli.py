@@ -103,6 +103,11 @@ class Everyday(unittest.TestCase):
             def results(*arguments):
                 return [row["result"] for row in json.loads(dev.cli("group", *arguments, "-ojson"))]
 
+            # The other checks judge this host too.
+            findings = json.loads(subprocess.run([RAFTMQ, "doctor", "-ojson", "-n", dev.namesrv],
+                                                 capture_output=True, check=False).stdout)
+            self.assertEqual([row["status"] for row in findings if row["check"] == "settings"],
+                             ["ok"])
             self.assertEqual(results("create", "G", "-r3", "-bbroker-a"), ["created"])
             self.assertEqual(results("create", "G"), ["updated", "created", "created"])
             with Connection(dev.first) as connection:

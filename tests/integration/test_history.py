@@ -43,7 +43,8 @@ class History:
             for _ in range(segments * 64):
                 send(connection, "Bulk", BULK)
                 number = len(self.positions)
-                self.positions.append(send(connection, "Audit", body_of(number), KEYS=f"k{number}"))
+                self.positions.append(send(connection, "Audit", body_of(number),
+                                           KEYS=f"k{number} all"))
 
     def statuses(self):
         cluster = self.cluster
@@ -107,6 +108,8 @@ class InTheStore(History, unittest.TestCase):
         self.replace(self.fill_with_a_failover())
         for node in cluster.nodes:
             self.check_audit(node)
+        found = json.loads(cluster.cli("message", "query", "Audit", "all", "-m9999", "-ojson"))
+        self.assertEqual({int(row["body"][:8]) for row in found}, set(range(len(self.positions))))
 
         own, usage = len(self.positions) * SMALL, self.usage("Audit")
         self.assertEqual((usage["retention"], usage["archiveBytes"]), ("unlimited", 0))

@@ -89,7 +89,7 @@ class Pages(unittest.TestCase):
             wait_archived(cluster)
             moment, states = quiet_moment(cluster)
             send_batch(cluster, 1)
-            wait_archived(cluster)
+            wait_archived(cluster, through=moment)
             destroy(cluster)
             restored = restore_nodes(cluster, "--to", moment)[GROUP]
             self.assertEqual((restored["index"], restored["stateHash"]), states[GROUP])

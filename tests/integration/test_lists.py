@@ -4,10 +4,12 @@ import base64
 import json
 import re
 import unittest
+from pathlib import Path
 
 from cluster import wait_for
 from operations import call, heartbeat, send_half
-from secured import secret_of
+from remoting import pull, read_queue
+from secured import Signed, secret_of
 from web import SecuredWebCluster, commit_offset, send
 
 NOT_FOUND = 3
@@ -84,10 +86,112 @@ class Lists(unittest.TestCase):
             self.assertTrue(all("next" in page for page in pages.values()))
             self.assertEqual([(row["topic"], row["lag"]) for row in self.json("topic", "list")
                               if row["topic"].startswith("wide")], [(name, 1) for name in names])
+            self.check_filtered_pages(names)
             call(broker, "DELETE_TOPIC_IN_BROKER", topic=pages["topics"]["next"])
             self.assertEqual(json.loads(call(broker, "RAFTMQ_SUMMARY", table="topics",
                                              raftmqPage=pages["topics"]["next"]).body),
                              {"rows": [], "stale": True})
+
+    def check_filtered_pages(self, names):
+        """The pages of a user with rights on some of the names give away no other name."""
+        self.cluster.add_user("narrow", "Get", "Topic:wide-1*", "Topic:wide-39")
+        leader = self.cluster.wait_leader("broker-c")
+        for node in (leader, leader % 3 + 1):
+            narrow = self.enterContext(Signed(self.cluster.address(node, "broker-c"), "narrow"))
+            pages = [{"next": ""}]
+            while "next" in pages[-1]:
+                pages.append(json.loads(call(narrow, "RAFTMQ_SUMMARY", table="topics",
+                                             raftmqPage=pages[-1]["next"]).body))
+            self.assertGreater(len(pages), 2)
+            self.assertEqual(re.findall(r"wide-\d+", json.dumps(pages)), [*names[10:20], names[39]])
+            self.assertTrue(json.loads(call(narrow, "RAFTMQ_SUMMARY", table="topics",
+                                            raftmqPage=names[0]).body)["stale"])
+
+    def test_an_application_lists_only_its_own_topics_and_groups(self):
+        self.cluster.create_topic("outbox")
+        self.cluster.add_user("app", "Sub,Get", "Topic:orders", "Group:late")
+        self.cluster.cli("acl", "grant", "app", "Pub", "Topic:outbox")
+        self.cluster.wait_applied()
+        topics = self.cluster.get("topic/list", 200, basic("app"), all="true")["items"]
+        self.assertEqual([(row["topic"], row["rights"], row.get("messages"), row.get("lag"))
+                          for row in topics if row["topic"] != "%RETRY%late"],
+                         [("orders", ["Sub", "Get"], 8, 4), ("outbox", ["Pub"], None, None)])
+        groups = self.cluster.cli("group", "list", "--all", user="app")
+        self.assertEqual(re.findall(r"^(\w+) +3 +\w+ +(\S+)", groups, re.M), [("late", "4")])
+        self.assertEqual(self.cluster.get("user/rights", 200, basic("app"), resource="Cluster:*"),
+                         {"rights": []})
+        self.cluster.get("user/rights", 409, basic("app"), resource="orders")
+        self.cluster.get("producer/list", 403, basic("app"))
+        self.cluster.get("topic/rates", 403, basic("app"), topic="outbox")
+
+    def test_a_producer_has_one_row_for_all_broker_groups(self):
+        for name in ("broker-a", "broker-c"):
+            call(self.enterContext(self.cluster.connect(name)), 34, {
+                "clientID": "till", "producerDataSet": [
+                    {"groupName": group} for group in ("shop", "CLIENT_INNER_PRODUCER")]})
+        self.assertEqual([(row["producerGroup"], row["brokers"])
+                          for row in self.json("producer", "list") if row["clientId"] == "till"],
+                         [("shop", ["broker-a", "broker-c"])])
+        self.assertEqual(self.json("producer", "list", "shoo"), [])
+
+    def test_a_message_is_resent_to_one_group(self):
+        self.cluster.create_topic("news")
+        broker = self.enterContext(self.cluster.connect("broker-a"))
+        send(broker, "news", b"again", UNIQ_KEY="C" * 32, TAGS="t")
+        for group in ("press", "ordered", "radio"):
+            self.cluster.cli("group", "create", group)
+            commit_offset(broker, group, "news", 1)
+        heartbeat(broker, "radio", "news", messageModel="BROADCASTING")
+        call(broker, "LOCK_BATCH_MQ", {"consumerGroup": "ordered", "clientId": "c", "mqSet": [
+            {"topic": "news", "brokerName": "broker-a", "queueId": 0}]})
+        for place, group, code, text in (
+                ("broker-a:0:0", "pres", NOT_FOUND, "does not exist"),
+                ("broker-a:0:1", "press", NOT_FOUND, "no message"),
+                ("broker-a:0", "press", 2, "BROKER:QUEUE:OFFSET"),
+                ("broker-a:0:0", "ordered", 1, "would become a dead letter"),
+                ("broker-a:0:0", "radio", 1, "broadcasts"),
+                ("broker-a:0:0", "press", 0, "resent")):
+            for flags in (["--dry-run"], []):
+                self.assertIn(text, self.cluster.cli("message", "resend", "news", place, group,
+                                                     *flags, expect=code))
+        self.cluster.post("message/resend", 200, ADMIN, topic="news", message="broker-a:0:0",
+                          group="press")
+        self.assertEqual([(copy.body, copy.properties["RETRY_TOPIC"], copy.properties["TAGS"])
+                          for copy in read_queue(broker, "%RETRY%press", 0)],
+                         [(b"again", "news", "t")] * 2)
+        self.assertEqual(len(read_queue(broker, "news", 0)), 1)
+        for group in ("press", "ordered", "radio"):
+            self.cluster.cli("group", "delete", group)
+
+    def test_rates_count_a_follower_and_hide_other_groups(self):
+        self.cluster.create_topic("metered")
+        with self.cluster.connect("broker-a") as broker:
+            send(broker, "metered")
+        self.cluster.wait_applied()
+        follower = self.cluster.wait_leader("broker-a") % 3 + 1
+        with self.cluster.open(self.cluster.address(follower, "broker-a")) as broker:
+            self.assertEqual(pull(broker, "metered", 0, 0, group="meter").code, 0)
+        rates = wait_for("a sample", lambda: (found := self.cluster.get(
+            "topic/rates", 200, ADMIN, topic="metered"))["groups"] and found["rate"] and found)
+        self.assertEqual([row["group"] for row in rates["groups"]], ["meter"])
+        self.assertEqual({step["span"] for step in rates["steps"]}, {"minute", "hour", "day"})
+        self.cluster.add_user("gauge", "Get", "Topic:metered")
+        own = self.cluster.get("topic/rates", 200, basic("gauge"), topic="metered")
+        self.assertEqual(own["groups"], [])
+        self.assertGreater(own["consumeRate"], 0)
+
+    def test_a_new_user_keeps_its_secret_out_of_the_logs(self):
+        secret = "0123456789abcdef" * 2
+        self.cluster.post("user/create", 400, ADMIN, user="fresh", secret=secret[:-1])
+        self.cluster.post("user/create", 400, ADMIN, user="fresh", password=secret)
+        for _ in range(2):
+            self.cluster.post("user/create", 200, ADMIN, user="fresh", secret=secret)
+        self.cluster.post("user/create", 409, ADMIN, user="fresh", secret=secret[::-1])
+        leader = self.cluster.address(self.cluster.wait_leader("broker-a"), "broker-a")
+        self.assertTrue(self.enterContext(Signed(leader, "fresh", secret)).allowed(7130))
+        logs = "".join(path.read_text() for path in Path(self.cluster.directory).glob("*.log"))
+        self.assertIn("user/create", logs)
+        self.assertNotIn(secret[:-1], logs)
 
     def test_a_topic_shows_its_attributes_and_consumers(self):
         text = self.cluster.cli("topic", "describe", "orders")
@@ -167,16 +271,18 @@ class Lists(unittest.TestCase):
             "group/delete": {"group": "late"}, "user/delete": {"user": "viewer"},
             "offset/reset": {"group": "late", "topic": "orders", "earliest": True},
             "txn/resolve": {"action": "rollback", "state": "pending", "yes": True},
+            "acl/grant": {"user": "viewer", "actions": "All", "resource": "*"},
+            "acl/deny": {"user": "viewer", "actions": "Get", "resource": "*"},
+            "quota/set": {"topic": "halves", "limit": "delays=1"},
             "acl/revoke": {"user": "viewer", "resource": "*"},
             "quota/delete": {"topic": "halves"}, "config/unset": {"key": "transactionCheckMax"},
             "config/set": {"key": "transactionCheckMax", "value": "3"}}
         direct = {
+            "user/create": {"user": "new", "secret": "s" * 32},
+            "message/resend": {"topic": "orders", "message": "broker-a:0:0", "group": "late"},
             "message/send": {"topic": "orders", "body": "x"}, "operation/cancel": {"id": 1},
-            "acl/grant": {"user": "viewer", "actions": "All", "resource": "*"},
-            "acl/deny": {"user": "viewer", "actions": "Get", "resource": "*"},
             "user/update": {"user": "viewer", "type": "super"},
             "group/create": {"group": "late", "max-retries": 1},
-            "quota/set": {"topic": "halves", "limit": "delays=1"},
             "broker-group/move": {"broker": "broker-a", "from": 1, "yes": True}}
         for endpoint, given in (previewed | direct).items():
             with self.subTest(endpoint):
@@ -189,10 +295,11 @@ class Lists(unittest.TestCase):
     def test_no_endpoint_takes_a_file_or_shows_a_secret(self):
         self.cluster.post("user/update", 400, ADMIN, user="admin",
                           file=self.cluster.credentials("admin"))
-        self.cluster.post("user/create", 404, ADMIN, user="new")
+        self.cluster.post("user/create", 400, ADMIN, user="new",
+                          file=self.cluster.credentials("admin"))
         self.assertIn("required",
                       self.cluster.post("message/send", 400, ADMIN, topic="orders")["error"])
-        self.cluster.post("acl/grant", 400, ADMIN, user="admin", actions="All", resource="*",
+        self.cluster.post("message/send", 400, ADMIN, topic="orders", body="x",
                           **{"dry-run": True})
         for endpoint in ("user/list", "acl/list", "cluster/record", "doctor", "config/list"):
             given = {"all": "true"} if endpoint == "config/list" else {}

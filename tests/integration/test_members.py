@@ -96,6 +96,8 @@ class Members(unittest.TestCase):
             with Load(cluster) as load:
                 cluster.kill(3)
                 node = cluster.add_node()
+                self.assertIn(f"would be replaced by {node}",
+                              cluster.cli("node", "replace", "3", str(node), "--dry-run"))
                 cluster.cli("node", "replace", "3", str(node), "--within", "60")
                 for group in cluster.group_names:
                     self.assertEqual(membership(cluster, group),

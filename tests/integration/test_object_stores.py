@@ -1,4 +1,4 @@
-"""The archive's back ends: a directory, a real MinIO, and a scripted server for S3's failures."""
+"""The archive's back ends: a directory, real S3 servers, and a scripted one for S3's failures."""
 
 import collections
 import http.server
@@ -9,12 +9,12 @@ import subprocess
 import threading
 import unittest
 
-from archives import ACCESS_KEY, SECRET_KEY, DirectoryArchive, Minio
+from archives import ACCESS_KEY, SECRET_KEY, DirectoryArchive, Minio, SeaweedFS
+from backups import TOOL
 from cluster import BINARIES
 from ports import port_run
 from tier import long_only
 
-TOOL = os.path.join(BINARIES, "..", "tests", "archive_tool")
 CHUNK = 64 * 1024
 OVERHEAD = 40
 DATA = random.Random(1).randbytes(3 * CHUNK + 100)
@@ -45,10 +45,11 @@ class Calls(unittest.TestCase):
             self.assertEqual(self.call("get", f"{folder}/{name}", **settings), data)
         key = f"{folder}/a/b"
         for offset, size in ((CHUNK - 1, 2), (CHUNK, 2 * CHUNK + 100)):
-            self.assertEqual(self.call("read", key, offset, size, **settings),
+            self.assertEqual(self.call("read", key, offset, size, len(DATA), **settings),
                              DATA[offset:offset + size])
-        self.fails("^CORRUPT", "read", key, len(DATA) - 1, 2, **settings)
-        self.fails("^CORRUPT", "read", key, 9 * CHUNK, 1, **settings)
+        for believed in (len(DATA), 10 * CHUNK):
+            self.fails("^CORRUPT", "read", key, len(DATA) - 1, 2, believed, **settings)
+            self.fails("^CORRUPT", "read", key, 9 * CHUNK, 1, believed, **settings)
         self.assertEqual(self.call("list", f"{folder}/a", **settings).decode().splitlines(), [
             f"{folder}/a-c 0", f"{folder}/a.d {CHUNK}", f"{key} {len(DATA)}"])
         for _ in range(2):
@@ -108,6 +109,10 @@ class Directory(Calls):
                 ({**s3, "archiveS3Endpoint": "http://127.0.0.1:1/b"}, "S3 endpoint is"),
                 ({**s3, "archiveS3AddressStyle": "dns"}, "auto, path or virtual"),
                 ({**s3, "archiveS3TrustFile": "/no/such"}, "CA bundle"),
+                ({**s3, "archiveS3CredentialsFile": "/no/such"}, "S3 credentials"),
+                ({**s3, "archiveS3Encryption": "yes"}, "AES256"),
+                ({**s3, "archiveS3KmsKeyId": "k"}, "needs archiveS3Encryption"),
+                ({**s3, "archiveS3Encryption": "aws:kms", "archiveS3KmsKeyId": "a b"}, "KMS key"),
                 (s3, "AWS_ACCESS_KEY_ID")):
             done = subprocess.run(
                 [os.path.join(BINARIES, "raftmq-broker"), "--check-config",
@@ -152,6 +157,16 @@ class RealMinio(Calls):
         self.call("fill", "many/", 2100)
         self.assertEqual(self.call("list", "many/").decode().split()[::2],
                          [f"many/{i:06}" for i in range(2100)])
+
+
+@long_only
+class RealSeaweedFS(Calls):
+    def test_contract_and_a_listing_of_several_pages(self):
+        self.archive = self.enterContext(SeaweedFS())
+        self.check_contract("x")
+        self.call("fill", "many/", 1100)
+        self.assertEqual(self.call("list", "many/").decode().split()[::2],
+                         [f"many/{i:06}" for i in range(1100)])
 
 
 class Scripted(http.server.BaseHTTPRequestHandler):
@@ -202,9 +217,47 @@ class Failures(Calls):
         (path, headers, stored), = {(p, h["Content-MD5"], b) for p, h, b in self.server.seen}
         self.assertEqual((path, len(headers), len(self.server.seen)), ("/b/p/k", 24, 3))
         self.script((None, stored[:CHUNK + 500]), (200, stored))
-        self.assertEqual(self.call("read", "k", CHUNK + 5, 10), DATA[CHUNK + 5:CHUNK + 15])
+        self.assertEqual(self.call("read", "k", CHUNK + 5, 10, len(DATA)),
+                         DATA[CHUNK + 5:CHUNK + 15])
         self.script(*[(500, b"<Error><Message>a&#10;b</Message></Error>")] * 4)
         self.fails(r"^IO: .* responded 500 : a\?b\n$", "get", "k")
+
+    def test_no_range_reaches_beyond_the_end(self):
+        self.script((200, b""))
+        self.call("put", "k", data=DATA)
+        stored = self.server.seen[0][2]
+        last = 3 * (CHUNK + OVERHEAD)
+        self.script((206, stored[last:]), (200, stored))
+        self.assertEqual(self.call("read", "k", len(DATA) - 9, 9, len(DATA)), DATA[-9:])
+        self.assertEqual(self.call("get", "k"), DATA)
+        self.assertEqual([headers["Range"] for _, headers, _ in self.server.seen[1:]],
+                         [f"bytes={last}-{len(stored) - 1}", None])
+
+    def test_an_error_with_status_200_is_a_failure(self):
+        error = b'\n <?xml version="1.0"?><Error><Code>InternalError</Code></Error>'
+        for words in (("put", "k"), ("remove", "k"), ("get", "k")):
+            self.script(*[(200, error)] * 4)
+            self.fails("^IO: .* 200 InternalError", *words)
+        self.script((200, b"<html>Please log in</html>"), (200, b""))
+        self.call("put", "k")
+        self.assertFalse(self.server.script)
+
+    def test_only_uploads_ask_for_server_side_encryption(self):
+        key = "arn:aws:kms:eu-central-1:1:alias/a"
+        self.archive.settings.update(archiveS3Encryption="aws:kms", archiveS3KmsKeyId=key)
+        self.script((200, b""))
+        self.call("put", "k")
+        self.script((200, self.server.seen[0][2]))
+        self.call("get", "k")
+        names = ("x-amz-server-side-encryption", "x-amz-server-side-encryption-aws-kms-key-id")
+        put, get = (headers for _, headers, _ in self.server.seen)
+        self.assertEqual([put[name] for name in names], ["aws:kms", key])
+        self.assertIn(";".join(names), put["Authorization"])
+        self.assertEqual([get[name] for name in names], [None, None])
+
+    def test_a_listing_in_another_order_is_sorted(self):
+        self.script(page(["p/c", "p/a"], "x"), page(["p/b", "p/a"]))
+        self.assertEqual(self.call("list", ""), b"a 1\nb 1\nc 1\n")
 
     def test_only_s3_can_say_that_an_object_is_missing(self):
         self.script((404, b"<html>no route</html>"), (301, b""))

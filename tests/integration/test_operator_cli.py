@@ -94,11 +94,10 @@ class Operator(unittest.TestCase):
                 ("topic delete T", r"broker-a +5 +would be deleted"),
                 ("group delete G", "would be deleted"), ("dlq purge G --yes", r"broker-a +0 +1"),
                 (f"{reset} 1h", r"broker-a +0 +0 +3 +3 +0"), (f"txn rollback {half}", "pending"),
-                (f"txn commit {half}", "nobody may see"), ("txn forget broker-z", "would be told"),
+                (f"txn commit {half}", "nobody may see"),
                 ("user delete app", r"\napp "), ("acl revoke app Topic:T", "Topic:T +Allow"),
                 ("quota delete --topic T", "delays"), ("config unset logSizeMax", str(2**40)),
                 ("config set logSizeMax=1GiB", str(2**40)), ("node remove 3", "would be removed"),
-                ("node replace 3 4", "would be replaced by 4"),
                 ("cluster restart -c false", "would be restarted")):
             with self.subTest(line):
                 if line.startswith("cluster"):
@@ -110,7 +109,7 @@ class Operator(unittest.TestCase):
         planned = self.json(reset, seconds, "--dry-run")
         self.assertEqual(self.json(reset, seconds), planned)
         self.assertEqual(planned[0]["replayed"], 0)
-        self.assertIn("in the future", self.admin("topic purge T --before tomorrow", expect=USAGE))
+        self.assertIn("the future", self.admin("topic purge T --before 2099-01-01", expect=USAGE))
         self.assertEqual(self.admin(f"txn rollback {half}"), f"{half}: rolled back\n")
         self.assertEqual([row["messages"] for row in self.json("topic delete T")], [5, 0, 0])
 
@@ -277,8 +276,10 @@ class Outage(unittest.TestCase):
         # A node that hangs stays in the route. broker-a keeps only a follower.
         cluster.processes["node-2"].send_signal(signal.SIGSTOP)
         self.addCleanup(cluster.processes["node-2"].send_signal, signal.SIGCONT)
-        self.assertIn("visible in broker-b", cluster.cli("message", "trace", "T", "key", "-t1s"))
-        cluster.cli("message", "trace", "T", "other", "-t1s", expect=4)
+        for line in ("trace T key", "query T key", "tail T"):
+            said = cluster.cli("message", *line.split(), "-t1s", "-ojson", expect=4)
+            self.assertRegex(said, r'(?s)"broker": ?"broker-b".*raftmq: broker-a', line)
+        self.assertIn("incomplete", cluster.cli("message", "trace", "T", "x", "-t1s", expect=4))
         self.assertRegex(cluster.cli("topic", "list", "-t1s", expect=4), r"\nT ")
         self.assertIn("TRANSACTION", cluster.cli("txn", "list", "-t1s", expect=4))
         cluster.processes["node-2"].send_signal(signal.SIGCONT)

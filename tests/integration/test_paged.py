@@ -66,7 +66,7 @@ class Paged(OneCluster):
         self.assertEqual([round((row["dueTime"] - first_ms) / 1000) for row in rows],
                          [0, *range(2, 50)])
         self.assertEqual(self.listed("Timers", "--time", str(rows[10]["dueTime"]), "--max", "3"),
-                         rows[10:13])
+                         [*rows[10:12], {**rows[12], "more": True}])
         self.assertIn("body 2", self.cluster.cli("message", "get", rows[1]["offsetId"]))
 
     def test_a_transaction_with_a_delay_becomes_visible_once_at_its_time(self):

@@ -41,6 +41,7 @@ class Quotas(unittest.TestCase):
         self.cluster.wait_applied()
 
     def test_set_get_and_delete(self):
+        self.cluster.cli("group", "create", "G")
         self.quota("set", "--default", "group", "bytesOut=1MiB", "messagesOut=500")
         rows = self.quota("set", "--group", "G", "messagesOut=unlimited")
         self.assertEqual(

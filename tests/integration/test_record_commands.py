@@ -26,11 +26,23 @@ def wait_current(cluster):
 
 
 class RecordCommands(unittest.TestCase):
-    def test_a_cluster_without_a_record_is_healthy(self):
-        with Cluster(nodes=1, groups=1, settings={"metadataPortOffset": 0}) as cluster:
+    def test_a_cluster_without_a_record_is_healthy_and_does_not_guess(self):
+        with Cluster(nodes=2, groups=2, settings={
+                "metadataPortOffset": 0, "groups": "broker-a@1;broker-b@2"}) as cluster:
             cluster.wait_ready()
             self.assertNotIn("record", json.loads(cluster.cli("cluster", "status", "-ojson"))[0])
             self.assertIn("has no record", cluster.cli("cluster", "rebalance", expect=3))
+            for noun in "topic", "group":
+                cluster.cli(noun, "create", "OnlyThere", "-b", "broker-b")
+            cluster.kill(2)
+            wait_for("a route without it", lambda: not cluster.routed_leader("broker-b"))
+            for noun in "topic", "group":
+                with self.subTest(noun):
+                    said = cluster.cli(noun, "create", "OnlyThere", expect=4)
+                    self.assertNotIn("OnlyThere", cluster.cli(noun, "list", expect=4))
+                    self.assertIn("OnlyThere may be on broker-b", said)
+                    self.assertIn("broker-b", cluster.cli(noun, "create", "New", "-b", "broker-a"))
+                    self.assertIn("updated", cluster.cli(noun, "create", "New", expect=4))
 
     def test_changes_wait_for_a_broker_group_that_is_down(self):
         with Cluster(groups=2, settings={"groups": "broker-a@1,2;broker-b@3"}) as cluster:
@@ -51,10 +63,12 @@ class RecordCommands(unittest.TestCase):
                 self.assertIn("broker-b: no replica responds", said)
                 self.assertIn("broker-a", said)
             cluster.cli("topic", "purge", "Old", "--all", "-b", "broker-a")
-            for command in (("topic", "delete", "Old"), ("group", "delete", "Gone"),
-                            ("group", "create", "New", "-r", "7")):
+            for command in ("topic", "delete", "Old"), ("group", "delete", "Gone"):
                 self.assertIn("broker-b is down; the cluster record",
                               cluster.cli(*command, expect=None))
+            # A young controller vouches for no group, and the command then changes nothing.
+            wait_for("the record's word", lambda: "broker-b is down; the cluster record" in
+                     cluster.cli("group", "create", "New", "-r", "7", expect=None))
             wait_for("the drift", lambda: "pending changes: 3" in cluster.cli(
                 "cluster", "status", expect=5))
             cluster.start(3)

@@ -7,6 +7,7 @@ import unittest
 from pathlib import Path
 
 from cluster import wait_for
+from consumers import Running
 from remoting import read_queue, send_fields
 from secured import ROOT, SecuredCluster
 from test_record_commands import wait_current
@@ -47,6 +48,9 @@ class Restore(unittest.TestCase):
         backup = shutil.copytree(self.directory(1), Path(cluster.directory, "backup"))
         # The backup's node lacks these, so they are lost if its copy of the healthy group wins.
         self.send(RESTORED, b"after")
+        consumer = Running("G", "T")
+        with cluster.connect(RESTORED) as connection:
+            consumer.catch_up(connection)
         acknowledged = [b"%d" % number for number in range(5)]
         self.send(HEALTHY, *acknowledged)
         cluster.cli_when_well("topic", "delete", "Deleted")
@@ -74,6 +78,9 @@ class Restore(unittest.TestCase):
         self.assertEqual(self.bodies(HEALTHY), acknowledged)
         self.assertEqual(self.bodies(RESTORED), [b"before"])
         self.assertEqual(self.bodies(RESTORED, "Deleted"), [b"missed"])
+        self.send(RESTORED, b"in its place")
+        with cluster.connect(RESTORED) as connection:
+            self.assertIn(b"in its place", consumer.catch_up(connection))
 
 
 if __name__ == "__main__":

@@ -32,6 +32,9 @@ GRANTS = {
         ("Create,Delete,Get", "Topic:New"), ("Get", "Cluster:TestCluster")],
     "Update on the cluster, Create and Get on the new topic": [
         ("Update", "Cluster:TestCluster"), ("Create,Get", "Topic:Restored")],
+    "Any right on each; Get on the cluster for all": [("Pub", TOPIC)],
+    "Sub on the topic and on `Group:TOOLS_CONSUMER`, Sub and Get on the group": [
+        ("Sub", TOPIC, "Group:TOOLS_CONSUMER"), ("Sub,Get", GROUP)],
     "Get on the cluster": [("Get", "Cluster:TestCluster")],
     "Get on the cluster and on all topics": [("Get", "Cluster:TestCluster", "Topic:*")],
     "Update on the cluster, which includes Get on it": [("Update", "Cluster:TestCluster")],
@@ -56,11 +59,12 @@ CALLS = {
     "migrate writes": "both --source {source}", "migrate remains": "raftmq --source {source}",
     "migrate start": "--source {source}", "migrate status": "", "migrate set": "--rate 1",
     "migrate cutover": "--yes", "migrate abort": "--yes", "migrate promote": "--yes",
-    "migrate finish": "--yes",
+    "migrate finish": "--yes", "migrate unfence": "--source {source} --yes",
     "txn show": "{half}", "user list": "", "acl list": "", "message send": "T body",
     "message recall": "T none", "message pop": "T Gpop", "message ack": "T Gpop {handle}",
     "message get": "{id}", "message query": "T k", "message trace": "T k",
-    "message tail": "T", "dlq show": "G",
+    "message tail": "T", "dlq show": "G", "producer list": "", "topic rates": "T",
+    "message resend": "T broker-a:0:0 G",
     "dlq replay": "G --all", "dlq purge": "G --yes", "bench send": SENDING, "bench pull": BENCH,
     "bench pop": BENCH,
     "bench txn": SENDING, "bench latency": SENDING, "topic describe": "T", "group describe": "G",
@@ -93,7 +97,7 @@ AS_FOR_ADMIN = {"backup delete", "backup rekey", "txn resend", "txn dismiss",
                 "node replace", "group unsafe-recover", "group accept-loss",
                 "broker-group unsafe-recover", "broker-group accept-loss", "migrate plan",
                 "migrate remains", "migrate start", "migrate set", "migrate cutover",
-                "migrate abort", "migrate promote", "migrate finish"}
+                "migrate abort", "migrate promote", "migrate finish", "migrate unfence"}
 DEGRADED = 5  # What a busy test machine may make these report:
 REPORTS = {"doctor", "cluster status", "cluster restart", "backup status"}
 
@@ -166,7 +170,8 @@ class Rights(unittest.TestCase):
         for command, call in CALLS.items():
             with self.subTest(command):
                 arguments = [word.format(**values) for word in call.split()]
-                if command not in {"migrate plan", "message recall"}:  # A report; no handle.
+                # A report; no handle; only the source is asked.
+                if command not in {"migrate plan", "message recall", "migrate unfence"}:
                     self.check_denial(self.run_as(None, command, arguments))
                 done = self.run_as(users[needs[command]], command, arguments)
                 output = done.stdout + done.stderr

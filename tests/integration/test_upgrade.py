@@ -307,4 +307,18 @@ class FromThirdRelease(Upgrade, unittest.TestCase):
 
     level = 3
     cluster_type = SecuredCluster
-    store_more = FromSecondRelease.store_more
+
+    def store_more(self, cluster):
+        self.check_that_no_edit_lifts_a_deny(cluster)
+        return FromSecondRelease.store_more(self, cluster)
+
+    def check_that_no_edit_lifts_a_deny(self, cluster):
+        """That release keeps one entry for a resource."""
+        cluster.add_user("limited", "Pub,Sub", "Topic:*")
+        cluster.cli("acl", "deny", "limited", "Sub", "Topic:T")
+        for line in ("deny limited Pub topic:T", "deny limited Pub Topic:T --dry-run",
+                     "grant limited Get Topic:U Topic:T", "deny limited Sub Topic:T -s 10.0.0.1"):
+            self.assertIn("would lift", cluster.cli("acl", *line.split(), expect=1))
+        for line in ("deny limited Pub Topic:T --default", "deny limited pub,sub Topic:T",
+                     "grant limited All Topic:T"):
+            cluster.cli("acl", *line.split())

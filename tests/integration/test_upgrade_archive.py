@@ -10,7 +10,6 @@ from cluster import Cluster
 from operations import call
 from remoting import messages
 from secured import ROOT
-from test_object_stores import TOOL
 
 A = "broker-a"
 QUERY, VIEW = 12, 33
@@ -18,11 +17,6 @@ QUERY, VIEW = 12, 33
 
 def described(found):
     return [[m.queue_offset, m.store_ms, m.born_ms, m.body.decode(), m.properties] for m in found]
-
-
-def archive_tool(archive, *words, data=b""):
-    settings = (f"{key}={value}" for key, value in archive.settings.items())
-    return subprocess.check_output([TOOL, *words, *settings], input=data)
 
 
 class ReleasedArchive(unittest.TestCase):
@@ -34,7 +28,7 @@ class ReleasedArchive(unittest.TestCase):
         self.assertLessEqual({"catalog", "log", "image", "checkpoint", "history"},
                              {part for key in archive.keys() for part in key.split("/")})
         for key in expected["decrypted"]:
-            archive_tool(archive, "put", key, data=(archive.root / key).read_bytes())
+            backups.archive_tool(archive, "put", key, data=(archive.root / key).read_bytes())
 
         cluster = Cluster(nodes=1, groups=1, settings=archive.settings)
         verified = backups.by_group(
@@ -42,6 +36,9 @@ class ReleasedArchive(unittest.TestCase):
         for row in expected["verified"]:
             self.assertEqual({name: verified[row["group"]][name] for name in row}, row)
 
+        # It has no statement, so a later time is taken as that release took it, with a warning.
+        self.assertIn("cannot tell whether the group was idle", backups.tool(
+            cluster, "restore", "cluster", "-c", backups.config(cluster), "--to", "1s ago").stderr)
         backups.restore_nodes(cluster)
         self.enterContext(cluster).wait_ready()
         self.assertEqual(described(backups.read(cluster, "Audit")), expected["messages"])

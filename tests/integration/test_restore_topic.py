@@ -1,0 +1,93 @@
+"""`restore topic` after an interruption, and with lite topics."""
+
+import json
+import unittest
+
+from backups import config, now_ms, read, send, start_nodes, wait_archived
+from operations import call
+from remoting import messages, pull, send_fields
+from test_backup_faults import BackupTest
+
+LITE = "__LITE_TOPIC"
+CREATE_TOPIC, MAX_OFFSET, MIN_OFFSET, TOPIC_CONFIG = 17, 30, 31, 351
+COUNT, SIZE = 80, 128 * 1024  # Two topics fill three objects of the log.
+
+
+class Topics(BackupTest):
+    def ask(self, code, topic, **fields):
+        with self.cluster.connect("broker-a") as connection:
+            return call(connection, code, topic=topic, **fields)
+
+    def queues(self, topic):
+        return [[(m.queue_offset, m.store_ms, m.body[:8]) for m in read(self.cluster, topic,
+                                                                        queue=queue)]
+                for queue in (0, 1)]
+
+    def lite_topic(self, parent, name):
+        topic = f"%LMQ%${parent}${name}"
+        offset = int(self.ask(MIN_OFFSET, topic, queueId=0).fields["offset"])
+        found = []
+        with self.cluster.connect("broker-a") as connection:
+            while (frame := pull(connection, topic, 0, offset + len(found))).code == 0:
+                found += messages(frame.body)
+        return [(message.queue_offset, message.body[:8]) for message in found]
+
+    def fill(self):
+        """Before the archive is turned on, so that only the copying reads the first objects."""
+        cluster = self.cluster
+        cluster.create_topic("Plain", 2)
+        cluster.cli("topic", "create", "Chats", "-A", "+message.type=LITE")
+        send(cluster, "Chats", b"purged", **{LITE: "room-0"})
+        cluster.cli("topic", "purge", "Chats", "--all")
+        with cluster.connect("broker-a") as connection:
+            for number in range(COUNT):
+                body = (b"%08d" % number).ljust(SIZE)
+                connection.send(send_fields("Plain", number % 2, {}), body)
+                # Each lite topic has messages in both queues.
+                room = {LITE: f"room-{number % 3}"}
+                connection.send(send_fields("Chats", number % 2, room), body)
+        cluster.stop(1)
+        cluster.settings["archiveUrl"] = self.archive.settings["archiveUrl"]
+        start_nodes(cluster)
+        wait_archived(cluster)
+
+    def test_a_restore_continues_and_brings_lite_topics(self):
+        cluster = self.start(archiveUrl="")
+        self.fill()
+        victim = self.archive.root / self.objects("log")[1]
+        intact = victim.read_bytes()
+        for topic in ("Plain", "Chats"):
+            copy = f"{topic}Copy"
+            restore = ("restore", "topic", topic, "--as", copy, "-c", config(cluster))
+            expected = self.queues(topic)
+            with self.subTest("resumed", topic=topic):
+                victim.write_bytes(intact[:-1])
+                self.assertIn("may exist in part", cluster.cli(*restore, expect=1))
+                victim.write_bytes(intact)
+                copied = int(self.ask(MAX_OFFSET, copy, queueId=0).fields["offset"])
+                self.assertTrue(1 < copied < COUNT / 2, copied)
+                # An application that declares its topic must not make it look complete.
+                with cluster.connect("broker-a") as connection:
+                    self.assertIn("is being restored", call(
+                        connection, CREATE_TOPIC, expect=None, topic=copy, readQueueNums=2,
+                        writeQueueNums=2, perm=6, topicFilterType="SINGLE_TAG").remark or "")
+                self.assertIn("exists on", cluster.cli(*restore[:2], "T", *restore[3:], expect=1))
+                send(cluster, "T", b"later")
+                self.assertIn("was begun from",
+                              cluster.cli(*restore, "--to", str(now_ms()), expect=1))
+                output = cluster.cli(*restore, "-o", "json")
+                self.assertEqual(json.JSONDecoder().raw_decode(output)[0][0]["messages"], COUNT)
+                self.assertEqual(self.queues(copy), expected)
+                self.assertNotIn(b"restore.source", self.ask(TOPIC_CONFIG, copy).body)
+                self.assertIn("exists on", cluster.cli(*restore, expect=1))
+
+        cluster.cli("restore", "topic", "Chats", "--as", "Whole", "-c", config(cluster))
+        for name in ("room-0", "room-1", "room-2"):
+            expected = self.lite_topic("Chats", name)
+            self.assertEqual((expected[0][0], len(expected) > 20), (name == "room-0", True))
+            self.assertEqual(self.lite_topic("Whole", name), expected)
+            self.assertEqual(self.lite_topic("ChatsCopy", name), expected)
+
+
+if __name__ == "__main__":
+    unittest.main()
