@@ -41,6 +41,16 @@ class Broken(unittest.TestCase):
     def setUpClass(cls): raise OSError
     def test_a(self): pass
 '''
+FORGOTTEN = '''
+    mkdir tests/fuzz
+    echo 'echo "ok    wire"; exit {}' >tests/fuzz/run
+    echo 'echo "100% tests passed, 0 tests failed out of 1"' >ctest
+    chmod +x tests/fuzz/run ctest
+    PATH=$PWD:$PATH background_begin
+    wait
+    background_pid=$$
+    background_end
+'''
 
 
 class Summary(unittest.TestCase):
@@ -78,3 +88,8 @@ class Summary(unittest.TestCase):
 
     def test_a_page_that_cannot_be_compared_is_skipped(self):
         self.assertEqual(self.count(LEFT_OUT, "interop/test_x", "compatibility"), [2, 0, 3, 1])
+
+    def test_a_background_job_counts_although_bash_has_forgotten_it(self):
+        for status, counts in (0, [4, 0, 0, 0]), (1, [4, 1, 0, 0]):
+            with self.subTest(status):
+                self.assertEqual(self.count("", then=FORGOTTEN.format(status)), counts)
