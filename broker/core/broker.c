@@ -229,6 +229,7 @@ void broker_on_state(struct broker *broker, const struct replica_state *state)
         proposer_on_leader_changed(&broker->proposer);
     }
     broker->state = *state;
+    proposer_follow(&broker->proposer);
     catch_up_on_state(broker);
     if (broker_leads(broker) == led) {
         return;
@@ -247,10 +248,9 @@ void broker_on_state(struct broker *broker, const struct replica_state *state)
     }
 }
 
-static void on_result(void *context, uint32_t ordinal, const struct operation *operation,
-                      const struct operation_result *result)
+static void tell_services(struct broker *broker, const struct operation *operation,
+                          const struct operation_result *result)
 {
-    struct broker *broker = context;
     if (operation->type == OPERATION_ACK) {
         pops_on_ack(&broker->consume->pops, operation->ack.topic);
     }
@@ -260,6 +260,15 @@ static void on_result(void *context, uint32_t ordinal, const struct operation *o
     lite_on_result(broker, operation, result);
     if (broker->applying != NULL && broker->traffic.meters != NULL) {
         meters_count_stored(broker->traffic.meters, operation, result);
+    }
+}
+
+static void on_result(void *context, uint32_t ordinal, const struct operation *operation,
+                      const struct operation_result *result)
+{
+    struct broker *broker = context;
+    if (!result->repeated && operation->type != OPERATION_SERIAL) {
+        tell_services(broker, operation, result);
     }
     if (broker->applying != NULL) {
         proposer_result(&broker->proposer, broker->applying, ordinal, operation, result);

@@ -27,6 +27,7 @@
 #include "broker/core/stats/processors.h"
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/publication.h"
+#include "broker/machine/feature.h"
 #include "broker/machine/users.h"
 #include "common/remoting/body.h"
 #include "common/remoting/codes.h"
@@ -120,7 +121,13 @@ static enum status process(struct broker *broker, const struct processor *proces
     bool follower = !broker_leads(broker) && request->channel->via == NULL;
     bool lmq = lmq_is_meant(broker, request->command);
     bool rehearsal = command_is_rehearsal(request->command);
-    if ((processor->place == PLACE_LEADER || lmq || rehearsal) && !broker_leads(broker)) {
+    // This replica could not log the serial, but the leader may be at a higher level already.
+    bool early =
+        request->to.serial.sender != 0 && machine_feature_level(broker->machine) < FEATURE_LEVEL_4;
+    if (early && request->to.serial.age_ms > 0) {
+        return request_fail(request, STATUS_NOT_SUPPORTED, "a repeat needs feature level 4");
+    }
+    if ((processor->place == PLACE_LEADER || lmq || rehearsal || early) && !broker_leads(broker)) {
         // A relayed request is not relayed again: two replicas that name each other would play
         // ball.
         return follower ? relay_request(broker->relay, request, RELAY_REQUEST) : STATUS_NOT_LEADER;
@@ -302,6 +309,9 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
         .serialize_type = (uint8_t)command->serialize_type,
         .oneway = command_is_oneway(command),
     };
+    if (command->remark.size > 0 && request_has_trait(command->code, REQ_NUMBERED)) {
+        (void)serial_parse(command->remark, &request.to.serial, &(int32_t){0});
+    }
     command_init_response(&request.response, command, 0);
     dispatch->speaker_id = request.to.channel_id;
 
@@ -361,6 +371,12 @@ void dispatch_request(struct broker *broker, struct channel *channel, const stru
     if (command->code == REQUEST_RAFTMQ_REHEARSE) {
         unwrapped = *command;
         command = rehearsal_unwrap(&unwrapped) ? &unwrapped : command;
+    } else if (command->code == REQUEST_RAFTMQ_REPEAT) {
+        struct serial serial;
+        unwrapped = *command;
+        bool valid = serial_parse(command->remark, &serial, &unwrapped.code) &&
+                     request_has_trait(unwrapped.code, REQ_NUMBERED);
+        command = valid ? &unwrapped : command;
     }
     struct dispatch dispatch = {.command = command, .channel = channel};
     broker->counters.requests++;

@@ -21,6 +21,7 @@ void gateway_init(struct gateway *gateway, const struct gateway_ports *ports,
 {
     *gateway = (struct gateway){
         .ports = ports, .handlers = &handlers, .settings = settings, .random = random};
+    numbering_init(&gateway->numbering, random.state ^ clock_wall_ms(ports->clock));
     list_init(&gateway->connections);
     list_init(&gateway->unflushed);
     list_init(&gateway->leases);

@@ -6,6 +6,7 @@
 #include "common/base/heap.h"
 #include "common/base/map.h"
 #include "common/base/random.h"
+#include "common/remoting/serial.h"
 
 struct call;
 struct connection;
@@ -42,6 +43,7 @@ struct gateway {
     const struct gateway_handlers *handlers;
     const struct settings *settings;
     struct random random;
+    struct numbering numbering;
     struct catalog catalog;
     struct map topics;
     struct list connections;

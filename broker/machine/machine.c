@@ -13,7 +13,7 @@
 static enum status load(struct machine *machine, char **error);
 static enum status load_meta(struct machine *machine);
 static void operation_apply(struct machine *machine, const struct operation *operation,
-                            struct operation_result *result);
+                            const struct serial *serial, struct operation_result *result);
 
 enum status machine_open(struct kv *kv, const struct machine_events *events, struct machine **out,
                          char **error)
@@ -39,7 +39,7 @@ enum status machine_open(struct kv *kv, const struct machine_events *events, str
         &machine->transactions_dirty, &machine->producer_groups_dirty, &machine->slabs,
         &machine->queues_touched,     &machine->locks_dirty,           &machine->delayed_dirty,
         &machine->popped_dirty,       &machine->spills_dirty,          &machine->spills_cut,
-        &machine->modes_dirty,        &machine->items.dirty,
+        &machine->modes_dirty,        &machine->items.dirty,           &machine->senders.dirty,
     };
     for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++) {
         list_init(heads[i]);
@@ -188,8 +188,9 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
         }
         struct operation_result result = {0};
         backup_note_operation(machine, operation->type);
-        operation_apply(machine, operation, &result);
-        items_follow(machine, operation, &result);
+        bool numbered = status == STATUS_OK && next->type == OPERATION_SERIAL &&
+                        machine->feature_level >= FEATURE_LEVEL_4;
+        operation_apply(machine, operation, numbered ? &next->serial : NULL, &result);
         if (machine->events.on_result != NULL) {
             machine->events.on_result(machine->events.context, ordinal, operation, &result);
         }
@@ -209,9 +210,12 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
 static apply_cb *const applies[] = {OPERATION_TABLE(APPLY, APPLY)};
 
 static void operation_apply(struct machine *machine, const struct operation *operation,
-                            struct operation_result *result)
+                            const struct serial *serial, struct operation_result *result)
 {
     const struct operation_row *row = operation_row_of(operation->type);
+    if (serial != NULL && senders_answer(machine, serial, operation->type, result)) {
+        return;
+    }
     result->status = mirror_gate(machine, operation->type);
     if (result->status == STATUS_OK && row->level > machine->feature_level &&
         !operation_has(operation->type, TRAIT_LAX)) {
@@ -219,6 +223,10 @@ static void operation_apply(struct machine *machine, const struct operation *ope
     }
     if (result->status == STATUS_OK) {
         applies[operation->type](machine, operation, result);
+        items_follow(machine, operation, result);
+        if (serial != NULL) {
+            senders_record(machine, serial, operation->type, result);
+        }
     }
 }
 

@@ -238,6 +238,7 @@ enum {
 
 struct operation_result {
     enum status status;
+    bool repeated; /* Nothing was applied: this is the result of an attempt with the same serial. */
     union {
         struct {
             int64_t queue_offset; /* Of the first message; half offset for a half; for a delayed

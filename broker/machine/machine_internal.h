@@ -21,6 +21,7 @@
 #include "broker/machine/relocation.h"
 #include "broker/machine/review_table.h"
 #include "broker/machine/segment_table.h"
+#include "broker/machine/senders.h"
 #include "broker/machine/state/keys.h"
 #include "broker/machine/state/rows.h"
 #include "broker/machine/state/transaction_index.h"
@@ -143,6 +144,7 @@ struct machine {
     uint64_t users_version;
     struct item_table items;
     struct lite_state *lite;
+    struct senders senders;
     struct history_state *packs;
     struct mirror mirror;
 

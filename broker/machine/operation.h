@@ -120,6 +120,7 @@ struct operation {
         struct operation_mirror mirror;
         struct operation_history history;
         struct operation_review review;
+        struct serial serial;
     };
 };
 

@@ -18,6 +18,7 @@
 #include "common/base/limits.h"
 #include "common/base/status.h"
 #include "common/remoting/retry_policy.h"
+#include "common/remoting/serial.h"
 
 /* A log that is applied again must come to what it came to at first: so a new meaning is a new
  * version, and all versions are read. Most types have one. The second of
@@ -641,6 +642,10 @@ struct operation_receipts {
     SHARED(STANDBY, 86, mirror, "Starts a standby, or makes the copy of a log its own.",           \
         (4, 1, 1, LEADER, PASSES, NONE, 0), apply_mirror, foresee_nothing, mirror_valid,           \
         PACKED, MIRROR_FIELDS)                                                                     \
+    SHARED(SERIAL, 87, serial, "Numbers the operation before it, which is then applied once.",     \
+        (4, 1, 1, CLIENT, PASSES, NONE, IDLE), apply_tick, foresee_nothing, serial_body_valid,     \
+        PACKED, LE(serial.sender, 8), LE(serial.sequence, 8), LE(serial.settled, 8),               \
+        LE(serial.after, 8), LE(serial.age_ms, 4), LE(serial.probe, 1))                            \
     OWN(REFILL_LITE, 90, refill_lite, "Messages of a restored topic that has lite topics.",        \
         (4, 1, 1, LEADER, HELD, NONE, 0), apply_refill_lite, refill_lite_foresee, any_body,        \
         PACKED, SIZED(refill_lite.topic, 2, 1, TOPIC_NAME_DERIVED_MAX),                            \

@@ -63,6 +63,7 @@ static enum status head_load(struct machine *machine, struct slice key, struct s
     LOADED(LMQ_FEED, LMQS, "a feed of LMQs", lmq_feed_load)                                        \
     LOADED(MIRROR, MIRROR, "the state of a mirror", mirror_load)                                   \
     LOADED(BACKUP, BACKUP, "the state of a backup", backup_load)                                   \
+    LOADED(SENDER, SENDERS, "a sender", sender_load)                                               \
     UNLOADED(META, LOG) UNLOADED(FEATURE_LEVEL, LOG) UNLOADED(PIN, LOG) UNLOADED(ENDS, LOG)        \
     UNLOADED(INDEX, QUEUES) UNLOADED(RUN, KEYS) UNLOADED(FILTER, KEYS)                             \
     UNLOADED(EXPIRING, WINDOWS) UNLOADED(OUTCOME_RECORD, CONTRADICTIONS)                           \

@@ -146,6 +146,7 @@ static void log_close(struct machine *machine)
 #define IN_STEPS "The scan counts it in steps, with the readers of each topic."
 #define FOLLOWED "items_follow() sees the operation after it has succeeded."
 #define VERIFIED "Its reader verifies that each message is still visible."
+#define A_RESPONSE "It is a late response, which was true when its operation was applied."
 #define PAGED "It has only paged rows."
 #define BELOW_HORIZON "Readers skip what lies below the topic's horizon, until a sweep removes it."
 #define SWEPT "Its runs are dead, and the leader's RUN_SWEEP forgets them."
@@ -495,6 +496,23 @@ KIND(PACKS,
     .promoted = KEEPS(NO_POSITION),
     .carry = KEEPS(OF_THIS_GROUP),
     .remains = KEEPS("Their messages count in their queues."))
+
+/* The results of numbered operations. */
+KIND(SENDERS,
+    .checkpoint = RUNS(senders_checkpoint),
+    .hash = RUNS(senders_hash),
+    .close = RUNS(senders_close),
+    .entry_ended = RUNS(senders_forget),
+    .topic_deleted = KEEPS(A_RESPONSE),
+    .topic_grown = KEEPS(NO_TOPIC),
+    .front_deleted = KEEPS(A_RESPONSE),
+    .log_trimmed = KEEPS(A_RESPONSE),
+    .offset_reset = KEEPS(NO_GROUP),
+    .progress_deleted = KEEPS(NO_GROUP),
+    .group_deleted = KEEPS(NO_GROUP),
+    .promoted = RUNS(senders_begin),
+    .carry = KEEPS("A repeat of a send to the source is told that its outcome is unknown."),
+    .remains = KEEPS(NO_MESSAGE))
 
 /* Segments, relocated bodies, early deletions and the clock's steps. */
 KIND(LOG,

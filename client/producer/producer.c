@@ -58,6 +58,7 @@ static void register_producer(void *argument)
     if (producer_find(producer->client, name_slice(&producer->group)) != NULL) {
         return;
     }
+    numbering_init(&producer->numbering, random_next(&producer->client->random));
     list_append(&producer->client->producers, &producer->in_client);
     heartbeat_all(producer->client); // Those connected already must learn of the new group.
 }

@@ -3,6 +3,7 @@
 #define CLIENT_PRODUCER_PRODUCER_H
 
 #include "client/client.h"
+#include "common/remoting/serial.h"
 
 struct raftmq_producer {
     struct raftmq_client *client;
@@ -13,6 +14,7 @@ struct raftmq_producer {
     struct list sends;     /* struct send */
     struct list requests;  /* struct request_call, see request.c */
     size_t checks_running; /* Jobs that may call `check`. */
+    struct numbering numbering;
     bool closing;
     uv_sem_t *closed; /* Posted when closing and nothing runs any more. */
 };
@@ -44,6 +46,9 @@ struct send {
     int32_t queue_id;
     bool hinted; /* The next attempt goes to hint, for the same queue. */
     struct host hint;
+    struct ticket ticket;     /* See repeat.h. */
+    uint64_t numbered_ms;     /* Loop time of the first attempt with that serial. */
+    uint64_t repeat_until_ms; /* 0: the next attempt gets a new one. */
     struct route_waiter waiter;
     struct alarm alarm;
 

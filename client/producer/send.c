@@ -13,6 +13,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
+#include "client/producer/repeat.h"
 
 #include <stdlib.h>
 
@@ -74,6 +75,7 @@ void send_end(struct send *send)
 {
     struct raftmq_producer *producer = send->producer;
     tell_of_loss(send);
+    ticket_close(&send->ticket);
     list_remove(&send->in_producer);
     routes_forget(&send->waiter);
     alarms_cancel(&producer->client->alarms, &send->alarm);
@@ -96,6 +98,9 @@ static void attempt(struct send *send)
     if (now_of(send) >= send->deadline_ms) {
         send_end(send);
         return;
+    }
+    if (now_of(send) >= send->repeat_until_ms) {
+        send->repeat_until_ms = 0;
     }
     if (send->hinted) {
         send->hinted = false;
@@ -162,6 +167,9 @@ static bool choose_queue(struct send *send, struct known_route *route, struct ho
     const struct topic_route *data = &route->route;
     size_t total = 0;
     size_t elsewhere = 0;
+    if (send->repeat_until_ms != 0) {
+        return routes_host(&send->producer->client->routes, name_slice(&send->broker), 0, host);
+    }
     for (size_t i = 0; i < data->queue_count; i++) {
         size_t count = publish_queues(send, route, i);
         total += count;
@@ -206,7 +214,9 @@ static void transmit(struct send *send, struct host host)
         .batch = send->batch,
     };
     struct send_numbers numbers;
+    char serial[SERIAL_TEXT_SIZE];
     outgoing_request(&outgoing, &numbers, &request);
+    repeat_number(send, &request, serial);
     struct connections *connections = &producer->client->connections;
     uint64_t left_ms = send->deadline_ms - now_of(send);
     enum status status =
@@ -236,6 +246,7 @@ static void on_answer(void *context, enum status status, const struct command *r
         error_of_status(&send->error, status);
         if (status == STATUS_CONNECTION_LOST || status == STATUS_TIMED_OUT) {
             send->lost = status;
+            repeat_begin(send);
         }
         if (status != STATUS_CANCELED) {
             routes_refresh(&client->routes, name_slice(&send->topic));
@@ -251,9 +262,14 @@ static void on_answer(void *context, enum status status, const struct command *r
         send_end(send);
         return;
     }
+    if (repeat_on_rejection(send, response)) {
+        try_again(send, VERDICT_FREE);
+        return;
+    }
     if (error_of_response(&send->error, response) == RAFTMQ_CONNECTION_LOST) {
         send->lost = STATUS_UNKNOWN_OUTCOME;
         verdict = VERDICT_COUNTED;
+        repeat_begin(send);
     }
     if (response->code == RESPONSE_SERVICE_NOT_AVAILABLE) {
         read_hint(send, response);

@@ -100,6 +100,11 @@ enum retry {
     X(SEARCH_INCOMPLETE, 110, 1, RETRY_NEVER,                                                      \
       "the search of old messages ran out of time; give a narrower time range")                    \
     X(REHEARSED, 111, 1, RETRY_NEVER, "the change was only rehearsed")                             \
+    X(OUT_OF_ORDER, 120, 2, RETRY_LATER, "an earlier send of this sender has not been stored yet") \
+    X(SERIAL_TAKEN, 121, 2, RETRY_LATER, "the sender has used that serial before")                 \
+    X(SERIAL_FORGOTTEN, 122, 14, RETRY_UNKNOWN_OUTCOME,                                            \
+      "the broker group cannot tell whether an earlier attempt was stored")                        \
+    X(NOT_STORED, 123, 14, RETRY_ELSEWHERE, "no attempt was stored here, and none will be")        \
     X(QUOTA_EXCEEDED, 67, 16, RETRY_NEVER, "a quota on topics or consumer groups is used up")
 
 enum status {

@@ -247,6 +247,16 @@ struct host conn_peer(const struct conn *conn)
     return conn->peer;
 }
 
+bool conn_established(const struct conn *conn)
+{
+    return conn->open && (conn->session == NULL || tls_session_agreed(conn->session));
+}
+
+bool conn_encrypted(const struct conn *conn)
+{
+    return conn->session != NULL;
+}
+
 bool conn_has_cluster_key(const struct conn *conn)
 {
     return conn->session != NULL && tls_session_has_cluster_key(conn->session);

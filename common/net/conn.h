@@ -109,6 +109,9 @@ void conn_set_context(struct conn *conn, void *context);
 bool conn_closing(const struct conn *conn);
 /* Bytes queued and not yet handed to the kernel. */
 size_t conn_out_size(const struct conn *conn);
+/* False as long as no frame can have reached the peer. */
+bool conn_established(const struct conn *conn);
+bool conn_encrypted(const struct conn *conn);
 bool conn_has_cluster_key(const struct conn *conn);
 /* The other end. */
 struct host conn_peer(const struct conn *conn);

@@ -36,6 +36,9 @@ enum { LIST_DELAYED_MAX = 1000 };
 /* Whom the forwarder authenticated (broker/core/access/access.h). */
 #define FIELD_FORWARD_USER "rmqUser"
 
+/* Of PROPOSE: only the leader of this term may log the batch, and it must not forward it. */
+#define FIELD_FORWARD_TERM "rmqTerm"
+
 /* On an error response: the number of the enum status (response_status.h). */
 #define FIELD_STATUS "status"
 

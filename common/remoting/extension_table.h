@@ -66,6 +66,9 @@
         "`rmqRehearse`, the code of a change, with the fields and body of that change",            \
         "Authorizes and checks the change, and responds as it would, but changes nothing. For a "  \
         "topic's deletion it returns what REMAINS does")                                           \
+    OTHER(REPEAT, 7129, "any replica",                                                             \
+        "the fields and body of a send, a send-back or a decision, with its serial as the remark", \
+        "Responds as the first attempt did, or else makes the change. Needs feature level 4")      \
     SERVED(AUTHORIZE, 7130, HERE, ACL_GET, QUESTION, NOTHING, REQ_IN_RECORD, process_authorize,    \
         "optional `action` (such as Pub; Pub,Sub is either), `topic`, `consumerGroup`",            \
         "Checks the signature and that right, which is on the cluster if neither name is "         \

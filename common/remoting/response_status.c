@@ -44,3 +44,25 @@ bool response_lacks_position(const struct command *response)
     return response->code == RESPONSE_SYSTEM_ERROR &&
            slice_starts_with(response->remark, "can not find message");
 }
+
+bool response_is_fenced(int32_t code, const struct command *response)
+{
+    enum status status = response_status(response);
+    if (status != STATUS_REFUSED) {
+        return status == STATUS_FENCED || status == STATUS_MIRRORING;
+    }
+    switch (response->code) {
+    case RESPONSE_SERVICE_NOT_AVAILABLE:
+        return true;
+    case RESPONSE_SLAVE_NOT_AVAILABLE: // To a send, it says that the message was stored.
+        return code == REQUEST_END_TRANSACTION;
+    case RESPONSE_SYSTEM_ERROR:
+        return slice_starts_with(response->remark, "broker unable to service");
+    case RESPONSE_SYSTEM_BUSY:
+        return slice_starts_with(response->remark, "[REJECTREQUEST]");
+    case RESPONSE_NO_PERMISSION:
+        return slice_starts_with(response->remark, "the broker[");
+    default:
+        return false;
+    }
+}

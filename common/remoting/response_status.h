@@ -24,4 +24,16 @@ enum status response_status(const struct command *response);
  * code is that of any exception too. */
 bool response_lacks_position(const struct command *response);
 
+/* Whether a request that was rejected so did nothing, and may succeed at its broker group's next
+ * leader. */
+static inline bool status_awaits_leader(enum status status)
+{
+    return status == STATUS_NOT_LEADER || status == STATUS_NO_LEADER ||
+           status == STATUS_SHUTTING_DOWN;
+}
+
+/* Whether a broker of either kind has done nothing because a cut-over has fenced it, or has yet to
+ * switch to it. `code` is the request's. */
+bool response_is_fenced(int32_t code, const struct command *response);
+
 #endif

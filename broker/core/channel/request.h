@@ -5,6 +5,7 @@
 #include "broker/core/channel/channel.h"
 #include "common/base/status.h"
 #include "common/remoting/command.h"
+#include "common/remoting/serial.h"
 
 struct broker;
 
@@ -15,6 +16,7 @@ struct reply_to {
     int32_t opaque;
     uint8_t serialize_type;
     bool oneway;
+    struct serial serial; /* Numbers the one operation that stores the request's messages. */
 };
 
 /* Lives on the dispatcher's stack; the command and all it borrows die when the processor returns.

@@ -10,7 +10,7 @@ struct conduct {
 
 #define CASE(name, place, right, resource, changes, traits, handler)                               \
     case REQUEST_##name:                                                                           \
-        return (struct conduct){CHANGES_##changes, (traits)};
+        return (struct conduct){CHANGES_##changes, REQUEST_TRAITS(right, changes, traits)};
 #define OWN_CASE(name, number, place, right, resource, changes, traits, handler, ...)              \
     CASE(RAFTMQ_##name, place, right, resource, changes, traits, handler)
 

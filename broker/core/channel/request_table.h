@@ -8,6 +8,8 @@
 #ifndef BROKER_CORE_CHANNEL_REQUEST_TABLE_H
 #define BROKER_CORE_CHANNEL_REQUEST_TABLE_H
 
+#include "broker/core/channel/access_rule.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -29,22 +31,32 @@ enum request_trait {
     REQ_SALVAGES = 1 << 4,      /* The survivor of a lost majority serves it to local users. */
     REQ_ASKS_CLIENT = 1 << 5,   /* The leader responds when a client has. */
     REQ_IN_RECORD = 1 << 6,     /* The metadata group serves it too. */
+    /* A request whose outcome is unknown may be sent again only with one of these, or as below. */
+    REQ_IDEMPOTENT = 1 << 7,
+    REQ_NUMBERED = 1 << 8, /* Under its serial (serial.h). */
 };
 
 /* For a code that no broker serves, these return CHANGES_NOTHING and false. */
 enum request_changes request_changes(int32_t code);
 bool request_has_trait(int32_t code, enum request_trait trait);
 
+/* The traits of a row. A request that changes nothing and needs only a right to read is idempotent.
+ */
+#define REQUEST_TRAITS(right, changes, traits)                                                     \
+    ((traits) | (CHANGES_##changes == CHANGES_NOTHING && ((right) & (ACL_GET | ACL_LIST)) != 0     \
+                     ? REQ_IDEMPOTENT                                                              \
+                     : 0))
+
 // clang-format off
 #define APACHE_REQUEST_TABLE(SERVED)                                                               \
     SERVED(SEND_MESSAGE, HERE, ACL_PUB, SEND, MESSAGES,                                            \
-        REQ_SENDS | REQ_WRITES | REQ_FOLLOWS_ROUTE, process_send)                                  \
+        REQ_SENDS | REQ_WRITES | REQ_FOLLOWS_ROUTE | REQ_NUMBERED, process_send)                   \
     SERVED(PULL_MESSAGE, HERE, ACL_SUB, TOPIC_GROUP, NOTHING,                                      \
-        REQ_READS | REQ_FOLLOWS_ROUTE | REQ_SALVAGES, process_pull)                                \
+        REQ_READS | REQ_FOLLOWS_ROUTE | REQ_SALVAGES | REQ_IDEMPOTENT, process_pull)               \
     SERVED(QUERY_MESSAGE, HERE, ACL_READ, TOPIC, NOTHING, REQ_SALVAGES, process_query_message)     \
     SERVED(QUERY_CONSUMER_OFFSET, LEADER, ACL_READ, TOPIC_GROUP, NOTHING, 0, process_query_offset) \
-    SERVED(UPDATE_CONSUMER_OFFSET, HERE, ACL_SUB | ACL_UPDATE, TOPIC_GROUP, MESSAGES, 0,           \
-        process_update_offset)                                                                     \
+    SERVED(UPDATE_CONSUMER_OFFSET, HERE, ACL_SUB | ACL_UPDATE, TOPIC_GROUP, MESSAGES,              \
+        REQ_IDEMPOTENT, process_update_offset)                                                     \
     SERVED(UPDATE_AND_CREATE_TOPIC, LEADER, ACL_CREATE, TOPIC, METADATA, 0, process_put_topic)     \
     SERVED(UPDATE_AND_CREATE_TOPIC_LIST, LEADER, ACL_CREATE, TOPIC_LIST, METADATA, 0,              \
         process_put_topics)                                                                        \
@@ -60,19 +72,23 @@ bool request_has_trait(int32_t code, enum request_trait trait);
     SERVED(GET_EARLIEST_MSG_STORETIME, LEADER, ACL_READ, TOPIC, NOTHING, 0, process_earliest_time) \
     SERVED(VIEW_MESSAGE_BY_ID, HERE, ACL_READ, STORED, NOTHING, REQ_SALVAGES,                      \
         process_view_message)                                                                      \
-    SERVED(HEART_BEAT, BOTH, ACL_SUB, HEARTBEAT, NOTHING, 0, process_heartbeat)                    \
-    SERVED(UNREGISTER_CLIENT, BOTH, ACL_SUB, UNREGISTER, NOTHING, 0, process_unregister)           \
-    SERVED(CONSUMER_SEND_MSG_BACK, LEADER, ACL_SUB, GROUP_FIELD, MESSAGES, REQ_WRITES,             \
-        process_send_back)                                                                         \
-    SERVED(END_TRANSACTION, HERE, ACL_PUB, STORED, MESSAGES, REQ_FOLLOWS_ROUTE,                    \
-        process_end_transaction)                                                                   \
+    SERVED(HEART_BEAT, BOTH, ACL_SUB, HEARTBEAT, NOTHING,                                          \
+        REQ_IDEMPOTENT, process_heartbeat)                                                         \
+    SERVED(UNREGISTER_CLIENT, BOTH, ACL_SUB, UNREGISTER, NOTHING,                                  \
+        REQ_IDEMPOTENT, process_unregister)                                                        \
+    SERVED(CONSUMER_SEND_MSG_BACK, LEADER, ACL_SUB, GROUP_FIELD, MESSAGES,                         \
+        REQ_WRITES | REQ_NUMBERED, process_send_back)                                              \
+    SERVED(END_TRANSACTION, HERE, ACL_PUB, STORED, MESSAGES,                                       \
+        REQ_FOLLOWS_ROUTE | REQ_NUMBERED, process_end_transaction)                                 \
     SERVED(GET_CONSUMER_LIST_BY_GROUP, LEADER, ACL_READ, GROUP, NOTHING, 0, process_consumer_list) \
-    SERVED(LOCK_BATCH_MQ, LEADER, ACL_SUB, LOCKS, MESSAGES, 0, process_lock_queues)                \
-    SERVED(UNLOCK_BATCH_MQ, LEADER, ACL_SUB, LOCKS, MESSAGES, 0, process_unlock_queues)            \
+    SERVED(LOCK_BATCH_MQ, LEADER, ACL_SUB, LOCKS, MESSAGES,                                        \
+        REQ_IDEMPOTENT, process_lock_queues)                                                       \
+    SERVED(UNLOCK_BATCH_MQ, LEADER, ACL_SUB, LOCKS, MESSAGES,                                      \
+        REQ_IDEMPOTENT, process_unlock_queues)                                                     \
     SERVED(GET_ALL_CONSUMER_OFFSET, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_all_offsets)     \
     SERVED(GET_ALL_DELAY_OFFSET, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_delay_offsets)      \
-    SERVED(CHECK_CLIENT_CONFIG, HERE, ACL_SUB, CLIENT_CHECK, NOTHING, 0,                           \
-        process_check_client_config)                                                               \
+    SERVED(CHECK_CLIENT_CONFIG, HERE, ACL_SUB, CLIENT_CHECK, NOTHING,                              \
+        REQ_IDEMPOTENT, process_check_client_config)                                               \
     SERVED(UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, HERE, ACL_CREATE, GROUP_CONFIG, METADATA, 0,       \
         process_put_group)                                                                         \
     SERVED(GET_ALL_SUBSCRIPTIONGROUP_CONFIG, HERE, ACL_GET | ACL_LIST, CLUSTER, NOTHING, 0,        \
@@ -101,28 +117,30 @@ bool request_has_trait(int32_t code, enum request_trait trait);
     SERVED(CONSUME_MESSAGE_DIRECTLY, LEADER, ACL_SUB, GROUP, NOTHING, REQ_ASKS_CLIENT,             \
         process_consume_directly)                                                                  \
     SERVED(SEND_MESSAGE_V2, HERE, ACL_PUB, SEND, MESSAGES,                                         \
-        REQ_SENDS | REQ_WRITES | REQ_FOLLOWS_ROUTE, process_send)                                  \
+        REQ_SENDS | REQ_WRITES | REQ_FOLLOWS_ROUTE | REQ_NUMBERED, process_send)                   \
     SERVED(CLONE_GROUP_OFFSET, LEADER, ACL_UPDATE, CLONE, MESSAGES, 0, process_clone_offsets)      \
     SERVED(VIEW_BROKER_STATS_DATA, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_view_rates)       \
     SERVED(CLEAN_UNUSED_TOPIC, HERE, ACL_UPDATE, CLUSTER, NOTHING, 0, process_housekeeping)        \
     SERVED(GET_BROKER_CONSUME_STATS, LEADER, ACL_GET, CLUSTER, NOTHING, 0,                         \
         process_all_consume_stats)                                                                 \
     SERVED(SEND_BATCH_MESSAGE, HERE, ACL_PUB, SEND, MESSAGES,                                      \
-        REQ_SENDS | REQ_WRITES | REQ_FOLLOWS_ROUTE, process_send)                                  \
+        REQ_SENDS | REQ_WRITES | REQ_FOLLOWS_ROUTE | REQ_NUMBERED, process_send)                   \
     SERVED(QUERY_CONSUME_QUEUE, LEADER, ACL_GET, TOPIC, NOTHING, 0, process_query_queue)           \
-    SERVED(SEND_REPLY_MESSAGE, LEADER, ACL_PUB, SEND, MESSAGES, REQ_ASKS_CLIENT,                   \
-        process_send_reply)                                                                        \
-    SERVED(SEND_REPLY_MESSAGE_V2, LEADER, ACL_PUB, SEND, MESSAGES, REQ_ASKS_CLIENT,                \
-        process_send_reply)                                                                        \
+    SERVED(SEND_REPLY_MESSAGE, LEADER, ACL_PUB, SEND, MESSAGES,                                    \
+        REQ_ASKS_CLIENT | REQ_IDEMPOTENT, process_send_reply)                                      \
+    SERVED(SEND_REPLY_MESSAGE_V2, LEADER, ACL_PUB, SEND, MESSAGES,                                 \
+        REQ_ASKS_CLIENT | REQ_IDEMPOTENT, process_send_reply)                                      \
     SERVED(GET_ALL_PRODUCER_INFO, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_all_producers)     \
     SERVED(DELETE_EXPIRED_COMMITLOG, HERE, ACL_UPDATE, CLUSTER, NOTHING, 0, process_housekeeping)  \
     SERVED(GET_TOPIC_CONFIG, LEADER, ACL_PUB | ACL_READ, TOPIC, NOTHING, 0, process_get_topic)     \
     SERVED(GET_SUBSCRIPTIONGROUP_CONFIG, HERE, ACL_READ, GROUP_FIELD, NOTHING, 0,                  \
         process_get_group)                                                                         \
     SERVED(LITE_PULL_MESSAGE, HERE, ACL_SUB, TOPIC_GROUP, NOTHING,                                 \
-        REQ_READS | REQ_FOLLOWS_ROUTE | REQ_SALVAGES, process_pull)                                \
-    SERVED(RECALL_MESSAGE, LEADER, ACL_PUB, TOPIC, MESSAGES, 0, process_recall)                    \
-    SERVED(QUERY_ASSIGNMENT, LEADER, ACL_SUB, ASSIGNMENT, NOTHING, 0, process_query_assignment)    \
+        REQ_READS | REQ_FOLLOWS_ROUTE | REQ_SALVAGES | REQ_IDEMPOTENT, process_pull)               \
+    SERVED(RECALL_MESSAGE, LEADER, ACL_PUB, TOPIC, MESSAGES,                                       \
+        REQ_IDEMPOTENT, process_recall)                                                            \
+    SERVED(QUERY_ASSIGNMENT, LEADER, ACL_SUB, ASSIGNMENT, NOTHING,                                 \
+        REQ_IDEMPOTENT, process_query_assignment)                                                  \
     SERVED(SET_MESSAGE_REQUEST_MODE, HERE, ACL_UPDATE, MODE, METADATA, 0, process_set_mode)        \
     SERVED(GET_ALL_MESSAGE_REQUEST_MODE, HERE, ACL_GET | ACL_LIST, CLUSTER, NOTHING, 0,            \
         process_all_modes)                                                                         \
@@ -138,13 +156,16 @@ bool request_has_trait(int32_t code, enum request_trait trait);
     SERVED(AUTH_LIST_ACL, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_read_users)                \
     SERVED(POP_MESSAGE, LEADER, ACL_SUB, TOPIC_GROUP, MESSAGES, REQ_READS | REQ_FOLLOWS_ROUTE,     \
         process_pop)                                                                               \
-    SERVED(ACK_MESSAGE, HERE, ACL_SUB, TOPIC_GROUP, MESSAGES, REQ_FOLLOWS_ROUTE, process_ack)      \
-    SERVED(PEEK_MESSAGE, LEADER, ACL_SUB, TOPIC_GROUP, NOTHING, REQ_READS, process_peek)           \
-    SERVED(CHANGE_MESSAGE_INVISIBLETIME, HERE, ACL_SUB, TOPIC_GROUP, MESSAGES, 0,                  \
-        process_change_invisible)                                                                  \
+    SERVED(ACK_MESSAGE, HERE, ACL_SUB, TOPIC_GROUP, MESSAGES,                                      \
+        REQ_FOLLOWS_ROUTE | REQ_IDEMPOTENT, process_ack)                                           \
+    SERVED(PEEK_MESSAGE, LEADER, ACL_SUB, TOPIC_GROUP, NOTHING,                                    \
+        REQ_READS | REQ_IDEMPOTENT, process_peek)                                                  \
+    SERVED(CHANGE_MESSAGE_INVISIBLETIME, HERE, ACL_SUB, TOPIC_GROUP, MESSAGES,                     \
+        REQ_IDEMPOTENT, process_change_invisible)                                                  \
     SERVED(NOTIFICATION, LEADER, ACL_SUB, TOPIC_GROUP, NOTHING, REQ_READS, process_notification)   \
     SERVED(POLLING_INFO, LEADER, ACL_READ, TOPIC_GROUP, NOTHING, 0, process_polling_info)          \
-    SERVED(BATCH_ACK_MESSAGE, HERE, ACL_SUB, BATCH_ACK, MESSAGES, 0, process_batch_ack)
+    SERVED(BATCH_ACK_MESSAGE, HERE, ACL_SUB, BATCH_ACK, MESSAGES,                                  \
+        REQ_IDEMPOTENT, process_batch_ack)
 // clang-format on
 
 #endif

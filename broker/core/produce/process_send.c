@@ -657,8 +657,8 @@ static void on_stored(struct broker *broker, const struct waiter *waiter,
         receipts_add(broker, waiter->to.channel_id, result->message.position, context->due_ms,
                      context->sent_ms);
     }
-    if (result->status == STATUS_OK && result->message.duplicate && !waiter->to.oneway &&
-        context->recall.size > 0) {
+    if (result->status == STATUS_OK && (result->message.duplicate || result->repeated) &&
+        !waiter->to.oneway && context->recall.size > 0) {
         struct duplicate_timer timer = {*waiter, *result};
         store_attempt(broker, attempt_answer_duplicate, &timer, sizeof timer, context->recall.size);
         return;

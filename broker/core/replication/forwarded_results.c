@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/machine/feature.h"
+#include "common/base/decimal.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 
@@ -23,67 +24,28 @@ static void finish(struct broker *broker, struct forwarded_batch *batch);
 static void refuse(struct broker *broker, const struct reply_to *to, enum status why,
                    const char *remark);
 
-void forwarded_batch_encode(int32_t opaque, struct slice entry, struct buf *out)
+void forwarded_batch_encode(int32_t opaque, uint64_t term, struct slice entry, struct buf *out)
 {
     struct command request;
+    char text[DECIMAL_SIZE_MAX];
     command_init_request(&request, REQUEST_RAFTMQ_PROPOSE, opaque);
     request.serialize_type = SERIALIZE_BINARY;
     request.body = entry;
+    if (term != 0) {
+        command_add(&request, FIELD_FORWARD_TERM,
+                    slice_of(text, decimal_format((int64_t)term, text)));
+    }
     command_encode(&request, out);
-}
-
-void forwarded_result_encode(enum operation_type type, const struct operation_result *result,
-                             uint8_t to[FORWARDED_RESULT_SIZE])
-{
-    memset(to, 0, FORWARDED_RESULT_SIZE);
-    le32_put(to, (uint32_t)result->status);
-    to[4] = (uint8_t)operation_row_of(type)->result;
-    if (to[4] == RESULT_MESSAGE) {
-        to[5] = result->message.duplicate;
-        le64_put(to + 8, (uint64_t)result->message.queue_offset);
-        le64_put(to + 16, result->message.position);
-        le32_put(to + 24, result->message.count);
-        le32_put(to + 28, (uint32_t)result->message.queue_id);
-    } else if (to[4] == RESULT_TRANSACTION) {
-        to[5] = result->transaction.changed;
-        to[6] = (uint8_t)result->transaction.state;
-        le64_put(to + 8, (uint64_t)result->transaction.queue_offset);
-    } else if (to[4] == RESULT_LOCK) {
-        le64_put(to + 8, result->locked);
-    } else if (to[4] == RESULT_POP) {
-        le64_put(to + 8, result->pop_ms);
-    }
-}
-
-void forwarded_result_decode(const uint8_t from[FORWARDED_RESULT_SIZE],
-                             struct operation_result *result)
-{
-    *result = (struct operation_result){.status = (enum status)le32_get(from)};
-    if (from[4] == RESULT_MESSAGE) {
-        result->message.duplicate = from[5] != 0;
-        result->message.queue_offset = (int64_t)le64_get(from + 8);
-        result->message.position = le64_get(from + 16);
-        result->message.count = le32_get(from + 24);
-        result->message.queue_id = (int32_t)le32_get(from + 28);
-    } else if (from[4] == RESULT_TRANSACTION) {
-        result->transaction.changed = from[5] != 0;
-        result->transaction.state = (enum transaction_state)from[6];
-        result->transaction.queue_offset = (int64_t)le64_get(from + 8);
-    } else if (from[4] == RESULT_LOCK) {
-        result->locked = le64_get(from + 8);
-    } else if (from[4] == RESULT_POP) {
-        result->pop_ms = le64_get(from + 8);
-    }
 }
 
 bool forwarded_results_deliver(struct proposer *proposer, struct batch *batch, struct slice body)
 {
-    if (body.size != (size_t)batch->waiter_count * FORWARDED_RESULT_SIZE) {
+    if (body.size != (size_t)batch->waiter_count * OPERATION_RESULT_SIZE) {
         return false;
     }
     for (uint32_t i = 0; i < batch->waiter_count; i++) {
         struct operation_result result;
-        forwarded_result_decode(body.data + (size_t)i * FORWARDED_RESULT_SIZE, &result);
+        operation_result_decode(body.data + (size_t)i * OPERATION_RESULT_SIZE, &result);
         proposer_result(proposer, batch, i, NULL, &result);
     }
     return true;
@@ -123,8 +85,10 @@ enum status proposer_process_forwarded(struct broker *broker, struct request *re
         refuse(broker, &request->to, STATUS_NOT_LEADER, "only replicas of this group propose");
         return STATUS_PENDING;
     }
-    enum status status =
-        broker_leads(broker) ? count_operations(payload, &count) : STATUS_NOT_LEADER;
+    int64_t term = 0;
+    bool of_term = command_i64(request->command, FIELD_FORWARD_TERM, true, &term) == STATUS_OK;
+    bool leads = broker_leads(broker) && (!of_term || (uint64_t)term == broker->state.term);
+    enum status status = leads ? count_operations(payload, &count) : STATUS_NOT_LEADER;
     struct buf *entry = NULL;
     if (status == STATUS_OK) {
         status = count == 0 || payload.size > ENTRY_SIZE_MAX
@@ -137,22 +101,24 @@ enum status proposer_process_forwarded(struct broker *broker, struct request *re
     }
     struct forwarded_batch *batch = mem_zalloc(sizeof *batch);
     *batch = (struct forwarded_batch){.to = request->to, .count = count, .left = count};
-    batch->results = mem_zalloc((size_t)count * FORWARDED_RESULT_SIZE);
+    batch->results = mem_zalloc((size_t)count * OPERATION_RESULT_SIZE);
 
     // The follower did not ask for room: ours counts.
     enum status accepts = broker_accepts_writes(broker);
     struct entry_reader reader;
     struct operation operation;
+    struct operation_result refused = {.status = STATUS_MALFORMED};
     status = entry_reader_init(&reader, payload);
     ASSERT(status == STATUS_OK);
     for (uint32_t i = 0; i < count; i++) {
         status = entry_reader_next(&reader, &operation);
         ASSERT(status == STATUS_OK);
-        const struct operation_result refused = {
-            .status = judge_forwarded(broker, operation.type, accepts)};
+        if (operation.type != OPERATION_SERIAL || refused.status == STATUS_OK) {
+            refused.status = judge_forwarded(broker, operation.type, accepts);
+        } // A serial is refused with its operation.
         if (refused.status != STATUS_OK) {
-            forwarded_result_encode(operation.type, &refused,
-                                    batch->results + (size_t)i * FORWARDED_RESULT_SIZE);
+            operation_result_encode(operation.type, &refused,
+                                    batch->results + (size_t)i * OPERATION_RESULT_SIZE);
             batch->left--;
             continue;
         }
@@ -164,6 +130,7 @@ enum status proposer_process_forwarded(struct broker *broker, struct request *re
             .done = on_result,
             .context = batch,
             .number = (uint64_t)operation.type << 32 | i,
+            .forwarded_in_term = of_term,
         };
         proposer_add(&broker->proposer, &waiter);
     }
@@ -193,9 +160,9 @@ static void on_result(struct broker *broker, const struct waiter *waiter,
         result->status == STATUS_NOT_LEADER || result->status == STATUS_SHUTTING_DOWN) {
         batch->why = result->status; // All share one entry here, so they share its fate.
     }
-    forwarded_result_encode((enum operation_type)(waiter->number >> 32), result,
+    operation_result_encode((enum operation_type)(waiter->number >> 32), result,
                             batch->results +
-                                (uint32_t)waiter->number * (size_t)FORWARDED_RESULT_SIZE);
+                                (uint32_t)waiter->number * (size_t)OPERATION_RESULT_SIZE);
     if (--batch->left == 0) {
         finish(broker, batch);
     }
@@ -209,7 +176,7 @@ static void finish(struct broker *broker, struct forwarded_batch *batch)
     } else {
         struct command response;
         reply_init(&response, &batch->to, 0);
-        response.body = slice_of(batch->results, (size_t)batch->count * FORWARDED_RESULT_SIZE);
+        response.body = slice_of(batch->results, (size_t)batch->count * OPERATION_RESULT_SIZE);
         broker_reply(broker, &batch->to, &response);
     }
     free(batch->results);

@@ -1,6 +1,7 @@
 #include "broker/core/replication/proposer.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/replication/batch_serials.h"
 #include "broker/core/replication/forwarded_results.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/extension.h"
@@ -28,6 +29,8 @@ void proposer_init(struct proposer *proposer, struct broker *broker)
     list_init(&proposer->proposed);
     list_init(&proposer->forwarded);
     list_init(&proposer->spare);
+    numbering_init(&proposer->numbering,
+                   broker->random.state ^ broker->started_ms ^ broker->self->id << 48);
 }
 
 void proposer_close(struct proposer *proposer)
@@ -100,7 +103,7 @@ enum status proposer_begin(struct proposer *proposer, size_t size, struct buf **
                               : CONTAINER_OF(proposer->ready.prev, struct batch, link);
     // One that was put back is closed: batches that were opened later may be put behind it yet.
     if (batch == NULL || batch->number != proposer->opened || closed_by_age(proposer, batch) ||
-        batch->term != term_led(proposer) ||
+        batch->term != term_led(proposer) || batch->in_doubt ||
         (batch->waiter_count > 0 && batch->entry.size + size > ENTRY_SIZE_TARGET)) {
         batch = batch_open(proposer);
     }
@@ -108,28 +111,37 @@ enum status proposer_begin(struct proposer *proposer, size_t size, struct buf **
     return STATUS_OK;
 }
 
-void proposer_add(struct proposer *proposer, const struct waiter *waiter)
+static struct waiter *batch_add_waiter(struct batch *batch)
 {
-    struct batch *batch = CONTAINER_OF(proposer->ready.prev, struct batch, link);
     if (batch->waiter_count == batch->waiter_capacity) {
         batch->waiter_capacity = batch->waiter_capacity == 0 ? 64 : batch->waiter_capacity * 2;
         batch->waiters =
             mem_realloc(batch->waiters, batch->waiter_capacity * sizeof batch->waiters[0]);
     }
-    const struct operation_row *row =
-        operation_row_of(entry_type_after(&batch->entry, batch->counted));
+    return &batch->waiters[batch->waiter_count++];
+}
+
+void proposer_add(struct proposer *proposer, const struct waiter *waiter)
+{
+    struct batch *batch = CONTAINER_OF(proposer->ready.prev, struct batch, link);
+    enum operation_type type = entry_type_after(&batch->entry, batch->counted);
+    const struct operation_row *row = operation_row_of(type);
     // A member of an earlier release could never read this log again.
     ASSERT(row->level == FEATURE_LEVEL_1 ||
            row->level <= machine_feature_level(proposer->broker->machine));
-    struct waiter *added = &batch->waiters[batch->waiter_count++];
+    struct waiter *added = batch_add_waiter(batch);
     *added = *waiter;
     // The controller decides by itself, also when a report prompts it.
     bool asked = proposer->requester != NULL && proposer->broker->controller == NULL;
     added->of_leader = row->author == AUTHOR_LEADER || (row->author == AUTHOR_EITHER && !asked);
+    added->of_leader |= waiter->forwarded_in_term;
     batch->of_leader_count += added->of_leader;
+    if (batch_number_last(proposer, batch, type)) {
+        *batch_add_waiter(batch) = (struct waiter){.numbered = NUMBERED_IS_SERIAL};
+    }
     proposer->ready_size += batch->entry.size - batch->counted;
     batch->counted = batch->entry.size;
-    proposer->operation_count++;
+    proposer->operation_count += type != OPERATION_SERIAL;
     ASSERT(batch->waiter_count == entry_count(&batch->entry));
 }
 
@@ -157,6 +169,14 @@ static void forwarded_remove(struct proposer *proposer, struct batch *batch)
 {
     list_remove(&batch->link);
     proposer->forwarded_size -= batch->counted;
+}
+
+/* Of a batch that a leader may have logged, and that is in no list. */
+static void repeat(struct proposer *proposer, struct batch *batch)
+{
+    batch->in_doubt = true;
+    proposer->proven_term = 0;
+    ready_put_back(proposer, batch);
 }
 
 /* Ends the leader's own operations in a ready batch. The clients' keep their order. */
@@ -215,6 +235,7 @@ static bool batch_propose(struct proposer *proposer, struct batch *batch)
     if (!ports->has_room(ports->context)) {
         return false;
     }
+    batch_age_serials(batch, clock_monotonic_ms(ports->clock));
     entry_finish(&batch->entry, broker_now_ms(broker));
     ready_remove(proposer, batch);
     list_append(&proposer->proposed, &batch->link);
@@ -245,24 +266,53 @@ void proposer_on_leader_changed(struct proposer *proposer)
     proposer->refused_ms = 0;
 }
 
+void proposer_follow(struct proposer *proposer)
+{
+    const struct replica_state *state = &proposer->broker->state;
+    LIST_FOREACH(at, &proposer->forwarded)
+    {
+        struct batch *batch = CONTAINER_OF(at, struct batch, link);
+        if (state->leader_id != 0 && batch->leader_term != state->term &&
+            batch_is_repeatable(batch)) {
+            forwarded_remove(proposer, batch);
+            repeat(proposer, batch);
+        }
+    }
+}
+
+/* A new leader refuses batches until it serves. If it began between two, the second would overtake
+ * the first. */
+static bool awaits_proof(const struct proposer *proposer)
+{
+    if (proposer->proven_term == proposer->broker->state.term || list_empty(&proposer->forwarded)) {
+        return false;
+    }
+    return batch_is_repeatable(CONTAINER_OF(proposer->forwarded.prev, struct batch, link));
+}
+
 static bool batch_forward(struct proposer *proposer, struct batch *batch)
 {
     struct broker *broker = proposer->broker;
     const struct broker_ports *ports = broker->ports;
     struct buf *out = broker->state.leader_id == 0 ? NULL : ports->leader_out(ports->context);
     if (out == NULL || proposer->forwarded_size >= PROPOSER_FORWARDED_MAX ||
-        was_just_refused(proposer)) {
+        was_just_refused(proposer) || awaits_proof(proposer)) {
         return false; // Waits for a leader, or for answers; proposer_tick() bounds how long.
     }
     batch->opaque = proposer->next_opaque;
     proposer->next_opaque = proposer->next_opaque == INT32_MAX ? 1 : proposer->next_opaque + 1;
     batch->connection = broker->leader_connection;
-    forwarded_batch_encode(batch->opaque, buf_slice(&batch->entry), out);
+    batch->leader_term = broker->state.term;
+    batch_age_serials(batch, clock_monotonic_ms(ports->clock));
+    forwarded_batch_encode(batch->opaque, batch_is_repeatable(batch) ? batch->leader_term : 0,
+                           buf_slice(&batch->entry), out);
     ports->leader_flush(ports->context);
     ready_remove(proposer, batch);
     list_append(&proposer->forwarded, &batch->link);
     proposer->forwarded_size += batch->counted;
-    broker->counters.forwarded += batch->waiter_count;
+    for (uint32_t i = 0; i < batch->waiter_count; i++) {
+        broker->counters.forwarded += batch->waiters[i].numbered != NUMBERED_IS_SERIAL;
+    }
     return true;
 }
 
@@ -273,7 +323,7 @@ void proposer_tick(struct proposer *proposer)
     LIST_FOREACH(at, &proposer->ready)
     {
         struct batch *batch = CONTAINER_OF(at, struct batch, link);
-        bool late = now - batch->opened_ms > broker->settings->hold_ms;
+        bool late = now - batch->opened_ms > (batch->in_doubt ? 2 : 1) * broker->settings->hold_ms;
         if (late && !broker_leads(broker)) {
             ready_remove(proposer, batch);
             batch_end(proposer, batch, STATUS_NO_LEADER);
@@ -296,9 +346,15 @@ void proposer_result(struct proposer *proposer, struct batch *batch, uint32_t or
 {
     ASSERT(ordinal < batch->waiter_count);
     const struct waiter *waiter = &batch->waiters[ordinal];
-    proposer->operation_count--;
+    struct operation_result failed;
+    proposer->operation_count -= waiter->numbered != NUMBERED_IS_SERIAL;
+    if (result->status != STATUS_OK) {
+        failed = *result;
+        failed.status = batch_failure(proposer, batch, waiter, result);
+        result = &failed;
+    }
     if (waiter->done != NULL) {
-        waiter->done(proposer->broker, waiter, operation, result);
+        waiter->done(proposer->broker, waiter, result->repeated ? NULL : operation, result);
     }
 }
 
@@ -317,7 +373,8 @@ void proposer_dropped(struct proposer *proposer, struct batch *batch, enum statu
 /* Tell every waiter that there is no result. */
 static void batch_end(struct proposer *proposer, struct batch *batch, enum status why)
 {
-    const struct operation_result result = {.status = why};
+    const struct operation_result result = {.status =
+                                                batch->in_doubt ? STATUS_UNKNOWN_OUTCOME : why};
     for (uint32_t i = 0; i < batch->waiter_count; i++) {
         proposer_result(proposer, batch, i, NULL, &result);
     }
@@ -347,6 +404,7 @@ bool proposer_on_answer(struct proposer *proposer, const struct command *answer)
         }
         forwarded_remove(proposer, batch);
         if (answer->code == 0 && forwarded_results_deliver(proposer, batch, answer->body)) {
+            proposer->proven_term = batch->leader_term;
             batch_recycle(proposer, batch);
             return true;
         }
@@ -355,6 +413,11 @@ bool proposer_on_answer(struct proposer *proposer, const struct command *answer)
             (why == STATUS_NOT_LEADER || why == STATUS_NO_LEADER)) {
             // Whom we took for the leader is none: it kept nothing, so the batch may go again.
             ready_put_back(proposer, batch);
+            proposer->refused_ms = clock_monotonic_ms(proposer->broker->ports->clock);
+            proposer->proven_term = 0;
+        } else if (answer->code != 0 && why == STATUS_UNKNOWN_OUTCOME &&
+                   batch_is_repeatable(batch)) {
+            repeat(proposer, batch);
             proposer->refused_ms = clock_monotonic_ms(proposer->broker->ports->clock);
         } else {
             batch_end(proposer, batch,
@@ -374,7 +437,11 @@ void proposer_on_leader_lost(struct proposer *proposer, uint64_t connection, enu
         struct batch *batch = CONTAINER_OF(at, struct batch, link);
         if (batch->connection == connection) {
             forwarded_remove(proposer, batch);
-            list_append(&lost, at);
+            if (why != STATUS_CONNECT_FAILED && batch_is_repeatable(batch)) {
+                repeat(proposer, batch);
+            } else {
+                list_append(&lost, at);
+            }
         }
     }
     if (why != STATUS_CONNECT_FAILED) {
@@ -408,6 +475,8 @@ static struct batch *batch_open(struct proposer *proposer)
     batch->number = ++proposer->opened;
     batch->term = term_led(proposer);
     batch->of_leader_count = 0;
+    batch->unnumbered_count = 0;
+    batch->in_doubt = false;
     batch->waiter_count = 0;
     batch->counted = 0;
     batch->opened_ms = clock_monotonic_ms(proposer->broker->ports->clock);
@@ -421,6 +490,7 @@ static struct batch *batch_open(struct proposer *proposer)
 
 static void batch_recycle(struct proposer *proposer, struct batch *batch)
 {
+    ticket_close(&batch->ticket);
     if (proposer->spare_count >= SPARE_BATCHES_MAX) {
         buf_close(&batch->entry);
         free(batch->waiters);

@@ -29,12 +29,16 @@ enum {
 typedef void waiter_cb(struct broker *broker, const struct waiter *waiter,
                        const struct operation *operation, const struct operation_result *result);
 
+enum numbered { NUMBERED_NOT, NUMBERED_BY_CLIENT, NUMBERED_HERE, NUMBERED_IS_SERIAL };
+
 struct waiter {
     waiter_cb *done; /* NULL: nobody waits. */
     struct reply_to to;
     void *context;
-    uint64_t number; /* The waiter's own. */
-    bool of_leader;  /* private: the operation ends with its term (operation_authors.h). */
+    uint64_t number;        /* The waiter's own. */
+    bool of_leader;         /* private: the operation ends with its term (operation_authors.h). */
+    bool forwarded_in_term; /* The same, because its follower repeats it to the next leader. */
+    enum numbered numbered; /* private */
 };
 
 struct batch {
@@ -51,6 +55,12 @@ struct batch {
     uint64_t proposed_ns; /* Set by the host, which measures commit latency. */
     int32_t opaque;       /* Of the request to the leader, when forwarded, */
     uint64_t connection;  /* and the number of the connection that it went over. */
+    uint64_t leader_term; /* Of the leader there. */
+    /* See batch_serials.h. */
+    struct ticket ticket;
+    uint32_t unnumbered_count;
+    uint64_t left_ms; /* Monotonic: when it was last handed on. */
+    bool in_doubt;    /* A leader may have logged it. */
 };
 
 struct proposer {
@@ -70,6 +80,8 @@ struct proposer {
     int32_t next_opaque;
     uint64_t refused_ms;        /* Monotonic: the leader we know said it is none; 0: it did not. */
     uint64_t silent_connection; /* The last one on which a batch was not answered in time. */
+    uint64_t proven_term;       /* Its leader has taken a batch of ours, and refused none since. */
+    struct numbering numbering;
 };
 
 void proposer_init(struct proposer *proposer, struct broker *broker);
@@ -88,6 +100,8 @@ void proposer_add(struct proposer *proposer, const struct waiter *waiter);
 void proposer_turn(struct proposer *proposer);
 /* Another leader, or another connection to it: what was refused need not wait. */
 void proposer_on_leader_changed(struct proposer *proposer);
+/* After a change of the replica's state: repeat what an earlier leader has not answered. */
+void proposer_follow(struct proposer *proposer);
 /* Give up what waited too long for a leader. */
 void proposer_tick(struct proposer *proposer);
 
@@ -102,8 +116,8 @@ void proposer_dropped(struct proposer *proposer, struct batch *batch, enum statu
 enum status proposer_process_forwarded(struct broker *broker, struct request *request);
 /* The leader's answer to one of ours; false if the opaque is not ours. */
 bool proposer_on_answer(struct proposer *proposer, const struct command *answer);
-/* A connection to the leader is gone: what was sent over it has an unknown outcome; what was not
- * waits for the next connection. */
+/* A connection to the leader is gone: what was sent over it without serials has an unknown outcome;
+ * the rest waits for the next connection. */
 void proposer_on_leader_lost(struct proposer *proposer, uint64_t connection, enum status why);
 bool proposer_awaits_leader(const struct proposer *proposer, uint64_t connection);
 

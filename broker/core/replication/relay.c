@@ -14,6 +14,8 @@
 #include <stdlib.h>
 
 enum { REFUSED_REST_MS = 20 /* Before a leader that took nothing is asked again. */ };
+/* A leader that has handed over responds within this time. One that is silent never does. */
+enum { FORMER_LEADER_GRACE_MS = 200 };
 
 /* A request on its way. */
 struct relayed {
@@ -21,8 +23,9 @@ struct relayed {
     struct list link;     /* In held, by number, or sent. */
     uint64_t number;      /* They came in this order. */
     int32_t opaque;
-    uint64_t connection; /* To the leader: the last one that it was sent on, 0: none. */
-    uint64_t refused_ms; /* When that leader said that it does not lead; 0: it did not. */
+    uint64_t connection;  /* To the leader: the last one that it was sent on, 0: none. */
+    uint64_t refused_ms;  /* When that leader said that it does not lead; 0: it did not. */
+    uint64_t orphaned_ms; /* When that leader was seen to have a successor; or 0. */
     bool copy_only;
     bool mute;    /* No answer is better than a refusal. */
     bool leaving; /* A copy that no later one repeats: a client left a group. */
@@ -233,6 +236,7 @@ static void send(struct relay *relay, struct relayed *relayed, const struct comm
     relayed->opaque = next_opaque(relay);
     relayed->connection = broker->leader_connection;
     relayed->refused_ms = 0;
+    relayed->orphaned_ms = 0;
     copy.opaque = relayed->opaque;
     copy.code = command_is_rehearsal(request) ? REQUEST_RAFTMQ_REHEARSE : request->code;
     command_add(&copy, FIELD_FORWARD_CHANNEL, slice_text(channel));
@@ -552,6 +556,19 @@ void relay_on_leading(struct relay *relay)
     }
 }
 
+/* Whether a request that can be repeated has waited long enough for a former leader. */
+static bool is_orphaned(const struct relay *relay, struct relayed *relayed, uint64_t now)
+{
+    const struct broker *broker = relay->broker;
+    if (relayed->orphaned_ms == 0 &&
+        (broker_leads(broker) || relayed->connection != broker->leader_connection)) {
+        relayed->orphaned_ms = now;
+    }
+    return relayed->orphaned_ms != 0 && now - relayed->orphaned_ms >= FORMER_LEADER_GRACE_MS &&
+           request_has_trait(relayed->to.code, REQ_IDEMPOTENT) &&
+           request_changes(relayed->to.code) == CHANGES_NOTHING;
+}
+
 void relay_tick(struct relay *relay)
 {
     struct broker *broker = relay->broker;
@@ -571,6 +588,8 @@ void relay_tick(struct relay *relay)
             request_has_trait(relayed->to.code, REQ_ASKS_CLIENT) ? CLIENT_CALL_TIMEOUT_MS : 0;
         if (now - relayed->since_ms > 3 * broker->settings->hold_ms + asks_ms) {
             end(relay, relayed, STATUS_TIMED_OUT);
+        } else if (is_orphaned(relay, relayed, now)) {
+            (void)hold_again(relay, relayed, 0);
         }
     }
 }

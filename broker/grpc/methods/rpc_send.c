@@ -9,6 +9,7 @@
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/transport/jobs.h"
 #include "common/remoting/send_header.h"
+#include "broker/grpc/methods/send_serials.h"
 
 enum { CHOICES_MAX = 4 /* Of a queue, for one request. */ };
 
@@ -29,6 +30,7 @@ struct sending {
     Pb__SendMessageResponse *response;
     struct call *call;
     struct job unpacking;
+    struct send_serials serials;
     /* The last rejection that may be due to the gateway's choice of a queue. */
     Pb__Status *rejection;
     uint64_t rejected_ms;
@@ -91,9 +93,22 @@ static void on_sent(struct call *call, const struct command *response)
     struct sending *sending = call->work;
     Pb__MessageType type = translate_type(current(sending)->message->system_properties);
     bool half = type == PB__MESSAGE_TYPE__TRANSACTION;
+    enum send_verdict verdict = half ? SEND_ENDED : send_serials_judge(&sending->serials, call, response);
+    struct command lost;
+    if (verdict == SEND_GO_ON) {
+        send_next(call);
+        return;
+    }
+    if (verdict != SEND_ENDED && !upstream_unavailable(response)) {
+        command_init_request(&lost, UPSTREAM_LOST, 0);
+        lost.remark = slice_text(status_text(STATUS_SERIAL_FORGOTTEN));
+        response = &lost;
+    }
+    if (verdict != SEND_REPEAT) {
+        send_serials_reset(&sending->serials);
+    }
     // A group deduplicates half messages. Whether to risk any other duplicate is the SDK's choice.
-    if ((half || response->code == UPSTREAM_NOT_SENT) &&
-        upstream_retry(call, response, send_next)) {
+    if ((half || verdict == SEND_REPEAT) && upstream_retry(call, response, send_next)) {
         return;
     }
     if (response->code != RESPONSE_SUCCESS) {
@@ -120,9 +135,11 @@ static void on_sent(struct call *call, const struct command *response)
 
 static void send_next(struct call *call)
 {
-    const struct outgoing *outgoing = current(call->work);
+    struct sending *sending = call->work;
+    const struct outgoing *outgoing = current(sending);
     const Pb__Message *message = outgoing->message;
     bool half = message->system_properties->message_type == PB__MESSAGE_TYPE__TRANSACTION;
+    struct target *probed = half ? NULL : send_serials_probe(&sending->serials, outgoing->target);
     int64_t born_ms = proto_ms(message->system_properties->born_timestamp);
     struct draft draft;
     draft_init(&draft, REQUEST_SEND_MESSAGE_V2);
@@ -130,7 +147,7 @@ static void send_next(struct call *call)
     const struct send_header header = {
         .producer_group = proto_name(message->topic),
         .topic = proto_name(message->topic),
-        .queue_id = outgoing->queue_id,
+        .queue_id = probed != NULL ? 0 : outgoing->queue_id,
         .sys_flag = outgoing->sys_flag | (half ? SYS_FLAG_PREPARED : 0),
         .born_time_ms =
             born_ms >= 0 ? born_ms : (int64_t)clock_wall_ms(call->gateway->ports->clock),
@@ -139,7 +156,10 @@ static void send_next(struct call *call)
     };
     send_header_encode(&header, &numbers, &draft.command);
     draft.command.body = outgoing->body;
-    upstream_ask(call, outgoing->target, &draft, on_sent);
+    if (!half) {
+        send_serials_put(&sending->serials, call, sending->response->n_entries, &draft.command);
+    }
+    upstream_ask(call, probed != NULL ? probed : outgoing->target, &draft, on_sent);
 }
 
 /* What keeps messages in one queue; empty if nothing does. */
@@ -272,7 +292,7 @@ static void begin_sending(struct call *call)
 {
     struct sending *sending = call->work;
     struct topic_view *view = topics_require(call, proto_name(sending->messages[0].message->topic),
-                                             need_of(call->request), begin_sending);
+                                             call->serial.age_ms > 0 ? TOPIC_COMPLETE : need_of(call->request), begin_sending);
     if (view == NULL) {
         return;
     }
@@ -283,6 +303,7 @@ static void begin_sending(struct call *call)
             return;
         }
     }
+    send_serials_begin(&sending->serials, call, view);
     send_next(call);
 }
 

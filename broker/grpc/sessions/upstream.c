@@ -34,7 +34,7 @@ static void on_response(void *context, enum status status, const struct command 
 static bool is_throttled(int32_t code)
 {
     return code == REQUEST_SEND_MESSAGE_V2 || code == REQUEST_POP_MESSAGE ||
-           code == REQUEST_RAFTMQ_LITE_POP;
+           code == REQUEST_RAFTMQ_LITE_POP || code == REQUEST_RAFTMQ_REPEAT;
 }
 
 void upstream_ask(struct call *call, struct target *target, struct draft *draft,

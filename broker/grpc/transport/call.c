@@ -64,6 +64,7 @@ static void finish(struct call *call, enum grpc_status status, const char *messa
     call->gateway->handlers->detach_call(call);
     arena_close(&call->arena);
     arena_close(&call->metadata);
+    ticket_close(&call->ticket);
     buf_close(&call->in);
     call->request = NULL;
     call->request_size = 0;
@@ -152,6 +153,8 @@ void call_on_header(struct call *call, struct slice name, struct slice value)
         call->date_time = arena_copy(&call->metadata, value);
     } else if (slice_equals_text(name, "authorization")) {
         call->authorization = arena_copy(&call->metadata, value);
+    } else if (slice_equals_text(name, SERIAL_METADATA)) {
+        (void)serial_parse(value, &call->serial, &(int32_t){0});
     }
 }
 

@@ -68,6 +68,8 @@ struct call {
     struct slice language;
     struct slice authorization;
     struct slice date_time;
+    struct serial serial; /* An agent's. */
+    struct ticket ticket; /* The gateway's, for a send without that. */
     size_t header_size;
     bool is_post;
     bool is_grpc;

@@ -40,6 +40,7 @@ void apply_feature_level(struct machine *machine, const struct operation *operat
     }
     if (reaches_4) {
         lives_begin(machine);
+        senders_begin(machine);
     }
 }
 

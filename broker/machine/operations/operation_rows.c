@@ -17,6 +17,12 @@ static bool any_body(enum operation_type type, const void *body)
     return true;
 }
 
+static bool serial_body_valid(enum operation_type type, const void *body)
+{
+    (void)type;
+    return serial_valid(body);
+}
+
 static bool end_valid(enum operation_type type, const void *body)
 {
     const struct operation_end *end = body;

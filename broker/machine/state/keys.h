@@ -53,6 +53,8 @@
  *   h  table                                            its generations
  *   h                                                   first timer that j lacks, if any
  *   j  partition, topic id, key hash, due time, position   timer by key (delays/timer_index.c)
+ *   _                                                   until when serials may be missing
+ *   _  sender id                                        its results (queues/senders.c)
  *   0xFE  segment, applied index, number (4)            page of an index (queues/index_page.h)
  *
  * Ids are given in order of creation and never again, so what is left of a deleted topic cannot be
@@ -115,6 +117,7 @@ enum key_family {
     KEY_PACK_PART = 'X',
     KEY_SEGMENT_USAGE = 'Y',
     KEY_PACK_STATE = 'Z',
+    KEY_SENDER = '_',
 };
 
 /* Resident counts of paged rows. */

@@ -24,6 +24,7 @@ raftmq_unit_test(broker/core/quota/rates SOURCES ${SECURED} LINK raftmq_core)
 raftmq_unit_test(broker/core/quota/counts SOURCES ${SECURED} LINK raftmq_core)
 raftmq_unit_test(broker/core/txn/check_back SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/forwarding SOURCES ${HALVES} LINK raftmq_core)
+raftmq_unit_test(broker/core/replication/repeats SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/leader_terms SOURCES ${HALVES} LINK raftmq_core)
 foreach(module claimer same_message contradictions)
   raftmq_unit_test(broker/core/txn/${module} LINK raftmq_core

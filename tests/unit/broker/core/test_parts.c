@@ -168,14 +168,14 @@ static void forwarded_results_are_what_the_golden_file_says(void **state)
     (void)state;
     struct operation_result result = {.status = STATUS_OK};
     struct operation_result read;
-    uint8_t bytes[4 * FORWARDED_RESULT_SIZE];
+    uint8_t bytes[4 * OPERATION_RESULT_SIZE];
     result.message.queue_offset = 0x0102030405060708;
     result.message.position = 0x1112131415161718;
     result.message.count = 3;
     result.message.queue_id = 5;
     result.message.duplicate = true;
-    forwarded_result_encode(OPERATION_HALF, &result, bytes);
-    forwarded_result_decode(bytes, &read);
+    operation_result_encode(OPERATION_HALF, &result, bytes);
+    operation_result_decode(bytes, &read);
     assert_int_equal(read.message.queue_offset, result.message.queue_offset);
     assert_int_equal(read.message.position, result.message.position);
     assert_int_equal(read.message.count, 3);
@@ -185,16 +185,16 @@ static void forwarded_results_are_what_the_golden_file_says(void **state)
     result.transaction.changed = true;
     result.transaction.state = TRANSACTION_COMMITTED;
     result.transaction.queue_offset = 9;
-    forwarded_result_encode(OPERATION_END, &result, bytes + FORWARDED_RESULT_SIZE);
-    forwarded_result_decode(bytes + FORWARDED_RESULT_SIZE, &read);
+    operation_result_encode(OPERATION_END, &result, bytes + OPERATION_RESULT_SIZE);
+    operation_result_decode(bytes + OPERATION_RESULT_SIZE, &read);
     assert_int_equal(read.status, STATUS_TRANSACTION_DECIDED);
     assert_int_equal(read.transaction.state, TRANSACTION_COMMITTED);
     assert_int_equal(read.transaction.queue_offset, 9);
     result = (struct operation_result){.status = STATUS_LIMIT};
-    forwarded_result_encode(OPERATION_TOPIC_PUT, &result, bytes + 2 * FORWARDED_RESULT_SIZE);
+    operation_result_encode(OPERATION_TOPIC_PUT, &result, bytes + 2 * OPERATION_RESULT_SIZE);
     result = (struct operation_result){.status = STATUS_OK, .pop_ms = 0x0102030405060708};
-    forwarded_result_encode(OPERATION_POP, &result, bytes + 3 * FORWARDED_RESULT_SIZE);
-    forwarded_result_decode(bytes + 3 * FORWARDED_RESULT_SIZE, &read);
+    operation_result_encode(OPERATION_POP, &result, bytes + 3 * OPERATION_RESULT_SIZE);
+    operation_result_decode(bytes + 3 * OPERATION_RESULT_SIZE, &read);
     assert_true(read.pop_ms == result.pop_ms);
     golden_check("broker/forwarded_results.hex", slice_of(bytes, sizeof bytes));
 
@@ -203,7 +203,7 @@ static void forwarded_results_are_what_the_golden_file_says(void **state)
     entry_begin(&entry);
     entry_put_tick(&entry);
     entry_finish(&entry, 1);
-    forwarded_batch_encode(7, buf_slice(&entry), &frame);
+    forwarded_batch_encode(7, 0, buf_slice(&entry), &frame);
     golden_check("broker/forwarded_batch.hex", buf_slice(&frame));
     buf_close(&entry);
     buf_close(&frame);
@@ -215,10 +215,10 @@ static void an_answer_with_another_number_of_results_is_no_answer(void **state)
     struct harness *harness = harness_new(2);
     struct harness_replica *follower = &harness->replicas[1];
     struct harness_pipe *pipe = harness_connect(follower, 5000);
-    uint8_t body[2 * FORWARDED_RESULT_SIZE] = {0};
+    uint8_t body[2 * OPERATION_RESULT_SIZE] = {0};
     harness_link(follower);
     for (size_t size = 0; size <= sizeof body; size++) {
-        if (size == FORWARDED_RESULT_SIZE) {
+        if (size == OPERATION_RESULT_SIZE) {
             continue;
         }
         send_message(pipe, 1, "TBW102", "", slice_text("m"));

@@ -424,3 +424,24 @@ bool has_LOG(struct driver *driver, const struct site *site)
     struct machine_segment segment;
     return machine_segment_find(driver->machine, site->position / SEGMENT_SIZE, &segment);
 }
+
+static struct operation_result send_numbered(struct driver *driver, const struct site *site,
+                                             uint32_t age_ms)
+{
+    driver_message(driver,
+                   &(struct driver_message){.topic = site->topic, .queue_id = SAMPLE_QUEUE});
+    entry_put(&driver->entry, OPERATION_SERIAL,
+              &(struct serial){.sender = site->position, .sequence = 1, .age_ms = age_ms});
+    return sample_apply(driver);
+}
+
+void make_SENDERS(struct driver *driver, struct site *site)
+{
+    site->position = driver->position_next;
+    (void)send_numbered(driver, site, 0);
+}
+
+bool has_SENDERS(struct driver *driver, const struct site *site)
+{
+    return send_numbered(driver, site, 1).repeated;
+}

@@ -1,0 +1,162 @@
+/* A follower repeats its batches to the next leader, and a client its sends. No time passes. */
+#include "common/remoting/codes.h"
+#include "common/remoting/response_status.h"
+#include "common/remoting/send_header.h"
+#include "tests/support/broker_harness.h"
+#include "tests/support/test.h"
+
+static struct harness *harness;
+static struct harness_replica *follower;
+static struct harness_pipe *client;
+
+static int setup_old(void **state)
+{
+    (void)state;
+    harness = harness_new(3);
+    follower = &harness->replicas[1];
+    harness_link(follower);
+    client = harness_connect(follower, 5000);
+    harness_send(client, REQUEST_UPDATE_AND_CREATE_TOPIC, 1, 0, (struct slice){0}, "topic",
+                 "Orders", "readQueueNums", "1", "writeQueueNums", "1", "perm", "6", NULL);
+    harness_commit(harness);
+    assert_true(harness_receive(client, &(struct command){0}));
+    return 0;
+}
+
+static int setup(void **state)
+{
+    int result = setup_old(state);
+    harness_raise_level(harness);
+    return result;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    harness_disconnect(client);
+    harness_free(harness);
+    return 0;
+}
+
+static void send_order(const struct serial *serial)
+{
+    struct command request;
+    struct send_numbers numbers;
+    char text[SERIAL_TEXT_SIZE];
+    const struct send_header header = {.producer_group = slice_text("Shop"),
+                                       .topic = slice_text("Orders")};
+    command_init_request(&request, REQUEST_SEND_MESSAGE_V2, 1);
+    send_header_encode(&header, &numbers, &request);
+    request.body = slice_text("order");
+    if (serial != NULL) {
+        command_set_serial(&request, serial, text);
+    }
+    broker_on_command(&follower->broker, client->channel, &request);
+    broker_turn_end(&follower->broker);
+}
+
+static void expect(enum status status, int64_t offset)
+{
+    struct command response;
+    int64_t told = -1;
+    assert_true(harness_receive(client, &response));
+    assert_int_equal(response_status(&response), status);
+    assert_int_equal(command_i64(&response, "queueOffset", false, &told), STATUS_OK);
+    assert_int_equal(told, offset);
+}
+
+static int64_t stored(void)
+{
+    return machine_queue_find(follower->machine, slice_text("Orders"), 0)->offset_next;
+}
+
+static void begin_next_term(void)
+{
+    for (size_t i = 0; i < harness->replica_count; i++) {
+        struct replica_state state = harness->replicas[i].broker.state;
+        state.term++;
+        broker_on_state(&harness->replicas[i].broker, &state);
+    }
+}
+
+/* The leader has logged it, and the follower will never take that leader's response. */
+static void send_into_the_last_term(const struct serial *serial)
+{
+    send_order(serial);
+    harness_exchange(harness);
+    harness_turn(harness);
+    begin_next_term();
+}
+
+static void batches_that_were_not_logged_are_stored_in_order(void **state)
+{
+    (void)state;
+    send_order(NULL);
+    harness_commit(harness);
+    expect(STATUS_OK, 0);
+    send_order(NULL);
+    assert_true(harness_receive(follower->to_leader, &(struct command){0})); // It is lost,
+    send_order(NULL);                                                        // and this one late.
+    begin_next_term();
+    harness_commit(harness);
+    expect(STATUS_OK, 1);
+    expect(STATUS_OK, 2);
+    assert_int_equal(stored(), 3);
+}
+
+static void a_batch_that_was_logged_is_not_stored_again(void **state)
+{
+    (void)state;
+    send_into_the_last_term(NULL);
+    harness_commit(harness);
+    expect(STATUS_OK, 0);
+    assert_int_equal(stored(), 1);
+}
+
+static void a_client_and_its_follower_may_both_repeat(void **state)
+{
+    (void)state;
+    send_into_the_last_term(&(struct serial){.sender = 7, .sequence = 1});
+    send_order(&(struct serial){.sender = 7, .sequence = 1, .age_ms = 1});
+    harness_commit(harness);
+    expect(STATUS_OK, 0);
+    expect(STATUS_OK, 0);
+    assert_int_equal(stored(), 1);
+}
+
+static void a_rejected_repeat_is_an_unknown_outcome(void **state)
+{
+    (void)state;
+    send_into_the_last_term(NULL);
+    harness_leader(harness)->broker.disk_full = true;
+    harness_commit(harness);
+    expect(STATUS_UNKNOWN_OUTCOME, -1);
+    assert_int_equal(stored(), 1);
+}
+
+static void a_group_without_serials_rejects_a_repeat(void **state)
+{
+    (void)state;
+    send_order(&(struct serial){.sender = 7, .sequence = 1});
+    harness_commit(harness);
+    expect(STATUS_OK, 0);
+    send_order(&(struct serial){.sender = 7, .sequence = 1, .age_ms = 1});
+    harness_commit(harness);
+    expect(STATUS_NOT_SUPPORTED, -1);
+    assert_int_equal(stored(), 1);
+}
+
+#define AT_LEVEL_4(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        AT_LEVEL_4(batches_that_were_not_logged_are_stored_in_order),
+        AT_LEVEL_4(a_batch_that_was_logged_is_not_stored_again),
+        AT_LEVEL_4(a_client_and_its_follower_may_both_repeat),
+        AT_LEVEL_4(a_rejected_repeat_is_an_unknown_outcome),
+        cmocka_unit_test_setup_teardown(a_group_without_serials_rejects_a_repeat, setup_old,
+                                        teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
