@@ -29,7 +29,8 @@ void repeat_begin(struct send *send)
     }
     if (send->sharded || (route != NULL && route->route.queue_count == 1)) {
         send->repeat_until_ms = send->deadline_ms;
-    } else if (broker != NULL && CONTAINER_OF(broker, struct known_broker, node)->address_count > 1) {
+    } else if (broker != NULL &&
+               CONTAINER_OF(broker, struct known_broker, node)->address_count > 1) {
         // The rest of the time is for another group, in case this one stays down.
         send->repeat_until_ms = (uv_now(&client->loop) + 2 * send->deadline_ms) / 3;
     }

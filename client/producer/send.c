@@ -9,11 +9,11 @@
  * The alarm rings when a pause is over, or when a route was waited for until the deadline. */
 #include "client/message/outgoing.h"
 #include "client/producer/producer.h"
+#include "client/producer/repeat.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
-#include "client/producer/repeat.h"
 
 #include <stdlib.h>
 
