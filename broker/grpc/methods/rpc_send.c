@@ -4,12 +4,12 @@
 #include "broker/grpc/format/transaction_token.h"
 #include "broker/grpc/format/translate.h"
 #include "broker/grpc/methods/methods.h"
+#include "broker/grpc/methods/send_serials.h"
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/transport/jobs.h"
 #include "common/remoting/send_header.h"
-#include "broker/grpc/methods/send_serials.h"
 
 enum { CHOICES_MAX = 4 /* Of a queue, for one request. */ };
 
@@ -93,7 +93,8 @@ static void on_sent(struct call *call, const struct command *response)
     struct sending *sending = call->work;
     Pb__MessageType type = translate_type(current(sending)->message->system_properties);
     bool half = type == PB__MESSAGE_TYPE__TRANSACTION;
-    enum send_verdict verdict = half ? SEND_ENDED : send_serials_judge(&sending->serials, call, response);
+    enum send_verdict verdict =
+        half ? SEND_ENDED : send_serials_judge(&sending->serials, call, response);
     struct command lost;
     if (verdict == SEND_GO_ON) {
         send_next(call);
@@ -291,8 +292,9 @@ static void translate_all(struct job *job)
 static void begin_sending(struct call *call)
 {
     struct sending *sending = call->work;
-    struct topic_view *view = topics_require(call, proto_name(sending->messages[0].message->topic),
-                                             call->serial.age_ms > 0 ? TOPIC_COMPLETE : need_of(call->request), begin_sending);
+    struct topic_view *view = topics_require(
+        call, proto_name(sending->messages[0].message->topic),
+        call->serial.age_ms > 0 ? TOPIC_COMPLETE : need_of(call->request), begin_sending);
     if (view == NULL) {
         return;
     }
