@@ -352,6 +352,8 @@ struct tls_session *tls_session_new(struct tls *tls, uint64_t now_ms)
     if (tls->options.server) {
         SSL_set_accept_state(session->ssl);
     } else {
+        static const unsigned char http2[] = {2, 'h', '2'};
+        ASSERT(!tls->http2 || SSL_set_alpn_protos(session->ssl, http2, sizeof http2) == 0);
         SSL_set_connect_state(session->ssl);
         (void)SSL_do_handshake(session->ssl); // Begins it; it cannot fail before an answer.
     }

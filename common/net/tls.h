@@ -52,7 +52,7 @@ WARN_UNUSED enum status tls_new(const struct tls_options *options, struct tls **
 /* After its sessions. NULL is harmless. */
 void tls_free(struct tls *tls);
 
-/* Make a server select the ALPN protocol h2. */
+/* Make a client offer, or a server select, the ALPN protocol h2. */
 void tls_offer_http2(struct tls *tls);
 
 /* May another server's session begin in the turn of the loop that has this time? To agree with one

@@ -78,6 +78,8 @@ LAYERS = [
     ),
     ("nameserver/", BASE + ["common/remoting/", "common/net/", "nameserver/"], ["uv.h"]),
     ("client/", BASE + ["common/remoting/", "common/net/", "client/"], ["uv.h", "zlib.h"]),
+    ("admin/agent/", BASE + ["common/remoting/", "common/net/", "common/http/", "admin/agent/",
+                             "broker/core/channel/request_table.h"], []),
     ("admin/", BASE + ["common/remoting/", "common/net/", "client/include/", "admin/",
                        "broker/filter/sql_filter.h"],
      ["uv.h", "jansson.h", "openssl"]),
@@ -98,7 +100,7 @@ LEVELS = {
                      "consume", "manage mirror"],
     "raft-glue/": ["disk", "log", "state", "wire", "replica", "net"],
     "client/": ["include", "runtime", "message net", "producer consumer pop"],
-    "admin/": ["format", "cluster", "bench migrate", "commands"],
+    "admin/": ["format", "cluster", "agent bench migrate", "commands"],
 }
 # Here one header of the parent declares the functions of many sub-folders, so includes prove
 # little: a sub-folder may also call only itself and lower levels, and never the parent's files.

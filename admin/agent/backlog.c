@@ -1,0 +1,462 @@
+#include "admin/agent/backlog.h"
+
+#include "admin/agent/conduct.h"
+#include "admin/agent/ends.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
+
+#include <stdlib.h>
+
+enum {
+    RISKY_MAX = 4096, /* Well below the results that a broker group keeps for a sender. */
+    HELD_MAX = AGENT_HELD_MAX / 2,
+    PAUSE_MS = 30,
+    CAREFUL_MS = 200,
+    HOLD_MIN_MS = 200,
+    /* The application should time out rather than retry elsewhere what may have been stored. */
+    DOUBT_HOLDS = 4,
+    OUTAGE_FORGOTTEN_MS = 5000,
+    SCAN_MS = 200,
+    SLOW_MS = 400,
+    RESPONSE_TIMEOUT_MS = 30000,
+    POLL_TIMEOUT_MS = 180000,
+};
+
+struct pending {
+    struct list in_waiting;
+    struct map_node by_opaque; /* Unless it waits. */
+    struct map_node by_lane;   /* If it has a lane and none is behind it. */
+    struct pending *ahead;     /* In its lane. */
+    struct pending *behind;
+    struct conduct conduct;
+    uint64_t arrival;
+    int32_t code;
+    int32_t opaque;
+    int32_t their_opaque;
+    enum serialize_type form;
+    bool oneway;
+    bool in_doubt;        /* An attempt may have taken effect; */
+    uint64_t doubted_ms;  /* the first such left then. */
+    struct serial serial; /* The application's own, unless the ticket is open. */
+    struct ticket ticket;
+    uint64_t since_ms; /* From when it waits for a master. */
+    uint64_t sent_ms;  /* 0: never. */
+    size_t size;
+    uint8_t frame[];
+};
+
+static struct agent *agent_of(const struct agent_backlog *backlog)
+{
+    return backlog->group->agent;
+}
+
+static uint64_t now_of(const struct agent_backlog *backlog)
+{
+    return agent_now(agent_of(backlog));
+}
+
+static void decode(struct agent_backlog *backlog, const struct pending *pending,
+                   struct command *request)
+{
+    buf_clear(&backlog->scratch);
+    ASSERT(command_decode(slice_of(pending->frame, pending->size), &backlog->scratch, request) ==
+           STATUS_OK);
+    request->code = pending->code;
+}
+
+/* --- Where a request is ------------------------------------------------------------------- */
+
+static struct slice lane_key(const struct pending *pending)
+{
+    return slice_of(&pending->conduct.lane, sizeof pending->conduct.lane);
+}
+
+static void lane_enter(struct agent_backlog *backlog, struct pending *pending)
+{
+    struct map_node *last = map_find(&backlog->lanes, lane_key(pending));
+    if (last != NULL) {
+        map_remove(&backlog->lanes, last);
+        pending->ahead = CONTAINER_OF(last, struct pending, by_lane);
+        pending->ahead->behind = pending;
+    }
+    map_put(&backlog->lanes, &pending->by_lane, lane_key(pending));
+}
+
+static void lane_leave(struct agent_backlog *backlog, struct pending *pending)
+{
+    struct pending *ahead = pending->ahead;
+    if (ahead != NULL) {
+        ahead->behind = pending->behind;
+    }
+    if (pending->behind != NULL) {
+        pending->behind->ahead = ahead;
+        return;
+    }
+    map_remove(&backlog->lanes, &pending->by_lane);
+    if (ahead != NULL) {
+        map_put(&backlog->lanes, &ahead->by_lane, lane_key(ahead));
+    }
+}
+
+static void take_out(struct agent_backlog *backlog, struct pending *pending)
+{
+    if (list_linked(&pending->in_waiting)) {
+        list_remove(&pending->in_waiting);
+    } else {
+        map_remove(&backlog->sent, &pending->by_opaque);
+        backlog->risky_count -= pending->conduct.repetition != REPEAT_FREELY;
+    }
+}
+
+static void pending_free(struct agent_backlog *backlog, struct pending *pending)
+{
+    struct agent *agent = agent_of(backlog);
+    take_out(backlog, pending);
+    if (pending->conduct.lane != 0) {
+        lane_leave(backlog, pending);
+    }
+    ticket_close(&pending->ticket);
+    agent->open_changes -= pending->conduct.repetition == REPEAT_BY_SERIAL;
+    agent->stats.held_bytes -= sizeof *pending + pending->size;
+    backlog->held -= sizeof *pending + pending->size;
+    free(pending);
+}
+
+static void put_back(struct agent_backlog *backlog, struct pending *pending)
+{
+    take_out(backlog, pending);
+    // Requests mostly return in their order, so the one ahead saves a long walk.
+    struct list *later = pending->ahead != NULL && list_linked(&pending->ahead->in_waiting)
+                             ? &pending->ahead->in_waiting
+                             : backlog->waiting.next;
+    while (later != &backlog->waiting &&
+           CONTAINER_OF(later, struct pending, in_waiting)->arrival < pending->arrival) {
+        later = later->next;
+    }
+    list_append(later, &pending->in_waiting);
+}
+
+/* --- Ending ------------------------------------------------------------------------------- */
+
+static void finish(struct agent_backlog *backlog, struct pending *pending,
+                   const struct command *response)
+{
+    if (!pending->oneway) {
+        application_respond(backlog->application, pending->their_opaque, pending->form, response);
+    }
+    pending_free(backlog, pending);
+}
+
+static void give_up(struct agent_backlog *backlog, struct pending *pending)
+{
+    struct agent_stats *stats = &agent_of(backlog)->stats;
+    struct command request;
+    decode(backlog, pending, &request);
+    stats->failures_total++;
+    stats->unknown_outcomes_total += pending->in_doubt;
+    application_reject(backlog->application, &request,
+                       pending->in_doubt ? STATUS_UNKNOWN_OUTCOME : STATUS_NO_LEADER,
+                       pending->in_doubt ? NULL : "the agent reaches no master that serves");
+    pending_free(backlog, pending);
+}
+
+/* Once a broker group has been away for the whole time, requests fail soon, and go elsewhere. */
+static uint64_t deadline_ms(const struct agent_backlog *backlog, const struct pending *pending)
+{
+    uint64_t hold_ms = agent_of(backlog)->options.hold_ms;
+    if (pending->in_doubt || pending->oneway ||
+        (pending->conduct.outlives && !pending->conduct.sends)) {
+        return pending->since_ms + DOUBT_HOLDS * hold_ms;
+    }
+    bool earlier = backlog->outage_ms != 0 && backlog->outage_ms < pending->since_ms;
+    uint64_t due_ms = (earlier ? backlog->outage_ms : pending->since_ms) + hold_ms;
+    return due_ms > pending->since_ms + HOLD_MIN_MS ? due_ms : pending->since_ms + HOLD_MIN_MS;
+}
+
+static void note_outage(struct agent_backlog *backlog)
+{
+    backlog->failed_ms = now_of(backlog);
+    backlog->outage_ms = backlog->outage_ms == 0 ? backlog->failed_ms : backlog->outage_ms;
+}
+
+static void on_unknown_outcome(struct agent_backlog *backlog, struct pending *pending)
+{
+    if (pending->code == REQUEST_POP_MESSAGE) {
+        // The consumer asks again at once. A repeat could outlast it, and pop for nobody.
+        struct command request;
+        struct command nothing;
+        decode(backlog, pending, &request);
+        command_init_response(&nothing, &request, RESPONSE_POLLING_TIMEOUT);
+        finish(backlog, pending, &nothing);
+        return;
+    }
+    if (pending->conduct.repetition != REPEAT_FREELY && !pending->in_doubt) {
+        pending->in_doubt = true;
+        pending->doubted_ms = pending->sent_ms;
+    }
+    if (pending->conduct.repetition == REPEAT_NEVER) {
+        give_up(backlog, pending);
+    } else {
+        put_back(backlog, pending);
+    }
+}
+
+/* --- Sending ------------------------------------------------------------------------------ */
+
+static bool may_leave(const struct agent_backlog *backlog, const struct pending *pending)
+{
+    const struct pending *ahead = pending->ahead;
+    uint64_t now = now_of(backlog);
+    if (backlog->master == NULL || now < backlog->pause_ms || backlog->risky_count >= RISKY_MAX ||
+        conn_out_size(backlog->master) > CONN_OUT_PAUSE) {
+        return false;
+    }
+    return ahead == NULL || (pending->conduct.sends && now >= backlog->careful_ms &&
+                             ahead->serial.sender == pending->serial.sender &&
+                             ahead->serial.sequence < pending->serial.sequence);
+}
+
+static void transmit(struct agent_backlog *backlog, struct pending *pending,
+                     struct command *request)
+{
+    char text[SERIAL_TEXT_SIZE];
+    uint64_t now = now_of(backlog);
+    if (pending->conduct.repetition == REPEAT_BY_SERIAL) {
+        struct serial serial = ticket_is_open(&pending->ticket)
+                                   ? ticket_serial(&pending->ticket, &backlog->group->numbering)
+                                   : pending->serial;
+        serial.after = pending->ahead == NULL ? 0 : pending->ahead->serial.sequence;
+        serial.age_ms += pending->in_doubt ? serial_age_ms(pending->doubted_ms, now) : 0;
+        command_set_serial(request, &serial, text);
+    }
+    backlog->last_opaque = backlog->last_opaque % INT32_MAX + 1;
+    request->opaque = pending->opaque = backlog->last_opaque;
+    request->flag &= ~COMMAND_FLAG_ONEWAY; // The agent must learn whether it has arrived.
+    conn_send_command(backlog->master, request);
+    agent_of(backlog)->stats.repeats_total += pending->sent_ms != 0;
+    pending->sent_ms = now;
+    list_remove(&pending->in_waiting);
+    map_put(&backlog->sent, &pending->by_opaque,
+            slice_of(&pending->opaque, sizeof pending->opaque));
+    backlog->risky_count += pending->conduct.repetition != REPEAT_FREELY;
+    if (pending->conduct.unanswered) {
+        pending_free(backlog, pending);
+    }
+}
+
+void backlog_flush(struct agent_backlog *backlog)
+{
+    LIST_FOREACH(at, &backlog->waiting)
+    {
+        struct pending *pending = CONTAINER_OF(at, struct pending, in_waiting);
+        struct command request;
+        if (!may_leave(backlog, pending)) {
+            return;
+        }
+        decode(backlog, pending, &request);
+        transmit(backlog, pending, &request);
+    }
+}
+
+static void number(struct agent_backlog *backlog, struct pending *pending)
+{
+    ticket_open(&pending->ticket, &backlog->group->numbering, 1);
+    pending->serial = ticket_serial(&pending->ticket, &backlog->group->numbering);
+}
+
+void backlog_add(struct agent_backlog *backlog, const struct command *request, struct slice frame)
+{
+    struct agent *agent = agent_of(backlog);
+    struct command copy = *request;
+    struct serial serial;
+    size_t size = sizeof(struct pending) + frame.size;
+    // libraftmq has serials of its own, which also hold through a restart of the agent.
+    (void)serial_parse(request->remark, &serial,
+                       request->code == REQUEST_RAFTMQ_REPEAT ? &copy.code : &(int32_t){0});
+    const struct conduct conduct = conduct_of_request(&copy);
+    bool draining = agent->state != AGENT_SERVING && conduct.sends && !conduct.outlives;
+    agent->stats.requests_total++;
+    if (draining || backlog->held + size > HELD_MAX ||
+        agent->stats.held_bytes + size > AGENT_HELD_MAX) {
+        agent->stats.failures_total++;
+        application_reject(backlog->application, request,
+                           draining ? STATUS_SHUTTING_DOWN : STATUS_OVERLOADED,
+                           draining ? "the agent is stopping" : NULL);
+        return;
+    }
+    struct pending *pending = mem_alloc(size);
+    *pending = (struct pending){.conduct = conduct,
+                                .arrival = ++backlog->arrivals,
+                                .code = copy.code,
+                                .their_opaque = request->opaque,
+                                .form = request->serialize_type,
+                                .oneway = command_is_oneway(request),
+                                .in_doubt = serial.age_ms > 0,
+                                .doubted_ms = now_of(backlog),
+                                .serial = serial,
+                                .since_ms = now_of(backlog),
+                                .size = frame.size};
+    memcpy(pending->frame, frame.data, frame.size);
+    backlog->held += size;
+    agent->stats.held_bytes += size;
+    agent->open_changes += conduct.repetition == REPEAT_BY_SERIAL;
+    if (conduct.repetition == REPEAT_BY_SERIAL && serial.sender == 0) {
+        number(backlog, pending);
+    }
+    if (conduct.lane != 0) {
+        lane_enter(backlog, pending);
+    }
+    bool first = list_empty(&backlog->waiting);
+    list_append(&backlog->waiting, &pending->in_waiting);
+    if (first && may_leave(backlog, pending)) {
+        transmit(backlog, pending, &copy);
+    }
+}
+
+/* --- Events ------------------------------------------------------------------------------- */
+
+static void on_final(struct agent_backlog *backlog, struct pending *pending,
+                     const struct command *response)
+{
+    if (!pending->conduct.polls) {
+        backlog->outage_ms = 0; // A replica serves pulls without a leader.
+    }
+    if (!pending->in_doubt || response->code == RESPONSE_SUCCESS) {
+        finish(backlog, pending, response);
+    } else if (response->code == RESPONSE_SYSTEM_BUSY) {
+        backlog->pause_ms = now_of(backlog) + PAUSE_MS;
+        put_back(backlog, pending);
+    } else if (!ticket_is_open(&pending->ticket) && pending->serial.age_ms > 0) {
+        finish(backlog, pending, response); // The application knows of the doubt.
+    } else {
+        give_up(backlog, pending); // The rejection says nothing about the earlier attempt.
+    }
+}
+
+void backlog_on_response(struct agent_backlog *backlog, const struct command *response)
+{
+    struct map_node *node =
+        map_find(&backlog->sent, slice_of(&response->opaque, sizeof response->opaque));
+    if (node == NULL) {
+        return;
+    }
+    struct pending *pending = CONTAINER_OF(node, struct pending, by_opaque);
+    enum verdict verdict = verdict_of_response(pending->code, response);
+    uint64_t now = now_of(backlog);
+    if (verdict == VERDICT_FINAL ||
+        (verdict == VERDICT_SERIAL_TAKEN && !ticket_is_open(&pending->ticket))) {
+        on_final(backlog, pending, response);
+        return;
+    }
+    backlog->careful_ms = now + CAREFUL_MS;
+    if (verdict == VERDICT_NO_MASTER || verdict == VERDICT_UNKNOWN) {
+        note_outage(backlog);
+        backlog->pause_ms = now + PAUSE_MS;
+    } else if (verdict == VERDICT_SERIAL_TAKEN) {
+        numbering_renew(&backlog->group->numbering, uv_hrtime());
+        number(backlog, pending);
+    }
+    // A replica without a leader takes as long to reject the next attempt as it did this one.
+    bool hopeless = verdict == VERDICT_NO_MASTER && !pending->in_doubt &&
+                    now + PAUSE_MS + (now - pending->sent_ms) >= deadline_ms(backlog, pending);
+    if (hopeless) {
+        agent_of(backlog)->stats.failures_total++;
+        finish(backlog, pending, response);
+    } else if (verdict == VERDICT_UNKNOWN) {
+        on_unknown_outcome(backlog, pending);
+    } else {
+        put_back(backlog, pending);
+    }
+}
+
+void backlog_on_master_lost(struct agent_backlog *backlog, bool heard)
+{
+    backlog->master = NULL;
+    backlog->pause_ms = backlog->careful_ms = 0;
+    note_outage(backlog);
+    while (backlog->sent.count > 0) { // From the last, so that each finds its place at once.
+        struct pending *pending =
+            CONTAINER_OF(backlog->sent.order.prev, struct pending, by_opaque.order);
+        if (heard && pending->conduct.polls && now_of(backlog) - pending->sent_ms > HOLD_MIN_MS) {
+            pending->since_ms = now_of(backlog);
+        }
+        (heard ? on_unknown_outcome : put_back)(backlog, pending);
+    }
+}
+
+static void drop(struct agent_backlog *backlog, bool all)
+{
+    MAP_FOREACH(node, &backlog->sent)
+    {
+        struct pending *pending = CONTAINER_OF(node, struct pending, by_opaque);
+        if (all || !pending->conduct.outlives) {
+            pending_free(backlog, pending);
+        }
+    }
+    LIST_FOREACH(at, &backlog->waiting)
+    {
+        struct pending *pending = CONTAINER_OF(at, struct pending, in_waiting);
+        if (all || !pending->conduct.outlives) {
+            pending_free(backlog, pending);
+        }
+    }
+}
+
+void backlog_on_application_lost(struct agent_backlog *backlog)
+{
+    backlog->application = NULL;
+    drop(backlog, false);
+}
+
+static void scan_sent(struct agent_backlog *backlog)
+{
+    uint64_t now = now_of(backlog);
+    backlog->scanned_ms = now;
+    backlog->slow = false;
+    MAP_FOREACH(node, &backlog->sent)
+    {
+        struct pending *pending = CONTAINER_OF(node, struct pending, by_opaque);
+        uint64_t age_ms = now - pending->sent_ms;
+        backlog->slow |= !pending->conduct.polls && age_ms > SLOW_MS;
+        if (age_ms > (pending->conduct.polls ? POLL_TIMEOUT_MS : RESPONSE_TIMEOUT_MS)) {
+            pending->in_doubt = pending->conduct.repetition != REPEAT_FREELY;
+            give_up(backlog, pending);
+        }
+    }
+}
+
+bool backlog_tick(struct agent_backlog *backlog)
+{
+    uint64_t now = now_of(backlog);
+    if (now - backlog->failed_ms > OUTAGE_FORGOTTEN_MS) {
+        backlog->outage_ms = 0;
+    }
+    if (now - backlog->scanned_ms >= SCAN_MS) {
+        scan_sent(backlog);
+    }
+    LIST_FOREACH(at, &backlog->waiting)
+    {
+        struct pending *pending = CONTAINER_OF(at, struct pending, in_waiting);
+        if (now >= deadline_ms(backlog, pending)) {
+            give_up(backlog, pending);
+        }
+    }
+    return backlog->slow || (backlog->outage_ms != 0 && now - backlog->failed_ms < SLOW_MS);
+}
+
+void backlog_init(struct agent_backlog *backlog, struct agent_group *group,
+                  struct conn *application)
+{
+    *backlog = (struct agent_backlog){.group = group, .application = application};
+    list_init(&backlog->waiting);
+}
+
+void backlog_close(struct agent_backlog *backlog)
+{
+    drop(backlog, true);
+    ASSERT(backlog_empty(backlog) && backlog->risky_count == 0 && backlog->lanes.count == 0);
+    map_close(&backlog->sent);
+    map_close(&backlog->lanes);
+    buf_close(&backlog->scratch);
+}

@@ -1,0 +1,201 @@
+#include "admin/agent/groups.h"
+
+#include "admin/agent/session.h"
+#include "common/base/crc32c.h"
+#include "common/remoting/body_json.h"
+
+#include <stdlib.h>
+
+enum {
+    LOOPBACK = 0x7F000000,
+    LOOPBACK_FIRST = 0x020000, /* Systems and people use 127.0.x.y and 127.1.x.y. */
+    LOOPBACK_COUNT = 0xFD0000,
+    VIP_OFFSET = 2,
+    /* A client keeps a route for 30 s, so it must not see a moment without a master. */
+    MASTERLESS_GRACE_MS = 10000,
+};
+
+struct host agent_group_address(struct host listen, struct slice name)
+{
+    char text[HOST_TEXT_SIZE];
+    struct slice own = slice_text(host_text(listen, text));
+    uint32_t seed = crc32c(0, own.data, own.size);
+    if (listen.name == NULL && host_is_loopback(listen)) {
+        listen.address =
+            LOOPBACK + LOOPBACK_FIRST + crc32c(seed, name.data, name.size) % LOOPBACK_COUNT;
+        return listen;
+    }
+    // Names that differ in their last two letters or digits get different ports.
+    uint32_t place = seed % AGENT_GROUP_PORTS;
+    for (size_t i = 0; i < name.size; i++) {
+        place = (place * 31 + name.data[i]) % AGENT_GROUP_PORTS;
+    }
+    listen.port += 1 + place;
+    return listen;
+}
+
+static void stop_listening(struct agent_group *group, enum agent_group_state state)
+{
+    if (group->state == GROUP_SERVED) {
+        listener_close(&group->listener);
+        if (group->vip_listener.port != 0) {
+            listener_close(&group->vip_listener);
+        }
+        group->agent->stats.broker_groups--;
+    }
+    group->state = state;
+}
+
+static bool start_listening(struct agent_group *group)
+{
+    struct agent *agent = group->agent;
+    struct host vip = group->address;
+    vip.port -= VIP_OFFSET;
+    if (listener_open(&group->listener, agent->options.loop, group->address, agent_session_accept,
+                      group) != STATUS_OK) {
+        return false;
+    }
+    if (group->address.port != agent->options.listen.port ||
+        listener_open(&group->vip_listener, agent->options.loop, vip, agent_session_accept,
+                      group) != STATUS_OK) {
+        group->vip_listener.port = 0;
+    }
+    group->state = GROUP_SERVED;
+    agent->stats.broker_groups++;
+    return true;
+}
+
+static struct agent_group *group_new(struct agent *agent, const struct name *name,
+                                     struct host master)
+{
+    char text[HOST_TEXT_SIZE];
+    struct agent_group *group = mem_zalloc(sizeof *group);
+    group->agent = agent;
+    group->name = *name;
+    group->master = master;
+    group->listed_ms = agent_now(agent);
+    group->address = agent_group_address(agent->options.listen, name_slice(name));
+    numbering_init(&group->numbering, random_next(&agent->options.random));
+    MAP_FOREACH(node, &agent->groups)
+    {
+        struct agent_group *other = CONTAINER_OF(node, struct agent_group, node);
+        if (host_equals(other->address, group->address)) {
+            log_error(agent->options.log,
+                      "two broker groups would share an address, so clients will bypass the agent",
+                      "group=%s other=%s", name->text, other->name.text);
+            stop_listening(other, GROUP_AMBIGUOUS);
+            group->state = GROUP_AMBIGUOUS;
+        }
+    }
+    map_put(&agent->groups, &group->node, name_slice(&group->name));
+    if (group->state == GROUP_UNBOUND && !start_listening(group)) {
+        log_error(agent->options.log, "cannot listen, so clients will bypass the agent",
+                  "group=%s address=%s", name->text, host_text(group->address, text));
+    }
+    return group;
+}
+
+/* Of a BrokerData. *master has port 0 if it names none. NULL if the group is unknown. */
+static struct agent_group *group_of(struct agent *agent, const json_t *data, struct host *master)
+{
+    struct name name;
+    struct map_node *node = map_find(&agent->groups, json_get_text(data, "brokerName"));
+    if (host_parse(json_get_text(json_object_get(data, "brokerAddrs"), "0"), master) != STATUS_OK) {
+        master->port = 0;
+    }
+    if (node != NULL) {
+        return CONTAINER_OF(node, struct agent_group, node);
+    }
+    bool fits = master->port != 0 && agent->groups.count < AGENT_GROUPS_MAX &&
+                name_set(&name, json_get_text(data, "brokerName")) && name.size > 0;
+    return fits ? group_new(agent, &name, *master) : NULL;
+}
+
+static void follow(struct agent_group *group, struct host master)
+{
+    char text[HOST_TEXT_SIZE];
+    struct agent *agent = group->agent;
+    group->listed_ms = agent_now(agent);
+    if (!host_equals(group->master, master)) {
+        group->master = master;
+        agent->stats.master_changes_total++;
+        log_info(agent->options.log, "the master has changed", "group=%s master=%s",
+                 group->name.text, host_text(master, text));
+    }
+    if (group->state == GROUP_UNBOUND) {
+        (void)start_listening(group);
+    }
+}
+
+bool agent_groups_follow(struct agent *agent, struct slice cluster_info)
+{
+    struct body body = {0};
+    json_t *root;
+    json_t *data;
+    const char *name;
+    bool any = false;
+    if (body_parse(cluster_info, CLIENT_BODY_SIZE_MAX, &body, &root) != STATUS_OK) {
+        return false;
+    }
+    json_t *table = json_object_get(root, "brokerAddrTable");
+    json_object_foreach(table, name, data)
+    {
+        struct host master;
+        struct agent_group *group = group_of(agent, data, &master);
+        if (group != NULL && master.port != 0) {
+            follow(group, master);
+            any = true;
+        }
+    }
+    body_close(&body);
+    return any;
+}
+
+static int append(const char *bytes, size_t size, void *out)
+{
+    buf_put(out, bytes, size);
+    return 0;
+}
+
+/* On the tree, so that members which only Apache has are kept. */
+bool agent_groups_rewrite_route(struct agent *agent, struct slice route, struct buf *out)
+{
+    struct body body = {0};
+    json_t *root;
+    if (body_parse(route, CLIENT_BODY_SIZE_MAX, &body, &root) != STATUS_OK) {
+        return false;
+    }
+    json_t *brokers = json_object_get(root, "brokerDatas");
+    for (size_t i = 0; i < json_array_size(brokers); i++) {
+        char text[HOST_TEXT_SIZE];
+        struct host master;
+        json_t *data = json_array_get(brokers, i);
+        const struct agent_group *group = group_of(agent, data, &master);
+        if (group != NULL && group->state == GROUP_SERVED &&
+            (master.port != 0 || agent_now(agent) < group->listed_ms + MASTERLESS_GRACE_MS)) {
+            json_object_set_new(data, "brokerAddrs",
+                                json_pack("{ss}", "0", host_text(group->address, text)));
+        }
+    }
+    bool written = json_dump_callback(root, append, out, JSON_COMPACT) == 0;
+    body_close(&body);
+    return written;
+}
+
+void agent_groups_close(struct agent *agent)
+{
+    MAP_FOREACH(node, &agent->groups)
+    {
+        stop_listening(CONTAINER_OF(node, struct agent_group, node), GROUP_UNBOUND);
+    }
+}
+
+void agent_groups_free(struct agent *agent)
+{
+    MAP_FOREACH(node, &agent->groups)
+    {
+        map_remove(&agent->groups, node);
+        free(CONTAINER_OF(node, struct agent_group, node));
+    }
+    map_close(&agent->groups);
+}
