@@ -1,5 +1,7 @@
+pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET GLOBAL libnghttp2)
 file(GLOB_RECURSE ADMIN_SOURCES CONFIGURE_DEPENDS *.c)
 list(FILTER ADMIN_SOURCES EXCLUDE REGEX "/main\\.c$")
 raftmq_library(raftmq_admin SOURCES ${ADMIN_SOURCES}
-               LINK raftmq_client raftmq_filter raftmq_net raftmq_remoting raftmq_base PkgConfig::JANSSON)
+               LINK raftmq_client raftmq_filter raftmq_net raftmq_remoting raftmq_base PkgConfig::JANSSON
+                    raftmq_http PkgConfig::NGHTTP2)
 raftmq_program(raftmq SOURCES main.c LINK raftmq_admin)

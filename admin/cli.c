@@ -55,6 +55,7 @@ const struct cli_flag cli_dry_run_flags[] = {
 static const struct cli_command *const nouns[] = {
     dev_commands,
     doctor_commands,
+    agent_commands,
     cluster_init_commands,
     cluster_commands,
     restart_commands,

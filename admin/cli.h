@@ -176,6 +176,7 @@ extern const struct cli_command cluster_init_commands[];
 extern const struct cli_command config_commands[];
 extern const struct cli_command quota_commands[];
 extern const struct cli_command dev_commands[];
+extern const struct cli_command agent_commands[];
 extern const struct cli_command doctor_commands[];
 extern const struct cli_command group_edit_commands[];
 extern const struct cli_command message_tail_commands[];

@@ -1,0 +1,40 @@
+/* The HTTP/2 sessions of a gRPC application and of its gateways, and the calls between them.
+ *
+ * A call is kept whole until it has ended, and so is its response, so a repeat is invisible. Only
+ * Telemetry streams both ways; its repeat begins with the last Settings. It touches no connection.
+ * Loop thread only. */
+#ifndef ADMIN_AGENT_GRPC_CALLS_H
+#define ADMIN_AGENT_GRPC_CALLS_H
+
+#include "admin/agent/agent.h"
+#include "common/remoting/serial.h"
+
+#include <nghttp2/nghttp2.h>
+
+/* Neither may move. */
+struct grpc_calls {
+    struct agent *agent;
+    nghttp2_session *http2;
+    struct map by_stream;
+    struct list waiting; /* For a gateway. */
+    struct numbering numbering;
+};
+
+struct grpc_upstream {
+    nghttp2_session *http2;
+    struct map by_stream;
+    bool going_away; /* Its node is stopping. */
+    bool has_served;
+};
+
+void grpc_calls_init(struct grpc_calls *calls, struct agent *agent);
+/* After its upstreams. */
+void grpc_calls_close(struct grpc_calls *calls);
+/* Submits those that wait. */
+void grpc_calls_start(struct grpc_calls *calls, struct grpc_upstream *upstream);
+
+void grpc_upstream_init(struct grpc_upstream *upstream);
+/* Its calls wait again. */
+void grpc_upstream_close(struct grpc_upstream *upstream);
+
+#endif
