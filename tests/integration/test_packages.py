@@ -93,7 +93,8 @@ class Packages(unittest.TestCase):
         self.assertEqual((application.returncode, cluster.wait(60)), (0, 0))
 
     def assert_units_start(self, prefix):
-        units = sorted((self.root / "lib/systemd/system").glob("raftmq-*"))
+        agent, *units = sorted((self.root / "lib/systemd/system").glob("raftmq-*"))
+        self.assertIn("ExecStart=/usr/bin/raftmq agent", agent.read_text())
         commands = [re.search("ExecStart=(.*)", unit.read_text())[1] for unit in units]
         servers = [self.host.start(*prefix, *shlex.split(command)) for command in commands]
         wait_for("the packaged configuration",

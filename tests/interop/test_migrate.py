@@ -16,6 +16,7 @@ from apache_sources import DLedgerGroup, Masters, OldMaster, require
 
 # isort: split
 from cluster import wait_for
+from local_agent import LocalAgent
 from manual import Manual
 from mirroring import Mirror, read
 from secured import SecuredCluster, secret_of
@@ -64,7 +65,7 @@ class Journal:
 
 
 class Migrate(unittest.TestCase):
-    def begin(self, source, client, fast):
+    def begin(self, source, client, fast, through_agent=False):
         if not java_built(client):
             self.skipTest(f"rocketmq-client {client} could not be built")
         source.launch()
@@ -76,6 +77,8 @@ class Migrate(unittest.TestCase):
         self.furnish()
         self.cluster.wait_ready()
         self.path = Path(source.directory, "journal")
+        self.namesrv = (self.enterContext(LocalAgent(source.namesrv)) if through_agent
+                        else source).namesrv
         self.shop = wait_for("the clients", lambda: self.open_shop(client), PATIENCE)
         self.manual = Manual("migrate.md", self.cluster, source.namesrv,
                              source.user and source.credentials())
@@ -87,7 +90,7 @@ class Migrate(unittest.TestCase):
                  "-Drocketmq.client.rebalance.lockInterval=1000"]
         with contextlib.ExitStack() as stack:
             shop = stack.enter_context(java(
-                client, types.SimpleNamespace(namesrv=source.namesrv, directory=source.directory),
+                client, types.SimpleNamespace(namesrv=self.namesrv, directory=source.directory),
                 fast=self.fast, options=[
                     "-DaccessKey=shopkeeper", f"-DsecretKey={secret_of('shopkeeper')}",
                     *(quick if self.fast else [])]))
@@ -157,6 +160,10 @@ class Migrate(unittest.TestCase):
         self.assertEqual([(row["broker"], row["phase"]) for row in rows],
                          [(name, "done") for name in self.source.names])
         self.assertIn("too late", self.manual.run("abort --yes", (1,)))
+        self.note_ends()
+        self.wait_served("the clients at raftmq")
+
+    def note_ends(self):
         self.ends = {}
         for server in self.source.running:
             with self.source.connect(server) as old:
@@ -164,7 +171,6 @@ class Migrate(unittest.TestCase):
                     end = old.invoke(GET_MAX_OFFSET, {"topic": "Paid", "queueId": str(queue)})
                     place = (server.split("/")[0], queue)
                     self.ends[place] = max(self.ends.get(place, 0), int(end.fields["offset"]))
-        self.wait_served("the clients at raftmq")
 
     def finish(self):
         for server in list(self.source.running):
@@ -226,6 +232,30 @@ class Migrate(unittest.TestCase):
     def test_one_master(self):
         require("5.5.0")
         self.migrate(Masters(("broker-a",), settings=SETTINGS), fast=True)
+
+    def cut_over_behind_an_agent(self, source, client):
+        self.begin(source, client, fast=False, through_agent=True)
+        self.wait_served("the clients at Apache")
+        self.manual.step("start")
+        Mirror(self.cluster).wait_copied(1)
+        failed = Journal(self.path).failed
+        print(self.manual.step("cutover"))
+        self.wait_served("the clients at raftmq")
+        self.assertEqual(Journal(self.path).failed, failed)
+        self.note_ends()
+        self.audit()
+        self.assertEqual([key for key, places in self.stored().items()
+                          if len(places) > 1 and not key.startswith("Paid")], [])
+
+    @long_only
+    def test_no_send_fails_behind_an_agent(self):
+        require("5.5.0")
+        self.cut_over_behind_an_agent(Masters(("broker-a",), settings=SETTINGS), "5.5.0")
+
+    @long_only
+    def test_no_send_to_4_9_fails_behind_an_agent(self):
+        require("4.9.4")
+        self.cut_over_behind_an_agent(OldMaster(settings=SETTINGS), "4.9.8")
 
     @long_only
     def test_two_masters_with_acl_2(self):

@@ -1,0 +1,301 @@
+"""The agent before scripted servers, which fail at exact moments, and before a real cluster."""
+
+import collections
+import contextlib
+import itertools
+import json
+import os
+import signal
+import socket
+import socketserver
+import ssl
+import struct
+import subprocess
+import threading
+import unittest
+
+from cluster import BINARIES, wait_for
+from local_agent import LocalAgent
+from operations import send_half
+from remoting import ONEWAY, RESPONSE, Connection, encode, read_queue, send_fields
+from secured import Signed
+from written_cluster import WrittenCluster
+
+PULL, QUERY_OFFSET, HEARTBEAT, UNREGISTER, END, LOCK, UNLOCK = 11, 14, 34, 35, 37, 41, 42
+SEND, PUSH_REPLY, REPEAT, POP = 310, 326, 7129, 200050
+BUSY, NOT_SUPPORTED, UNAVAILABLE = 2, 3, 14
+NO_LEADER, UNKNOWN_OUTCOME, OUT_OF_ORDER = "3", "4", "120"
+Serial = collections.namedtuple("Serial", "code sender sequence settled after age probe")
+
+
+def serial(frame):
+    return Serial(*map(int, frame.remark.split()[1:]))
+
+
+class Accepted(Connection):
+    def __init__(self, accepted):
+        self.socket = accepted
+        accepted.settimeout(60)
+
+    def respond(self, request, code=0, remark="", body=b"", **fields):
+        header = json.dumps({"code": code, "opaque": request.opaque, "flag": RESPONSE,
+                             "remark": remark, "extFields": fields}).encode()
+        self.send_raw(struct.pack(">II", 4 + len(header) + len(body), len(header)) + header + body)
+
+
+class Nameserver(socketserver.BaseRequestHandler):
+    """Writes keys without quotes, as Apache's does."""
+
+    def handle(self):
+        peer = Accepted(self.request)
+        with contextlib.suppress(OSError):
+            while request := peer.receive():
+                datas = {name: f'{{"brokerName":"{name}","brokerAddrs":{{0:"{address}"}}}}'
+                         for name, address in self.server.masters.items()}
+                table = ",".join(f'"{name}":{data}' for name, data in datas.items())
+                body = (f'{{"brokerAddrTable":{{{table}}}}}' if request.code == 106 else
+                        f'{{"brokerDatas":[{",".join(datas.values())}],"apacheOnly":7}}')
+                peer.respond(request, body=body.encode())
+
+
+def address_of(listener):
+    return f"127.0.0.1:{listener.getsockname()[1]}"
+
+
+class Scripted(unittest.TestCase):
+    def start(self, **options):
+        self.nameserver = self.enterContext(
+            socketserver.ThreadingTCPServer(("127.0.0.1", 0), Nameserver))
+        threading.Thread(target=self.nameserver.serve_forever, args=(0.01,)).start()
+        self.addCleanup(self.nameserver.shutdown)
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.elect()
+        self.agent = self.enterContext(LocalAgent(
+            f"{address_of(silent)};{address_of(self.nameserver.socket)}", **options))
+        self.address = wait_for("a route", lambda: self.agent.addresses("Orders"))["broker-a"]
+        self.app = self.enterContext(Connection(self.address, 60))
+
+    def elect(self):
+        self.listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.listener.settimeout(60)
+        self.nameserver.masters = {"broker-a": address_of(self.listener)}
+
+    def accept(self):
+        return self.enterContext(Accepted(self.listener.accept()[0]))
+
+    def ask(self, code, body=b"", flag=0, **fields):
+        fields = send_fields("Orders", 0, {}) if code == SEND else fields
+        self.app.send_raw(encode(code, fields, body, next(self.app.opaque), flag))
+
+    def take(self, master, code):
+        request = master.receive()
+        self.assertEqual(request.code, code)
+        return request
+
+    def told(self):
+        response = self.app.receive()
+        return response.opaque, response.code, response.fields.get("status")
+
+    def test_the_next_master_gets_the_groups_and_then_the_open_requests(self):
+        self.start()
+        self.ask(HEARTBEAT, b"{}", Signature="signed")
+        self.ask(UNREGISTER, consumerGroup="Billing")
+        old = self.accept()
+        for code in HEARTBEAT, UNREGISTER:
+            old.respond(self.take(old, code))
+            self.assertEqual(self.told()[1], 0)
+        for code in PULL, SEND, SEND, POP:
+            self.ask(code)
+        first = [old.receive() for _ in range(4)]
+        self.elect()
+        new = self.accept()
+        self.assertEqual(self.told(), (6, 210, None))
+        heartbeat = self.take(new, HEARTBEAT)
+        self.assertEqual(heartbeat.fields, {"Signature": "signed"})
+        new.respond(heartbeat)
+        new.respond(self.take(new, UNREGISTER))
+        again = [self.take(new, code) for code in (PULL, REPEAT, REPEAT)]
+        self.assertEqual([serial(each)._replace(age=0) for each in again[1:]],
+                         [serial(each) for each in first[1:3]])
+        self.assertEqual(serial(again[2]).after, serial(again[1]).sequence)
+        for opaque, request in enumerate(again, 3):
+            new.respond(request)
+            self.assertEqual(self.told(), (opaque, 0, None))
+
+    def test_a_one_way_commit_outlives_its_application_and_its_master(self):
+        self.start()
+        self.ask(END, flag=ONEWAY, commitOrRollback="8")
+        self.app.close()
+        with self.accept() as old:
+            self.assertEqual(self.take(old, END).flag, 0)
+        new = self.accept()
+        new.respond(self.take(new, REPEAT))
+        self.assertRaises(ConnectionError, new.receive)
+
+    def test_a_broker_without_serials_gets_no_second_copy(self):
+        self.start()
+        self.ask(SEND)
+        with self.accept() as old:
+            self.take(old, SEND)
+        new = self.accept()
+        new.respond(self.take(new, REPEAT), NOT_SUPPORTED)
+        self.assertEqual(self.told(), (1, UNAVAILABLE, UNKNOWN_OUTCOME))
+        self.assertEqual(self.agent.metric("unknown_outcomes_total"), 1)
+
+    def test_a_fence_is_waited_out_and_a_real_rejection_is_not(self):
+        self.start()
+        self.ask(SEND)
+        master = self.accept()
+        for code, remark in ((1, "broker unable to service, until 2100"), (14, ""),
+                             (2, "[REJECTREQUEST]system busy"), (16, "the broker[a] forbids"),
+                             (16, "no acl")):
+            master.respond(self.take(master, SEND), code, remark)
+        self.assertEqual(self.app.receive().remark, "no acl")
+
+    def test_a_send_goes_on_when_the_one_before_it_is_rejected(self):
+        self.start()
+        self.ask(SEND)
+        self.ask(SEND)
+        master = self.accept()
+        first, second = master.receive(), master.receive()
+        master.respond(first, 13)
+        master.respond(second, BUSY, status=OUT_OF_ORDER)
+        again = self.take(master, SEND)
+        self.assertEqual(serial(again).after, 0)
+        master.respond(again)
+        self.assertEqual([self.told(), self.told()], [(1, 13, None), (2, 0, None)])
+
+    def test_a_repeated_unlock_does_not_undo_a_later_lock(self):
+        self.start()
+        self.ask(UNLOCK, flag=ONEWAY)
+        self.ask(LOCK)
+        master = self.accept()
+        master.respond(self.take(master, UNLOCK), UNAVAILABLE, status=NO_LEADER)
+        master.respond(self.take(master, UNLOCK))
+        master.respond(self.take(master, LOCK))
+        self.assertEqual(self.told(), (2, 0, None))
+
+    def test_a_response_reaches_only_the_master_that_asked(self):
+        self.start()
+        self.ask(PULL)
+        asked = []
+        for _ in range(2):
+            master = self.accept()
+            self.take(master, PULL)
+            master.send_raw(encode(PUSH_REPLY, {}, opaque=5))
+            asked.append(self.take(self.app, PUSH_REPLY))
+            if len(asked) == 1:
+                master.close()
+        for code, request in enumerate(asked):
+            self.app.send_raw(encode(code, {}, opaque=request.opaque, flag=RESPONSE))
+        self.assertEqual(self.take(master, 1).opaque, 5)
+
+    def test_without_a_master_a_send_fails_but_an_offset_query_is_not_answered(self):
+        self.start(hold="200")
+        self.listener.close()
+        self.ask(QUERY_OFFSET)
+        self.ask(SEND)
+        self.assertEqual(self.told(), (2, UNAVAILABLE, NO_LEADER))
+
+    def test_one_connection_cannot_take_all_memory(self):
+        self.start()
+        self.listener.close()
+        for _ in range(8):
+            self.ask(PULL, bytes(4 << 20))
+        self.assertEqual(self.told()[:2], (8, BUSY))
+        self.app.close()
+        wait_for("the memory", lambda: self.agent.metric("held_bytes") == 0)
+
+    def test_a_group_keeps_its_address_through_a_restart(self):
+        self.start()
+        self.nameserver.masters = {"broker-0": address_of(self.listener), **self.nameserver.masters}
+        self.agent.restart()
+        addresses = wait_for("a route", lambda: self.agent.addresses("Orders"))
+        self.assertEqual(addresses["broker-a"], self.address)
+        self.assertNotIn(addresses["broker-0"], (self.address, address_of(self.listener)))
+        self.assertEqual(self.agent.route("Orders")["apacheOnly"], 7)
+        with Connection(self.agent.namesrv, 30) as admin:
+            admin.invoke(216, {"topic": "Orders"}, expect=NOT_SUPPORTED)
+
+    def test_wrong_options_are_named(self):
+        for options, cause in (("", "--namesrv: give"), ("-n localhost", "itself would listen"),
+                               ("-n 127.0.0.9 --listen 0.0.0.0", "wildcard"),
+                               ("-n 127.0.0.9 --listen 9877", "expected HOST:PORT"),
+                               ("-n 127.0.0.9 --grpc-listen 127.0.0.1", "--grpc: give"),
+                               ("-n 127.0.0.9 --tls-trust absent.pem", "absent.pem")):
+            done = subprocess.run([os.path.join(BINARIES, "raftmq"), "agent", *options.split()],
+                                  capture_output=True, text=True, timeout=60, check=False, env={})
+            self.assertEqual(done.returncode, 2, options)
+            self.assertIn(cause, done.stderr)
+
+
+class Producer(threading.Thread):
+    """Signed and over TLS: bursts to queue 1, and transactions with one-way commits to queue 0."""
+
+    BURST = 8
+
+    def __init__(self, address):
+        super().__init__(daemon=True)
+        self.connection = Signed(address, "shop", timeout=120, tls=ssl._create_unverified_context())
+        self.name = address
+        self.rounds = 0
+        self.failures = []
+        self.stopping = False
+
+    def run(self):
+        connection = self.connection
+        numbers = itertools.count()
+        while not self.stopping:
+            for number in itertools.islice(numbers, self.BURST):
+                body = b"%d" % number
+                fields = connection.sign(send_fields("Orders", 1, {}), body)
+                connection.send_raw(encode(SEND, fields, body))
+            responses = [connection.receive() for _ in range(self.BURST)]
+            self.failures += [each.remark for each in responses if each.code != 0]
+            half = send_half(connection, "Orders", f"{self.name}-{self.rounds}", b"%d" % self.rounds)
+            fields = {name: str(value) for name, value in half.items()}
+            connection.oneway(END, connection.sign({**fields, "commitOrRollback": "8"}))
+            self.rounds += 1
+
+    def stored(self, queue):
+        return [int(each.body) for each in read_queue(self.connection, "Orders", queue)]
+
+
+class DefaultCluster(unittest.TestCase):
+    def test_sends_and_commits_are_stored_once_through_a_freeze_and_a_kill(self):
+        with WrittenCluster() as cluster, LocalAgent(cluster.namesrv) as agent:
+            cluster.wait_well()
+            cluster.cli("topic", "create", "Orders")
+            cluster.add_user("shop", "Pub,Sub", "Topic:Orders", "Group:G")
+            wait_for("the route", lambda: len(agent.addresses("Orders")) == 3)
+            producers = [Producer(address) for address in agent.addresses("Orders").values()]
+
+            def go_on():
+                goals = {each: each.rounds + 3 for each in producers}
+                wait_for("sends", lambda: all(p.rounds >= goals[p] for p in producers), 90)
+
+            def leader():
+                return int(cluster.routed("broker-a").split(":")[0].split(".")[3])
+
+            for producer in producers:
+                self.enterContext(producer.connection)
+                producer.start()
+            go_on()
+            frozen = cluster.processes[f"node-{leader()}"]
+            frozen.send_signal(signal.SIGSTOP)
+            try:
+                go_on()
+            finally:
+                frozen.send_signal(signal.SIGCONT)
+            go_on()
+            cluster.kill(leader())
+            go_on()
+            for producer in producers:
+                producer.stopping = True
+            for producer in producers:
+                producer.join()
+                self.assertEqual(producer.failures, [])
+                wait_for("the commits", lambda p=producer: len(p.stored(0)) >= p.rounds)
+                self.assertEqual(sorted(producer.stored(0)), list(range(producer.rounds)))
+                self.assertEqual(producer.stored(1), list(range(producer.rounds * Producer.BURST)))
+            self.assertGreater(agent.metric("repeats_total"), 0)
