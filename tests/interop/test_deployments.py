@@ -169,9 +169,9 @@ class Containers(unittest.TestCase):
             subprocess.run([sys.executable, "-m", "venv", tools], check=True)
             subprocess.run([tools / "bin/pip", "-q", "install", "kubernetes-validate==1.37.0"],
                            check=True)
-        said = subprocess.check_output([tools / "bin/kubernetes-validate", "--strict", *MANIFESTS],
-                                       text=True)
-        self.assertEqual(said.count("passed for resource"), 7, said)
+        said = subprocess.check_output([tools / "bin/kubernetes-validate", "--strict", *MANIFESTS,
+                                        ROOT / "deploy/kubernetes/agent-sidecar.yaml"], text=True)
+        self.assertEqual(said.count("passed for resource"), 8, said)
 
     def test_a_kubernetes_pod_is_drained_and_replaced(self):
         require("haproxy")

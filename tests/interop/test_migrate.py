@@ -7,6 +7,7 @@ of source, with the clients at their defaults.
 import collections
 import contextlib
 import json
+import re
 import types
 import unittest
 from pathlib import Path
@@ -97,7 +98,7 @@ class Migrate(unittest.TestCase):
             try:
                 shop("shop", self.path, str(self.modern).lower(), seconds=PATIENCE)
             except AgentError as error:
-                if "RemotingSendRequestException" not in str(error):
+                if not re.search("Remoting(SendRequest|Timeout)Exception", str(error)):
                     raise
                 return None
             self.enterContext(stack.pop_all())

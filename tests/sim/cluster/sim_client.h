@@ -31,6 +31,7 @@ struct sim_client {
     bool stopping;
     uint32_t busy; /* Threads that have not come to their end. */
     uv_sem_t stop;
+    struct sim_agent *agent; /* Or NULL. */
     struct raftmq_client *raftmq;
     struct raftmq_producer *producer;
     struct raftmq_consumer *consumer;

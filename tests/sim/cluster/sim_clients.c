@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/sim_clients.h"
 
 #include "common/remoting/codes.h"
+#include "tests/sim/cluster/sim_agent.h"
 #include "tests/sim/cluster/sim_client.h"
 #include "tests/sim/cluster/sim_lite.h"
 #include "tests/sim/cluster/sim_nodes.h"
@@ -124,7 +125,7 @@ static void open_all(struct sim_client *client)
 {
     struct raftmq_error error;
     const struct raftmq_client_options options = {
-        .nameservers = sim_nameserver_addresses(),
+        .nameservers = sim_agent_start(client),
         .instance_name = client->host->name,
         .timeout_ms = sim_between(SIM_LOAD, 800, 4000),
         .worker_threads = 2,
@@ -178,6 +179,7 @@ static void client_main(void *argument)
     raftmq_consumer_close(client->consumer);
     raftmq_producer_close(client->producer);
     raftmq_client_close(client->raftmq);
+    sim_agent_stop(client);
     uv_sem_destroy(&client->stop);
     sim_process_die(SIM_EXIT);
 }

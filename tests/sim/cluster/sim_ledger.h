@@ -149,12 +149,14 @@ struct ledger_group {
     struct map topics;
     struct map queues;
     struct map halves;
-    struct buf grants;     /* The digests of granted claims. */
-    struct map copies;     /* Of plain messages, by id. */
-    struct map offsets;    /* Of consumer groups. */
-    struct list order;     /* struct ledger_half.in_order */
-    struct map recognised; /* Messages of topics with a window, by topic and UNIQ_KEY. */
-    struct map delayed;    /* By position, also those that have fired. */
+    struct buf grants; /* The digests of granted claims. */
+    struct map copies; /* Of plain messages, by id. */
+    struct map serials;
+    uint64_t unnumbered_ms; /* Until when it stored messages without serials; or 0. */
+    struct map offsets;     /* Of consumer groups. */
+    struct list order;      /* struct ledger_half.in_order */
+    struct map recognised;  /* Messages of topics with a window, by topic and UNIQ_KEY. */
+    struct map delayed;     /* By position, also those that have fired. */
     uint64_t delayed_waiting;
     struct map banned;        /* Recalled timers, by digest. */
     struct map popped;        /* By consumer groups, and not acknowledged. */
@@ -182,6 +184,7 @@ struct ledger_counts {
     uint64_t elections;
     uint64_t messages;
     uint64_t halves;
+    uint64_t repeats; /* Of a serial. */
     uint64_t half_duplicates;
     uint64_t twins; /* Half messages that ended as duplicates of one in another group. */
     uint64_t operator_claims;

@@ -116,4 +116,9 @@ void ledger_cuts_close(struct ledger_group *group);
 /* Attempts before a half may be given up. */
 uint32_t ledger_check_max(void);
 
+/* sim_ledger_serial.c: whether an operation is applied. `rest` stands behind it. */
+bool ledger_serial_admits(struct ledger_group *group, const struct operation *operation,
+                          struct entry_reader rest);
+void ledger_serials_close(struct ledger_group *group);
+
 #endif

@@ -663,7 +663,9 @@ void ledger_model_apply(struct ledger_group *group, const struct ledger_entry *e
     enum status status = entry_reader_init(&reader, slice_of(entry->payload, entry->size));
     group->clock_ms = reader.time_ms > group->clock_ms ? reader.time_ms : group->clock_ms;
     while (status == STATUS_OK && (status = entry_reader_next(&reader, &operation)) == STATUS_OK) {
-        apply_operation(group, &operation, entry->position);
+        if (ledger_serial_admits(group, &operation, reader)) {
+            apply_operation(group, &operation, entry->position);
+        }
     }
     if (group->next_rule.id != group->rule.id) {
         group->rule = group->next_rule;
@@ -705,6 +707,7 @@ void ledger_model_close(struct ledger_group *group)
     ledger_delays_close(group);
     ledger_recognised_close(group);
     ledger_cuts_close(group);
+    ledger_serials_close(group);
     ledger_pops_close(group);
     ledger_lite_close(group);
     map_close(&group->topics);

@@ -132,6 +132,7 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("messages", r->ledger.messages)                                                              \
     X("messages stored again", r->ledger.duplicates)                                               \
     X("messages recognised", r->ledger.recognised)                                                 \
+    X("repeats of a serial", r->ledger.repeats)                                                    \
     X("halves", r->ledger.halves)                                                                  \
     X("halves sent again", r->ledger.half_duplicates)                                              \
     X("twins in other groups", r->ledger.twins)                                                    \

@@ -67,6 +67,7 @@ struct sim_plan {
     bool names;          /* With `lineages`: the history is that of sim_names.h. */
     bool archive;        /* The nodes have one, in the store of sim_objects.h. */
     bool history;        /* Topics change their retention, and are purged. */
+    bool agents;         /* Most clients have one. */
     bool lmqs;           /* Some plain messages also go to LMQs. */
     bool priorities;     /* Some have a priority. */
     uint32_t level;      /* featureLevelMax; 0: none. */

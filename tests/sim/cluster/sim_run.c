@@ -230,6 +230,7 @@ static void draw_plan(struct sim_plan *plan, const struct sim_run_options *optio
     if (features & SIM_WITH(NAMES)) {
         sim_plan_draw_names(plan);
     }
+    plan->agents = features & SIM_WITH(AGENTS);
     plan->archive = features & SIM_WITH(ARCHIVE);
     if (features & SIM_WITH(HISTORY)) {
         sim_plan_draw_history(plan);

@@ -100,6 +100,7 @@ static void batches_that_were_not_logged_are_stored_in_order(void **state)
     begin_next_term();
     harness_commit(harness);
     expect(STATUS_OK, 1);
+    harness_commit(harness); // A new leader gets one batch at first.
     expect(STATUS_OK, 2);
     assert_int_equal(stored(), 3);
 }
@@ -120,6 +121,7 @@ static void a_client_and_its_follower_may_both_repeat(void **state)
     send_order(&(struct serial){.sender = 7, .sequence = 1, .age_ms = 1});
     harness_commit(harness);
     expect(STATUS_OK, 0);
+    harness_commit(harness);
     expect(STATUS_OK, 0);
     assert_int_equal(stored(), 1);
 }

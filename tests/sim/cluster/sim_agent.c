@@ -1,0 +1,176 @@
+#include "tests/sim/cluster/sim_agent.h"
+
+#include "admin/agent/groups.h"
+#include "common/base/config_syntax.h"
+#include "common/base/feature_level.h"
+#include "common/net/remote.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/response_status.h"
+#include "common/remoting/send_header.h"
+#include "common/remoting/signature.h"
+#include "tests/sim/cluster/sim_ledger.h"
+#include "tests/sim/cluster/sim_nodes.h"
+#include "tests/sim/cluster/sim_order.h"
+#include "tests/sim/cluster/sim_tenants.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum { BURST = 6, STEP_MS = 40, TIMEOUT_MS = 60000 };
+
+struct sim_agent {
+    struct sim_client *client;
+    char address[HOST_TEXT_SIZE];
+    uv_thread_t thread;
+    uv_loop_t loop;
+    uv_timer_t timer;
+    bool stopping;
+    struct agent agent;
+    struct rpc *rpc;
+    struct remote *remote;
+    struct signer signer;
+    struct ledger_group *group;
+    bool ordered; /* The burst began at feature level 4. */
+    size_t sent;
+    size_t ended;
+    struct stock_send {
+        struct sim_agent *owner;
+        uint64_t id;
+        int64_t offset; /* -1: it was not acknowledged. */
+    } sends[BURST];
+};
+
+static void check_order(const struct sim_agent *sim)
+{
+    int64_t last = -1;
+    for (size_t i = 0; sim->ordered && i < BURST; i++) {
+        const struct stock_send *send = &sim->sends[i];
+        if (send->offset >= 0 && send->offset <= last) {
+            sim_violation("agent", "message %" PRIx64 " has overtaken an earlier one", send->id);
+        }
+        last = send->offset >= 0 ? send->offset : last;
+    }
+}
+
+static void on_response(void *context, enum status status, const struct command *response)
+{
+    struct stock_send *send = context;
+    struct sim_agent *sim = send->owner;
+    status = status == STATUS_OK ? response_status(response) : status;
+    if (status == STATUS_OK) {
+        ASSERT(command_i64(response, "queueOffset", true, &send->offset) == STATUS_OK);
+        ledger_acknowledged(sim->group, slice_text(ORDER_TOPIC), 0, send->offset, send->id, 1);
+        sim->client->counts->acknowledged++;
+    } else if (status_retry(status) != RETRY_UNKNOWN_OUTCOME &&
+               ledger_copies(sim->group, send->id) > 0) {
+        sim_violation("agent", "message %" PRIx64 " is stored, but was rejected with %s", send->id,
+                      status_name(status));
+    }
+    sim->client->busy--;
+    if (++sim->ended == BURST) {
+        check_order(sim);
+        sim->sent = sim->ended = 0;
+    }
+}
+
+static void send_next(struct sim_agent *sim)
+{
+    struct sim_client *client = sim->client;
+    char body[LEDGER_TAG_SIZE + 1];
+    struct command request;
+    struct send_numbers numbers;
+    struct credentials credentials = {0};
+    const struct send_header header = {.producer_group = slice_text("STOCK"),
+                                       .topic = slice_text(ORDER_TOPIC),
+                                       .max_reconsume_times = -1};
+    sim->ordered = sim->sent == 0 ? sim->group->feature_level >= FEATURE_LEVEL_4 : sim->ordered;
+    struct stock_send *send = &sim->sends[sim->sent++];
+    *send = (struct stock_send){
+        sim, ((uint64_t)client->host->index << 40) + ++client->counts->sends, -1};
+    ledger_tag(LEDGER_PLAIN, send->id, body);
+    command_init_request(&request, REQUEST_SEND_MESSAGE_V2, 0);
+    send_header_encode(&header, &numbers, &request);
+    request.body = slice_of(body, LEDGER_TAG_SIZE);
+    ASSERT(name_set(&credentials.access_key, slice_text(sim_access_key())) &&
+           name_set(&credentials.secret_key, slice_text(sim_secret_key())));
+    command_sign(&request, &credentials, &sim->signer);
+    client->busy++;
+    enum status status = remote_call(sim->remote, &request, TIMEOUT_MS, on_response, send);
+    if (status != STATUS_PENDING) {
+        on_response(send, STATUS_CONNECT_FAILED, NULL);
+    }
+}
+
+static void on_closed(void *context)
+{
+    rpc_close(context);
+}
+
+static void on_step(uv_timer_t *timer)
+{
+    struct sim_agent *sim = timer->data;
+    if (sim->stopping) {
+        uv_close((uv_handle_t *)timer, NULL);
+        remote_close(sim->remote, on_closed, sim->rpc);
+        agent_close(&sim->agent);
+        return;
+    }
+    while (sim->client->kind == SIM_CLIENT_PLAIN && !sim_hushed() && sim->sent < BURST &&
+           sim_one_in(SIM_LOAD, 2)) {
+        send_next(sim);
+    }
+}
+
+static void agent_main(void *argument)
+{
+    static const struct remote_events no_events = {0};
+    struct sim_agent *sim = argument;
+    struct agent_options options = {.loop = &sim->loop,
+                                    .random = random_system(),
+                                    .hold_ms = sim_between(SIM_LOAD, 200, AGENT_HOLD_DEFAULT_MS)};
+    struct slice rest = slice_text(sim_nameserver_addresses());
+    for (struct slice item; config_next_item(&rest, ';', &item);) {
+        ASSERT(host_parse(item, &options.nameservers.hosts[options.nameservers.count++]) ==
+               STATUS_OK);
+    }
+    ASSERT(host_parse(slice_text(sim->address), &options.listen) == STATUS_OK);
+    ASSERT(uv_loop_init(&sim->loop) == 0 && uv_timer_init(&sim->loop, &sim->timer) == 0);
+    ASSERT(agent_open(&sim->agent, &options) == STATUS_OK);
+    sim->group =
+        ledger_group(slice_text(sim_group_name(sim_draw(SIM_LOAD, sim->client->plan->groups))));
+    sim->rpc = rpc_new(&sim->loop, BURST);
+    sim->remote = remote_new(&(struct remote_options){
+        .loop = &sim->loop,
+        .rpc = sim->rpc,
+        .host = agent_group_address(options.listen, name_slice(&sim->group->name)),
+        .events = &no_events,
+        .random = &options.random});
+    sim->timer.data = sim;
+    uv_timer_start(&sim->timer, on_step, STEP_MS, STEP_MS);
+    uv_run(&sim->loop, UV_RUN_DEFAULT);
+    agent_free(&sim->agent);
+    signer_close(&sim->signer);
+    ASSERT(uv_loop_close(&sim->loop) == 0);
+}
+
+const char *sim_agent_start(struct sim_client *client)
+{
+    client->agent = NULL;
+    if (!client->plan->agents || sim_one_in(SIM_LOAD, 4)) {
+        return sim_nameserver_addresses();
+    }
+    struct sim_agent *sim = client->agent = mem_zalloc(sizeof *sim);
+    sim->client = client;
+    host_text((struct host){client->host->address, SIM_NAMESERVER_PORT, NULL}, sim->address);
+    ASSERT(uv_thread_create(&sim->thread, agent_main, sim) == 0);
+    return sim->address;
+}
+
+void sim_agent_stop(struct sim_client *client)
+{
+    if (client->agent != NULL) {
+        client->agent->stopping = true;
+        uv_thread_join(&client->agent->thread);
+        free(client->agent);
+    }
+}
