@@ -4,6 +4,7 @@
 #include "broker/machine/lite_life.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/mirror_life.h"
+#include "broker/machine/queues/key_window.h"
 #include "broker/machine/queues/late_copies.h"
 #include "broker/machine/queues/window.h"
 
@@ -62,6 +63,7 @@ static void messages_foresee(const struct machine *machine, struct slice rest, b
         if (topics_change || (topic != NULL && topic->unique_window_s > 0)) {
             window_foresee(machine, topic, &message);
         }
+        key_window_foresee(machine, topic, &message);
         (void)late_copy_is_recalled(machine, &message);
         (void)late_copy_is_cancelled(machine, &message, 0);
     }

@@ -9,6 +9,7 @@
 #include "common/base/crc32c.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/idempotent.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/response_status.h"
@@ -365,6 +366,8 @@ enum cli_exit topic_part_create(struct source *source, struct topic_part *part)
         topic_attributes_read(buf_slice(&part->topic->attributes), &body, &count);
     for (size_t i = 0; i < count; i++) {
         if (!slice_equals_text(pairs[i].name, ATTRIBUTE_WITHDRAW) &&
+            !slice_equals_text(pairs[i].name, ATTRIBUTE_HOMES) &&
+            !slice_equals_text(pairs[i].name, ATTRIBUTE_KEY_WINDOW) &&
             !slice_equals_text(pairs[i].name, ATTRIBUTE_RESTORE)) {
             buf_printf(&changes, "%s+%.*s=%.*s", changes.size == 0 ? "" : ",",
                        SLICE_ARGS(pairs[i].name), SLICE_ARGS(pairs[i].value));

@@ -290,7 +290,11 @@
         "With `user`, only that user, also from the record")                                       \
     SERVED(CATCH_UP, 7311, HERE, ACL_ALL, NODE, NOTHING, 0, process_catch_up,                      \
         "",                                                                                        \
-        "From a follower that was away: `index`, the entry that it must apply before it serves")
+        "From a follower that was away: `index`, the entry that it must apply before it serves")   \
+    SERVED(SEND_HOME, 7399, HERE, ACL_ALL, NODE, MESSAGES, REQ_SENDS | REQ_WRITES, process_send,   \
+        "those of SEND_MESSAGE_V2, `bornHost`, `user`",                                            \
+        "From another broker group: an authorized send whose [key](idempotent-topics.md) has its " \
+        "home here. It counts for the quotas of `user`")
 // clang-format on
 
 #endif

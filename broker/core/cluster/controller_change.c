@@ -6,6 +6,7 @@
 #include "broker/machine/state/rows.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/remoting/idempotent.h"
 #include "common/remoting/names.h"
 #include "common/remoting/reserve_time.h"
 
@@ -121,6 +122,13 @@ static bool has_own_retention(const struct item *mirror)
            reserve_time_of(row.config.attributes) != RESERVE_DEFAULT;
 }
 
+static bool has_home_in(const struct item *mirror, struct slice group)
+{
+    struct topic_row row;
+    return topic_row_decode(mirror->value, &row) == STATUS_OK &&
+           homes_include(idempotence_of(row.config.attributes).homes, group);
+}
+
 static bool is_elsewhere(const struct controller *controller, const struct topology_group *own,
                          struct slice key)
 {
@@ -155,6 +163,9 @@ static void count_topics(const struct controller *controller, struct change *cha
             continue;
         }
         change->topics++;
+        if (has_home_in(item, change->group)) {
+            (void)name_set(&change->idempotent_topic, slice_from(key, 1));
+        }
         if (has_own_retention(item) && name_set(&change->kept_topic, slice_from(key, 1))) {
             change->kept_topics++;
         }

@@ -444,6 +444,12 @@ static void plan_retire_group(struct planning *planning)
                   ", such as %s. Put them on another group, or delete them.",
                   name, change->sole_topics, change->sole_topic.text);
     }
+    if (change->idempotent_topic.size > 0) {
+        plan_note(planning, change->force ? NOTE_WARNING : NOTE_BLOCKER,
+                  "%s is a home of idempotency keys, whose sends would fail. Run `raftmq topic "
+                  "idempotent %s --off`.",
+                  name, change->idempotent_topic.text);
+    }
     if (planning->plan->blockers > 0 || !begin(planning, KIND_RETIRE_GROUP, group->number)) {
         return;
     }

@@ -40,7 +40,8 @@ struct change {
     struct name sole_topic;
     uint64_t kept_topics; /* Those with a retention of their own. */
     struct name kept_topic;
-    bool names_topic; /* To add a group: a topic has its name. */
+    struct name idempotent_topic; /* One whose keys have their home there; or empty. */
+    bool names_topic;             /* To add a group: a topic has its name. */
 };
 
 enum note_kind {

@@ -13,6 +13,7 @@
 #include "broker/core/metadata/route_replies.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/metadata/topic_changes.h"
+#include "broker/core/metadata/topic_homes.h"
 #include "broker/core/metadata/topic_losses.h"
 #include "broker/core/metadata/topic_tables.h"
 #include "broker/core/quota/quotas.h"
@@ -159,7 +160,8 @@ static enum status check_spec(struct broker *broker, struct request *request,
                             "0 to 7",
                             QUEUES_PER_TOPIC_MAX);
     }
-    return check_rights(broker, request, spec);
+    status = topic_homes_check(broker, request, spec);
+    return status == STATUS_OK ? check_rights(broker, request, spec) : status;
 }
 
 /* Write queues cancel a withdrawal. The spec may borrow from the buffer, before and after. */

@@ -4,6 +4,7 @@
 #include "common/base/decimal.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/idempotent.h"
 #include "common/remoting/reserve_time.h"
 
 #include <stdio.h>
@@ -14,7 +15,8 @@ static const char *const known_keys[] = {
     "queue.type",          "cleanup.policy",  "message.type",
     TOPIC_RESERVE_TIME,    unique_window_key, ATTRIBUTE_WITHDRAW,
     TOPIC_LITE_EXPIRATION, TOPIC_LITE_QUOTA,  TOPIC_RESERVE_EXTEND_ONLY,
-    unique_author_key,     ATTRIBUTE_RESTORE};
+    unique_author_key,     ATTRIBUTE_RESTORE, ATTRIBUTE_HOMES,
+    ATTRIBUTE_KEY_WINDOW};
 enum { KNOWN_COUNT = sizeof known_keys / sizeof known_keys[0], VALUE_SIZE_MAX = 1024 };
 
 const struct text_pair *topic_attributes_read(struct slice json, struct body *body, size_t *count)
@@ -157,6 +159,16 @@ static bool is_choice(struct slice key, struct slice value)
     return !slice_equals_text(key, TOPIC_RESERVE_EXTEND_ONLY) || slice_equals_text(value, "true");
 }
 
+/* False if it is an attribute of idempotent topics, and the value is not valid. */
+static bool suits_idempotence(struct slice key, struct slice value)
+{
+    static_assert((int)KEY_WINDOW_MAX_S == (int)UNIQUE_WINDOW_MAX_S, "window_of() reads both");
+    if (slice_equals_text(key, ATTRIBUTE_HOMES)) {
+        return homes_valid(value);
+    }
+    return !slice_equals_text(key, ATTRIBUTE_KEY_WINDOW) || window_of(value) > 0;
+}
+
 static enum status apply_one(struct slice change, struct slice *values)
 {
     if (change.size < 2 || (change.data[0] != '+' && change.data[0] != '-')) {
@@ -184,7 +196,7 @@ static enum status apply_one(struct slice change, struct slice *values)
     if (adds && slice_equals_text(key, ATTRIBUTE_WITHDRAW) && !read_grace(value, &grace_s)) {
         return STATUS_INVALID_ARGUMENT;
     }
-    if (adds && !is_choice(key, value)) {
+    if (adds && !(is_choice(key, value) && suits_idempotence(key, value))) {
         return STATUS_INVALID_ARGUMENT;
     }
     // A topic keeps a value that an earlier release accepted.

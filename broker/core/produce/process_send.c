@@ -1,4 +1,4 @@
-/* SEND_MESSAGE (10), SEND_MESSAGE_V2 (310), SEND_BATCH_MESSAGE (320).
+/* SEND_MESSAGE (10), SEND_MESSAGE_V2 (310), SEND_BATCH_MESSAGE (320), RAFTMQ_SEND_HOME.
  *
  * Checks in RocketMQ's order, then the message is built in its stored layout right inside the open
  * batch: its body is copied once from the frame and never again on this replica.
@@ -15,6 +15,8 @@
 #include "broker/core/produce/send_batch.h"
 #include "broker/core/produce/send_cancel.h"
 #include "broker/core/produce/send_delay.h"
+#include "broker/core/produce/send_home.h"
+#include "broker/core/produce/send_key.h"
 #include "broker/core/produce/send_lite.h"
 #include "broker/core/produce/send_priority.h"
 #include "broker/core/produce/send_properties.h"
@@ -43,6 +45,8 @@ struct send {
     struct send_delay delay;
     struct name dead_letter; /* Where it goes instead, if it was tried often enough; else empty. */
     int32_t queue_id;
+    int64_t stamp; /* Of a single message with an idempotency key; else 0. */
+    struct send_origin origin;
     struct operation_lite lite;  /* If it has names. */
     struct slice unique_key;     /* Borrows; empty if the client gave none. */
     struct slice transaction_id; /* What the answer tells. Borrows, of a half from the scratch. */
@@ -63,7 +67,7 @@ static void on_stored(struct broker *broker, const struct waiter *waiter,
 
 enum status process_send(struct broker *broker, struct request *request)
 {
-    struct send send = {0};
+    struct send send = {.origin = send_origin_of(request)};
     enum status status = send_header_decode(request->command, &send.header);
     if (status != STATUS_OK) {
         return request_fail(request, status,
@@ -89,6 +93,12 @@ enum status process_send(struct broker *broker, struct request *request)
                                                   send.half || send.delay.out_ms == 0 ? 0 : due_ms,
                                                   send.header.born_time_ms};
         return send_cancel(broker, request, &cancellation);
+    }
+    if (send_key_asked(send.header.properties)) {
+        status = send_key_route(broker, request, &send.header, send.half, &send.stamp);
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
     return send.header.batch ? append_batch(broker, request, &send)
                              : append_single(broker, request, &send);
@@ -463,6 +473,7 @@ static struct quota_send usage_of(const struct request *request, const struct se
 {
     return (struct quota_send){
         .topic = send->header.topic,
+        .user = send->origin.user,
         .messages = messages,
         .bytes = request->command->body.size + send->header.properties.size,
         .creates_topic = send->create && send->dead_letter.size == 0,
@@ -487,12 +498,13 @@ static enum status append_single(struct broker *broker, struct request *request,
         .flag = send.header.flag,
         .sys_flag = stored_sys_flag(&send.header),
         .born_time_ms = send.header.born_time_ms,
-        .born_host = request->channel->host,
+        .born_host = send.origin.host,
         .reconsume_times = send.header.reconsume_times,
         .body = request->command->body,
         .topic = send.header.topic,
     };
     message.properties = build_properties(broker, &send, key, properties);
+    send_key_seal(&message, send.stamp, &broker->produce->send_scratch.sealed);
     if (message.properties.size > MESSAGE_PROPERTIES_MAX) {
         return request_fail(request, STATUS_MESSAGE_ILLEGAL,
                             "the properties have %zu bytes with those the broker adds, at most %d "
@@ -535,7 +547,7 @@ static enum status append_batch(struct broker *broker, struct request *request,
         .queue_id = send->queue_id,
         .sys_flag = stored_sys_flag(&send->header),
         .born_time_ms = send->header.born_time_ms,
-        .born_host = request->channel->host,
+        .born_host = send->origin.host,
         .reconsume_times = send->header.reconsume_times,
         .topic = send->header.topic,
     };
@@ -557,7 +569,10 @@ static enum status append_batch(struct broker *broker, struct request *request,
     }
     struct buf *entry;
     const struct quota_send usage = usage_of(request, send, shape.count);
-    status = quota_admit_send(broker, request, &usage);
+    if (shape.has_keys) {
+        status = send_key_route(broker, request, &send->header, false, &common.queue_offset);
+    }
+    status = status == STATUS_OK ? quota_admit_send(broker, request, &usage) : status;
     if (status == STATUS_OK) {
         status = proposer_begin(&broker->proposer, shape.stored_size + 256, &entry);
     }

@@ -4,6 +4,7 @@
 
 #include "broker/core/produce/receipts.h"
 #include "broker/core/produce/scheduler.h"
+#include "broker/core/produce/send_home.h"
 #include "broker/core/produce/send_scratch.h"
 #include "broker/core/service.h"
 
@@ -11,6 +12,7 @@ struct produce_state {
     struct scheduler scheduler;
     struct recaller *recaller;
     struct receipts receipts;
+    struct home_sends home_sends;
     struct send_scratch send_scratch;
 };
 

@@ -1,6 +1,7 @@
 #include "broker/core/produce/send_batch.h"
 
 #include "broker/core/produce/send_delay.h"
+#include "broker/core/produce/send_key.h"
 #include "broker/core/produce/send_lite.h"
 #include "broker/core/produce/send_priority.h"
 #include "broker/core/produce/send_properties.h"
@@ -66,6 +67,10 @@ enum status send_batch_measure(struct slice body, const struct message *common,
             return STATUS_MESSAGE_ILLEGAL;
         }
         const char *error = send_properties_read(message.properties, true).error;
+        if (error == NULL && send_key_asked(message.properties)) {
+            shape->has_keys = true;
+            error = send_key_flaw(message.properties);
+        }
         if (error != NULL) {
             shape->trouble = error;
             return STATUS_MESSAGE_ILLEGAL;
@@ -100,15 +105,18 @@ struct stored_context *send_batch_append(struct slice body, const struct message
     context->sizes = mem_alloc(shape->count * sizeof context->sizes[0]);
     context->count = shape->count;
     struct buf scratch = {0};
+    struct buf sealed = {0};
     size_t at = 0;
     for (uint32_t i = 0; i < shape->count; i++) {
         bool more = next_item(body, &at, &message);
         ASSERT(more);
         drop_handle(&message, &scratch);
+        send_key_seal(&message, common->queue_offset, &sealed);
         context->sizes[i] = (uint32_t)message_size(&message);
         message_encode(&message, out);
     }
     buf_close(&scratch);
+    buf_close(&sealed);
     return context;
 }
 

@@ -10,6 +10,7 @@ struct batch_shape {
     uint32_t count;
     size_t stored_size;  /* Of all messages when stored, at most. */
     int32_t priority;    /* As send_priority_read(); PRIORITY_INVALID if the messages differ. */
+    bool has_keys;       /* Some message has an idempotency key. */
     const char *trouble; /* On error: what is wrong, for the client. */
 };
 
@@ -29,7 +30,8 @@ struct stored_context {
     char transaction_id[];
 };
 
-/* Append the stored messages of a measured batch; the returned context is the caller's. */
+/* Append the stored messages of a measured batch; the returned context is the caller's. The
+ * queue offset of `common` is the stamp for those with a key (send_key.h). */
 struct stored_context *send_batch_append(struct slice body, const struct message *common,
                                          const struct batch_shape *shape, struct buf *out);
 

@@ -31,6 +31,7 @@ void send_scratch_close(struct send_scratch *scratch)
 {
     buf_close(&scratch->properties);
     buf_close(&scratch->ids);
+    buf_close(&scratch->sealed);
     while (scratch->spare_count > 0) {
         free(scratch->spares[--scratch->spare_count]);
     }

@@ -9,7 +9,8 @@
 enum { SPARE_CONTEXTS_MAX = LIMITS_PICK(1024, 4) };
 
 struct send_scratch {
-    struct buf properties; /* The content of both is valid within one request. */
+    struct buf properties; /* The content of these is valid within one request. */
+    struct buf sealed;
     struct buf ids;
     /* A whole entry's are freed at once, which is more than the allocator's own cache takes. */
     struct stored_context *spares[SPARE_CONTEXTS_MAX];

@@ -286,6 +286,13 @@ static enum status pace_send(struct broker *broker, struct request *request,
     return waits ? STATUS_PENDING : STATUS_OK;
 }
 
+static struct subject sender_of(const struct broker *broker, const struct request *request,
+                                const struct quota_send *send)
+{
+    return send->user.size > 0 ? subject_named(broker, QUOTA_USER, send->user)
+                               : subject_of_user(broker, request->channel);
+}
+
 enum status quota_admit_send(struct broker *broker, struct request *request,
                              const struct quota_send *send)
 {
@@ -295,7 +302,7 @@ enum status quota_admit_send(struct broker *broker, struct request *request,
         return broker_leads(broker) ? STATUS_OK : route_from_follower(broker, request, false);
     }
     const struct subject subjects[SEND_SUBJECTS] = {
-        subject_of_user(broker, request->channel), subject_named(broker, QUOTA_TOPIC, send->topic)};
+        sender_of(broker, request, send), subject_named(broker, QUOTA_TOPIC, send->topic)};
     bool creates = send->creates_topic && counts_as_topic(broker, send->topic);
     if (!broker_leads(broker) && behind) { // Just deposed: the earlier ones are about to follow.
         return throttle_hold(broker, throttle, request, send->topic, 0) ? STATUS_PENDING
@@ -363,7 +370,7 @@ struct waiter quota_watch_send(struct broker *broker, const struct request *requ
         return inner;
     }
     const struct subject subjects[SEND_SUBJECTS] = {
-        subject_of_user(broker, request->channel), subject_named(broker, QUOTA_TOPIC, send->topic)};
+        sender_of(broker, request, send), subject_named(broker, QUOTA_TOPIC, send->topic)};
     if (!counts_for_any(send, subjects)) {
         return inner;
     }

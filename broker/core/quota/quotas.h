@@ -38,6 +38,7 @@ struct quota_send {
     bool creates_topic;
     bool half;
     struct delay delay;
+    struct slice user; /* For whom another broker group sends; empty: the channel's user. */
 };
 
 WARN_UNUSED enum status quota_admit_send(struct broker *broker, struct request *request,

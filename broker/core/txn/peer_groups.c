@@ -83,7 +83,7 @@ static void add_configured(struct peer_groups *groups)
             const struct member_settings *own =
                 group_settings_member(&settings->groups[i], settings->node_id);
             if (own != NULL && slice_equals(name_slice(&settings->groups[i].name), text)) {
-                group->own = own->client_host;
+                group->near = group->own = own->client_host;
             }
         }
     }
@@ -103,12 +103,14 @@ static void add_recorded(struct peer_groups *groups, const struct topology *topo
         group->recorded = group->may_hold = true;
         group->retired = entry->state == GROUP_RETIRED;
         group->placed_count = 0;
+        group->near = (struct host){0};
         NODE_SET_FOREACH(id, &entry->replicas)
         {
             struct host host =
                 topology_address(topology, entry->number, topology->nodes[id].client_host);
             group->placed[group->placed_count] = host;
             group->placed_count += host.port != 0;
+            group->near = id == groups->broker->settings->node_id ? host : group->near;
         }
     }
 }

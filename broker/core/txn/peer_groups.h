@@ -19,11 +19,13 @@ struct peer_group {
     struct map_node node; /* By name. */
     struct name name;
     enum peer_kind kind;
-    bool configured; /* In the `groups` setting. */
-    bool recorded;   /* In the cluster record, and past its start. */
-    bool retired;    /* By the record: nobody asks it any more. */
-    bool may_hold;   /* False while a group of our cluster has not responded to us as a node. */
-    uint32_t turn;   /* Selects the replica to ask. */
+    bool configured;  /* In the `groups` setting. */
+    bool recorded;    /* In the cluster record, and past its start. */
+    bool retired;     /* By the record: nobody asks it any more. */
+    bool may_hold;    /* False while a group of our cluster has not responded to us as a node. */
+    uint32_t turn;    /* Selects the replica to ask. */
+    struct host near; /* Its replica on this node, by the record if there is one; port 0: none. */
+    uint64_t near_from_ms; /* Monotonic; that one has failed, and is avoided until then. */
     /* private from here */
     size_t registered_count;
     struct host registered[MEMBERS_MAX];

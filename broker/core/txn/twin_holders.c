@@ -15,7 +15,7 @@
 
 #include <stdlib.h>
 
-enum { SURVEY_PERIOD_MS = 5000, SURVEY_GAP_MS = 200 };
+enum { SURVEY_PERIOD_MS = 5000, SURVEY_GAP_MS = 200, NEAR_AVOIDED_MS = 1000 };
 /* A look costs more with each group, and a node leads more groups, too: so it looks less often. */
 enum { LOOK_GAP_PER_GROUP_MS = 8, LOOK_GAP_MAX_MS = 500 };
 
@@ -332,6 +332,33 @@ struct host twin_holders_next_host(struct twin_holders *holders, const struct na
     twin_holders_failed(holders, group);
     const struct peer_group *known = peer_groups_find(&holders->groups, name_slice(group));
     return known == NULL ? (struct host){0} : peer_group_host(known);
+}
+
+struct host twin_holders_nearest(struct twin_holders *holders, const struct name *group)
+{
+    const struct broker *broker = holders->broker;
+    if (holders->groups.term != broker->state.term) {
+        peer_groups_refresh(&holders->groups);
+    }
+    const struct peer_group *known = peer_groups_find(&holders->groups, name_slice(group));
+    if (known == NULL || known->retired) {
+        holders->list_soon |= known == NULL;
+        return (struct host){0};
+    }
+    return known->near.port != 0 && clock_monotonic_ms(broker->ports->clock) >= known->near_from_ms
+               ? known->near
+               : peer_group_host(known);
+}
+
+void twin_holders_avoid(struct twin_holders *holders, const struct name *group, struct host host)
+{
+    struct peer_group *known = peer_groups_find(&holders->groups, name_slice(group));
+    if (known != NULL && host_equals(host, known->near)) {
+        known->near_from_ms = clock_monotonic_ms(holders->broker->ports->clock) + NEAR_AVOIDED_MS;
+    }
+    if (known != NULL && host_equals(host, peer_group_host(known))) {
+        twin_holders_failed(holders, group);
+    }
 }
 
 static void on_forgotten(struct broker *broker, const struct waiter *waiter,

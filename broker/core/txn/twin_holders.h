@@ -48,6 +48,12 @@ void twin_holders_failed(struct twin_holders *holders, const struct name *group)
 /* The same, and returns that replica; port 0 if none is known. */
 struct host twin_holders_next_host(struct twin_holders *holders, const struct name *group);
 
+/* The replica to ask while a client waits: the one on this node, which cannot fall silent alone and
+ * follows its leader, or else another. Port 0: none is known, or the group is retired. */
+struct host twin_holders_nearest(struct twin_holders *holders, const struct name *group);
+/* That replica has failed. Many reports of one failure count once. */
+void twin_holders_avoid(struct twin_holders *holders, const struct name *group, struct host host);
+
 /* An operator says that a group is gone for good. Returns as a processor does.
  * Errors: STATUS_NOT_FOUND  it is not among them; STATUS_INVALID_ARGUMENT  it is in the `groups`
  *         setting; those of proposer_begin(). */

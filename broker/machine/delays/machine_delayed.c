@@ -7,6 +7,7 @@
 
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/lite_life.h"
+#include "broker/machine/queues/key_window.h"
 #include "broker/machine/queues/late_copies.h"
 #include "broker/machine/queues/window.h"
 #include "common/remoting/message.h"
@@ -27,6 +28,9 @@ void apply_delayed(struct machine *machine, const struct operation *operation,
     if (result->status == STATUS_OK &&
         (!delayed_has_room(machine) || window_needs_comparison(machine, operation, bytes))) {
         result->status = STATUS_OVERLOADED;
+    }
+    if (result->status == STATUS_OK && key_window_rejects(machine, queue->topic, &message)) {
+        result->status = STATUS_BUSY;
     }
     uint64_t due_ms = delay_end_ms(machine, &operation->delayed.delay);
     if (result->status == STATUS_OK && (late_copy_is_recalled(machine, &message) ||

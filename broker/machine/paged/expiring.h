@@ -13,6 +13,7 @@ enum { EXPIRING_NAME_MAX = 64, EXPIRING_VALUE_MAX = 256 }; /* Bytes. */
 /* A topic's window has the topic's id. */
 #define TABLE_PROCESSES (UINT64_MAX - 1)
 #define TABLE_JOINS (UINT64_MAX - 2)
+#define TABLE_OF_KEYS(topic_id) ((topic_id) | UINT64_C(1) << 62)
 #define TABLE_OF_RECALLS(topic_id) ((topic_id) | UINT64_C(1) << 63)
 
 struct expiring_key {

@@ -1,6 +1,7 @@
 /* MESSAGE: ordinary messages get the next offsets of their queues. */
 #include "broker/machine/machine_internal.h"
 
+#include "broker/machine/queues/key_window.h"
 #include "broker/machine/queues/late_copies.h"
 #include "broker/machine/queues/window.h"
 #include "common/remoting/message.h"
@@ -48,6 +49,9 @@ static enum status batch_check(struct machine *machine, struct slice body, uint3
         }
         if (late_copy_is_recalled(machine, &message)) {
             return STATUS_RECALLED;
+        }
+        if (key_window_rejects(machine, checked->queue->topic, &message)) {
+            return STATUS_BUSY;
         }
         queue_index_prefetch(checked->queue);
         checked->bytes = body.data;

@@ -5,7 +5,9 @@
 
 #include "broker/machine/old_window.h"
 #include "broker/machine/paged/expiring.h"
+#include "broker/machine/queues/key_window.h"
 #include "broker/machine/recalls.h"
+#include "common/remoting/idempotent.h"
 #include "common/remoting/properties.h"
 
 enum { ROW_KEY = 0, ROW_LONG_KEY = 1, ROW_DIGEST = 2, ROW_WITHDRAWN = 3 };
@@ -124,6 +126,7 @@ bool machine_key_names_message(const struct machine *machine, const struct messa
     const struct topic *topic = topic_find(machine, message->topic);
     enum key_author author = author_in(topic, message, key);
     return topic != NULL && topic->unique_window_s > 0 &&
+           !properties_find(message->properties, PROPERTY_STORED_KEY, &(struct slice){0}) &&
            (author == AUTHOR_APPLICATION || (author == AUTHOR_UNKNOWN && !process_known));
 }
 
@@ -200,6 +203,10 @@ static bool find_earlier(const struct machine *machine, const struct topic *topi
 struct arrival window_arrival(const struct machine *machine, const struct topic *topic,
                               struct slice bytes, struct slice key)
 {
+    if (is_homes_stamp((int64_t)be64_get(bytes.data + MESSAGE_AT_QUEUE_OFFSET)) &&
+        machine->feature_level >= FEATURE_LEVEL_4) {
+        return key_window_arrival(topic, bytes);
+    }
     struct arrival arrival = {.topic = topic, .author = AUTHOR_APPLICATION};
     arrival.key = topic->unique_window_s > 0 ? key : arrival.key;
     if (arrival.key.size > 0 && machine->feature_level >= FEATURE_LEVEL_4) {
@@ -217,6 +224,9 @@ struct arrival window_arrival(const struct machine *machine, const struct topic 
 bool window_repeats(struct machine *machine, const struct arrival *arrival,
                     struct operation_result *result)
 {
+    if (arrival->idempotency_key.size > 0) {
+        return key_window_repeats(machine, arrival, result);
+    }
     const struct topic *topic = arrival->topic;
     const struct unique *known = unique_find(machine, topic, arrival->key);
     struct message_digest scratch;
@@ -245,6 +255,10 @@ bool window_repeats(struct machine *machine, const struct arrival *arrival,
 void window_add(struct machine *machine, const struct arrival *arrival, uint64_t since_ms,
                 const struct operation_result *result)
 {
+    if (arrival->idempotency_key.size > 0) {
+        key_window_add(machine, arrival, result);
+        return;
+    }
     const struct topic *topic = arrival->topic;
     uint64_t now_ms = machine->meta.clock_ms;
     uint64_t until_ms = since_ms + (uint64_t)topic->unique_window_s * SECOND_MS;
@@ -288,6 +302,7 @@ void window_withdraw(struct machine *machine, uint64_t topic_id, uint64_t positi
     if (row.until_ms > machine->meta.clock_ms) {
         expiring_put(machine, &key, row);
     }
+    key_window_withdraw(machine, topic_id, position);
 }
 
 void window_foresee(const struct machine *machine, const struct topic *topic,

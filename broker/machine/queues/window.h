@@ -10,7 +10,8 @@
 /* A message on its way through the window. Borrows the topic and the message's bytes. */
 struct arrival {
     const struct topic *topic;
-    struct slice key; /* Empty: the window does not apply. */
+    struct slice key;             /* Empty: the window does not apply. */
+    struct slice idempotency_key; /* Not empty: key_window.h applies instead. */
     enum key_author author;
     struct fingerprint print;
     bool delayed; /* It may be withdrawn. */

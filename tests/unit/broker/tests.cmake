@@ -29,6 +29,8 @@ foreach(module claimer same_message contradictions)
   raftmq_unit_test(broker/core/txn/${module} LINK raftmq_core
                    SOURCES ${HALVES} ${CMAKE_CURRENT_LIST_DIR}/core/txn/twin_fixture.c)
 endforeach()
+raftmq_unit_test(broker/core/produce/idempotent LINK raftmq_core
+                 SOURCES ${HALVES} ${CMAKE_CURRENT_LIST_DIR}/core/txn/twin_fixture.c)
 raftmq_unit_test(broker/core/txn/checker SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/hostile SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/shares SOURCES ${HARNESS} LINK raftmq_core)

@@ -15,7 +15,7 @@ static void the_columns_of_a_row_agree(void **state)
         assert_int_not_equal(row->resource, ON_UNDECLARED);
         assert_int_equal(row->resource == ON_NODE, row->actions == ACL_ALL);
         if (request_changes(row->code) != CHANGES_NOTHING) {
-            assert_int_equal(row->actions & (ACL_GET | ACL_LIST), 0);
+            assert_true(row->resource == ON_NODE || (row->actions & (ACL_GET | ACL_LIST)) == 0);
             assert_false(request_has_trait(row->code, REQ_IN_RECORD));
             assert_false(request_has_trait(row->code, REQ_SALVAGES));
         }

@@ -1,0 +1,14 @@
+/* The rules by which a group becomes, and ceases to be, a home of an idempotent topic's keys
+ * (decision 0103). Leader only; loop thread only. */
+#ifndef BROKER_CORE_METADATA_TOPIC_HOMES_H
+#define BROKER_CORE_METADATA_TOPIC_HOMES_H
+
+#include "broker/core/channel/request.h"
+#include "broker/machine/operation.h"
+
+/* May the topic get this configuration? No other change of it may be under way.
+ * Errors, with a remark: STATUS_INVALID_ARGUMENT. */
+WARN_UNUSED enum status topic_homes_check(const struct broker *broker, struct request *request,
+                                          const struct topic_spec *spec);
+
+#endif

@@ -1,0 +1,29 @@
+/* The part of a topic's window (window.h) for messages with an idempotency key. It has its own
+ * table, whose end tells when the homes may change. Private to broker/machine; loop thread only. */
+#ifndef BROKER_MACHINE_QUEUES_KEY_WINDOW_H
+#define BROKER_MACHINE_QUEUES_KEY_WINDOW_H
+
+#include "broker/machine/queues/window.h"
+
+enum { STAMP_TAG = 0x8103, STAMP_TAG_SHIFT = 48 };
+
+static inline bool is_homes_stamp(int64_t queue_offset)
+{
+    return (uint64_t)queue_offset >> STAMP_TAG_SHIFT == STAMP_TAG;
+}
+
+/* Does the message have a key that the topic no longer takes here? Apply then rejects it. */
+bool key_window_rejects(const struct machine *machine, const struct topic *topic,
+                        const struct message *message);
+
+/* As their namesakes in window.h, for stamped messages. */
+struct arrival key_window_arrival(const struct topic *topic, struct slice bytes);
+bool key_window_repeats(struct machine *machine, const struct arrival *arrival,
+                        struct operation_result *result);
+void key_window_add(struct machine *machine, const struct arrival *arrival,
+                    const struct operation_result *result);
+void key_window_withdraw(struct machine *machine, uint64_t topic_id, uint64_t position);
+void key_window_foresee(const struct machine *machine, const struct topic *topic,
+                        const struct message *message);
+
+#endif
