@@ -67,6 +67,7 @@ static const struct cli_command *const nouns[] = {
     operation_commands,
     topic_commands,
     topic_place_commands,
+    topic_idempotent_commands,
     topic_lite_commands,
     topic_rates_commands,
     topic_history_commands,

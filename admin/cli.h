@@ -156,6 +156,7 @@ static inline const char *cli_hint(const struct cli *cli, const char *hint)
 extern const struct cli_command cluster_commands[];
 extern const struct cli_command topic_commands[];
 extern const struct cli_command topic_place_commands[];
+extern const struct cli_command topic_idempotent_commands[];
 extern const struct cli_command topic_lite_commands[];
 extern const struct cli_command topic_rates_commands[];
 extern const struct cli_command topic_history_commands[];

@@ -5,6 +5,7 @@
 #include "common/base/name.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/idempotent.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -250,6 +251,13 @@ bool topic_may_have_keys(const struct topic_config *config)
 enum cli_exit topic_write(struct cli *cli, const struct broker_data *broker,
                           const struct topic_config *config, const char *changes)
 {
+    return topic_write_flagged(cli, broker, config, changes, NULL);
+}
+
+enum cli_exit topic_write_flagged(struct cli *cli, const struct broker_data *broker,
+                                  const struct topic_config *config, const char *changes,
+                                  const char *flag)
+{
     struct command request;
     struct cli_reply reply = {0};
     struct buf scratch = {0};
@@ -267,6 +275,9 @@ enum cli_exit topic_write(struct cli *cli, const struct broker_data *broker,
     if (changes != NULL) { // Those that it does not name stay by themselves.
         command_add(&request, "attributes", slice_text(changes));
     }
+    if (flag != NULL) {
+        command_add(&request, flag, slice_text("true"));
+    }
     if (config->read_queues == 0 && config->write_queues == 0) {
         command_add(&request, FIELD_CLOSE_TOPIC, slice_text("true"));
     }
@@ -274,6 +285,14 @@ enum cli_exit topic_write(struct cli *cli, const struct broker_data *broker,
     cli_reply_close(&reply);
     buf_close(&scratch);
     return code;
+}
+
+void topic_tell_homes_stay(struct cli *cli, const char *topic, const struct topic_config *config)
+{
+    struct slice homes = topic_attribute(config, ATTRIBUTE_HOMES);
+    if (homes.size > 0) {
+        cli_fail(cli, CLI_OK, "the homes stay %.*s; " KEYS_CHOOSE_QUEUES, SLICE_ARGS(homes), topic);
+    }
 }
 
 enum cli_exit topic_copy(struct cli *cli, const struct topic_places *places,

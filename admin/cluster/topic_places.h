@@ -63,6 +63,14 @@ enum cli_exit topic_places_model(struct cli *cli, const struct topic_places *pla
     "ordering keys of %s move to other queues, so a key's new messages can overtake its unread "   \
     "ones"
 
+#define KEYS_CHOOSE_QUEUES                                                                         \
+    "messages of %s with an idempotency key go to any queue of the key's home, so they keep no "   \
+    "order, and batches of them are rejected"
+
+#define WINDOW_IS_PER_GROUP                                                                        \
+    "each broker group deduplicates by itself, so a send to %s that is retried at another one is " \
+    "stored twice despite unique.key.window; use one broker group, or `raftmq topic idempotent`"
+
 /* May producers choose this topic's queues by an ordering key? */
 bool topic_may_have_keys(const struct topic_config *config);
 /* Empty if it is not set. */
@@ -71,6 +79,13 @@ struct slice topic_attribute(const struct topic_config *config, const char *name
 /* Write all of `config` but its attributes, and make those `changes` (NULL: none) to them. */
 enum cli_exit topic_write(struct cli *cli, const struct broker_data *broker,
                           const struct topic_config *config, const char *changes);
+/* The same, with the request field `flag` set (NULL: none). */
+enum cli_exit topic_write_flagged(struct cli *cli, const struct broker_data *broker,
+                                  const struct topic_config *config, const char *changes,
+                                  const char *flag);
+
+/* Warns of what a further broker group means for the topic, if that is idempotent. */
+void topic_tell_homes_stay(struct cli *cli, const char *topic, const struct topic_config *config);
 
 /* Put the topic on a further broker group, with the attributes of `config` and then `changes`.
  * Its consumer groups' settings and request modes come along from the other places. */

@@ -8,6 +8,7 @@
 #include "admin/commands/topic_expiry.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
+#include "common/base/config_syntax.h"
 #include "common/remoting/body_topic.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
@@ -165,6 +166,39 @@ static void tell_effects(struct cli *cli, const struct topic_places *places,
     }
 }
 
+static bool will_have_window(const struct topic_place *model, const struct create_options *options)
+{
+    bool has = model != NULL && topic_attribute(&model->config, "unique.key.window").size > 0;
+    struct slice rest = slice_text(options->attributes == NULL ? "" : options->attributes);
+    for (struct slice change; config_next_item(&rest, ',', &change);) {
+        has = slice_starts_with(change, "+unique.key.window=") ||
+              (has && !slice_starts_with(change, "-unique.key.window"));
+    }
+    return has;
+}
+
+static void tell_deduplication(struct cli *cli, struct topic_places *places,
+                               const struct topic_place *model,
+                               const struct create_options *options)
+{
+    if (model != NULL && !broker_chosen(model->broker, options->broker)) {
+        topic_tell_homes_stay(cli, places->topic, &model->config);
+    }
+    if (!will_have_window(model, options)) {
+        return;
+    }
+    size_t holders = 0;
+    topic_places_survey(cli, places);
+    for (size_t i = 0; i < places->count; i++) {
+        const struct topic_place *place = &places->places[i];
+        holders += is_written(place, model, options) || place->holding == HOLDS ||
+                   (place->state == PLACE_PRESENT && !topic_place_closed(place));
+    }
+    if (holders > 1) {
+        cli_fail(cli, CLI_OK, WINDOW_IS_PER_GROUP, places->topic);
+    }
+}
+
 static enum cli_exit create_in(struct cli *cli, struct topic_places *places,
                                const struct create_options *options, json_t *rows)
 {
@@ -184,6 +218,7 @@ static enum cli_exit create_in(struct cli *cli, struct topic_places *places,
     if (model != NULL) {
         tell_effects(cli, places, model, options);
     }
+    tell_deduplication(cli, places, model, options);
     struct spread spread;
     spread_init(&spread);
     bool spreads = named == NULL && model == NULL;

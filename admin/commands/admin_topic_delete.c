@@ -9,6 +9,7 @@
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/idempotent.h"
 #include "common/remoting/lite_names.h"
 
 const struct cli_flag topic_delete_flags[] = {
@@ -104,6 +105,13 @@ static enum cli_exit leave_group(struct cli *cli, const char *topic,
     enum cli_exit code = topic_place_read(cli, topic, &place);
     if (code == CLI_OK && place.state == PLACE_ABSENT) {
         code = cli_fail(cli, CLI_NOT_FOUND, "%.*s has no topic %s", SLICE_ARGS(group->name), topic);
+    }
+    struct slice homes = topic_attribute(&place.config, ATTRIBUTE_HOMES);
+    if (code == CLI_OK && homes_include(homes, group->name)) {
+        code = cli_fail(cli, CLI_FAILED,
+                        "%.*s is a home of idempotency keys; delete the whole topic, or run "
+                        "`raftmq topic idempotent %s --off` first",
+                        SLICE_ARGS(group->name), topic);
     }
     if (code == CLI_OK && place.config.write_queues > 0 && topic_may_have_keys(&place.config)) {
         cli_fail(cli, CLI_OK, KEYS_MOVE, topic);

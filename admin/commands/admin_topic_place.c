@@ -170,10 +170,10 @@ static enum cli_exit expand(struct change *change)
         }
     }
     if (json_array_size(plan) > 0 && topic_attribute(config, "unique.key.window").size > 0) {
-        cli_fail(change->cli, CLI_OK,
-                 "each broker group deduplicates by itself, so a send to %s that is retried at "
-                 "another one is stored twice",
-                 places->topic);
+        cli_fail(change->cli, CLI_OK, WINDOW_IS_PER_GROUP, places->topic);
+    }
+    if (json_array_size(plan) > 0) {
+        topic_tell_homes_stay(change->cli, places->topic, config);
     }
     code = code == CLI_OK ? plan_confirm(change, json_incref(plan)) : code;
     json_decref(plan);

@@ -86,7 +86,8 @@ class Sdk:
 
     The body selects the type: fifo:KEY, rank:PRIORITY, lite:NAME, delay:TIME, recall:TIME, commit,
     rollback, or orphan-commit and orphan-rollback, which only the checker resolves. Consumers fail
-    on "poison", and a lite push consumer suspends once on "pause" if its SDK can.
+    on "poison", and a lite push consumer suspends once on "pause" if its SDK can. In Python,
+    once:KEY sets an idempotency key.
     """
 
     def __init__(self, name, home, jvm=QUICK_JVM):

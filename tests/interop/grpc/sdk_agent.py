@@ -66,6 +66,8 @@ class Agent:
             message.message_group = rest[0]
         elif kind == "lite":
             message.lite_topic = rest[0]
+        elif kind == "once":
+            message.add_property("RAFTMQ_IDEMPOTENCY_KEY", rest[0])
         elif kind == "rank":
             message.priority = int(rest[0])
         elif kind in ("delay", "recall"):
