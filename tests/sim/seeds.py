@@ -98,6 +98,7 @@ LEAST_OF_MIXED = list(dict.fromkeys(
     LEAST_AT_ALL + LEAST_OF_OPERATIONS + LEAST_OF_LINEAGES + LEAST_OF_NAMES + LEAST_OF_MIRRORS +
     LEAST_OF_ARCHIVES + LEAST_OF_HISTORY +
     ["messages read from LMQs", "messages with a priority", "groups upgraded",
+     "idempotency keys repeated",
      "seeds with --level-1", "seeds with --level-2", "seeds with --level-3"]))
 # At most four in a hundred mixed seeds have one of these, so it takes 3,000 to be sure.
 RARE_IN_MIXED = {

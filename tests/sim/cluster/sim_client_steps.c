@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/sim_client.h"
 #include "tests/sim/cluster/sim_forward.h"
 #include "tests/sim/cluster/sim_history.h"
+#include "tests/sim/cluster/sim_idempotent.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_lmq.h"
 #include "tests/sim/cluster/sim_nodes.h"
@@ -277,6 +278,9 @@ void sim_client_send_plain(struct sim_client *client)
     if (client->plan->lmqs && sim_one_in(SIM_LOAD, 3)) {
         send_by(client, sim_client_lmq);
         return;
+    }
+    if (client->plan->idempotent && sim_one_in(SIM_LOAD, 2)) {
+        sim_client_send_keyed(client, next_id(client));
     }
     if (client->plan->priorities && sim_one_in(SIM_LOAD, 3)) {
         send_by(client, sim_client_send_ranked);

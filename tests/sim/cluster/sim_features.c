@@ -34,11 +34,13 @@ static const struct {
     {SIM_WITH(LINEAGES), SIM_WITH(NAMES), "each script decides which nodes run"},
     {SIM_WITH(LINEAGES) | SIM_WITH(NAMES), SIM_WITH(OPERATIONS) | SIM_WITH(MIRROR),
      "the scripts of lineages and names decide which nodes run"},
-    {SCRIPTED, SIM_WITH(LMQS) | SIM_WITH(PRIORITIES), "a script has no ordinary clients"},
+    {SCRIPTED, SIM_WITH(LMQS) | SIM_WITH(PRIORITIES) | SIM_WITH(IDEMPOTENT),
+     "a script has no ordinary clients"},
     {SIM_WITH(LINEAGES), SIM_WITH(ARCHIVE), "the backup checker knows only one lineage of a group"},
     {SIM_WITH(LINEAGES) | SIM_WITH(NAMES), SIM_WITH(HISTORY),
      "these scripts expect that retention deletes nothing"},
     {SIM_WITH(OPERATIONS), SIM_WITH(LMQS), "unread LMQs may hold up a retirement"},
+    {SIM_WITH(OPERATIONS), SIM_WITH(IDEMPOTENT), "a home of keys cannot be retired"},
 };
 
 const char *sim_feature_option(enum sim_feature feature)

@@ -17,6 +17,7 @@
     X(HISTORY, "--history", 40)                                                                    \
     X(LMQS, "--lmqs", 35)                                                                          \
     X(PRIORITIES, "--priorities", 35)                                                              \
+    X(IDEMPOTENT, "--idempotent", 30)                                                              \
     X(LEVEL_1, "--level-1", 7)                                                                     \
     X(LEVEL_2, "--level-2", 10)                                                                    \
     X(LEVEL_3, "--level-3", 20)                                                                    \

@@ -3,6 +3,7 @@
 #include "common/base/crc32c.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
+#include "tests/sim/cluster/sim_idempotent.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
 #include "tests/sim/os/sim_memory.h"
 #include "tests/sim/os/sim_world.h"
@@ -52,6 +53,7 @@ void ledger_open(uint32_t check_max)
 {
     memset(&ledger, 0, sizeof ledger);
     ledger.check_max = check_max;
+    sim_idempotent_reset();
 }
 
 void ledger_drop_model(void)

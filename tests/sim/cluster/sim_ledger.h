@@ -210,6 +210,8 @@ struct ledger_counts {
     uint64_t lost_to_gaps;
     uint64_t seen_in_history;
     uint64_t duplicates; /* Plain messages that a client's retry stored again. */
+    uint64_t keys_repeated;
+    uint64_t keys_moved;
     uint64_t recognised; /* Messages sent again that were not stored again. */
     uint64_t delayed;
     uint64_t fired;

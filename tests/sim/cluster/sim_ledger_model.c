@@ -6,6 +6,7 @@
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "tests/sim/cluster/sim_history.h"
+#include "tests/sim/cluster/sim_idempotent.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
 #include "tests/sim/cluster/sim_lite.h"
 #include "tests/sim/cluster/sim_lmq.h"
@@ -140,7 +141,8 @@ static void apply_message(struct ledger_group *group, const struct operation *op
         if (!ledger_queue_exists(group, message.topic, message.queue_id)) {
             return; // Refused as a whole: the simulator's batches go to one queue.
         }
-        if (ledger_recognises(group, &message, position)) {
+        if (sim_idempotent_drops(group, &message, position) ||
+            ledger_recognises(group, &message, position)) {
             position += size;
             continue;
         }
@@ -404,6 +406,7 @@ static void apply_topic_put(struct ledger_group *group, const struct operation_t
     topic->queues = most;
     topic->queues_ever = most > topic->queues_ever ? most : topic->queues_ever;
     topic->window_s = (uint32_t)put->config.unique_window_s;
+    sim_idempotent_topic_put(group, put->config.name, put->config.attributes);
 }
 
 static void apply_topic_delete(struct ledger_group *group, struct slice name)

@@ -12,6 +12,7 @@
  *               [--archive]            the nodes have an archive, in a store with faults
  *               [--lmqs]               some messages also go to LMQs
  *               [--priorities]         some have a priority
+ *               [--idempotent]         others go to an idempotent topic
  *               [--level-N]            held at feature level 1, 2 or 3, for a while or for good
  *               [--light]              less load
  *               [--mixed]              the seed draws more of these features, and a short chaos
@@ -131,6 +132,8 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("entries", r->ledger.entries)                                                                \
     X("messages", r->ledger.messages)                                                              \
     X("messages stored again", r->ledger.duplicates)                                               \
+    X("idempotency keys repeated", r->ledger.keys_repeated)                                        \
+    X("keys with a new home", r->ledger.keys_moved)                                                \
     X("messages recognised", r->ledger.recognised)                                                 \
     X("halves", r->ledger.halves)                                                                  \
     X("halves sent again", r->ledger.half_duplicates)                                              \

@@ -69,6 +69,7 @@ struct sim_plan {
     bool history;        /* Topics change their retention, and are purged. */
     bool lmqs;           /* Some plain messages also go to LMQs. */
     bool priorities;     /* Some have a priority. */
+    bool idempotent;     /* Others go to an idempotent topic. */
     uint32_t level;      /* featureLevelMax; 0: none. */
     uint64_t upgrade_us; /* A node that starts after this time does not set it; 0: all do. */
     uint32_t racks;

@@ -240,6 +240,7 @@ static void draw_plan(struct sim_plan *plan, const struct sim_run_options *optio
     if (features & SIM_WITH(LMQS)) {
         sim_plan_draw_lmqs(plan);
     }
+    plan->idempotent = (features & SIM_WITH(IDEMPOTENT)) != 0;
     if (features & SIM_WITH(PRIORITIES)) {
         sim_plan_draw_priorities(plan);
     }
