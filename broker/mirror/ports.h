@@ -24,7 +24,7 @@ struct mirror_ports {
     void *context;
     const struct clock *clock;
     const struct log *log; /* May be NULL. */
-    struct random *random; /* Only for a raftmq source. */
+    struct random *random;
 
     /* A connection that is made on demand, and again after a loss. NULL if TLS cannot be set up. */
     void *(*open)(void *context, struct host host, const struct peer_options *options);

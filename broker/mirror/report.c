@@ -136,7 +136,15 @@ static void put_problems(struct report *report, const struct context *context,
         json_text(writer, alarm);
         report->figures.problems++;
     }
+    const struct slice dropped =
+        mirror_phase_is_passive(context->phase) ? dropped_offset(context) : slice_text("");
+    if (dropped.size > 0 && copy->dropped.state <= DROPPED_LOOKING) {
+        json_text(writer, dropped);
+        report->figures.problems++;
+    }
     json_end(writer, ']');
+    json_member_text(writer, "droppedOffset", dropped);
+    json_member_bool(writer, "withoutLineage", source_lacks_lineage(context));
     if (json_object_size(copy->source.added) > 0) {
         struct buf added = {0};
         json_append(copy->source.added, &added);

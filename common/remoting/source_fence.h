@@ -11,6 +11,10 @@
 #include <stdbool.h>
 
 #define FENCE_NAMESPACE "RAFTMQ_FENCE"
+/* A cut-over claims a source whose fence has no owner by a consumer group of such a name. */
+#define FENCE_CLAIM_PREFIX "RAFTMQ_CUTOVER_"
+#define FENCE_CHECK_BACKS "transactionTimeOut"
+#define FENCE_SENDS "startAcceptSendRequestTimeStamp"
 #define FENCE_ROLE "brokerRole"
 #define FENCE_BATCH_INTERVAL "transactionOpBatchInterval"
 #define FENCE_YEAR_2100 "4102444800000"

@@ -14,6 +14,7 @@ void copy_close(struct copy *copy, struct context *context)
 {
     ASSERT(copy->scans.slots == 0);
     source_life_close(&copy->life);
+    dropped_close(&copy->dropped);
     offsets_release(&copy->offsets);
     continuity_close(&copy->continuity);
     metadata_close(&copy->metadata);
@@ -23,6 +24,7 @@ void copy_close(struct copy *copy, struct context *context)
 
 void copy_halt(struct copy *copy, struct context *context)
 {
+    dropped_close(&copy->dropped);
     continuity_close(&copy->continuity);
     metadata_close(&copy->metadata);
     metadata_init(&copy->metadata, context);
@@ -58,6 +60,10 @@ void copy_step(struct copy *copy, struct context *context, int64_t rate)
     }
     if (!context->apache) {
         source_life_step(&copy->life, context);
+        // After a time without a look, it may be another cluster, whose offsets mean nothing here.
+        if (copy->life.rounds.completed == 0) {
+            return;
+        }
     }
     metadata_step(&copy->metadata, context, &copy->source, &copy->copier);
     copy->scans.paused = throttle(copy, context, rate);
@@ -65,5 +71,8 @@ void copy_step(struct copy *copy, struct context *context, int64_t rate)
     if (copy->metadata.rounds.completed > 0) {
         continuity_step(&copy->continuity, context, &copy->copier);
         offsets_step(&copy->offsets, context, &copy->copier);
+    }
+    if (copy->offsets.rounds.completed > 0) {
+        dropped_step(&copy->dropped, context, &copy->metadata, &copy->offsets, &copy->copier);
     }
 }

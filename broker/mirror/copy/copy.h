@@ -3,6 +3,7 @@
 #define BROKER_MIRROR_COPY_COPY_H
 
 #include "broker/mirror/copy/continuity.h"
+#include "broker/mirror/copy/dropped.h"
 #include "broker/mirror/copy/metadata.h"
 #include "broker/mirror/copy/offsets.h"
 #include "broker/mirror/copy/source_life.h"
@@ -14,6 +15,7 @@ struct copy {
     struct copier copier;
     struct continuity continuity;
     struct offsets offsets;
+    struct dropped dropped;
     /* For reads other than the copier's: verification, and the scans of system topics. */
     struct flow scans;
     int64_t credit; /* Bytes that the throttle allows now; negative after a burst. */

@@ -5,6 +5,7 @@
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/reserve_time.h"
+#include "common/remoting/source_fence.h"
 
 enum { PERIOD_MS = 3000, OWNED_USERS_SIZE_MAX = MIRROR_NOTES_MAX / 2, VALUE_SIZE_MAX = 4096 };
 
@@ -156,17 +157,32 @@ static void want_body(struct items *items, enum item_kind kind, struct slice nam
     buf_close(body);
 }
 
-static bool plan_groups(struct metadata *metadata)
+static void note_claim(struct metadata *metadata, const struct context *context, struct slice name)
+{
+    struct name other;
+    if (slice_equals(name, json_get_text(context->notes, "claim"))) {
+        metadata->claimed = true;
+    } else if (name_set(&other, name) &&
+               (metadata->rival.size == 0 || strcmp(other.text, metadata->rival.text) < 0)) {
+        metadata->rival = other;
+    }
+}
+
+static bool plan_groups(struct metadata *metadata, const struct context *context)
 {
     struct body body;
     struct group_table table;
+    metadata->claimed = false;
+    metadata->rival = (struct name){0};
     if (group_table_decode(call_body(&metadata->tables[TABLE_GROUPS]), &body, &table) !=
         STATUS_OK) {
         return false;
     }
     for (size_t i = 0; i < table.count; i++) {
         struct buf text = {0};
-        if (is_name(table.groups[i].name) && !group_is_system(table.groups[i].name)) {
+        if (slice_starts_with(table.groups[i].name, FENCE_CLAIM_PREFIX)) {
+            note_claim(metadata, context, table.groups[i].name);
+        } else if (is_name(table.groups[i].name) && !group_is_system(table.groups[i].name)) {
             group_config_encode(&table.groups[i], &text);
             want_body(&metadata->items, ITEM_GROUP, table.groups[i].name,
                       REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, &text);
@@ -424,7 +440,7 @@ static enum table plan(struct metadata *metadata, struct context *context,
         enum item_kind kind;
         bool listed;
     } rest[] = {
-        {ITEM_GROUP, plan_groups(metadata)},
+        {ITEM_GROUP, plan_groups(metadata, context)},
         {ITEM_MODE, plan_modes(metadata)},
         {ITEM_ORDER, plan_orders(metadata, context, source)},
         {ITEM_USER, plan_users(metadata, context)},

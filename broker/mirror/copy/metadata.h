@@ -30,6 +30,10 @@ struct metadata {
     struct call tables[TABLE_COUNT];
     struct items items;
     size_t rejected_topics; /* In the last complete round. */
+    /* Of the source's claims, as last read: whether the notes' "claim" is among them, and the
+     * lowest other one, or an empty name. */
+    bool claimed;
+    struct name rival;
     size_t warning_count;
     char warning[PROBLEM_TEXT_SIZE];
     char obstacle[PROBLEM_TEXT_SIZE]; /* What clients would miss after a switch; empty: nothing. */

@@ -10,6 +10,8 @@ enum { PERIOD_MS = 500, KNOWN_MAX = 1024 * 1024 };
 struct known {
     struct map_node node;
     int64_t offset;
+    uint64_t time_ms;
+    bool resend;
     uint64_t round;
     uint64_t layout;
     uint8_t key[];
@@ -27,9 +29,12 @@ static void forget(struct offsets *offsets, uint64_t before_round)
     }
 }
 
-void offsets_forget(struct offsets *offsets)
+void offsets_resend(struct offsets *offsets)
 {
-    forget(offsets, UINT64_MAX);
+    MAP_FOREACH(node, &offsets->known)
+    {
+        CONTAINER_OF(node, struct known, node)->resend = true;
+    }
 }
 
 void offsets_each(const struct offsets *offsets,
@@ -64,6 +69,7 @@ static void put_place(const struct mirror_record *record, struct buf *key)
 {
     struct mirror_record place = *record;
     place.offset = 0;
+    place.time_ms = 0;
     mirror_record_put(&place, key);
 }
 
@@ -81,9 +87,10 @@ static void offer(struct offsets *offsets, const struct copier *copier,
     put_place(record, &key);
     struct map_node *node = map_find(&offsets->known, buf_slice(&key));
     struct known *known = node == NULL ? NULL : CONTAINER_OF(node, struct known, node);
-    bool changed = known == NULL ? !raising || offsets->rounds.completed > 0
-                                 : known->offset != record->offset ||
-                                       (!raising && known->layout != copier->layout);
+    bool changed = known == NULL
+                       ? !raising || offsets->rounds.completed > 0
+                       : known->offset != record->offset || known->time_ms != record->time_ms ||
+                             known->resend || (!raising && known->layout != copier->layout);
     if (known == NULL && offsets->known.count < KNOWN_MAX) {
         known = mem_zalloc(sizeof *known + key.size);
         memcpy(known->key, key.data, key.size);
@@ -91,6 +98,8 @@ static void offer(struct offsets *offsets, const struct copier *copier,
     }
     if (known != NULL) {
         known->offset = record->offset;
+        known->time_ms = record->time_ms;
+        known->resend = false;
         known->round = offsets->rounds.begun;
         known->layout = copier->layout;
     }
@@ -119,11 +128,12 @@ int64_t offsets_find(const struct offsets *offsets, struct slice topic, struct s
 
 bool offsets_source_lacks(const struct offsets *offsets, const struct mirror_record *own)
 {
-    if (own->offset < 0 || own->lite.size > 0 || group_is_system(own->group)) {
+    if (own->offset < 0 || group_is_system(own->group)) {
         return false;
     }
     if (offsets_table(offsets) != NULL) {
-        return offsets_find(offsets, own->topic, own->group, own->queue_id) < 0;
+        return own->lite.size == 0 &&
+               offsets_find(offsets, own->topic, own->group, own->queue_id) < 0;
     }
     struct buf key = {0};
     put_place(own, &key);

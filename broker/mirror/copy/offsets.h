@@ -39,13 +39,13 @@ void offsets_release(struct offsets *offsets);
 void offsets_step(struct offsets *offsets, struct context *context, const struct copier *copier);
 
 /* The next round sends all offsets again. */
-void offsets_forget(struct offsets *offsets);
+void offsets_resend(struct offsets *offsets);
 /* Visits the source's offsets as the last round sent them, except those in lite queues. */
 void offsets_each(const struct offsets *offsets,
                   void (*visit)(void *argument, const struct mirror_record *record),
                   void *argument);
 /* Whether the last round found no offset at the source in the place of `own`. False where that is
- * not known, as in lite queues. */
+ * not known. */
 bool offsets_source_lacks(const struct offsets *offsets, const struct mirror_record *own);
 
 /* From Apache's table of the last round: the "offsetTable" object, or NULL; and one offset, or -1.

@@ -14,7 +14,9 @@ static const struct state_rule rules[CUTOVER_STATE_COUNT] = {
     [CUTOVER_CLEAR] = {"clearing", TO(CATCH_UP) | TO(STOP) | TO(PROVE) | OUT},
     [CUTOVER_CATCH_UP] = {"catching up", TO(COMPARE) | OUT},
     [CUTOVER_COMPARE] = {"comparing the queues", TO(SCAN) | OUT},
-    [CUTOVER_SCAN] = {"reading what waits", TO(CATCH_UP) | TO(SURVEY) | TO(HOLD) | TO(STOP) | OUT},
+    [CUTOVER_SCAN] = {"reading what waits",
+                      TO(CATCH_UP) | TO(CLAIM) | TO(SURVEY) | TO(HOLD) | TO(STOP) | OUT},
+    [CUTOVER_CLAIM] = {"claiming the source", TO(CATCH_UP) | TO(SURVEY) | OUT},
     [CUTOVER_SURVEY] = {"recording the source's settings", TO(HOLD) | OUT},
     [CUTOVER_HOLD] = {"pausing the source's timers", TO(CATCH_UP) | OUT},
     [CUTOVER_STOP] = {"fencing the source", TO(PROVE) | OUT},
@@ -31,7 +33,8 @@ static const struct state_rule rules[CUTOVER_STATE_COUNT] = {
     [CUTOVER_RETIRE] = {"retiring the source", TO(FOLLOW)},
     [CUTOVER_FOLLOW] = {"serving", 0},
     [CUTOVER_GIVE_UP] = {"giving up", TO(RESTORE)},
-    [CUTOVER_RESTORE] = {"restoring the source", TO(WITHDRAW)},
+    [CUTOVER_RESTORE] = {"restoring the source", TO(RELEASE)},
+    [CUTOVER_RELEASE] = {"releasing the source", TO(WITHDRAW)},
     [CUTOVER_WITHDRAW] = {"withdrawing what was carried", TO(ABORTED)},
     [CUTOVER_ABORTED] = {"aborted", 0},
 };
@@ -192,8 +195,13 @@ static enum fence_holder holder_of(const struct cutover *cutover, const json_t *
 {
     const struct slice fence = json_get_text(status, "fence");
     int64_t own = json_get_i64(attempt_notes(cutover), "owner", FENCE_OWNER_UNNAMED);
-    if (slice_equals_text(fence, "fenced")) { // Below feature level 4, it names no owner.
-        return json_get_i64(status, "fenceOwner", own) == own ? HELD_BY_US : HELD_BY_RIVAL;
+    // Below feature level 4, it names no owner. An attempt that release 0.3 began has no claim.
+    bool entitled = own == FENCE_OWNER_UNNAMED || attempt_has_claimed(cutover);
+    if (slice_equals_text(fence, "fenced")) {
+        return attempt_has_fenced(cutover) &&
+                       json_get_i64(status, "fenceOwner", entitled ? own : 0) == own
+                   ? HELD_BY_US
+                   : HELD_BY_RIVAL;
     }
     return slice_equals_text(fence, "replaced") ? HELD_BY_SUCCESSOR : HELD_BY_NOBODY;
 }
@@ -220,16 +228,17 @@ enum task step_read_raftmq_fence(struct cutover *cutover, struct source_fence *o
     return valid ? TASK_DONE : task_fail(cutover->context, "the source's fence cannot be decoded");
 }
 
-enum task step_check_raftmq_fence(struct cutover *cutover)
+enum task step_check_raftmq_fence(struct cutover *cutover, enum fence_holder expected)
 {
     static const char *const reasons[] = {
         [HELD_BY_NOBODY] = "the source was unfenced during the cut-over",
+        [HELD_BY_US] = "the source is fenced already",
         [HELD_BY_RIVAL] = "the cut-over of another mirror has fenced the source",
         [HELD_BY_SUCCESSOR] = "another cluster has replaced the source",
     };
     struct source_fence fence = {0};
     enum task task = step_read_raftmq_fence(cutover, &fence);
-    return task != TASK_DONE || fence.holder == HELD_BY_US
+    return task != TASK_DONE || fence.holder == expected
                ? task
                : task_fail(cutover->context, "%s", reasons[fence.holder]);
 }
@@ -281,6 +290,7 @@ static enum task (*const steps[CUTOVER_STATE_COUNT])(struct cutover *) = {
     [CUTOVER_RESTORE] = run_restore,   [CUTOVER_WITHDRAW] = run_withdraw_all,
     [CUTOVER_ABORTED] = run_aborted,   [CUTOVER_AUDIT] = run_audit,
     [CUTOVER_SETTLE] = run_settle,     [CUTOVER_TAKE_OVER] = run_take_over,
+    [CUTOVER_CLAIM] = run_claim,       [CUTOVER_RELEASE] = run_release,
 };
 
 void cutover_init(struct cutover *cutover, struct context *context, struct ledger *ledger,

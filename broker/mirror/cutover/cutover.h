@@ -21,6 +21,7 @@ enum cutover_state {
     CUTOVER_CATCH_UP,
     CUTOVER_COMPARE,
     CUTOVER_SCAN,
+    CUTOVER_CLAIM,
     CUTOVER_SURVEY,
     CUTOVER_HOLD,
     /* The write pause. */
@@ -42,6 +43,7 @@ enum cutover_state {
     /* The abort. */
     CUTOVER_GIVE_UP,
     CUTOVER_RESTORE,
+    CUTOVER_RELEASE,
     CUTOVER_WITHDRAW,
     CUTOVER_ABORTED,
     CUTOVER_STATE_COUNT,

@@ -1,19 +1,9 @@
-/* Apache stores a commit first and its marker a moment later. If the fence came between them, the
- * check-back after an abort would commit the message again. So the abort finds the last commits,
- * and has their markers written, by a rollback: that stores nothing else. Engine thread. */
+/* An abort's search for the last commits, and their markers (last_commits.h). Engine thread. */
 #ifndef BROKER_MIRROR_CUTOVER_OUTCOMES_H
 #define BROKER_MIRROR_CUTOVER_OUTCOMES_H
 
 #include "broker/mirror/pending/waiting.h"
-
-/* Sends ended well before the fence, so few commits came in its last moments. */
-enum { LAST_COMMITS = 64 };
-
-struct last_commit {
-    int64_t position;
-    int64_t half_position;
-    struct waiting_id identity;
-};
+#include "common/remoting/last_commits.h"
 
 /* Zeroed, it is valid. It must not move. */
 struct outcomes {
@@ -24,8 +14,7 @@ struct outcomes {
     struct scan scan;
     struct call view;
     struct call end;
-    size_t count;
-    struct last_commit commits[LAST_COMMITS];
+    struct last_commits commits;
 };
 
 void outcomes_close(struct outcomes *outcomes);

@@ -73,48 +73,11 @@ static int compare_hashes(const void *first, const void *second)
     return memcmp(first, second, sizeof(uint64_t));
 }
 
-/* A source that has lost its offsets looks like one that deleted them, so the operator decides. */
-static enum task judge_offsets(const struct readback *readback, struct context *context,
-                               const struct copy *copy)
-{
-    const char *broker = context->group->name.text;
-    struct mirror_record own;
-    for (struct slice rest = call_body(&readback->call);
-         mirror_record_next(&rest, &own) == STATUS_OK;) {
-        if (own.kind == MIRROR_OFFSET &&
-            copier_find(&copy->copier, own.topic, own.queue_id) != NULL &&
-            offsets_source_lacks(&copy->offsets, &own)) {
-            return task_fail(context,
-                             "the source no longer has the consumer offset %" PRId64
-                             " of %.*s in queue %d of %.*s; to copy that consumer group again, run "
-                             "`raftmq migrate abort -b %s`, `raftmq group delete -b %s %.*s` and "
-                             "`raftmq migrate start -b %s`",
-                             own.offset, SLICE_ARGS(own.group), own.queue_id, SLICE_ARGS(own.topic),
-                             broker, broker, SLICE_ARGS(own.group), broker);
-        }
-    }
-    return TASK_DONE;
-}
-
-enum task readback_find_stale_offset(struct readback *readback, struct context *context,
-                                     const struct copy *copy)
-{
-    if (!ask(readback, context, &context->home, "offsets")) {
-        return TASK_WORKING;
-    }
-    return judge_offsets(readback, context, copy) == TASK_FAILED ? TASK_FAILED
-                                                                 : turn_page(readback, context);
-}
-
-static enum task read_own(struct readback *readback, struct context *context,
-                          const struct copy *copy, const char *kind)
+static enum task read_own(struct readback *readback, struct context *context, const char *kind)
 {
     struct mirror_record record;
     if (!ask(readback, context, &context->home, kind)) {
         return TASK_WORKING;
-    }
-    if (judge_offsets(readback, context, copy) == TASK_FAILED) {
-        return TASK_FAILED;
     }
     for (struct slice rest = call_body(&readback->call);
          mirror_record_next(&rest, &record) == STATUS_OK;) {
@@ -239,9 +202,9 @@ static enum task run_step(struct readback *readback, struct context *context,
     case READBACK_LOST:
         return find_lost(readback, context);
     case READBACK_OFFSETS:
-        return read_own(readback, context, copy, "offsets");
+        return read_own(readback, context, "offsets");
     case READBACK_POPS:
-        return read_own(readback, context, copy, "popped");
+        return read_own(readback, context, "popped");
     case READBACK_SOURCE_POPS:
         return expect_progress(readback, context, copy, apache);
     case READBACK_COUNTS:

@@ -1,6 +1,5 @@
 /* Under the fence: reads back the half messages, delays, consumer offsets and unacknowledged pops
- * that the group would serve, and fails unless it has all of the source's, and no other consumer
- * offset. Engine thread. */
+ * that the group would serve, and fails unless it has all of the source's. Engine thread. */
 #ifndef BROKER_MIRROR_CUTOVER_READBACK_H
 #define BROKER_MIRROR_CUTOVER_READBACK_H
 
@@ -33,9 +32,6 @@ struct readback {
 };
 
 void readback_close(struct readback *readback);
-/* Before the fence: fails at a consumer offset that the source no longer has. */
-enum task readback_find_stale_offset(struct readback *readback, struct context *context,
-                                     const struct copy *copy);
 /* `apache` is NULL for a raftmq source. No round of the offsets may be under way. */
 enum task readback_step(struct readback *readback, struct context *context, const struct copy *copy,
                         const struct apache_pending *apache);

@@ -6,13 +6,16 @@
 #include "broker/mirror/cutover/cutover.h"
 
 /* The notes' "cutover", or NULL; beside what fence.h names, it has bootMs, noted, verifiedMs,
- * fencedMs, owner, decidedMs, takeOver and retired. */
+ * claiming, claimed, fencedMs, owner, decidedMs, takeOver and retired. */
 json_t *attempt_notes(const struct cutover *cutover);
 void attempt_note(struct cutover *cutover, const char *key, int64_t value);
 /* Before the source is stopped. */
 void attempt_note_fence(struct cutover *cutover);
 /* Whether the source may have been stopped. */
 bool attempt_has_fenced(const struct cutover *cutover);
+bool attempt_has_claimed(const struct cutover *cutover);
+/* Whether it must claim the source before it fences. */
+bool attempt_lacks_claim(const struct cutover *cutover);
 int64_t attempt_wall_ms(const struct cutover *cutover);
 void attempt_note_pause(struct cutover *cutover);
 
@@ -33,8 +36,10 @@ struct source_fence {
 };
 /* Sets *out with TASK_DONE. */
 enum task step_read_raftmq_fence(struct cutover *cutover, struct source_fence *out);
-/* TASK_FAILED unless this attempt holds the source's fence. */
-enum task step_check_raftmq_fence(struct cutover *cutover);
+/* TASK_FAILED unless the source's fence has that holder. */
+enum task step_check_raftmq_fence(struct cutover *cutover, enum fence_holder expected);
+/* TASK_FAILED unless the last round of the metadata found this mirror's claim. */
+enum task step_check_claim(struct cutover *cutover);
 /* Withdraws all POP records, and the half messages and delays: `all`, or those that were lost. */
 enum task step_withdraw(struct cutover *cutover, bool all);
 void step_follow_offsets(struct cutover *cutover);
@@ -44,6 +49,7 @@ enum task run_clear(struct cutover *cutover);
 enum task run_catch_up(struct cutover *cutover);
 enum task run_compare(struct cutover *cutover);
 enum task run_scan(struct cutover *cutover);
+enum task run_claim(struct cutover *cutover);
 enum task run_survey(struct cutover *cutover);
 enum task run_hold(struct cutover *cutover);
 enum task run_stop(struct cutover *cutover);
@@ -61,6 +67,7 @@ enum task run_retire(struct cutover *cutover);
 enum task run_follow(struct cutover *cutover);
 enum task run_give_up(struct cutover *cutover);
 enum task run_restore(struct cutover *cutover);
+enum task run_release(struct cutover *cutover);
 enum task run_withdraw_all(struct cutover *cutover);
 enum task run_aborted(struct cutover *cutover);
 

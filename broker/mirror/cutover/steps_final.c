@@ -5,7 +5,7 @@ enum {
     ROUTE_POLL_MS = 50,
     ROUTE_WAIT_MS = 3000,
     RETIRE_WAIT_MS = 30000,
-    OUTCOMES_WAIT_MS = 5000, /* Clients wait for the abort. */
+    OUTCOMES_WAIT_MS = 5000, /* After so long, an abort reports why clients still wait. */
     CLOCK_MARGIN_MS = 60000,
     GUARD_PERIOD_MS = 2000,
     FOLLOW_OFFSETS_MS = 120000, /* Four of the clients' route polls. */
@@ -157,8 +157,9 @@ static enum task unfence_raftmq(struct cutover *cutover)
     // A source below feature level 4 would undo even the fence of a mirror that serves.
     if (cutover->stage == 0) {
         enum task task = step_read_raftmq_fence(cutover, &fence);
-        return fence.holder == HELD_BY_SUCCESSOR ? task
-                                                 : step_advance(cutover, task != TASK_WORKING);
+        return fence.holder == HELD_BY_SUCCESSOR || fence.holder == HELD_BY_RIVAL
+                   ? task
+                   : step_advance(cutover, task != TASK_WORKING);
     }
     if (cutover->stage == 1) {
         enum task task = step_fence_raftmq(cutover, "none");
@@ -193,28 +194,46 @@ static bool save_outcomes(struct cutover *cutover)
     }
 }
 
+/* For a stage that is overdue. Waiting helps only while the master's check-backs are held: an
+ * operator may have lifted the fence, or a replica without one may have been elected. */
+static bool is_too_late(struct cutover *cutover)
+{
+    struct context *context = cutover->context;
+    if (context->now_ms < cutover->wait_until_ms ||
+        !call_ask(&cutover->call, &context->master, REQUEST_GET_BROKER_CONFIG)) {
+        return false;
+    }
+    bool late = call_ok(&cutover->call) &&
+                !config_is(call_body(&cutover->call), FENCE_CHECK_BACKS, FENCE_YEAR_2100);
+    call_reset(&cutover->call);
+    cutover->wait_until_ms = context->now_ms + OUTCOMES_WAIT_MS;
+    if (late) {
+        log_warn(context->ports->log, "cannot confirm the source's last commits",
+                 "group=%s; its master already checks back, and may repeat them",
+                 context->group->name.text);
+        fence_close(&cutover->fence);
+        scan_close(&cutover->outcomes.scan);
+    } else {
+        problem_set(context, PART_VERIFY,
+                    "the source stays fenced until its last commits are confirmed, or it might "
+                    "deliver them twice; `raftmq migrate unfence` works without this group");
+        cutover->stage -= cutover->stage == RESTORE_MARK; // It may have rejected its old role.
+    }
+    return late;
+}
+
 static enum task restore_apache(struct cutover *cutover)
 {
     struct context *context = cutover->context;
     if (cutover->stage < RESTORE_ALL) {
-        // Nobody gains by giving up on a lone master that is silent; other replicas may be elected.
-        bool alone = json_object_size(json_object_get(attempt_notes(cutover), "members")) == 1;
-        if (alone && context->now_ms > context->source_side.heard_ms + 2 * RETRY_MS) {
-            cutover->wait_until_ms = context->now_ms + OUTCOMES_WAIT_MS;
+        if (attempt_has_fenced(cutover) && !save_outcomes(cutover) && !is_too_late(cutover)) {
+            return TASK_WORKING;
         }
-        if (attempt_has_fenced(cutover) && !save_outcomes(cutover)) {
-            if (context->now_ms < cutover->wait_until_ms) {
-                return TASK_WORKING;
-            }
-            log_warn(context->ports->log, "cannot confirm the source's last commits",
-                     "group=%s; it may repeat those of the fence's last milliseconds",
-                     context->group->name.text);
-            fence_close(&cutover->fence);
-            scan_close(&cutover->outcomes.scan);
-        }
+        call_reset(&cutover->call);
         cutover->wait_until_ms = context->now_ms + OUTCOMES_WAIT_MS;
         return step_advance(cutover, true);
     }
+    problem_clear(context, PART_VERIFY);
     if (cutover->stage == RESTORE_ALL) {
         return step_advance_by(cutover, fence_step(&cutover->fence, context, GOAL_RESTORE, true));
     }
@@ -245,7 +264,7 @@ enum task run_restore(struct cutover *cutover)
         problem_set(context, PART_CUTOVER, "%s", context->failure);
         return TASK_WORKING;
     }
-    return step_enter_after(cutover, task, CUTOVER_WITHDRAW);
+    return step_enter_after(cutover, task, CUTOVER_RELEASE);
 }
 
 enum task run_withdraw_all(struct cutover *cutover)

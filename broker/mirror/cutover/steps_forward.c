@@ -21,7 +21,7 @@ static enum task check_fence(struct cutover *cutover)
 {
     return cutover->context->apache
                ? fence_step(&cutover->fence, cutover->context, GOAL_CHECK, true)
-               : step_check_raftmq_fence(cutover);
+               : step_check_raftmq_fence(cutover, HELD_BY_US);
 }
 
 /* Reads the end of Apache's commit log; -1 while not all of it is in the queues. The broker walks
@@ -84,6 +84,15 @@ static enum task copy_metadata(struct cutover *cutover)
                : task_fail(cutover->context, "%s", metadata->obstacle);
 }
 
+static enum task check_offsets(struct cutover *cutover)
+{
+    enum task task = step_await(cutover, &cutover->copy->dropped.rounds);
+    const struct slice alarm = dropped_offset(cutover->context);
+    return task == TASK_DONE && alarm.size > 0
+               ? task_fail(cutover->context, "%.*s", SLICE_ARGS(alarm))
+               : task;
+}
+
 /* --- Before the fence --------------------------------------------------------------------- */
 
 enum task run_inspect(struct cutover *cutover)
@@ -96,13 +105,12 @@ enum task run_inspect(struct cutover *cutover)
     if (cutover->stage == 1) {
         // A consumer group that was deleted here has lost its offsets, which Apache keeps.
         if (cutover->ticket == 0) {
-            offsets_forget(&cutover->copy->offsets);
+            offsets_resend(&cutover->copy->offsets);
         }
         return step_advance_by(cutover, step_await(cutover, &cutover->copy->offsets.rounds));
     }
     if (cutover->stage == 2) {
-        return step_advance_by(
-            cutover, readback_find_stale_offset(&cutover->readback, context, cutover->copy));
+        return step_advance_by(cutover, check_offsets(cutover));
     }
     if (!context->apache) {
         return step_enter(cutover, CUTOVER_CLEAR);
@@ -171,6 +179,9 @@ enum task run_scan(struct cutover *cutover)
     bool quick =
         context->now_ms - cutover->round_ms <= QUICK_ROUND_MS ||
         (cutover->rounds >= ROUNDS_BEFORE_ANY && cutover->catch_up_ms <= 2 * QUICK_ROUND_MS);
+    if (quick && attempt_lacks_claim(cutover)) {
+        return step_enter(cutover, CUTOVER_CLAIM);
+    }
     if (quick && context->apache && cutover->held_until_ms == 0) {
         return step_enter(cutover, json_object_get(attempt_notes(cutover), "members") == NULL
                                        ? CUTOVER_SURVEY
@@ -317,6 +328,9 @@ enum task run_verify(struct cutover *cutover)
     if (cutover->stage == 1) {
         return step_advance_by(cutover, verifier_step(&cutover->verifier, context, copy, true));
     }
+    if (cutover->stage == 2) {
+        return step_advance_by(cutover, check_offsets(cutover));
+    }
     // A fenced Apache broker still takes consumers' offsets.
     copy->offsets.held = true;
     enum task task = copy->offsets.state != OFFSETS_IDLE
@@ -361,6 +375,9 @@ enum task run_confirm(struct cutover *cutover)
     }
     if (cutover->stage == 2 && noted) {
         return step_advance_by(cutover, announce_switch(cutover));
+    }
+    if (attempt_has_claimed(cutover) && step_check_claim(cutover) == TASK_FAILED) {
+        return TASK_FAILED;
     }
     attempt_note_pause(cutover);
     return step_enter(cutover, CUTOVER_SWITCH);

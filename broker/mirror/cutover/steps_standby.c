@@ -185,8 +185,8 @@ enum task run_settle(struct cutover *cutover)
         problem_clear(context, PART_CUTOVER);
         return step_advance(cutover, notes_are_written(context));
     case SETTLE_CONFIRM:
-        return step_advance_by(cutover,
-                               cutover->promoting ? TASK_DONE : step_check_raftmq_fence(cutover));
+        return step_advance_by(
+            cutover, cutover->promoting ? TASK_DONE : step_check_raftmq_fence(cutover, HELD_BY_US));
     default:
         step_reach(cutover, MIRROR_TAKING_OVER); // follow_phase() goes on.
         return TASK_WORKING;

@@ -123,8 +123,9 @@ static bool serve_table(struct world *world, int32_t code, struct buf *body)
         put_json(body, json_pack("{s:o, s:{s:I}}", "topicConfigTable", table, "dataVersion",
                                  "counter", (json_int_t)world->topic_version));
     } else if (code == REQUEST_GET_ALL_SUBSCRIPTIONGROUP_CONFIG) {
-        buf_printf(body, "{\"subscriptionGroupTable\":{%s}}",
-                   world->no_groups ? "" : "\"W\":{\"groupName\":\"W\"}");
+        json_t *table = json_pack(world->no_groups ? "{}" : "{s:{s:s}}", "W", "groupName", "W");
+        json_object_update(table, world->claims);
+        put_json(body, json_pack("{s:o}", "subscriptionGroupTable", table));
     } else if (code == REQUEST_GET_ALL_MESSAGE_REQUEST_MODE) {
         buf_put_text(body, "{\"messageRequestModeMap\":{\"T\":{\"W\":{\"mode\":\"POP\"}}}}");
     } else if (code == REQUEST_AUTH_LIST_USER) {
@@ -149,6 +150,15 @@ static bool serve_table(struct world *world, int32_t code, struct buf *body)
         return false;
     }
     return true;
+}
+
+static void put_claim(struct world *world, struct slice text)
+{
+    json_t *group = json_loadb((const char *)text.data, text.size, 0, NULL);
+    const struct name name = name_of(json_get_text(group, "groupName"));
+    ASSERT(strstr(buf_text(&world->notes), name.text) != NULL);
+    world->claims = world->claims == NULL ? json_object() : world->claims;
+    json_object_set_new(world->claims, name.text, group);
 }
 
 void source_serve(struct world *world, const struct command *request, struct draft *response,
@@ -180,6 +190,12 @@ void source_serve(struct world *world, const struct command *request, struct dra
         break;
     case REQUEST_UPDATE_BROKER_CONFIG:
         update_config(world, request->body);
+        break;
+    case REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP:
+        put_claim(world, request->body);
+        break;
+    case REQUEST_DELETE_SUBSCRIPTIONGROUP:
+        json_object_del(world->claims, name_of(field_text(request, "groupName")).text);
         break;
     case REQUEST_PUT_KV_CONFIG:
     case REQUEST_DELETE_KV_CONFIG:

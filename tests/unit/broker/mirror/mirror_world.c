@@ -71,6 +71,7 @@ static void start_engine(struct world *world)
 {
     struct mirror_group group = {.replica = {.address = 0x7F000001, .port = HOME_PORT}};
     name_set(&group.name, slice_text("broker-a"));
+    world->ports.random = &world->random;
     engine_init(&world->engine, &world->ports);
     engine_follow(&world->engine, &group, 1);
 }
@@ -132,9 +133,9 @@ void world_free(struct world *world)
         buf_close(&world->source.queues[i].messages);
         buf_close(&world->home.queues[i].messages);
     }
-    json_t *all[] = {world->config,  world->topics,    world->offsets,      world->home_topics,
-                     world->carried, world->pops,      world->home_offsets, world->report,
-                     world->users,   world->home_users};
+    json_t *all[] = {world->config,  world->topics,     world->offsets,      world->home_topics,
+                     world->carried, world->pops,       world->home_offsets, world->report,
+                     world->users,   world->home_users, world->claims};
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         json_decref(all[i]);
     }

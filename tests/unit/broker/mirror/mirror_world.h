@@ -4,6 +4,7 @@
 #define TESTS_UNIT_BROKER_MIRROR_MIRROR_WORLD_H
 
 #include "broker/mirror/engine.h"
+#include "common/base/random.h"
 
 #define WORLD_REVIVE_TOPIC "rmq_sys_REVIVE_LOG_Old"
 
@@ -36,6 +37,7 @@ struct world {
     struct engine engine;
     struct mirror_ports ports;
     struct clock clock;
+    struct random random;
     uint64_t now_ms;
     struct list requests;
     uint64_t served;
@@ -63,6 +65,7 @@ struct world {
     size_t config_writes;
     int64_t topic_version;
     bool no_groups; /* Otherwise it has the consumer group W. */
+    json_t *claims; /* Further consumer groups, by name; or NULL. */
     json_t *users;
     const char *other_broker; /* That the nameserver lists too; or NULL. */
     struct buf fence_note;    /* At the nameserver. */

@@ -393,6 +393,75 @@ static void test_an_abort_notes_the_commit_that_the_fence_overtook(void **state)
     assert_int_equal(world->fence_note.size, 0);
 }
 
+static void hide_the_queues(struct world *world, const struct command *request, bool to_source)
+{
+    commit_at_the_fence(world, request, to_source);
+    if (world->phase == MIRROR_ABORTING && request->code == REQUEST_GET_TOPIC_STATS_INFO) {
+        world->loss = LOSE_REQUEST;
+    }
+}
+
+static void abort_blindly(struct world *world, struct batch *batch)
+{
+    batch->position = world_store(world, TOPIC_HALF, 0, HALF, "half");
+    world->argument = batch;
+    world->before = hide_the_queues;
+    world_run(world, 1000);
+    world->phase = MIRROR_FENCING;
+    world_run(world, 60000);
+    assert_int_equal(world->phase, MIRROR_ABORTING);
+    assert_true(reports(world, "problems", "migrate unfence"));
+}
+
+static void test_an_abort_waits_until_it_can_read_the_last_commits(void **state)
+{
+    struct world *world = *state;
+    struct batch batch = {0};
+    abort_blindly(world, &batch);
+    world->before = commit_at_the_fence;
+    world_settle(world);
+    assert_string_equal(world_config(world, "transactionTimeOut"), "6000");
+}
+
+static void test_or_until_an_operator_has_lifted_the_fence(void **state)
+{
+    struct world *world = *state;
+    struct batch batch = {0};
+    json_t *settings = json_deep_copy(world->config);
+    abort_blindly(world, &batch);
+    json_object_update(world->config, settings);
+    json_decref(settings);
+    world_settle(world);
+    assert_int_equal(world->phase, MIRROR_COPYING);
+}
+
+static void test_a_source_that_another_mirror_has_claimed_is_left_alone(void **state)
+{
+    static const char *const rivals[] = {"RAFTMQ_CUTOVER_0", "RAFTMQ_CUTOVER_z"};
+    struct world *world = *state;
+    for (size_t i = 0; i < 2; i++) {
+        json_decref(world->claims);
+        world->claims = json_pack("{s:{s:s}}", rivals[i], "groupName", rivals[i]);
+        expect_refusal(world, rivals[i]);
+        assert_int_equal(world->config_writes, 0);
+        assert_int_equal(json_object_size(world->claims), 1);
+    }
+}
+
+static void delete_the_claim(struct world *world, const struct command *request, bool to_source)
+{
+    if (to_source && writes(request, "brokerRole=SLAVE")) {
+        json_object_clear(world->claims);
+    }
+}
+
+static void test_a_cut_over_that_has_lost_its_claim_aborts(void **state)
+{
+    struct world *world = *state;
+    world->before = delete_the_claim;
+    expect_refusal(world, "claim");
+}
+
 static void watch_note(struct world *world, const struct command *request, bool to_source)
 {
     const char *note = buf_text(&world->fence_note);
@@ -648,6 +717,10 @@ int main(void)
         TEST(test_a_hole_does_not_pass_for_retention),
         TEST(test_the_fence_waits_for_apaches_batch_of_outcomes),
         TEST(test_an_abort_notes_the_commit_that_the_fence_overtook),
+        TEST(test_an_abort_waits_until_it_can_read_the_last_commits),
+        TEST(test_or_until_an_operator_has_lifted_the_fence),
+        TEST(test_a_source_that_another_mirror_has_claimed_is_left_alone),
+        TEST(test_a_cut_over_that_has_lost_its_claim_aborts),
         TEST(test_the_sources_nameserver_knows_how_to_undo_the_fence),
         TEST(test_a_source_that_was_restored_by_hand_is_not_fenced_again),
         TEST(test_nor_if_it_was_only_held),

@@ -92,6 +92,7 @@ static void expect_restored(struct world *world)
     struct world *fresh = world_new();
     assert_int_equal(world->phase, MIRROR_COPYING);
     assert_true(json_equal(world->config, fresh->config));
+    assert_int_equal(json_object_size(world->claims), 0);
     assert_string_equal(world_carried(world), "");
     assert_int_equal(json_array_size(world->pops), 0);
     world_free(fresh);

@@ -1,0 +1,157 @@
+#include "broker/mirror/copy/dropped.h"
+#include "common/remoting/lite_names.h"
+
+#include <inttypes.h>
+
+enum { PERIOD_MS = 3000, QUEUE_NAME_SIZE = 2 * NAME_MAX_SIZE + 16 };
+
+enum finding { FINDING_AWAITED, FINDING_NONE, FINDING_NEW, FINDING_KNOWN };
+
+static const char what[] = "compare the consumer offsets";
+
+void dropped_close(struct dropped *dropped)
+{
+    call_reset(&dropped->page);
+    call_reset(&dropped->needed);
+    call_reset(&dropped->first);
+    buf_close(&dropped->after);
+    dropped->judged = 0;
+}
+
+struct slice dropped_offset(const struct context *context)
+{
+    return json_get_text(context->notes, "dropped");
+}
+
+/* As clients name it. */
+static const char *topic_of(const struct mirror_record *own, char to[QUEUE_NAME_SIZE])
+{
+    const struct slice only = own->lite.size > 0 ? own->lite : own->topic;
+    if (own->lite.size > 0 && own->topic.size > 0) {
+        snprintf(to, QUEUE_NAME_SIZE, "%s$%.*s$%.*s", LMQ_PREFIX, SLICE_ARGS(own->topic),
+                 SLICE_ARGS(own->lite));
+    } else {
+        snprintf(to, QUEUE_NAME_SIZE, "%.*s", SLICE_ARGS(only));
+    }
+    return to;
+}
+
+static enum finding note(struct context *context, const struct mirror_record *own)
+{
+    const char *broker = context->group->name.text;
+    char topic[QUEUE_NAME_SIZE];
+    struct buf text = {0};
+    buf_printf(&text,
+               "the source no longer has the consumer offset %" PRId64
+               " of %.*s in queue %d of %s; to copy that consumer group again, run `raftmq migrate "
+               "abort -b %s`, `raftmq group delete -b %s %.*s` and `raftmq migrate start -b %s`",
+               own->offset, SLICE_ARGS(own->group), own->queue_id, topic_of(own, topic), broker,
+               broker, SLICE_ARGS(own->group), broker);
+    buf_text(&text);
+    text_make_printable((char *)text.data);
+    bool known = slice_equals(dropped_offset(context), buf_slice(&text));
+    if (!known) {
+        json_object_set_new(context->notes, "dropped", json_string(buf_text(&text)));
+        notes_changed(context);
+    }
+    buf_close(&text);
+    return known ? FINDING_KNOWN : FINDING_NEW;
+}
+
+static bool search(struct call *call, struct context *context, const struct mirror_record *own,
+                   uint64_t time_ms, int64_t *offset)
+{
+    char topic[QUEUE_NAME_SIZE];
+    struct draft draft;
+    draft_init(&draft, REQUEST_SEARCH_OFFSET_BY_TIMESTAMP);
+    draft_text(&draft, "topic", slice_text(topic_of(own, topic)));
+    draft_number(&draft, "queueId", 0);
+    draft_number(&draft, "timestamp", (int64_t)time_ms);
+    if (!request_succeeds(context, PART_DROPPED, call, &context->master, &draft, what)) {
+        return false;
+    }
+    *offset = field_number(call->response, "offset");
+    return true;
+}
+
+/* A lite queue's offsets go with it whenever it expires. That is no loss, unless the source has a
+ * message which the offset has passed. Only times are the same on both sides. */
+static enum finding judge_lite(struct dropped *dropped, struct context *context,
+                               const struct mirror_record *own)
+{
+    int64_t needed = 0;
+    int64_t first = 0;
+    if (!search(&dropped->needed, context, own, own->time_ms, &needed) ||
+        (needed > 0 && !search(&dropped->first, context, own, 0, &first))) {
+        return FINDING_AWAITED;
+    }
+    return needed > first ? note(context, own) : FINDING_NONE;
+}
+
+static enum finding look(struct dropped *dropped, struct context *context,
+                         const struct offsets *offsets, const struct copier *copier)
+{
+    struct mirror_record own;
+    struct draft draft;
+    draft_init(&draft, REQUEST_RAFTMQ_MIRROR_PENDING);
+    draft_text(&draft, "kind", slice_text("offsets"));
+    draft_after(&draft, &dropped->page, &dropped->after);
+    if (!request_succeeds(context, PART_DROPPED, &dropped->page, &context->home, &draft, what)) {
+        return FINDING_AWAITED;
+    }
+    const struct slice page = call_body(&dropped->page);
+    for (struct slice rest = slice_from(page, dropped->judged);
+         mirror_record_next(&rest, &own) == STATUS_OK; dropped->judged = page.size - rest.size) {
+        enum finding finding = FINDING_NONE;
+        bool lacks = own.kind == MIRROR_OFFSET && offsets_source_lacks(offsets, &own);
+        if (lacks && own.lite.size > 0) {
+            finding = judge_lite(dropped, context, &own);
+        } else if (lacks && copier_find(copier, own.topic, own.queue_id) != NULL) {
+            finding = note(context, &own);
+        }
+        if (finding != FINDING_NONE) {
+            return finding;
+        }
+        call_reset(&dropped->needed);
+        call_reset(&dropped->first);
+    }
+    dropped->judged = 0;
+    context->again = true;
+    return call_turn_page(&dropped->page, &dropped->after) ? FINDING_AWAITED : FINDING_NONE;
+}
+
+static void end_look(struct dropped *dropped, struct context *context, enum finding finding)
+{
+    dropped_close(dropped);
+    problem_clear(context, PART_DROPPED);
+    if (finding == FINDING_NEW && dropped->state == DROPPED_LOOKING) {
+        dropped->state = DROPPED_AWAITING_METADATA;
+        return;
+    }
+    if (finding == FINDING_NONE && json_object_del(context->notes, "dropped") == 0) {
+        notes_changed(context);
+    }
+    dropped->state = DROPPED_IDLE;
+    rounds_end(context, &dropped->rounds, PERIOD_MS);
+}
+
+void dropped_step(struct dropped *dropped, struct context *context, struct metadata *metadata,
+                  struct offsets *offsets, const struct copier *copier)
+{
+    if (dropped->state == DROPPED_IDLE && rounds_begin(context, &dropped->rounds)) {
+        dropped->state = DROPPED_LOOKING;
+    }
+    if (dropped->state == DROPPED_AWAITING_METADATA &&
+        rounds_await(context, &metadata->rounds, &dropped->ticket)) {
+        dropped->state = DROPPED_AWAITING_OFFSETS;
+    }
+    if (dropped->state == DROPPED_AWAITING_OFFSETS &&
+        rounds_await(context, &offsets->rounds, &dropped->ticket)) {
+        dropped->state = DROPPED_LOOKING_AGAIN;
+    }
+    bool looks = dropped->state == DROPPED_LOOKING || dropped->state == DROPPED_LOOKING_AGAIN;
+    enum finding finding = looks ? look(dropped, context, offsets, copier) : FINDING_AWAITED;
+    if (finding != FINDING_AWAITED) {
+        end_look(dropped, context, finding);
+    }
+}

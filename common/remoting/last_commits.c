@@ -1,0 +1,77 @@
+#include "common/remoting/last_commits.h"
+
+#include "common/base/decimal.h"
+#include "common/base/map.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/names.h"
+#include "common/remoting/properties.h"
+
+static struct slice text_of(const struct message *message, const char *name)
+{
+    struct slice value;
+    return properties_find(message->properties, name, &value) ? value : slice_text("");
+}
+
+static uint64_t fingerprint_of(const struct message *message, struct slice topic, int64_t queue_id)
+{
+    const uint64_t parts[] = {map_hash(topic), (uint64_t)queue_id, (uint64_t)message->born_time_ms,
+                              map_hash(text_of(message, PROPERTY_UNIQUE_KEY)),
+                              map_hash(message->body)};
+    return map_hash(slice_of(parts, sizeof parts));
+}
+
+void last_commits_offer(struct last_commits *commits, const struct message *message)
+{
+    if ((message->sys_flag & SYS_FLAG_TRANSACTION_MASK) != SYS_FLAG_COMMIT) {
+        return;
+    }
+    struct last_commit *place = &commits->at[0];
+    for (size_t i = 1; i < commits->count; i++) {
+        place = commits->at[i].position < place->position ? &commits->at[i] : place;
+    }
+    if (commits->count < LAST_COMMITS) {
+        place = &commits->at[commits->count++];
+    } else if (place->position > message->physical_offset) {
+        return;
+    }
+    *place = (struct last_commit){message->physical_offset, message->prepared_offset,
+                                  fingerprint_of(message, message->topic, message->queue_id)};
+}
+
+/* A retry or a forwarded copy has the flag of a commit too, and may name any position. */
+static bool is_half_of(const struct message *half, const struct last_commit *commit)
+{
+    int64_t queue_id;
+    return slice_equals_text(half->topic, TOPIC_HALF) &&
+           half->physical_offset == commit->half_position &&
+           decimal_parse(text_of(half, PROPERTY_REAL_QUEUE_ID), &queue_id) &&
+           fingerprint_of(half, text_of(half, PROPERTY_REAL_TOPIC), queue_id) ==
+               commit->fingerprint;
+}
+
+bool last_commit_marker(const struct last_commit *commit, struct slice stored,
+                        struct command *request, struct buf *scratch)
+{
+    struct message half;
+    size_t size;
+    if (message_decode(stored, &half, &size) != STATUS_OK || !is_half_of(&half, commit)) {
+        return false;
+    }
+    buf_reserve(scratch, 4 * (size_t)DECIMAL_SIZE_MAX);
+    command_init_request(request, REQUEST_END_TRANSACTION, 0);
+    command_add(request, "topic", text_of(&half, PROPERTY_REAL_TOPIC));
+    command_add(request, "producerGroup", text_of(&half, PROPERTY_PRODUCER_GROUP));
+    command_add(request, "msgId", text_of(&half, PROPERTY_UNIQUE_KEY));
+    command_add_i64(request, "commitLogOffset", half.physical_offset, scratch);
+    command_add_i64(request, "tranStateTableOffset", half.queue_offset, scratch);
+    command_add_i64(request, "commitOrRollback", SYS_FLAG_ROLLBACK, scratch);
+    // Or a half message's immunity may reject it.
+    command_add(request, "fromTransactionCheck", slice_text("true"));
+    return true;
+}
+
+bool last_commit_marker_missed(int32_t code)
+{
+    return code == RESPONSE_SYSTEM_BUSY || code == RESPONSE_SLAVE_NOT_AVAILABLE ||
+           code == RESPONSE_NO_PERMISSION;
+}
