@@ -1,5 +1,6 @@
 /* raftmq migrate unfence: undoes a cut-over's fence at the source, without the mirror. */
 #include "admin/format/output.h"
+#include "admin/migrate/markers.h"
 #include "admin/migrate/sides.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/codes.h"
@@ -11,13 +12,15 @@ struct unfence_options {
     struct side_choice choice;
     bool yes;
     bool force;
+    bool accept_repeats;
 };
 
 struct rescue {
     struct cli *cli;
     struct cli source; /* Quiet. */
     const struct unfence_options *options;
-    json_t *rows; /* {broker, address, result, settings}; until they are printed, with "changes". */
+    /* {broker, address, result, settings}; until they are printed, with "changes" and "stopped". */
+    json_t *rows;
 };
 
 /* --- The note ----------------------------------------------------------------------------- */
@@ -99,7 +102,7 @@ static const char *old_value(const struct fence_setting *setting, const json_t *
 {
     bool role = strcmp(setting->key, FENCE_ROLE) == 0;
     // Without a note, the hold shows which server was the master.
-    bool held = is(config, "transactionTimeOut", FENCE_YEAR_2100);
+    bool held = is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100);
     const char *value = old != NULL                     ? json_member_word(old, setting->key)
                         : !held && !setting->everywhere ? ""
                         : role && replicated            ? "SYNC_MASTER"
@@ -156,13 +159,16 @@ static enum cli_exit plan_server(struct rescue *rescue, const char *broker, cons
     const json_t *old = json_object_get(json_object_get(note->json, "members"), address);
     bool fenced = is(config, "brokerName", broker) && is_fenced(config);
     json_t *changes = fenced ? changes_of(config, old, replicated) : json_array();
-    json_array_append_new(rescue->rows,
-                          json_pack("{s:s, s:s, s:s, s:o, s:o}", "broker", broker, "address",
-                                    address, "result",
-                                    config == NULL ? "unreachable"
-                                    : fenced       ? "fenced"
-                                                   : "not fenced",
-                                    "settings", one_line(changes), "changes", changes));
+    // Its old role may be back already, by a rescue or an abort that did not finish.
+    bool stopped = is(config, "brokerId", "0") && is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100) &&
+                   is(config, FENCE_SENDS, FENCE_YEAR_2100);
+    json_array_append_new(rescue->rows, json_pack("{s:s, s:s, s:s, s:o, s:o, s:b}", "broker",
+                                                  broker, "address", address, "result",
+                                                  config == NULL ? "unreachable"
+                                                  : fenced       ? "fenced"
+                                                                 : "not fenced",
+                                                  "settings", one_line(changes), "changes", changes,
+                                                  "stopped", stopped));
     code = code == CLI_UNREACHABLE ? CLI_OK : code;
     if (fenced && is(config, "brokerPermission", "0")) {
         code = cli_fail(rescue->cli, CLI_FAILED,
@@ -272,17 +278,68 @@ static enum cli_exit plan_broker(struct rescue *rescue, const struct survey *sur
     return code;
 }
 
-static enum cli_exit restore(struct rescue *rescue, json_t *row)
+static enum cli_exit doubt_commits(struct rescue *rescue, const struct survey *survey)
+{
+    (void)survey_check(rescue->cli, survey);
+    return rescue->options->accept_repeats
+               ? cli_fail(rescue->cli, CLI_OK,
+                          "%s may deliver the commits of the fence's last milliseconds twice",
+                          survey->name)
+               : cli_fail(
+                     rescue->cli, CLI_FAILED,
+                     "%s stays fenced, because it might deliver its last commits twice; repeat "
+                     "this command, or give --accept-repeats",
+                     survey->name);
+}
+
+static enum cli_exit send_changes(struct rescue *rescue, struct survey *survey, const json_t *row)
 {
     const json_t *changes = json_object_get(row, "changes");
-    const char *broker = json_member_word(row, "broker");
-    enum cli_exit code = CLI_OK;
+    struct last_commits commits = {0};
+    bool stopped = json_is_true(json_object_get(row, "stopped"));
+    enum cli_exit code =
+        !stopped || markers_find(survey, &commits) ? CLI_OK : doubt_commits(rescue, survey);
     for (size_t i = 0; code == CLI_OK && i < json_array_size(changes); i++) {
+        const char *lines = json_string_value(json_array_get(changes, i));
         struct cli_reply reply = {0};
-        code = ask(rescue, json_member_word(row, "address"), REQUEST_UPDATE_BROKER_CONFIG,
-                   json_string_value(json_array_get(changes, i)), &reply);
+        // New sends would hide the last commits from a second try.
+        if (strstr(lines, FENCE_SENDS) != NULL && !markers_write(survey, &commits)) {
+            code = doubt_commits(rescue, survey);
+        }
+        if (code == CLI_OK) {
+            code = ask(rescue, json_member_word(row, "address"), REQUEST_UPDATE_BROKER_CONFIG,
+                       lines, &reply);
+        }
         cli_reply_close(&reply);
     }
+    return code;
+}
+
+/* Best effort: the next cut-over names a claim that is left. */
+static void delete_claims(struct survey *survey)
+{
+    const char *name;
+    json_t *unused;
+    survey_read(survey, SURVEY_METADATA);
+    json_object_foreach(survey->claims, name, unused)
+    {
+        struct command request;
+        struct cli_reply reply = {0};
+        command_init_request(&request, REQUEST_DELETE_SUBSCRIPTIONGROUP, 1);
+        command_add(&request, "groupName", slice_text(name));
+        command_add(&request, "cleanOffset", slice_text("true")); // Or it stays at Apache 5.5.
+        bool deleted = survey_ask(survey, "its claims", &request, &reply);
+        cli_reply_close(&reply);
+        if (!deleted) {
+            break;
+        }
+    }
+}
+
+static enum cli_exit restore(struct rescue *rescue, struct survey *survey, json_t *row)
+{
+    const char *broker = survey->name;
+    enum cli_exit code = send_changes(rescue, survey, row);
     json_object_set_new(row, "result",
                         json_string(code == CLI_OK            ? "restored"
                                     : code == CLI_UNREACHABLE ? "unreachable"
@@ -325,12 +382,16 @@ static enum cli_exit unfence(struct rescue *rescue, const struct side *side)
     }
     for (size_t i = 0; i < json_array_size(rescue->rows); i++) {
         json_t *row = json_array_get(rescue->rows, i);
-        const struct survey *survey = side_find(side, json_member_word(row, "broker"));
+        struct survey *survey = side_find(side, json_member_word(row, "broker"));
         enum cli_exit one = !acts || !is(row, "result", "fenced") ? CLI_OK
                             : survey->raftmq ? restore_group(rescue, survey, row)
-                                             : restore(rescue, row);
+                                             : restore(rescue, survey, row);
+        if (one == CLI_OK && is(row, "result", "restored")) {
+            delete_claims(survey);
+        }
         code = code == CLI_OK ? one : code;
         json_object_del(row, "changes");
+        json_object_del(row, "stopped");
     }
     output_rows(cli, json_incref(rescue->rows), columns, OUTPUT_COUNT(columns));
     return code == CLI_OK && count_rows(rescue->rows, "unreachable") > 0
@@ -368,6 +429,8 @@ static const struct cli_flag unfence_flags[] = {
      offsetof(struct unfence_options, yes), 0, 0},
     {6, "force", CLI_SWITCH, NULL, "also if raftmq may have begun to serve",
      offsetof(struct unfence_options, force), 0, 0},
+    {7, "accept-repeats", CLI_SWITCH, NULL, "also if the last commits cannot be confirmed",
+     offsetof(struct unfence_options, accept_repeats), 0, 0},
     {0},
 };
 

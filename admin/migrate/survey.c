@@ -13,10 +13,10 @@ enum { PULL_COUNT = 256, PULL_WITH_SUBSCRIPTION = 4 };
 
 void survey_close(struct survey *survey)
 {
-    json_t *const all[] = {survey->runtime,       survey->config,  survey->topics,
-                           survey->static_topics, survey->groups,  survey->forbidden,
-                           survey->modes,         survey->offsets, survey->users,
-                           survey->queues,        survey->troubles};
+    json_t *const all[] = {survey->runtime,       survey->config,   survey->topics,
+                           survey->static_topics, survey->groups,   survey->forbidden,
+                           survey->modes,         survey->offsets,  survey->users,
+                           survey->queues,        survey->troubles, survey->claims};
     for (size_t i = 0; i < OUTPUT_COUNT(all); i++) {
         json_decref(all[i]);
     }
@@ -25,10 +25,10 @@ void survey_close(struct survey *survey)
 void survey_open(struct survey *survey, const struct cli *cli, const struct broker_data *broker)
 {
     *survey = (struct survey){.cli = *cli, .broker = broker};
-    json_t **const all[] = {&survey->runtime,       &survey->config,  &survey->topics,
-                            &survey->static_topics, &survey->groups,  &survey->forbidden,
-                            &survey->modes,         &survey->offsets, &survey->users,
-                            &survey->queues,        &survey->troubles};
+    json_t **const all[] = {&survey->runtime,       &survey->config,   &survey->topics,
+                            &survey->static_topics, &survey->groups,   &survey->forbidden,
+                            &survey->modes,         &survey->offsets,  &survey->users,
+                            &survey->queues,        &survey->troubles, &survey->claims};
     for (size_t i = 0; i < OUTPUT_COUNT(all); i++) {
         *all[i] = json_object();
     }

@@ -19,6 +19,7 @@ struct survey {
     json_t *topics;        /* TopicConfig by name, without the broker's own topics. */
     json_t *static_topics; /* Names as keys. */
     json_t *groups;        /* SubscriptionGroupConfig by name, without the broker's own groups. */
+    json_t *claims;        /* Likewise, those by which cut-overs have claimed the broker. */
     json_t *forbidden;     /* By group: topics that it may not read. */
     json_t *modes;         /* By topic, then by group. */
     json_t *offsets;       /* By "topic@group", then by queue number. */

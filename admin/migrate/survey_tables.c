@@ -7,6 +7,7 @@
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/response_status.h"
+#include "common/remoting/source_fence.h"
 
 enum { PAGE_ENTRIES = 2000, PAGES_MAX = 4096 };
 
@@ -134,10 +135,15 @@ static void read_groups(struct survey *survey)
     json_t *config;
     void *next;
     read_paged(survey, &groups, survey->groups, survey->forbidden);
+    json_object_clear(survey->claims);
     survey->may_pull = survey->raftmq || json_object_get(survey->groups, GROUP_TOOLS) != NULL;
     json_object_foreach_safe(survey->groups, next, name, config)
     {
-        if (group_is_internal(slice_text(name))) {
+        bool claim = slice_starts_with(slice_text(name), FENCE_CLAIM_PREFIX);
+        if (claim) {
+            json_object_set(survey->claims, name, config);
+        }
+        if (claim || group_is_internal(slice_text(name))) {
             json_object_del(survey->groups, name);
         }
     }

@@ -13,6 +13,7 @@ import unittest
 from pathlib import Path
 
 from cluster import BINARIES, Cluster, wait_for
+from mirror import stored
 from operations import send_half, wait_for_level
 from remoting import RESPONSE, encode, send_fields
 from secured import SecuredCluster, secret_of
@@ -46,7 +47,8 @@ class Scripted(socketserver.ThreadingTCPServer):
         if code == 101 and self.note:
             return {"value": json.dumps(self.note)}, ""
         if code in self.overrides:
-            return {}, self.overrides[code]
+            found = self.overrides[code]
+            return {}, found(fields) if callable(found) else found
         if code == 21:
             first = int(fields["topicSeq"])
             return {"totalTopicNum": str(len(self.topics))}, {
@@ -74,8 +76,9 @@ class Handler(socketserver.StreamRequestHandler):
             code, opaque, fields = parse_binary(header) if mark >> 24 else (
                 json.loads(header).get(key, {}) for key in ("code", "opaque", "extFields"))
             fields, body = self.server.respond(code, fields, frame[len(header):])
-            body = body if isinstance(body, str) else json.dumps(body)
-            self.wfile.write(encode(0, fields, body.encode(), opaque, RESPONSE))
+            body = body if isinstance(body, str | bytes) else json.dumps(body)
+            body = body.encode() if isinstance(body, str) else body
+            self.wfile.write(encode(0, fields, body, opaque, RESPONSE))
 
 
 def parse_binary(header):
@@ -225,13 +228,49 @@ class Plan(unittest.TestCase):
         self.assertCountEqual([(each["decision"], each["actions"]) for each in policy["entries"]],
                               [("Allow", ["Sub"]), ("Deny", ["Pub"])])
 
-    def test_unfence_restores_the_noted_settings_until_the_switch(self):
+    def fence(self, switching=False):
+        """Returns the old settings."""
         old = {"brokerRole": "SYNC_MASTER", "transactionTimeOut": "2345",
                "startAcceptSendRequestTimeStamp": "0"}
         config = self.source.config
         config |= dict.fromkeys(old, "4102444800000")
         config |= {"brokerName": "old", "brokerId": "0", "brokerRole": "SLAVE"}
-        self.source.note = {"timeMs": 1, "switching": True, "members": {self.source.address: old}}
+        self.source.note = {"timeMs": 1, "switching": switching,
+                            "members": {self.source.address: old}}
+        return old
+
+    def test_unfence_has_the_last_commits_marked_before_check_backs_resume(self):
+        source, marked = self.source, []
+        self.fence()
+        source.topics, source.length = {"T": TOPIC}, 2
+        half = {"UNIQ_KEY": "paid", "PGROUP": "P", "REAL_TOPIC": "T", "REAL_QID": "0"}
+        log = {0: stored("RMQ_SYS_TRANS_HALF_TOPIC", 0, 7, b"paid", half),
+               1: stored("T", 0, 0, b"paid", half, position=1, sys_flag=8),
+               2: stored("T", 0, 1, b"forwarded", half, position=2, sys_flag=8)}
+        source.overrides = {
+            201: {"subscriptionGroupTable": {"RAFTMQ_CUTOVER_1": {}, "Billing": {}}},
+            321: {"queueData": [{"physicOffset": 1}, {"physicOffset": 2}]},
+            33: lambda fields: log[int(fields["offset"])],
+            37: lambda fields: marked.append((
+                fields["tranStateTableOffset"], fields["commitOrRollback"],
+                source.config["brokerRole"], source.config["transactionTimeOut"]))}
+        self.assertEqual(run("unfence", "--yes", "--source", source.address).returncode, 0)
+        self.assertEqual(marked, [("7", "12", "SYNC_MASTER", "4102444800000")])
+        self.assertEqual([fields["groupName"] for code, fields in source.requests if code == 207],
+                         ["RAFTMQ_CUTOVER_1"])
+
+    def test_unfence_refuses_if_it_cannot_read_the_last_commits(self):
+        source = self.source
+        self.fence()
+        source.topics, source.length, source.overrides = {"T": TOPIC}, 2, {321: "nonsense"}
+        unfence = ("unfence", "--yes", "--source", source.address)
+        self.assertIn("--accept-repeats", run(*unfence, "--force").stderr)
+        self.assertEqual(source.config["brokerRole"], "SLAVE")
+        self.assertIn("twice", run(*unfence, "--accept-repeats").stderr)
+        self.assertEqual(source.config["transactionTimeOut"], "2345")
+
+    def test_unfence_restores_the_noted_settings_until_the_switch(self):
+        old, config = self.fence(switching=True), self.source.config
         unfence = ("unfence", "--source", self.source.address)
         self.assertIn("the switch had begun", run(*unfence, "--yes").stderr)
         self.source.note["switching"] = False
