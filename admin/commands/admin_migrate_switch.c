@@ -1,5 +1,6 @@
 /* raftmq migrate cutover|abort|promote|finish: the ends of a copy. The broker groups do the work,
  * so an interrupted command can be repeated. */
+#include "admin/format/fork_notice.h"
 #include "admin/format/output.h"
 #include "admin/migrate/mirrors.h"
 #include "admin/migrate/source.h"
@@ -284,6 +285,30 @@ static enum cli_exit check_lost(struct switching *switching, const struct mirror
     return CLI_OK;
 }
 
+/* Only a mirror that polls can differ from every state that its source had. */
+static enum cli_exit check_polled(struct switching *switching, const struct mirror *mirror)
+{
+    struct cli *cli = switching->cli;
+    const json_t *report = mirror_report(mirror);
+    const char *dropped = json_member_word(report, "droppedOffset");
+    if (json_is_true(json_object_get(report, "withoutLineage"))) {
+        output_line(cli->err,
+                    "%s: its source had no lineage. If that went back unseen, by old disk images "
+                    "or an unsafe "
+                    "recovery, the mirror has dropped the half messages and delays that it lost.",
+                    mirror->name);
+    }
+    if (dropped[0] == '\0') {
+        return CLI_OK;
+    }
+    output_line(cli->err, "%s: %s", mirror->name, dropped);
+    return switching->options->force
+               ? CLI_OK
+               : cli_fail(cli, CLI_FAILED,
+                          "nothing was changed: that consumer group may skip messages; abort and "
+                          "delete it unless its offset is right, and then promote with --force");
+}
+
 static enum cli_exit promote(struct switching *switching)
 {
     struct cli *cli = switching->cli;
@@ -294,11 +319,15 @@ static enum cli_exit promote(struct switching *switching)
         if (!has_switched(mirrors->at[i].phase)) {
             any = true;
             code = check_lost(switching, &mirrors->at[i]);
+            code = code == CLI_OK ? check_polled(switching, &mirrors->at[i]) : code;
         }
     }
     if (code == CLI_OK && any) {
         output_line(cli->err, "What has not been copied is lost, and the source is taken out of "
                               "its routes if it returns.");
+        output_line(cli->err, "A consumer group skips messages if a reset or deletion of its "
+                              "offsets was not copied.");
+        cli_fail(cli, CLI_OK, FORK_NOTICE);
         code = migration_confirm(cli, switching->options->yes);
     }
     for (size_t i = 0; code == CLI_OK && i < mirrors->count; i++) {
@@ -402,7 +431,7 @@ static const struct cli_flag abort_flags[] = {
 
 static const struct cli_flag promote_flags[] = {
     COMMON_FLAGS,
-    SWITCH(6, "force", "also if the source may be alive", force),
+    SWITCH(6, "force", "also if the source may be alive, or had dropped a consumer offset", force),
     {0},
 };
 

@@ -3,6 +3,7 @@
 #include "admin/cluster/member_change.h"
 #include "admin/cluster/record.h"
 #include "admin/cluster/replica_status.h"
+#include "admin/format/fork_notice.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/remoting/codes.h"
@@ -184,6 +185,9 @@ static void print_plan(struct cli *cli, const char *group, json_t *rows, const j
             "  what the lost nodes acknowledged without it is LOST.\n",
             (long long)integer(chosen, "memberId"), (long long)last, (long long)commit,
             (long long)(last - commit));
+    if (strcmp(group, METADATA_GROUP) != 0) {
+        fprintf(cli->out, "Afterwards, " FORK_NOTICE ".\n");
+    }
     print_ahead(cli, rows, chosen);
     fprintf(cli->out, "%s",
             strcmp(group, METADATA_GROUP) == 0

@@ -1,4 +1,5 @@
 /* raftmq restore cluster: shows a plan, or fills this node's data directory by one. */
+#include "admin/format/fork_notice.h"
 #include "broker/host/restore/restored_replica.h"
 #include "broker/host/rules/replica_plan.h"
 #include "broker/tools/data_root.h"
@@ -217,6 +218,16 @@ static enum cli_exit carry_out(struct source *source, const struct restore_plan 
         print_plan(source, plan);
     } else if (code == CLI_OK) {
         code = restore_node(source, plan, replicas);
+    }
+    if (code == CLI_OK) {
+        fflush(source->cli->out);
+        cli_fail(source->cli, CLI_OK, "%s",
+                 restore_forks(&source->settings)
+                     ? FORK_NOTICE
+                     : "new messages will take the offsets of lost ones, and with featureLevelMax "
+                       "below 4 "
+                       "running consumers skip them; restart all consumers, and correct the "
+                       "offsets that they store themselves");
     }
     free(replicas);
     return code;

@@ -1,24 +1,47 @@
 """A mirror that polls a raftmq source, where the two sites meet other features."""
 
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import released
 from backups import send
-from mirroring import HOUR_MS, send_timer
-from operations import end, send_half
+from cluster import wait_for
+from manual import Manual
+from mirroring import HOUR_MS, commit_offset, offset_of, send_timer
+from operations import call, end, send_half
 from sites import A, B, TwoSites, delivered, site, wipe
 from test_standby_log import waiting_delays
 from tier import long_only
 
+LITE = "__LITE_TOPIC"
+
+
+def site_of_0_3(groups=1):
+    cluster = site(level=3, nodes=1, groups=groups)
+    cluster.broker_program = released.program("raftmq-broker", 3)
+    return cluster
+
 
 class Polling(TwoSites):
-    def lose_the_disks(self):
+    def outgrow_unseen(self):
+        lost = self.first.status(1, A)
+        self.second.stop(1)
+        wipe(self.first)
+        self.first.create_topic("Other", 1)
+        send(self.first, "Other", *[b"new"] * lost["appliedIndex"])
+        self.second.start(1)
+        self.second.wait_ready()
+
+    def lose_the_disks(self, unseen=False):
         with self.first.connect(A) as old:
             half = send_half(old, "Pending", "open", b"open")
             send_timer(old, "Pending", "timer", HOUR_MS)
         self.manual.run("start")
         self.wait_row(A, "what waits", lambda row: (row["halves"], row["delays"]) == (1, 1))
-        wipe(self.first)
+        if unseen:
+            self.outgrow_unseen()
+        else:
+            wipe(self.first)
         row = self.wait_row(A, "the alarm", lambda row: "begun anew" in str(row["problems"]) or
                             row["halves"] == 0)
         self.assertEqual((row["halves"], row["delays"]), (1, 1))
@@ -26,7 +49,7 @@ class Polling(TwoSites):
         self.second.start(1)
         self.second.wait_ready()
         self.assertIn("begun anew", self.manual.run("cutover --yes", (1,)))
-        self.manual.run("promote --yes --force")
+        self.assertIn("stored elsewhere", self.manual.run("promote --yes --force"))
         with self.second.connect(A) as new:
             end(new, half)
         self.assertEqual(delivered(self.second, "Pending", A), [b"open"])
@@ -39,8 +62,7 @@ class Polling(TwoSites):
 
     @long_only
     def test_a_cut_over_from_release_0_3_whose_fence_has_no_owner(self):
-        first = site(level=3, nodes=1, groups=1)
-        first.broker_program = released.program("raftmq-broker", 3)
+        first = site_of_0_3()
         self.open_sites(first, site(nodes=1, groups=1))
         first.create_topic("T", 1)
         send(first, "T", b"kept")
@@ -50,12 +72,88 @@ class Polling(TwoSites):
 
     @long_only
     def test_a_source_of_release_0_3_that_restarts_with_empty_disks(self):
-        first = site(level=3, nodes=1, groups=1)
-        first.broker_program = released.program("raftmq-broker", 3)
+        first = site_of_0_3()
         self.open_sites(first, site(nodes=1, groups=1))
         self.assertIn("feature level 4", self.manual.run("start --standby", (1,)))
         self.first.create_topic("Pending", 1)
         self.lose_the_disks()
+
+    def test_a_source_of_release_0_3_whose_new_log_outgrows_the_lost_one_unseen(self):
+        self.open_sites(site_of_0_3(), site(nodes=1, groups=1))
+        self.first.create_topic("Pending", 1)
+        with self.first.connect(A) as old:
+            wait_for("its record", lambda: call(old, "RAFTMQ_TOPOLOGY", expect=None).code == 0)
+        self.lose_the_disks(unseen=True)
+
+    @long_only
+    def test_two_mirrors_of_release_0_3_that_cut_over_at_once_do_not_both_serve(self):
+        self.open_sites(site_of_0_3(3), site(nodes=1, groups=3))
+        first, third = self.first, self.enterContext(site(nodes=1, groups=3))
+        third.wait_ready()
+        both = self.manual, Manual("standby.md", third, first.namesrv, first.credentials("admin"))
+        first.create_topic("T", 1)
+        for manual in both:
+            manual.run("start")
+        for group in first.group_names:
+            with self.subTest(group), ThreadPoolExecutor() as pool:
+                line = f"cutover --yes -b {group}"
+                outputs = [command.result() for command in
+                           [pool.submit(manual.run, line, (0, 1)) for manual in both]]
+                if all("was aborted" in output for output in outputs):
+                    self.manual.run(line)
+                self.assertCountEqual([manual.rows(f"status -b {group}")[0]["phase"]
+                                       for manual in both], ["done", "copying"])
+        for cluster in self.second, third:
+            self.assertNotIn("CUTOVER", cluster.cli("group", "list", expect=None))
+
+    def drop_offsets_unseen(self, queues):
+        """`queues` has a topic for each consumer group."""
+        self.open_sites(site(nodes=1, groups=1), site(nodes=1, groups=1))
+        first = self.first
+        first.create_topic("T", 1)
+        first.cli("topic", "create", "Chats", "-A", "+message.type=LITE")
+        send(first, "T", b"unread", INNER_MULTI_DISPATCH="%LMQ%door,%LMQ%gone")
+        send(first, "Chats", b"unread", **{LITE: "room"})
+        self.manual.run("start")
+        self.wait_row(A, "the messages", lambda row: row["messages"] == 2)
+        with first.connect(A) as old, self.second.connect(A) as new:
+            for group, topic in {**queues, "Harmless": "%LMQ%gone"}.items():
+                first.cli("group", "create", group)
+                commit_offset(old, group, topic, 0, 1)
+                wait_for("the offset", lambda g=group, t=topic: offset_of(new, g, t, 0) == 1)
+            self.manual.run("abort --yes")
+            call(old, 215, topic="%LMQ%gone")  # Its offset goes with its messages.
+        for group in queues:
+            first.cli("group", "delete", group)
+            first.cli("group", "create", group)
+        self.manual.run("start")
+
+    def test_a_cut_over_refuses_offsets_that_were_dropped_in_lite_queues(self):
+        queues = {"Doors": "%LMQ%door", "Rooms": "%LMQ%$Chats$room"}
+        self.drop_offsets_unseen(queues)
+        for group in queues:
+            self.assertIn(f"group delete -b {A} {group}", self.manual.run("cutover --yes", (1,)))
+            self.manual.run("abort --yes")
+            self.second.cli("group", "delete", "-b", A, group)
+            self.manual.run("start")
+        self.manual.run("cutover --yes")
+
+    @long_only
+    def test_a_promotion_refuses_an_offset_that_was_dropped(self):
+        self.drop_offsets_unseen({"Anew": "T"})
+        self.wait_row(A, "the alarm", lambda row: "Anew" in str(row["problems"]))
+        self.first.kill(1)
+        self.second.stop(1)
+        self.second.start(1)
+        self.second.wait_ready()
+        self.wait_row(A, "the silence", lambda row: row.get("silentMs", 0) > 10000)
+        self.assertIn(f"group delete -b {A} Anew", self.manual.run("promote --yes", (1,)))
+        self.assertIn("Anew", self.manual.run("promote --yes --force --dry-run"))
+        self.manual.run("abort --yes")
+        self.second.cli("group", "delete", "-b", A, "Anew")
+        self.manual.run("promote --yes --force")
+        with self.second.connect(A) as new:
+            self.assertFalse(offset_of(new, "Anew", "T", 0))
 
     def test_twins_that_are_checked_back_between_the_turns_of_two_groups(self):
         self.open_sites(site(nodes=1, groups=2), site(nodes=1, groups=2))

@@ -1,0 +1,13 @@
+/* What a command that gives queue offsets out again must tell the operator (docs/decisions/0098).
+ * Pure. */
+#ifndef ADMIN_FORMAT_FORK_NOTICE_H
+#define ADMIN_FORMAT_FORK_NOTICE_H
+
+#define FORK_NOTICE                                                                                \
+    "new messages will take the offsets of lost ones. From feature level 4 on, brokers set "       \
+    "running consumers back. These can still skip messages, until you correct their offsets: "     \
+    "one that seeks to offsets stored elsewhere; one that broadcasts on a topic which was "        \
+    "created again in the lost time; and readers that pull one queue by hand under the same "      \
+    "group and address"
+
+#endif
