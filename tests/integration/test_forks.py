@@ -6,12 +6,12 @@ import unittest
 from unittest import mock
 
 from archives import DirectoryArchive
-from backups import (QUICK, bodies, destroy, now_ms, quiet_moment, read, restore_nodes, send,
-                     start_nodes, wait_archived)
+from backups import (QUICK, bodies, config, destroy, now_ms, quiet_moment, read, restore_nodes,
+                     send, start_nodes, tool, wait_archived)
 from cluster import wait_for
-from consumers import NOT_FOUND, Running, numbered
+from consumers import MOVED, NOT_FOUND, Running, numbered
 from operations import call, end, heartbeat, send_half
-from remoting import encode
+from remoting import encode, pull
 from secured import SecuredCluster
 from test_record_commands import wait_current
 
@@ -61,6 +61,7 @@ class Restored(unittest.TestCase):
             cls.lost_half = send_half(broker, "Pay", "lost")
         wait_archived(cluster, through=moment)
         destroy(cluster)
+        cls.plan = tool(cluster, "restore", "cluster", "-c", config(cluster), "--to", moment)
         restore_nodes(cluster, "--to", moment)
         start_nodes(cluster)
         cls.send(NEW, ())
@@ -91,6 +92,24 @@ class Restored(unittest.TestCase):
         for name in "push", "broadcast", "lmq", "late":
             with self.subTest(name), self.cluster.connect("broker-a") as broker:
                 self.assertEqual(self.consumers[name].catch_up(broker), NEW)
+
+    def test_1_the_restore_names_the_consumers_that_it_cannot_correct(self):
+        self.assertRegex(self.plan.stderr, "(?s)stored elsewhere.*broadcasts")
+
+    def test_2_a_bare_pull_is_set_back_once_and_vouches_for_no_member(self):
+        """As raftmq_pull() without waiting: no heartbeat, and no offset at the broker."""
+        def pull_anew(topic, offset):
+            with self.cluster.connect("broker-a") as broker:
+                return pull(broker, topic, 0, offset, group="Bare")
+
+        for topic in "T", LMQ:
+            moved = pull_anew(topic, 30)
+            target = int(moved.fields["nextBeginOffset"])
+            self.assertEqual((moved.code, target <= len(OLD)), (MOVED, True))
+            self.assertEqual(pull_anew(topic, target).code, 0)
+            wait_for("its join", lambda topic=topic: pull_anew(topic, 35).code == 0)
+        with self.cluster.connect("broker-a") as broker:
+            self.assertEqual(Running("Bare", "T", 30).catch_up(broker), NEW)
 
     def test_2_a_position_in_a_lost_life_of_the_topic_skips_nothing(self):
         with self.cluster.connect("broker-a") as broker:
@@ -230,13 +249,13 @@ class Restored(unittest.TestCase):
 
     def test_7_retention_waits_for_the_operator(self):
         cluster = self.cluster
-        self.assertIn("retention is paused", cluster.cli("cluster", "status", expect=None))
         cluster.cli_when_well("topic", "create", "Brief", "-q", "1", "--retention", "1s")
         # A leader looks every second, and its log's time shows that it has.
         until_ms = now_ms() + 3000
         wait_for("three looks", lambda: send(cluster, "Pay", b"tick") or
                  read(cluster, "Pay")[-1].store_ms > until_ms)
         self.assertEqual(bodies(cluster, "Brief"), [b"brief"])
+        self.assertIn("retention is paused", cluster.cli("cluster", "status", expect=None))
         cluster.cli("config", "set", "retentionPaused=false")
         wait_for("its deletion", lambda: bodies(cluster, "Brief") == [])
 
@@ -257,6 +276,10 @@ class Restored(unittest.TestCase):
         with cluster.connect("broker-a") as broker:
             for consumer in consumers:
                 self.assertEqual(consumer.catch_up(broker), NEW, consumer.group)
+            for fields, code in ({}, 0), ({"rmqOffsetsFile": 0}, MOVED):  # A tool; raftmq_pull().
+                call(broker, 11, expect=code, consumerGroup="Bare", topic="Again", queueId=0,
+                     queueOffset=10, maxMsgNums=1, sysFlag=4, subscription="*",
+                     expressionType="TAG", **fields)
 
 
 if __name__ == "__main__":

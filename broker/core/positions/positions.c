@@ -213,7 +213,7 @@ static void mind_earlier_fork(const struct broker *broker, const struct position
     }
 }
 
-/* Whether the log vouches for the consumer. `client` is NULL unless it broadcasts. */
+/* Whether the log vouches for the consumer. `client` is NULL unless it keeps its own offsets. */
 static bool has_joined(const struct broker *broker, const struct position *at,
                        const struct name *client, struct position_judgment *judgment)
 {
@@ -266,6 +266,13 @@ static int64_t target_of(const struct position *at, const struct fork_watch *wat
     return higher(at->stored >= 0 ? at->stored : last, at->first);
 }
 
+/* Its topic or LMQ was made anew. Apache allows that too, so its tools expect to read anywhere. */
+static bool is_return(const struct broker *broker, const struct fork_watch *watch,
+                      struct slice topic)
+{
+    return (watch->id & LOCAL_WATCH) != 0 || machine_topic_return_ms(broker->machine, topic) != 0;
+}
+
 struct position_judgment position_judge(const struct broker *broker, const struct position *at,
                                         int64_t commit, bool waits)
 {
@@ -274,7 +281,9 @@ struct position_judgment position_judge(const struct broker *broker, const struc
     const struct client_group *members =
         watch->id == 0 ? NULL : channels_group(&broker->channels, MEMBER_CONSUMER, at->group);
     bool maybe_tool = members == NULL && commit < 0 && !waits;
-    if (watch->id == 0 || group_is_system(at->group) || (maybe_tool && at->stored < 0)) {
+    bool bare = maybe_tool && at->stored < 0;
+    if (watch->id == 0 || group_is_system(at->group) ||
+        (bare && at->puller.file == 0 && is_return(broker, watch, at->topic))) {
         return judgment;
     }
     const struct note *shown = evidence_of(broker, watch, at, at->group);
@@ -288,6 +297,9 @@ struct position_judgment position_judge(const struct broker *broker, const struc
         judgment.verdict = POSITION_UNKNOWN;
         return judgment;
     }
+    // It joins by its address, and vouches for no member.
+    static const struct name nameless = {0};
+    client = bare ? &nameless : client;
     mind_earlier_fork(broker, at, client, &judgment.watch);
     int64_t kept_end = higher(watch->kept_end, at->first);
     judgment.only_here = !has_joined(broker, at, client, &judgment);

@@ -112,7 +112,7 @@ static void and_a_member_that_had_an_offset(void **state)
     assert_int_equal(pull("0", 0), 15);
 }
 
-/* As raftmq_pull() does. Without an offset, its group may be any tool's. */
+/* As raftmq_pull() of release 0.3 does. Without an offset, its group may be any tool's. */
 static void and_one_that_neither_joins_nor_waits(void **state)
 {
     (void)state;
