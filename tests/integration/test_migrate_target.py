@@ -40,12 +40,12 @@ class NoRoom(unittest.TestCase):
 
     def check_it_waits(self, cluster, setting):
         remark = next(filter(None, (self.put() for _ in range(120))), "")
-        self.assertIn(setting, remark)
-        self.assertIn(setting, cluster.cli("migrate", "status", expect=DEGRADED))
         # Retention looks once a second, by the same clock.
         until_ms = self.engine.status()["clockMs"] + 2500
         wait_for("two looks", lambda: self.engine.status()["clockMs"] > until_ms)
         self.assertEqual(self.first(), 0)
+        self.assertIn(setting, remark)
+        self.assertIn(setting, cluster.cli("migrate", "status", expect=DEGRADED))
 
     def test_the_disk_passes_the_ratio(self):
         cluster = SecuredCluster(nodes=1, groups=1, settings={

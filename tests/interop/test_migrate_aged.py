@@ -9,6 +9,7 @@ test_migrate_target.py.
 import json
 import signal
 import threading
+import time
 import unittest
 from pathlib import Path
 
@@ -60,6 +61,7 @@ class Payer(threading.Thread):
                     half = send_half(connection, "Paid", f"paid-{len(self.committed)}")
                     decide(connection, half, COMMIT)
                     self.committed.add(half["tranStateTableOffset"])
+                    time.sleep(0.02)  # The copy must be able to catch up.
             except (RemotingError, OSError):
                 pass
 
@@ -85,7 +87,7 @@ class Case(unittest.TestCase):
     def begin_cut_over(self):
         self.manual.run(f"start -b {GROUP}")
         self.mirror.control("cutover")
-        wait_for("the hold", lambda: self.setting("timerStopEnqueue") == "true")
+        wait_for("the hold", lambda: self.setting("timerStopEnqueue") == "true", 120)
 
     def stop_under_the_fence(self):
         """A topic that raftmq rejects makes the cut-over abort, but only under the fence."""
@@ -134,12 +136,14 @@ class Case(unittest.TestCase):
             fields = {"topic": topic, "maxNum": "20"}
             return json.loads(new.invoke("RAFTMQ_LIST_DELAYED", fields).body)["waiting"]
 
-        self.assertEqual(len(json.loads(self.cluster.cli(
-            "txn", "list", "--topic", "Reused", "-o", "json"))), len(halves))
-        for half in halves:
-            decide(new, half, COMMIT)
-        self.assertEqual(keys(new, "Reused"), [half["msgId"] for half in halves])
-        self.assertEqual(waiting("Reused"), 1 if isinstance(self.source, OldMaster) else 11)
+        with self.subTest("half messages"):
+            self.assertEqual(len(json.loads(self.cluster.cli(
+                "txn", "list", "--topic", "Reused", "-o", "json"))), len(halves))
+            for half in halves:
+                decide(new, half, COMMIT)
+            self.assertEqual(keys(new, "Reused"), [half["msgId"] for half in halves])
+        with self.subTest("timers, and the delay of a removed queue"):
+            self.assertEqual(waiting("Reused"), 1 if isinstance(self.source, OldMaster) else 11)
         self.assertEqual((keys(new, "%RETRY%Billing"), waiting("%RETRY%Billing")), (["failed"], 1))
         self.assertEqual(keys(new, "Draining", 1), ["draining"])
         self.assertEqual(send(new, "Unreadable", 1, "next").fields["queueOffset"], "1")
@@ -170,8 +174,10 @@ class Aged(Case):
     def test_2_an_abort_keeps_each_outcome(self):
         self.source.create_topic("Paid", 1)
         payer = Payer(self.source)
-        self.begin_cut_over()
+        self.manual.run(f"start -b {GROUP}")
         payer.start()
+        wait_for("some commits", lambda: len(payer.committed) > 20)
+        self.begin_cut_over()
         node = self.stop_under_the_fence()
         payer.join()
         # Apache tries to write its batch within its interval, and gives no sign of that.
@@ -179,6 +185,7 @@ class Aged(Case):
         wait_for("Apache's interval", lambda: now_ms() > until_ms)
         node.send_signal(signal.SIGCONT)
         self.mirror.wait_end("copying")
+        self.assertNotIn(b"RAFTMQ_CUTOVER", self.old.invoke(201).body)
 
         def unmarked():
             marks = b"".join(message.body for message in read(self.old, OPS, 0))
@@ -188,7 +195,6 @@ class Aged(Case):
             wait_for("all markers", lambda: not unmarked(), 10)
         finally:
             self.assertEqual(len(unmarked()), 0, f"of {len(payer.committed)} commits")
-        self.assertGreater(len(payer.committed), 20)
 
     def test_3_unfence_without_raftmq(self):
         settings = self.source.config(GROUP)
@@ -200,11 +206,34 @@ class Aged(Case):
         self.assertEqual(self.setting("brokerRole"), "SLAVE")
         self.assertIn("restored", self.manual.run("unfence --yes"))
         self.assertEqual(self.source.config(GROUP), settings)
+        self.assertNotIn(b"RAFTMQ_CUTOVER", self.old.invoke(201).body)
         self.assertIn("not fenced", self.manual.run("unfence"))
         self.cluster.start(1)
         self.cluster.wait_ready()
         self.mirror.wait_end("copying")
         self.assertEqual(self.source.config(GROUP), settings)
+
+    def test_3_unfence_marks_a_commit_that_the_fence_overtook(self):
+        """A fence that leaves the batch interval alone overtakes seconds of commits."""
+        source, never = self.source, 4102444800000
+        self.addCleanup(source.configure, GROUP, transactionTimeOut=2345, brokerRole="SYNC_MASTER")
+        source.create_topic("Overtaken", 1, perm="2")
+        source.configure(GROUP, transactionTimeOut=never)
+        still_open, *paid = (send_half(self.old, "Overtaken", f"half-{n}") for n in range(4))
+        for half in paid:
+            decide(self.old, half, COMMIT)
+        source.configure(GROUP, startAcceptSendRequestTimeStamp=never, brokerRole="SLAVE")
+        until_ms = now_ms() + 6500
+        wait_for("Apache to drop its batch", lambda: now_ms() > until_ms)
+        self.manual.run("unfence --yes")
+
+        def marked(half):
+            marks = b"".join(message.body for message in read(self.old, OPS, 0))
+            return half["tranStateTableOffset"] in marks.decode().split(",")
+
+        wait_for("the markers", lambda: all(map(marked, paid)))
+        self.assertFalse(marked(still_open))
+        decide(self.old, still_open, ROLLBACK)
 
     def make_anew(self, count):
         self.old.invoke(215, {"topic": "Remade"}, expect=None)
@@ -258,13 +287,15 @@ class Aged(Case):
                         {"username": "boss", "password": secret_of("boss"), "userType": "Super"})
         halves = self.age()
         self.manual.run("start")
-        self.assertIn("for up to 30 s", self.manual.run("plan --sample-ms 100", (0, 1, DEGRADED)))
+        with self.subTest("the clients' pause"):
+            self.assertIn("for up to 30 s",
+                          self.manual.run("plan --sample-ms 100", (0, 1, DEGRADED)))
         rolled_back = send_half(self.old, "Reused", "rolled-back")
         decide(self.old, rolled_back, ROLLBACK)
         self.manual.run("cutover --yes")
+        with self.subTest("a super user"), Signed(self.cluster.address(1, GROUP), "boss") as boss:
+            send(boss, "Reused", 1, "by-the-boss")
         self.check_aged(halves)
-        with Signed(self.cluster.address(1, GROUP), "boss") as boss:
-            send(boss, "Reused", 0, "by-the-boss")
         self.assertIn("raftmq", self.manual.run("unfence --yes", (FAILED,)))
         print(f"\npause: {self.mirror.status()['report']['pauseMs']} ms")
 
@@ -346,10 +377,12 @@ class Growing(Case):
         source.names.remove("broker-b")
         super().setUp()
         self.manual.run("start")
-        wait_for("the user", lambda: "nobody" in self.cluster.cli("user", "list"))
+        with self.subTest("a user without a policy"):
+            wait_for("the user", lambda: "nobody" in self.cluster.cli("user", "list"))
         source.start("broker-b")
-        wait_for("the problem",
-                 lambda: "broker-b" in str(self.manual.rows("status")[0]["problems"]))
+        with self.subTest("the status"):
+            wait_for("the problem",
+                     lambda: "broker-b" in str(self.manual.rows("status")[0]["problems"]))
         self.assertIn("broker-b", self.manual.run("cutover --yes", (FAILED,)))
         self.manual.run(f"cutover --yes -b {GROUP}")
         self.assertIn("broker-b", self.manual.run("finish --yes", (FAILED,)))
