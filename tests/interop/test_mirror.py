@@ -263,6 +263,7 @@ class Migration(unittest.TestCase):
         replicas = [self.enterContext(source.connect(server)) for server in source.running]
         wait_for("the followers' metadata", lambda: all(
             b"Pending" in replica.invoke(21).body and b"Billing" in replica.invoke(201).body
+            and b"Orders@Billing" in replica.invoke(43).body
             for replica in replicas), 120)
         source.kill(first)
         wait_for("an election", lambda: source.master(GROUP), 120)
