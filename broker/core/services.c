@@ -1,6 +1,7 @@
 #include "broker/core/services.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/channel/consumer_nudges.h"
 #include "broker/core/cluster/cluster_service.h"
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/history/history_service.h"
@@ -56,12 +57,14 @@ static const struct service mirror = {open_mirror, mirror_turn, NULL, NULL,     
                                       NULL,        NULL,        NULL, close_mirror};
 static const struct service history = {open_history, history_turn, NULL, history_tick, NULL,
                                        NULL,         NULL,         NULL, close_history};
+static const struct service nudges = {NULL, NULL, NULL, consumer_nudges_tick, NULL, NULL,
+                                      NULL, NULL, NULL};
 
 /* The first two release requests that have waited, so that the others finish them in this turn. */
 const struct service *const services[] = {
     &cluster_service,   &quotas,           &read_service, &txn_service, &produce_service,
     &positions_service, &consume_service,  &lite,         &mirror,      &history,
-    &manage_service,    &metadata_service, NULL};
+    &manage_service,    &metadata_service, &nudges,       NULL};
 
 void services_free(struct broker *broker)
 {

@@ -1,5 +1,6 @@
 /* Who is told that the members of a consumer group have changed, and how often. */
 #include "broker/core/channel/consumer_notices.h"
+#include "broker/core/channel/consumer_nudges.h"
 #include "tests/support/broker_expect.h"
 
 #include <stdio.h>
@@ -182,6 +183,22 @@ static void a_group_that_is_gone_has_nobody_to_tell(void **state)
     expect_notices(0);
 }
 
+static void a_new_leader_behind_a_stable_address_nudges_for_a_while(void **state)
+{
+    (void)state;
+    stage.leader->group.stable_host.port = 7000;
+    struct harness_pipe *behind = harness_connect(stage.follower, 6000);
+    beat(behind, 0, "T");
+    harness_exchange(stage.harness);
+    harness_advance(stage.harness, NUDGE_SPAN_MS);
+    harness_exchange(stage.harness);
+    assert_in_range(notices(behind), 20, NUDGE_SPAN_MS / NUDGE_PERIOD_MS + 1);
+    harness_advance(stage.harness, NUDGE_SPAN_MS);
+    harness_exchange(stage.harness);
+    assert_int_equal(notices(behind), 0);
+    harness_disconnect(behind);
+}
+
 int main(void)
 {
 #define STAGED(test) cmocka_unit_test_setup_teardown(test, stage_open, stage_close)
@@ -193,6 +210,7 @@ int main(void)
         STAGED(whose_connection_is_full_is_told_later),
         STAGED(another_subscription_is_news_from_old_members),
         STAGED(a_group_that_is_gone_has_nobody_to_tell),
+        STAGED(a_new_leader_behind_a_stable_address_nudges_for_a_while),
     };
     return cmocka_run_group_tests_name("consumer_notices", tests, NULL, NULL);
 }

@@ -1,0 +1,24 @@
+#include "broker/core/channel/consumer_nudges.h"
+
+#include "broker/core/broker.h"
+
+enum { NUDGES_PER_SECOND_MAX = 1000 };
+
+void consumer_nudges_tick(struct broker *broker)
+{
+    // Without a load balancer, the new connection would go to the same node.
+    bool balanced = broker->group->stable_host.port != 0;
+    uint64_t now = clock_monotonic_ms(broker->ports->clock);
+    if (!balanced || !broker_leads(broker) || now - broker->led_since_ms >= NUDGE_SPAN_MS) {
+        return;
+    }
+    uint64_t period_ms =
+        NUDGE_PERIOD_MS + broker->channels.membership_count * 1000 / NUDGES_PER_SECOND_MAX;
+    MAP_FOREACH(node, &broker->channels.consumers)
+    {
+        struct client_group *group = CONTAINER_OF(node, struct client_group, node);
+        if (now - group->told_ms >= period_ms) {
+            consumer_notices_subscriptions(broker, group);
+        }
+    }
+}
