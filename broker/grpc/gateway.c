@@ -1,6 +1,7 @@
 #include "broker/grpc/gateway.h"
 #include "broker/grpc/deliveries/leases.h"
 #include "broker/grpc/methods/methods.h"
+#include "broker/grpc/sessions/nodes.h"
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/transport/http2.h"
@@ -28,6 +29,7 @@ void gateway_init(struct gateway *gateway, const struct gateway_ports *ports,
     list_init(&gateway->jobs_waiting);
     list_init(&gateway->jobs_running);
     catalog_init(&gateway->catalog, ports, settings);
+    nodes_open(gateway);
 }
 
 static void sweep(struct gateway *gateway)
@@ -37,7 +39,9 @@ static void sweep(struct gateway *gateway)
     leases_renew(gateway);
     LIST_FOREACH(at, &gateway->connections)
     {
-        sessions_expire(CONTAINER_OF(at, struct connection, in_gateway));
+        struct connection *connection = CONTAINER_OF(at, struct connection, in_gateway);
+        sessions_expire(connection);
+        http2_sweep(connection);
     }
 }
 
@@ -101,6 +105,7 @@ void gateway_disconnect(struct gateway *gateway)
     {
         gateway->ports->disconnect(CONTAINER_OF(at, struct connection, in_gateway)->transport);
     }
+    nodes_disconnect(gateway);
     catalog_disconnect(&gateway->catalog);
 }
 
@@ -113,5 +118,6 @@ void gateway_close(struct gateway *gateway)
     ASSERT(gateway->topics.count == 0);
     map_close(&gateway->topics);
     heap_close(&gateway->timers);
+    nodes_close(gateway);
     catalog_close(&gateway->catalog);
 }

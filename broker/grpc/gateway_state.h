@@ -43,6 +43,7 @@ struct gateway {
     const struct settings *settings;
     struct random random;
     struct catalog catalog;
+    struct nodes *nodes;
     struct map topics;
     struct list connections;
     struct list unflushed; /* Connections with output. */

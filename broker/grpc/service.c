@@ -1,5 +1,6 @@
 #include "broker/grpc/service.h"
 #include "broker/grpc/gateway.h"
+#include "broker/grpc/sessions/nodes.h"
 #include "broker/grpc/transport/http2.h"
 #include "broker/grpc/transport/jobs.h"
 #include "broker/host/links/group_tls.h"
@@ -243,6 +244,7 @@ static void on_turn(uv_prepare_t *turn)
     service->log.level = service->gateway.settings->log_level;
     if (node_board_follow(service->board, &service->view) && service->view->topology != NULL) {
         catalog_follow(&service->gateway.catalog, service->view->topology);
+        nodes_follow(&service->gateway, service->view->topology);
     }
     conn_gate_expire(&service->gate, ANONYMOUS_TIMEOUT_MS);
     uv_timer_start(&service->wakeup, on_wakeup, gateway_turn(&service->gateway), 0);

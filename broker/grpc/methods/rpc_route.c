@@ -1,13 +1,18 @@
-/* QueryRoute and QueryAssignment. Any node serves any group, so every queue gets the endpoints that
+/* QueryRoute and QueryAssignment. Any node serves any group, so queues get only addresses that
  * the client itself was configured with. They are right behind any NAT or load balancer. */
+#include "broker/grpc/methods/lanes.h"
 #include "broker/grpc/methods/methods.h"
 #include "broker/grpc/sessions/consumer_group.h"
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/transport/budget.h"
+#include "broker/grpc/transport/http2.h"
 
-enum { QUEUE_OVERHEAD = 512 /* Bytes of a listed queue, besides what is echoed. */ };
+enum {
+    QUEUE_OVERHEAD = 512, /* Bytes of a listed queue, besides what is echoed, at most twice. */
+    HEARTBEAT_AGE_MAX_MS = 25000,
+};
 
 static bool require_endpoints(struct call *call, const Pb__Endpoints *endpoints)
 {
@@ -48,7 +53,8 @@ static size_t require_queues(struct call *call, const struct topic_view *view)
     }
     if (count == 0) {
         CALL_FAIL(call, FORBIDDEN, "topic %s is neither readable nor writable", view->name.text);
-    } else if (!budget_allows(call->connection, count * (QUEUE_OVERHEAD + call->request_size))) {
+    } else if (!budget_allows(call->connection,
+                              count * (QUEUE_OVERHEAD + 2 * call->request_size))) {
         CALL_FAIL(call, TOO_MANY_REQUESTS, "the response would exceed the memory limit");
         return 0;
     }
@@ -78,6 +84,46 @@ static Pb__MessageQueue *describe(struct call *call, struct topic_view *view,
     return queue;
 }
 
+/* A lite consumer subscribes at its access point, and needs a Telemetry stream there. */
+static bool is_lite(const struct catalog *catalog, const struct topic_view *view)
+{
+    for (size_t i = 0; i < catalog->count; i++) {
+        if (view->shards[catalog->groups[i]->index].type == PB__MESSAGE_TYPE__LITE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* False if the call will run `again`. */
+static bool require_lanes(struct call *call, const struct topic_view *view,
+                          const Pb__Endpoints *asked, struct lanes *lanes, call_step *again)
+{
+    int32_t language = call->session->language;
+    struct node_reports reports = {0};
+    if (lanes_possible(asked, language) && !is_lite(&call->gateway->catalog, view) &&
+        !nodes_require(call, &reports, again)) {
+        return false;
+    }
+    *lanes = lanes_plan(&call->arena, asked, language, (uint32_t)java_hash_code(call->client_id),
+                        &reports);
+    return true;
+}
+
+/* If this node fell silent, a client that stayed connected would never get another route. */
+static void release_access_point(struct call *call, const struct lanes *lanes)
+{
+    const struct session *session = call->session;
+    // Heartbeats go only to endpoints that some route names.
+    bool routed = session->registered_ms != 0 &&
+                  gateway_now(call->gateway) - session->registered_ms < HEARTBEAT_AGE_MAX_MS;
+    // Java dials one address at a time, and a silent one takes up the whole call.
+    bool slow_dial = lanes->kind == LANES_DEGRADED && session->language == LANGUAGE_JAVA;
+    if (lanes->kind != LANES_UNSPLIT && !routed && !slow_dial && !call_cancelled(call)) {
+        http2_dismiss(call->connection);
+    }
+}
+
 static void reply_route(struct call *call)
 {
     const Pb__QueryRouteRequest *request = call->request;
@@ -85,9 +131,11 @@ static void reply_route(struct call *call)
     struct topic_view *view =
         topics_require(call, proto_name(request->topic), TOPIC_FRESH, reply_route);
     size_t count = view == NULL ? 0 : require_queues(call, view);
-    if (count == 0) {
+    struct lanes lanes;
+    if (count == 0 || !require_lanes(call, view, request->endpoints, &lanes, reply_route)) {
         return;
     }
+    release_access_point(call, &lanes);
     bool closed = is_closed(catalog, view);
     Pb__QueryRouteResponse *response = PROTO_NEW(&call->arena, query_route_response);
     response->status = proto_ok(&call->arena);
@@ -96,8 +144,9 @@ static void reply_route(struct call *call)
         for (size_t i = 0; i < catalog->count; i++) {
             const struct target *target = catalog->groups[i];
             if (id < queue_count(view, target, closed)) {
-                response->message_queues[response->n_message_queues++] =
-                    describe(call, view, target, id, request->topic, request->endpoints);
+                size_t at = response->n_message_queues++;
+                response->message_queues[at] =
+                    describe(call, view, target, id, request->topic, lanes.of[at % LANES]);
             }
         }
     }
@@ -123,8 +172,12 @@ static void reply_assignment(struct call *call)
     struct topic_view *view =
         topics_require(call, proto_name(request->topic), TOPIC_CACHED, load_group);
     size_t count = view == NULL ? 0 : require_queues(call, view);
-    if (count == 0) {
+    struct lanes lanes;
+    if (count == 0 || !require_lanes(call, view, request->endpoints, &lanes, load_group)) {
         return;
+    }
+    if (call->session->language == LANGUAGE_GO) { // The others ask at a lane.
+        release_access_point(call, &lanes);
     }
     Pb__QueryAssignmentResponse *response = PROTO_NEW(&call->arena, query_assignment_response);
     response->status = proto_ok(&call->arena);
@@ -134,7 +187,7 @@ static void reply_assignment(struct call *call)
         for (int32_t id = 0; id < view->shards[target->index].readable && (fifo || id == 0); id++) {
             Pb__Assignment *assignment = PROTO_NEW(&call->arena, assignment);
             assignment->message_queue =
-                describe(call, view, target, fifo ? id : -1, request->topic, request->endpoints);
+                describe(call, view, target, fifo ? id : -1, request->topic, lanes.of[0]);
             response->assignments[response->n_assignments++] = assignment;
         }
     }

@@ -276,6 +276,7 @@ static void send_heartbeat(struct call *call, const struct buf *body)
 void session_register(struct call *call)
 {
     struct session *session = call->session;
+    session->registered_ms = gateway_now(call->gateway);
     if (session->consumer_heartbeat.size > 0) {
         send_heartbeat(call, &session->consumer_heartbeat);
     }

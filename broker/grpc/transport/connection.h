@@ -21,6 +21,7 @@ struct connection {
     struct list calls;   /* Including cancelled ones that are still running. */
     struct map sessions; /* By client id: the clients of a process may share a connection. */
     size_t held;         /* Bytes. */
+    uint64_t go_away_ms; /* When http2_dismiss() takes its second step; 0: not dismissed. */
     bool anonymous;      /* It has yet to authenticate. */
     bool failed;         /* nghttp2 may not be run again. */
 };

@@ -229,6 +229,23 @@ void http2_go_away(struct connection *connection)
     flush_later(connection);
 }
 
+void http2_dismiss(struct connection *connection)
+{
+    enum { IN_FLIGHT_MAX_MS = 3000 };
+    if (connection->go_away_ms == 0) {
+        connection->go_away_ms = gateway_now(connection->gateway) + IN_FLIGHT_MAX_MS;
+        http2_announce_shutdown(connection);
+    }
+}
+
+void http2_sweep(struct connection *connection)
+{
+    if (connection->go_away_ms != 0 && gateway_now(connection->gateway) >= connection->go_away_ms) {
+        connection->go_away_ms = UINT64_MAX;
+        http2_go_away(connection);
+    }
+}
+
 void http2_close(struct connection *connection)
 {
     connection->gateway->handlers->close_connection(connection);

@@ -14,5 +14,9 @@ void http2_flush(struct connection *connection);
 /* The two GOAWAY frames of a graceful shutdown. Only the second rejects new streams. */
 void http2_announce_shutdown(struct connection *connection);
 void http2_go_away(struct connection *connection);
+/* Make the client use a new connection for its next call. Running calls go on. */
+void http2_dismiss(struct connection *connection);
+/* Call about once a second. */
+void http2_sweep(struct connection *connection);
 
 #endif

@@ -10,6 +10,7 @@
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
 #include "broker/machine/relocation.h"
+#include "common/base/config.h"
 #include "common/remoting/json_text.h"
 
 #include <inttypes.h>
@@ -186,6 +187,20 @@ static void put_resources(struct json_writer *json, const struct group_host *hos
     }
 }
 
+/* For the routes of other nodes' gateways. */
+static void put_gateway(struct json_writer *json, const struct broker *broker)
+{
+    char text[HOST_TEXT_SIZE];
+    const struct host grpc = {
+        .address = broker->self->client_host.address,
+        .port = (uint32_t)config_integer(broker->settings->config, "grpcServerPort"),
+    };
+    uint64_t now = clock_wall_ms(broker->ports->clock);
+    json_member_text(json, "grpcAddress", slice_text(grpc.port != 0 ? host_text(grpc, text) : ""));
+    json_member_int(json, "uptimeMs",
+                    now > broker->started_ms ? (int64_t)(now - broker->started_ms) : 0);
+}
+
 void group_describe(const struct broker *broker, const struct replica_host *replica,
                     size_t connection_count, struct buf *out)
 {
@@ -230,6 +245,7 @@ void group_describe(const struct broker *broker, const struct replica_host *repl
     roster_put(broker, &json);
     put_node_addresses(&json, CONTAINER_OF(broker, struct group_host, broker)->view,
                        broker->self->id);
+    put_gateway(&json, broker);
     put_members(&json, broker, &view);
     put_counters(&json, broker);
     claimer_describe(broker, &json);

@@ -166,6 +166,9 @@ class Schema(unittest.TestCase):
             return field.number, wire.get(field.type, field.type), repeated
         self.compared.add(ours.name)
         for field in ours.fields:
+            if field.name.startswith("raftmq_"):
+                self.assertNotIn(field.number, theirs.fields_by_number)
+                continue
             other = theirs.fields_by_name[field.name]
             self.assertEqual(shape(field), shape(other), field.full_name)
             for value in field.enum_type.values if field.enum_type else []:

@@ -1,0 +1,150 @@
+#include "broker/grpc/sessions/nodes.h"
+#include "common/remoting/body_json.h"
+#include "common/remoting/extension.h"
+
+#include <stdlib.h>
+
+enum { REPORT_AGE_MAX_MS = 1000, PROBE_TIMEOUT_MS = 700 };
+
+struct probed_node {
+    struct nodes *nodes;
+    struct link_addresses addresses; /* One of its replicas; none if it has none. */
+    struct link link;
+    struct node_report report;
+};
+
+struct nodes {
+    struct gateway *gateway;
+    struct probed_node *by_id[NODE_ID_MAX + 1];
+    size_t pending;
+    uint64_t expires_ms;
+    struct list waiting;
+};
+
+void nodes_open(struct gateway *gateway)
+{
+    gateway->nodes = mem_zalloc(sizeof *gateway->nodes);
+    gateway->nodes->gateway = gateway;
+    list_init(&gateway->nodes->waiting);
+}
+
+/* Port 0: none. */
+static struct host any_replica(const struct topology *topology, unsigned id)
+{
+    for (size_t i = 0; i < topology->group_count; i++) {
+        const struct topology_group *group = &topology->groups[i];
+        if (group->number != METADATA_NUMBER && group_state_is_listed(group->state) &&
+            node_set_has(&group->replicas, id)) {
+            return topology_address(topology, group->number, topology->nodes[id].client_host);
+        }
+    }
+    return (struct host){0};
+}
+
+void nodes_follow(struct gateway *gateway, const struct topology *topology)
+{
+    struct nodes *nodes = gateway->nodes;
+    for (unsigned id = 1; id <= NODE_ID_MAX && gateway->state != GATEWAY_CLOSING; id++) {
+        struct host host = any_replica(topology, id);
+        struct probed_node *node = nodes->by_id[id];
+        if (node == NULL && host.port != 0) {
+            node = nodes->by_id[id] = mem_zalloc(sizeof *node);
+            node->nodes = nodes;
+            node->link = (struct link){.ports = gateway->ports, .addresses = &node->addresses};
+            nodes->expires_ms = 0;
+        }
+        if (node != NULL) {
+            node->addresses.hosts[0] = host;
+            node->addresses.count = host.port != 0;
+        }
+    }
+}
+
+void nodes_disconnect(struct gateway *gateway)
+{
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        if (gateway->nodes->by_id[id] != NULL) {
+            link_disconnect(&gateway->nodes->by_id[id]->link);
+        }
+    }
+}
+
+void nodes_close(struct gateway *gateway)
+{
+    ASSERT(gateway->nodes->pending == 0);
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        free(gateway->nodes->by_id[id]);
+    }
+    free(gateway->nodes);
+    gateway->nodes = NULL;
+}
+
+static void end_probe(struct nodes *nodes)
+{
+    if (--nodes->pending == 0) {
+        nodes->expires_ms = gateway_now(nodes->gateway) + REPORT_AGE_MAX_MS;
+        calls_wake(&nodes->waiting);
+    }
+}
+
+static void on_status(void *context, enum status status, const struct command *response)
+{
+    struct probed_node *node = context;
+    struct body body = {0};
+    json_t *json;
+    struct host grpc;
+    node->report = (struct node_report){.responds = status == STATUS_OK};
+    if (status == STATUS_OK &&
+        body_parse(response->body, CLIENT_BODY_SIZE_MAX, &body, &json) == STATUS_OK) {
+        if (host_parse_ipv4(json_get_text(json, "grpcAddress"), &grpc) == STATUS_OK) {
+            grpc.name = node->addresses.hosts[0].name;
+            node->report.grpc = grpc;
+            node->report.uptime_ms = (uint64_t)json_get_i64(json, "uptimeMs", 0);
+        }
+        body_close(&body);
+    }
+    if (status == STATUS_TIMED_OUT) {
+        link_on_lost(&node->link); // TCP's backoff would hide the node's return.
+    }
+    end_probe(node->nodes);
+}
+
+static bool is_listed(const struct probed_node *node)
+{
+    return node != NULL && node->addresses.count > 0;
+}
+
+static void probe(struct nodes *nodes)
+{
+    nodes->pending = 1; // A request may end at once.
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        struct probed_node *node = nodes->by_id[id];
+        if (is_listed(node)) {
+            struct draft draft;
+            draft_init(&draft, REQUEST_RAFTMQ_STATUS);
+            nodes->pending++;
+            link_request(&node->link, &draft, PROBE_TIMEOUT_MS, on_status, node);
+        }
+    }
+    end_probe(nodes);
+}
+
+bool nodes_require(struct call *call, struct node_reports *reports, call_step *again)
+{
+    struct nodes *nodes = call->gateway->nodes;
+    if (call->started_ms >= nodes->expires_ms && nodes->pending == 0) {
+        probe(nodes);
+    }
+    bool stale = call->started_ms >= nodes->expires_ms;
+    if (stale && call_remaining_ms(call) > PROBE_TIMEOUT_MS) {
+        call_wait(call, &nodes->waiting, PROBE_TIMEOUT_MS, again);
+        return false;
+    }
+    reports->count = 0;
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        if (is_listed(nodes->by_id[id])) {
+            reports->of[reports->count++] = nodes->by_id[id]->report;
+        }
+    }
+    return true;
+}
