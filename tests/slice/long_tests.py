@@ -19,6 +19,7 @@ COSTLY = {
         "test_upgrade.": "fills a whole schedule of delays",
     },
     "interop": {
+        "test_client_failover": "takes minutes",
         "test_deployments": "needs the deployment tools",
         "test_migrate.": "starts clusters of Apache brokers",
         "test_migrate_aged.": "starts clusters of Apache brokers",

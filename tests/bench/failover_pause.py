@@ -1,0 +1,62 @@
+#!/usr/bin/env python3
+"""The longest pause that stock clients at their defaults see when a leader's host fails. As root:
+
+    RAFTMQ_BIN=build/release/bin tests/bench/failover_pause.py
+
+Modes: through `raftmq agent`, direct, behind a `stableAddress`, and Apache's DLedger mode.
+Plain, keyed and transaction are producers; push and orderly are consumers; commit is the delay
+from a commit to its delivery. ">" marks a client that had not recovered when the host returned.
+"""
+
+import argparse
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "interop"))
+
+from failover_clients import GRPC, REMOTING
+from failover_run import run
+from failover_sites import FAULTS, SITES
+
+MEASURES = ("plain", "keyed", "transaction", "push", "orderly", "commit")
+
+
+def row(*cells):
+    print("|", " | ".join(map(str, cells)), "|", flush=True)
+
+
+def longest(faults, client, measure, timeout):
+    if any((client, measure) in fault.stuck for fault in faults):
+        return f">{timeout}"
+    seconds = [f.pauses[client][measure] for f in faults if measure in f.pauses[client]]
+    return f"{max(seconds):.1f}" if seconds else "-"
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--modes", nargs="+", choices=SITES, default=["agent", "direct", "dledger"])
+    parser.add_argument("--kinds", nargs="+", choices=FAULTS, default=FAULTS)
+    parser.add_argument("--clients", nargs="+", choices=REMOTING + GRPC)
+    parser.add_argument("--faults", type=int, default=1, help="of each kind (1)")
+    parser.add_argument("--timeout", type=int, default=75, help="longest fault, seconds (75)")
+    options = parser.parse_args()
+    print(f"Seconds, for {' / '.join(options.kinds)}\n")
+    heads = ("mode", "client", *MEASURES, "sent", "failed", "lost", "stored twice", "out of order",
+             "redelivered")
+    row(*(head.capitalize() for head in heads))
+    row(*["---"] * len(heads))
+    for mode in options.modes:
+        outcome = run(mode, options.kinds, options.faults, options.clients, options.timeout)
+        by_kind = [[f for f in outcome.faults if f.kind == kind] for kind in options.kinds]
+        for client, history in outcome.histories.items():
+            cells = (" / ".join(longest(faults, client, measure, options.timeout)
+                                for faults in by_kind) for measure in MEASURES)
+            row(mode, client, *cells, len(history.sent),
+                *map(len, outcome.findings[client].values()), history.redelivered)
+        for (client, kind), (_, examples) in outcome.found().items():
+            print(f"{client}, {kind}: {'; '.join(examples)[:300]}", file=sys.stderr)
+
+
+if __name__ == "__main__":
+    main()

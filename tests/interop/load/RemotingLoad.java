@@ -1,0 +1,70 @@
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.rocketmq.acl.common.*;
+import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
+import org.apache.rocketmq.client.consumer.listener.*;
+import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
+import org.apache.rocketmq.client.producer.*;
+import org.apache.rocketmq.common.message.*;
+import org.apache.rocketmq.remoting.RPCHook;
+
+/** rocketmq-client at its defaults. See Application in ../failover_clients.py. */
+public class RemotingLoad implements TransactionListener {
+    static final Map<String, LocalTransactionState> OUTCOMES = new ConcurrentHashMap<>();
+
+    public LocalTransactionState executeLocalTransaction(Message half, Object unused) {
+        OUTCOMES.put(new String(half.getBody()), LocalTransactionState.COMMIT_MESSAGE);
+        return LocalTransactionState.COMMIT_MESSAGE;
+    }
+
+    public LocalTransactionState checkLocalTransaction(MessageExt half) {
+        return OUTCOMES.getOrDefault(new String(half.getBody()), LocalTransactionState.UNKNOW);
+    }
+
+    static <T> T consume(List<MessageExt> messages, T result) {
+        messages.forEach(message -> System.out.println("got " + new String(message.getBody())));
+        return result;
+    }
+
+    static void check(SendResult result) {
+        if (result.getSendStatus() != SendStatus.SEND_OK) {
+            throw new IllegalStateException(result.getSendStatus().name());
+        }
+    }
+
+    static DefaultMQPushConsumer consumer(String topic, RPCHook user) throws Exception {
+        var consumer = new DefaultMQPushConsumer(topic, user, new AllocateMessageQueueAveragely());
+        consumer.subscribe(topic, "*");
+        return consumer;
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        Load.exitOnError();
+        System.setProperty("rocketmq.namesrv.addr", arguments[0]);
+        String plain = arguments[1], keyed = arguments[2];
+        RPCHook user = new AclClientRPCHook(new SessionCredentials(arguments[3], arguments[4]));
+        var push = consumer(plain, user);
+        push.registerMessageListener((MessageListenerConcurrently) (messages, context) ->
+            consume(messages, ConsumeConcurrentlyStatus.CONSUME_SUCCESS));
+        push.start();
+        var orderly = consumer(keyed, user);
+        orderly.registerMessageListener((MessageListenerOrderly) (messages, context) ->
+            consume(messages, ConsumeOrderlyStatus.SUCCESS));
+        orderly.start();
+        var producer = new TransactionMQProducer(plain + "-producers", user);
+        producer.setTransactionListener(new RemotingLoad());
+        producer.start();
+        Load.run(Map.of(
+            "plain", (body, key) -> check(producer.send(new Message(plain, body))),
+            "keyed", (body, key) -> check(producer.send(new Message(keyed, body),
+                (queues, message, unused) -> queues.get(key % queues.size()), null)),
+            "transaction", (body, key) -> {
+                try {
+                    check(producer.sendMessageInTransaction(new Message(plain, body), null));
+                } finally {
+                    OUTCOMES.putIfAbsent(new String(body), LocalTransactionState.ROLLBACK_MESSAGE);
+                }
+            }));
+    }
+}

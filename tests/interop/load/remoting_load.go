@@ -1,0 +1,57 @@
+// rocketmq-client-go at its defaults. Built with load.go in the module of ../go.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/apache/rocketmq-client-go/v2"
+	"github.com/apache/rocketmq-client-go/v2/consumer"
+	"github.com/apache/rocketmq-client-go/v2/primitive"
+	"github.com/apache/rocketmq-client-go/v2/producer"
+)
+
+var (
+	resolver = primitive.NewPassthroughResolver(strings.Split(os.Args[1], ";"))
+	user     = primitive.Credentials{AccessKey: os.Args[4], SecretKey: os.Args[5]}
+)
+
+func consume(_ context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
+	for _, message := range messages {
+		fmt.Println("got", string(message.Body))
+	}
+	return consumer.ConsumeSuccess, nil
+}
+
+func start(topic string, keyed bool) sender {
+	push, err := rocketmq.NewPushConsumer(consumer.WithNsResolver(resolver), consumer.WithCredentials(user),
+		consumer.WithGroupName(topic), consumer.WithConsumerOrder(keyed))
+	must(err)
+	must(push.Subscribe(topic, consumer.MessageSelector{}, consume))
+	must(push.Start())
+	options := []producer.Option{producer.WithNsResolver(resolver), producer.WithCredentials(user),
+		producer.WithGroupName(topic + "-producers")}
+	if keyed {
+		options = append(options, producer.WithQueueSelector(producer.NewHashQueueSelector()))
+	}
+	client, err := rocketmq.NewProducer(options...)
+	must(err)
+	must(client.Start())
+	return func(body []byte, key string) error {
+		message := primitive.NewMessage(topic, body)
+		if keyed {
+			message.WithShardingKey(key)
+		}
+		result, err := client.SendSync(context.Background(), message)
+		if err == nil && result.Status != primitive.SendOK {
+			return fmt.Errorf("status %d", result.Status)
+		}
+		return err
+	}
+}
+
+func main() {
+	run(map[string]sender{"plain": start(os.Args[2], false), "keyed": start(os.Args[3], true)})
+}

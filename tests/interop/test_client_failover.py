@@ -1,0 +1,41 @@
+"""Stock clients through killed, silent and frozen hosts. RAFTMQ_FAULTS overrides their number."""
+
+import math
+import os
+import unittest
+
+from failover_clients import GRPC, History
+from failover_run import run
+from failover_sites import FAULTS
+
+# isort: split
+from tier import long_only
+
+
+class Audit(unittest.TestCase):
+    def test_each_finding_and_pause_is_reported(self):
+        history = History(["keyed"])
+        for number in range(9):
+            history.note(number, "sending", f"keyed:{number}")
+            history.note(number + 0.5, "failed" if number == 2 else "sent", f"keyed:{number}", "no")
+        for number in 6, 0, 1, 1, 3, 4, 7, 8:
+            history.note(10, "got", f"keyed:{number}")
+        self.assertEqual(history.audit(f"keyed:{n}" for n in (0, 7, 1, 3, 3, 5, 6, 8)), {
+            "failed": ["keyed:2 no"], "lost": ["keyed:4", "keyed:5"], "stored twice": ["keyed:3"],
+            "out of order": ["keyed:0", "keyed:1"]})
+        self.assertEqual(history.pauses(1.2, 4), {"keyed": 6.5, "orderly": 8.5})
+        self.assertEqual(history.pauses(4, 6), {"keyed": 0.5, "orderly": math.inf})
+        self.assertEqual(history.stalled(0), ["keyed"])
+
+
+@long_only
+class Faults(unittest.TestCase):
+    def test_with_the_agent_no_client_notices(self):
+        outcome = run("agent", FAULTS, int(os.environ.get("RAFTMQ_FAULTS", "20")))
+        self.assertEqual(outcome.found(), {})
+        self.assertEqual([fault.stuck for fault in outcome.faults if fault.stuck], [])
+
+    def test_grpc_sdks_recover_from_each_silent_node_alone(self):
+        outcome = run("direct", ["silent"], int(os.environ.get("RAFTMQ_FAULTS", "3")), GRPC)
+        self.assertEqual(outcome.found("lost", "out of order"), {})
+        self.assertEqual([fault.stuck for fault in outcome.faults if fault.stuck], [])
