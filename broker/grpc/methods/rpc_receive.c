@@ -1,8 +1,10 @@
 /* ReceiveMessage, as rounds of pops until one finds messages or the polling time ends.
  *
- * A push consumer has a call open for each assignment, which long-polls that broker group. A simple
+ * A push consumer has a call open for each assignment, which watches that broker group. A simple
  * consumer makes one call at a time, which tries every group and then watches them all. Now and
  * then a round also tries the group's retry topic, where `raftmq dlq replay` puts messages.
+ *
+ * No pop waits at a broker: it would take messages for a node that has fallen silent meanwhile.
  *
  * A round of a PRIORITY topic begins at the group with the most urgent message, whatever the
  * assignment, and takes nothing there that is less urgent than what another group holds. */
@@ -34,6 +36,8 @@ enum {
     RETRY_TOPIC_POPS_MAX = 8,
     /* In a round, while other consumers take the most urgent messages first. */
     RANKINGS_MAX = 4,
+    /* In a row, while a broker announces messages that its pops do not bring. */
+    EARLY_ROUNDS_MAX = 8,
     INIT_FROM_FIRST = 0,
     INIT_FROM_LAST = 1,
 };
@@ -51,6 +55,7 @@ struct receiving {
     uint64_t poll_end_ms;
     uint64_t terminations; /* The session's, when the call began. */
     bool reached;          /* Some group has responded. */
+    uint32_t early_rounds;
     /* The current round. */
     uint64_t round_ms;
     size_t first;
@@ -205,8 +210,7 @@ static void pop(struct call *call, struct target *target)
     int64_t limit = source->batch_limit > 0 ? source->batch_limit : RECEIVE_BATCH_MAX;
     draft_number(&draft, "maxMsgNums", request->batch_size < limit ? request->batch_size : limit);
     draft_number(&draft, "invisibleTime", receiving->invisible_ms);
-    draft_number(&draft, "pollTime",
-                 receiving->assigned == NULL || retry ? 0 : (int64_t)wait_ms(call));
+    draft_number(&draft, "pollTime", 0);
     draft_number(&draft, "attemptId", receiving->attempt_id);
     draft_number(&draft, POP_FIELD_RANK, rank_min(receiving));
     upstream_ask(call, target, &draft, on_popped);
@@ -222,21 +226,14 @@ static void reply_empty(struct call *call)
     }
 }
 
-static void end_round(struct call *call, const struct topic_view *view)
+static void on_notified(struct call *call, const struct command *response)
 {
     struct receiving *receiving = call->work;
-    uint64_t ms = wait_ms(call);
-    receiving->from_retry_topic = false;
-    if (ms == 0) {
-        reply_empty(call);
-    } else if (receiving->assigned != NULL) {
-        bool early = gateway_now(call->gateway) - receiving->round_ms < ROUND_MIN_MS;
-        call_wait(call, NULL, early ? ROUND_MIN_MS : 0, begin_round);
-    } else {
-        struct draft draft;
-        draft_source(call, REQUEST_NOTIFICATION, &draft);
-        watch_wait(call, view, &draft, ms, begin_round);
-    }
+    bool found = slice_equals_text(field_text(response, "hasMsg"), "true");
+    bool early = gateway_now(call->gateway) - receiving->round_ms < ROUND_MIN_MS;
+    receiving->early_rounds = early ? receiving->early_rounds + 1 : 0;
+    bool pause = receiving->early_rounds > (found ? EARLY_ROUNDS_MAX : 0);
+    call_wait(call, NULL, pause ? ROUND_MIN_MS : 0, begin_round);
 }
 
 /* An assignment can outlive its queue by some seconds. */
@@ -248,6 +245,25 @@ static bool is_assigned(const struct call *call, const struct topic_view *view,
     return target == receiving->assigned && (view->shards[target->index].state == SHARD_UNKNOWN ||
                                              (receiving->fifo ? request->message_queue->id : 0) <
                                                  view->shards[target->index].readable);
+}
+
+static void end_round(struct call *call, const struct topic_view *view)
+{
+    struct receiving *receiving = call->work;
+    uint64_t ms = wait_ms(call);
+    receiving->from_retry_topic = false;
+    struct draft draft;
+    draft_source(call, REQUEST_NOTIFICATION, &draft);
+    if (ms == 0) {
+        reply_empty(call);
+    } else if (receiving->assigned == NULL) {
+        watch_wait(call, view, &draft, ms, begin_round);
+    } else if (is_assigned(call, view, receiving->assigned)) {
+        draft_number(&draft, "pollTime", (int64_t)ms);
+        upstream_ask(call, receiving->assigned, &draft, on_notified);
+    } else {
+        call_wait(call, NULL, ROUND_MIN_MS, begin_round);
+    }
 }
 
 static void pop_next(struct call *call)

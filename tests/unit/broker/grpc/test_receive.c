@@ -135,11 +135,25 @@ static void expect_first_attempt(void)
     assert_int_equal(world.gateway.lease_count, 0);
 }
 
+static void nothing_is_taken_for_a_silent_node(void **state)
+{
+    (void)state;
+    push_receive();
+    store_some(0, "T", 0, 1);
+    harness_advance(world.groups[0], 500);
+    client_disconnect(client);
+    world_lose_links(0);
+    expect_first_attempt();
+}
+
 static void a_cancelled_receive_uses_no_attempt(void **state)
 {
     (void)state;
-    stream_cancel(push_receive());
+    struct stream *stream = push_receive();
     store_some(0, "T", 0, 1);
+    world_turn();
+    (void)gateway_turn(&world.gateway); // Its pop is under way.
+    stream_cancel(stream);
     expect_first_attempt();
 }
 
@@ -435,6 +449,7 @@ int main(void)
         TEST(what_exceeds_a_response_is_no_attempt),
         TEST(what_exceeds_a_fifo_response_is_no_attempt),
         TEST(at_level_2_large_messages_lose_one_attempt_at_most),
+        TEST(nothing_is_taken_for_a_silent_node),
         TEST(a_cancelled_receive_uses_no_attempt),
         TEST(a_response_that_was_never_written_uses_no_attempt),
         TEST(a_message_that_the_client_rejects_blocks_no_other),
