@@ -138,7 +138,7 @@ class Balanced(Direct):
     connections avoid a failed node at once, and old ones are left alone."""
 
     ADDRESS = "10.77.0.200"
-    clients = REMOTING
+    clients = REMOTING[:2]  # Go would keep its dead connection.
     options = (*Direct.options, f"-sstableAddress={ADDRESS}")
 
     def start(self):
