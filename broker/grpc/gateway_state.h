@@ -28,6 +28,14 @@ struct gateway_handlers {
                               const struct command *check);
 };
 
+enum { DISCARDED_STREAMS_MAX = 256 };
+
+/* The last streams that a client cancelled after their whole response had been written. */
+struct discarded_streams {
+    size_t count; /* Ever. */
+    int32_t ids[DISCARDED_STREAMS_MAX];
+};
+
 enum gateway_state {
     GATEWAY_SERVING,
     GATEWAY_ANNOUNCING, /* Clients were told to leave; calls already on their way are accepted. */

@@ -40,6 +40,7 @@ struct lease {
     struct lease_key key;
     struct list in_gateway;
     struct leases *owner; /* NULL: it has ended during a renewal. */
+    int32_t stream_id;
     bool renewing;
     uint64_t renew_ms;
     uint64_t expires_ms;
@@ -122,7 +123,7 @@ static void grant_leave(struct lease *lease)
 }
 
 void lease_begin(struct leases *leases, const struct receipt *receipt,
-                 const struct lease_holder *holder)
+                 const struct lease_holder *holder, int32_t stream_id)
 {
     struct slice group = receipt->group;
     struct slice topic = receipt->topic;
@@ -130,6 +131,7 @@ void lease_begin(struct leases *leases, const struct receipt *receipt,
     lease_end(leases, receipt);
     lease->key = key_of(receipt);
     lease->owner = leases;
+    lease->stream_id = stream_id;
     lease->expires_ms = gateway_now(leases->gateway) + LEASE_AGE_MAX_MS;
     lease->receipt = *receipt;
     lease->receipt.handle.broker = name_slice(&receipt->target->name);
@@ -247,6 +249,17 @@ static void check_grants(struct gateway *gateway, uint64_t now)
     }
 }
 
+static bool is_discarded(const struct lease *lease)
+{
+    const struct discarded_streams *discarded = lease->owner->discarded;
+    for (size_t i = 0; i < discarded->count && i < DISCARDED_STREAMS_MAX; i++) {
+        if (discarded->ids[i] == lease->stream_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void leases_renew(struct gateway *gateway)
 {
     uint64_t now = gateway_now(gateway);
@@ -258,7 +271,7 @@ void leases_renew(struct gateway *gateway)
             return;
         }
         schedule(gateway, lease);
-        if (lease->expires_ms <= now) {
+        if (lease->expires_ms <= now || is_discarded(lease)) {
             end(lease);
         } else if (!lease->renewing) {
             renew(lease);

@@ -8,9 +8,10 @@
 
 enum { LEASE_INVISIBLE_MS = 30000 };
 
-/* Those of one client. Its owner sets the gateway, and closes the maps after leases_drop(). */
+/* Those of one client. Its owner sets the pointers, and closes the maps after leases_drop(). */
 struct leases {
     struct gateway *gateway;
+    const struct discarded_streams *discarded; /* Borrowed while there are leases. */
     struct map held;
     struct map grants;
 };
@@ -25,9 +26,10 @@ struct lease_holder {
 /* Whether the client must acknowledge messages before it gets more. */
 bool leases_full(const struct leases *leases);
 
-/* Copies. The message is returned as soon as the holder has lost its right to it. */
+/* Copies. The message is returned as soon as the holder has lost its right to it. It is not
+ * renewed if the client has discarded the stream that carried it. */
 void lease_begin(struct leases *leases, const struct receipt *receipt,
-                 const struct lease_holder *holder);
+                 const struct lease_holder *holder, int32_t stream_id);
 /* Harmless if there is no such lease. */
 void lease_end(struct leases *leases, const struct receipt *receipt);
 

@@ -84,7 +84,7 @@ static void write_message(struct call *call, struct parcel *parcel, Pb__Message 
     if (request->auto_renew) {
         const struct lease_holder holder = {&session_link(call->session, call->target)->link,
                                             call->authorization, call->date_time};
-        lease_begin(&call->session->leases, receipt, &holder);
+        lease_begin(&call->session->leases, receipt, &holder, call->stream_id);
     }
 }
 

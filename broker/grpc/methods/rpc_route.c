@@ -113,13 +113,16 @@ static bool require_lanes(struct call *call, const struct topic_view *view,
 /* If this node fell silent, a client that stayed connected would never get another route. */
 static void release_access_point(struct call *call, const struct lanes *lanes)
 {
-    const struct session *session = call->session;
-    // Heartbeats go only to endpoints that some route names.
-    bool routed = session->registered_ms != 0 &&
-                  gateway_now(call->gateway) - session->registered_ms < HEARTBEAT_AGE_MAX_MS;
+    struct session *session = call->session;
+    if (lanes->kind == LANES_UNSPLIT) {
+        session->routed_ms = gateway_now(call->gateway);
+        return;
+    }
+    bool routed = session->routed_ms != 0 &&
+                  gateway_now(call->gateway) - session->routed_ms < HEARTBEAT_AGE_MAX_MS;
     // Java dials one address at a time, and a silent one takes up the whole call.
     bool slow_dial = lanes->kind == LANES_DEGRADED && session->language == LANGUAGE_JAVA;
-    if (lanes->kind != LANES_UNSPLIT && !routed && !slow_dial && !call_cancelled(call)) {
+    if (!routed && !slow_dial && !call_cancelled(call)) {
         http2_dismiss(call->connection);
     }
 }

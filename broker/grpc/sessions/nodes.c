@@ -4,20 +4,28 @@
 
 #include <stdlib.h>
 
-enum { REPORT_AGE_MAX_MS = 1000, PROBE_TIMEOUT_MS = 700 };
+enum {
+    ROUND_MS = 1500,
+    STRAGGLER_MS = 700, /* Then a node counts as silent, if most have responded. */
+    PROBE_TIMEOUT_MS = 3000,
+    PAUSE_MS = 100,
+};
+
+enum probe_state { PROBE_FAILED, PROBE_PENDING, PROBE_ANSWERED };
 
 struct probed_node {
     struct nodes *nodes;
     struct link_addresses addresses; /* One of its replicas; none if it has none. */
     struct link link;
-    struct node_report report;
+    enum probe_state state;
+    struct node_report report; /* Its last response. */
 };
 
 struct nodes {
     struct gateway *gateway;
     struct probed_node *by_id[NODE_ID_MAX + 1];
     size_t pending;
-    uint64_t expires_ms;
+    uint64_t asked_ms; /* When the last round began; 0: one is due. */
     struct list waiting;
 };
 
@@ -51,7 +59,7 @@ void nodes_follow(struct gateway *gateway, const struct topology *topology)
             node = nodes->by_id[id] = mem_zalloc(sizeof *node);
             node->nodes = nodes;
             node->link = (struct link){.ports = gateway->ports, .addresses = &node->addresses};
-            nodes->expires_ms = 0;
+            nodes->asked_ms = 0;
         }
         if (node != NULL) {
             node->addresses.hosts[0] = host;
@@ -79,21 +87,18 @@ void nodes_close(struct gateway *gateway)
     gateway->nodes = NULL;
 }
 
-static void end_probe(struct nodes *nodes)
-{
-    if (--nodes->pending == 0) {
-        nodes->expires_ms = gateway_now(nodes->gateway) + REPORT_AGE_MAX_MS;
-        calls_wake(&nodes->waiting);
-    }
-}
-
 static void on_status(void *context, enum status status, const struct command *response)
 {
     struct probed_node *node = context;
     struct body body = {0};
     json_t *json;
     struct host grpc;
-    node->report = (struct node_report){.responds = status == STATUS_OK};
+    node->state = status == STATUS_OK ? PROBE_ANSWERED : PROBE_FAILED;
+    if (status == STATUS_OK) {
+        node->report = (struct node_report){.responds = true};
+    } else if (status == STATUS_TIMED_OUT) {
+        link_on_lost(&node->link); // TCP's backoff would hide the node's return.
+    }
     if (status == STATUS_OK &&
         body_parse(response->body, CLIENT_BODY_SIZE_MAX, &body, &json) == STATUS_OK) {
         if (host_parse_ipv4(json_get_text(json, "grpcAddress"), &grpc) == STATUS_OK) {
@@ -103,10 +108,8 @@ static void on_status(void *context, enum status status, const struct command *r
         }
         body_close(&body);
     }
-    if (status == STATUS_TIMED_OUT) {
-        link_on_lost(&node->link); // TCP's backoff would hide the node's return.
-    }
-    end_probe(node->nodes);
+    node->nodes->pending--;
+    calls_wake(&node->nodes->waiting);
 }
 
 static bool is_listed(const struct probed_node *node)
@@ -116,34 +119,50 @@ static bool is_listed(const struct probed_node *node)
 
 static void probe(struct nodes *nodes)
 {
-    nodes->pending = 1; // A request may end at once.
+    nodes->asked_ms = gateway_now(nodes->gateway);
     for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
         struct probed_node *node = nodes->by_id[id];
-        if (is_listed(node)) {
+        if (is_listed(node) && node->state != PROBE_PENDING) {
             struct draft draft;
             draft_init(&draft, REQUEST_RAFTMQ_STATUS);
+            node->state = PROBE_PENDING;
             nodes->pending++;
             link_request(&node->link, &draft, PROBE_TIMEOUT_MS, on_status, node);
         }
     }
-    end_probe(nodes);
+}
+
+static bool most_have_answered(const struct nodes *nodes)
+{
+    int lead = 0;
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        if (is_listed(nodes->by_id[id])) {
+            lead += nodes->by_id[id]->state == PROBE_ANSWERED ? 1 : -1;
+        }
+    }
+    return lead > 0;
 }
 
 bool nodes_require(struct call *call, struct node_reports *reports, call_step *again)
 {
     struct nodes *nodes = call->gateway->nodes;
-    if (call->started_ms >= nodes->expires_ms && nodes->pending == 0) {
+    if (nodes->asked_ms == 0 || call->started_ms >= nodes->asked_ms + ROUND_MS) {
         probe(nodes);
     }
-    bool stale = call->started_ms >= nodes->expires_ms;
-    if (stale && call_remaining_ms(call) > PROBE_TIMEOUT_MS) {
-        call_wait(call, &nodes->waiting, PROBE_TIMEOUT_MS, again);
+    // Without a majority, this node may be the slow one, so the last responses stand.
+    bool conclusive = most_have_answered(nodes);
+    uint64_t end_ms = nodes->asked_ms + (conclusive ? STRAGGLER_MS : ROUND_MS);
+    uint64_t now = gateway_now(call->gateway);
+    if (nodes->pending > 0 && now < end_ms && call_remaining_ms(call) > 2 * (uint64_t)PAUSE_MS) {
+        call_wait(call, &nodes->waiting, PAUSE_MS, again);
         return false;
     }
     reports->count = 0;
     for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
-        if (is_listed(nodes->by_id[id])) {
-            reports->of[reports->count++] = nodes->by_id[id]->report;
+        const struct probed_node *node = nodes->by_id[id];
+        if (is_listed(node)) {
+            bool silent = conclusive && node->state != PROBE_ANSWERED;
+            reports->of[reports->count++] = silent ? (struct node_report){0} : node->report;
         }
     }
     return true;

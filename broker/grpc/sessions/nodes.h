@@ -24,8 +24,7 @@ void nodes_disconnect(struct gateway *gateway);
 /* Once the links' requests have ended. */
 void nodes_close(struct gateway *gateway);
 
-/* Reports from at most a second before the call began, or older ones if its deadline is near.
- * False: the call will run `again`. */
+/* Waits up to 1.5 s for recent reports. False: the call will run `again`. */
 bool nodes_require(struct call *call, struct node_reports *reports, call_step *again);
 
 #endif

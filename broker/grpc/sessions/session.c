@@ -50,6 +50,7 @@ static struct session *session_new(const struct call *call)
     struct session *session = mem_zalloc(sizeof *session);
     session->gateway = gateway;
     session->leases.gateway = gateway;
+    session->leases.discarded = &connection->discarded;
     session->connection = connection;
     session->references = 1;
     session->language = language_of(call->language);
@@ -276,7 +277,7 @@ static void send_heartbeat(struct call *call, const struct buf *body)
 void session_register(struct call *call)
 {
     struct session *session = call->session;
-    session->registered_ms = gateway_now(call->gateway);
+    session->routed_ms = gateway_now(call->gateway); // SDKs register at their routes' endpoints.
     if (session->consumer_heartbeat.size > 0) {
         send_heartbeat(call, &session->consumer_heartbeat);
     }

@@ -44,8 +44,8 @@ struct session {
     size_t references;             /* The connection, calls and watches. */
     size_t charged;
     uint64_t used_ms;
-    uint64_t registered_ms; /* Of the last session_register(); 0: never. */
-    uint64_t terminations;  /* NotifyClientTermination calls; each ends the pending receives. */
+    uint64_t routed_ms;    /* When a route was last known to name this connection; 0: never. */
+    uint64_t terminations; /* NotifyClientTermination calls; each ends the pending receives. */
     int32_t language;
     bool authenticated;
     struct session_link *links[TARGETS_MAX];

@@ -259,7 +259,8 @@ void call_on_input_end(struct call *call)
 {
     call->input_ended = true;
     if (call->state == CALL_READING) {
-        read_request(call);
+        // After a freeze, the client's cancellation is further on in the same input.
+        start_timer(call, 0, read_request);
     }
 }
 

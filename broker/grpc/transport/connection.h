@@ -18,6 +18,7 @@ struct connection {
     void *transport;
     struct host peer;
     struct nghttp2_session *http2;
+    struct discarded_streams discarded;
     struct list calls;   /* Including cancelled ones that are still running. */
     struct map sessions; /* By client id: the clients of a process may share a connection. */
     size_t held;         /* Bytes. */

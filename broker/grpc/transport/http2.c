@@ -97,7 +97,11 @@ static int on_data(nghttp2_session *http2, uint8_t flags, int32_t id, const uint
 static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
 {
     struct call *call = nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id);
-    (void)context;
+    struct discarded_streams *discarded = &((struct connection *)context)->discarded;
+    if (call == NULL && frame->hd.type == NGHTTP2_RST_STREAM &&
+        frame->rst_stream.error_code == NGHTTP2_CANCEL) {
+        discarded->ids[discarded->count++ % DISCARDED_STREAMS_MAX] = frame->hd.stream_id;
+    }
     if (call != NULL && opens_stream(frame)) {
         call_on_headers_end(call);
     }

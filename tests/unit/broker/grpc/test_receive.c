@@ -146,6 +146,18 @@ static void nothing_is_taken_for_a_silent_node(void **state)
     expect_first_attempt();
 }
 
+static void a_response_that_came_too_late_is_not_renewed(void **state)
+{
+    (void)state;
+    struct stream *stream = push_receive();
+    store_some(0, "T", 0, 1);
+    world_advance(12000);
+    assert_true(stream->ended && world.gateway.lease_count == 1);
+    stream_cancel(stream);
+    world_advance(12000);
+    assert_int_equal(world.gateway.lease_count, 0);
+}
+
 static void a_cancelled_receive_uses_no_attempt(void **state)
 {
     (void)state;
@@ -450,6 +462,7 @@ int main(void)
         TEST(what_exceeds_a_fifo_response_is_no_attempt),
         TEST(at_level_2_large_messages_lose_one_attempt_at_most),
         TEST(nothing_is_taken_for_a_silent_node),
+        TEST(a_response_that_came_too_late_is_not_renewed),
         TEST(a_cancelled_receive_uses_no_attempt),
         TEST(a_response_that_was_never_written_uses_no_attempt),
         TEST(a_message_that_the_client_rejects_blocks_no_other),

@@ -256,6 +256,19 @@ static void a_closed_topic_has_a_route_without_permissions(void **state)
                      PB__CODE__FORBIDDEN);
 }
 
+static void a_send_that_arrives_with_its_cancellation_is_not_stored(void **state)
+{
+    (void)state;
+    Pb__Message *message = outgoing("T", "", slice_text("m"));
+    assert_int_equal(send_one(client, message), PB__CODE__OK);
+    Pb__SendMessageRequest *request = PROTO_NEW(&world.arena, send_message_request);
+    request->n_messages = 1;
+    request->messages = &message;
+    stream_cancel(stream_open(client, "SendMessage", &request->base, 3000));
+    world_advance(1000);
+    assert_int_equal(stored_in(0, "T") + stored_in(1, "T") + stored_in(2, "T"), 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
@@ -264,6 +277,7 @@ int main(void)
         TEST(a_transaction_with_a_delivery_time_waits_for_its_commit_and_its_time),
         TEST(a_batch_with_many_short_properties_is_stored),
         TEST(a_closed_topic_has_a_route_without_permissions),
+        TEST(a_send_that_arrives_with_its_cancellation_is_not_stored),
         TEST(only_the_keys_of_that_group_move),
         TEST(a_hung_nameserver_stops_no_send),
         TEST(a_queue_that_is_gone_is_replaced),
