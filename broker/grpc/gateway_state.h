@@ -29,6 +29,14 @@ struct gateway_handlers {
                               const struct command *check);
 };
 
+enum { DISCARDED_STREAMS_MAX = 256 };
+
+/* The last streams that a client cancelled after their whole response had been written. */
+struct discarded_streams {
+    size_t count; /* Ever. */
+    int32_t ids[DISCARDED_STREAMS_MAX];
+};
+
 enum gateway_state {
     GATEWAY_SERVING,
     GATEWAY_ANNOUNCING, /* Clients were told to leave; calls already on their way are accepted. */
@@ -45,6 +53,7 @@ struct gateway {
     struct random random;
     struct numbering numbering;
     struct catalog catalog;
+    struct nodes *nodes;
     struct map topics;
     struct list connections;
     struct list unflushed; /* Connections with output. */

@@ -44,6 +44,7 @@ struct session {
     size_t references;             /* The connection, calls and watches. */
     size_t charged;
     uint64_t used_ms;
+    uint64_t routed_ms;    /* When a route was last known to name this connection; 0: never. */
     uint64_t terminations; /* NotifyClientTermination calls; each ends the pending receives. */
     int32_t language;
     bool authenticated;

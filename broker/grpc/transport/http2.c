@@ -97,7 +97,11 @@ static int on_data(nghttp2_session *http2, uint8_t flags, int32_t id, const uint
 static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
 {
     struct call *call = nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id);
-    (void)context;
+    struct discarded_streams *discarded = &((struct connection *)context)->discarded;
+    if (call == NULL && frame->hd.type == NGHTTP2_RST_STREAM &&
+        frame->rst_stream.error_code == NGHTTP2_CANCEL) {
+        discarded->ids[discarded->count++ % DISCARDED_STREAMS_MAX] = frame->hd.stream_id;
+    }
     if (call != NULL && opens_stream(frame)) {
         call_on_headers_end(call);
     }
@@ -227,6 +231,23 @@ void http2_go_away(struct connection *connection)
                           nghttp2_session_get_last_proc_stream_id(connection->http2),
                           NGHTTP2_NO_ERROR, NULL, 0);
     flush_later(connection);
+}
+
+void http2_dismiss(struct connection *connection)
+{
+    enum { IN_FLIGHT_MAX_MS = 3000 };
+    if (connection->go_away_ms == 0) {
+        connection->go_away_ms = gateway_now(connection->gateway) + IN_FLIGHT_MAX_MS;
+        http2_announce_shutdown(connection);
+    }
+}
+
+void http2_sweep(struct connection *connection)
+{
+    if (connection->go_away_ms != 0 && gateway_now(connection->gateway) >= connection->go_away_ms) {
+        connection->go_away_ms = UINT64_MAX;
+        http2_go_away(connection);
+    }
 }
 
 void http2_close(struct connection *connection)
