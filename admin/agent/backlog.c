@@ -4,6 +4,7 @@
 #include "admin/agent/ends.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/idempotent.h"
 #include "common/remoting/response_status.h"
 
 #include <stdlib.h>
@@ -86,17 +87,22 @@ static void lane_enter(struct agent_backlog *backlog, struct pending *pending)
 static void lane_leave(struct agent_backlog *backlog, struct pending *pending)
 {
     struct pending *ahead = pending->ahead;
+    if (pending->conduct.lane == 0) {
+        return;
+    }
     if (ahead != NULL) {
         ahead->behind = pending->behind;
     }
     if (pending->behind != NULL) {
         pending->behind->ahead = ahead;
-        return;
+    } else {
+        map_remove(&backlog->lanes, &pending->by_lane);
+        if (ahead != NULL) {
+            map_put(&backlog->lanes, &ahead->by_lane, lane_key(ahead));
+        }
     }
-    map_remove(&backlog->lanes, &pending->by_lane);
-    if (ahead != NULL) {
-        map_put(&backlog->lanes, &ahead->by_lane, lane_key(ahead));
-    }
+    pending->ahead = pending->behind = NULL;
+    pending->conduct.lane = 0;
 }
 
 static void take_out(struct agent_backlog *backlog, struct pending *pending)
@@ -113,9 +119,7 @@ static void pending_free(struct agent_backlog *backlog, struct pending *pending)
 {
     struct agent *agent = agent_of(backlog);
     take_out(backlog, pending);
-    if (pending->conduct.lane != 0) {
-        lane_leave(backlog, pending);
-    }
+    lane_leave(backlog, pending);
     ticket_close(&pending->ticket);
     agent->open_changes -= pending->conduct.repetition == REPEAT_BY_SERIAL;
     agent->stats.held_bytes -= sizeof *pending + pending->size;
@@ -347,6 +351,13 @@ void backlog_on_response(struct agent_backlog *backlog, const struct command *re
     if (verdict == VERDICT_FINAL ||
         (verdict == VERDICT_SERIAL_TAKEN && !ticket_is_open(&pending->ticket))) {
         on_final(backlog, pending, response);
+        return;
+    }
+    // It waits for another broker group, and this one's other requests must not wait with it.
+    if (verdict == VERDICT_UNKNOWN && command_find(response, FIELD_HOME, &(struct slice){0})) {
+        lane_leave(backlog, pending);
+        backlog->pause_ms = now < backlog->pause_ms ? backlog->pause_ms : now + PAUSE_MS;
+        on_unknown_outcome(backlog, pending);
         return;
     }
     backlog->careful_ms = now + CAREFUL_MS;

@@ -165,6 +165,20 @@ class Scripted(unittest.TestCase):
         master.respond(again)
         self.assertEqual([self.told(), self.told()], [(1, 13, None), (2, 0, None)])
 
+    def test_a_send_whose_home_is_down_holds_up_no_other(self):
+        self.start()
+        self.ask(SEND)
+        self.ask(SEND)
+        master = self.accept()
+        first, second = master.receive(), master.receive()
+        master.respond(first, UNAVAILABLE, status=UNKNOWN_OUTCOME, raftmqHome="broker-b")
+        master.respond(second, BUSY, status=OUT_OF_ORDER)
+        first, second = self.take(master, REPEAT), self.take(master, SEND)
+        self.assertEqual(serial(second).after, 0)
+        master.respond(second)
+        master.respond(first)
+        self.assertEqual([self.told(), self.told()], [(2, 0, None), (1, 0, None)])
+
     def test_a_repeated_unlock_does_not_undo_a_later_lock(self):
         self.start()
         self.ask(UNLOCK, flag=ONEWAY)

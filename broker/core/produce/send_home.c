@@ -8,6 +8,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/idempotent.h"
+#include "common/remoting/response_status.h"
 
 #include <stdlib.h>
 
@@ -42,7 +43,8 @@ static void on_response(void *context, const struct command *response)
     struct broker *broker = call->broker;
     broker->produce->home_sends.count--;
     --*call->share;
-    if (response != NULL && response->code != RESPONSE_SERVICE_NOT_AVAILABLE) {
+    if (response != NULL && response->code != RESPONSE_SERVICE_NOT_AVAILABLE &&
+        response_status(response) != STATUS_TIMED_OUT) {
         pass_back(call, response);
     } else { // The home's own status would seem to be about this group's leader.
         struct buf remark = {0};
@@ -50,7 +52,10 @@ static void on_response(void *context, const struct command *response)
         buf_printf(&remark, "%s, the home of this key, is not available (%.*s); repeat the send",
                    call->home.text, SLICE_ARGS(why));
         twin_holders_avoid(broker->txn->twin_holders, &call->home, call->host);
-        broker_reply_status(broker, &call->to, STATUS_UNKNOWN_OUTCOME, buf_text(&remark));
+        struct command unknown;
+        reply_init(&unknown, &call->to, 0);
+        response_set_status(&unknown, STATUS_UNKNOWN_OUTCOME, buf_slice(&remark));
+        pass_back(call, &unknown);
         buf_close(&remark);
     }
     free(call);
