@@ -124,7 +124,7 @@ static enum status process(struct broker *broker, const struct processor *proces
     // This replica could not log the serial, but the leader may be at a higher level already.
     bool early =
         request->to.serial.sender != 0 && machine_feature_level(broker->machine) < FEATURE_LEVEL_4;
-    if (early && request->to.serial.age_ms > 0) {
+    if (early && request->to.serial.age_ms > 0 && broker_leads(broker)) {
         return request_fail(request, STATUS_NOT_SUPPORTED, "a repeat needs feature level 4");
     }
     if ((processor->place == PLACE_LEADER || lmq || rehearsal || early) && !broker_leads(broker)) {

@@ -1,5 +1,6 @@
 #include "client/producer/repeat.h"
 
+#include "common/remoting/codes.h"
 #include "common/remoting/response_status.h"
 
 void repeat_number(struct send *send, struct command *request, char text[SERIAL_TEXT_SIZE])
@@ -44,8 +45,11 @@ bool repeat_on_rejection(struct send *send, const struct command *response)
         numbering_renew(&producer->numbering, clock_wall_ms(producer->client->clock));
         return true;
     }
-    if (send->repeat_until_ms == 0 || status == STATUS_UNKNOWN_OUTCOME ||
-        status == STATUS_OVERLOADED || status == STATUS_THROTTLED || status_awaits_leader(status)) {
+    bool unknowable = status == STATUS_REFUSED || status == STATUS_NOT_SUPPORTED ||
+                      status == STATUS_SERIAL_FORGOTTEN;
+    bool passing =
+        response->code == RESPONSE_SERVICE_NOT_AVAILABLE || response->code == RESPONSE_SYSTEM_BUSY;
+    if (send->repeat_until_ms == 0 || (!unknowable && (passing || send->sharded))) {
         return false;
     }
     send->repeat_until_ms = 0;

@@ -9,7 +9,8 @@
 void repeat_number(struct send *send, struct command *request, char text[SERIAL_TEXT_SIZE]);
 /* The outcome of the last attempt is unknown. */
 void repeat_begin(struct send *send);
-/* True if a rejection concerns only the serial; the send then goes on under a new one. */
+/* True if the serial is of no more use after this rejection; the send then goes on under a new one.
+ */
 bool repeat_on_rejection(struct send *send, const struct command *response);
 
 #endif

@@ -13,7 +13,9 @@
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/idempotent.h"
 #include "common/remoting/names.h"
+#include "common/remoting/response_status.h"
 
 #include <stdlib.h>
 
@@ -262,7 +264,10 @@ static void on_answer(void *context, enum status status, const struct command *r
         send_end(send);
         return;
     }
-    if (repeat_on_rejection(send, response)) {
+    if (response_status(response) == STATUS_TIMED_OUT) { // A follower's leader was silent.
+        send->lost = STATUS_TIMED_OUT;
+        repeat_begin(send);
+    } else if (repeat_on_rejection(send, response)) {
         try_again(send, VERDICT_FREE);
         return;
     }
@@ -390,7 +395,9 @@ static bool read_result(struct send *send, const struct command *response)
         handle.size < sizeof result->recall_handle) {
         copy_text(result->recall_handle, sizeof result->recall_handle, handle);
     }
-    copy_text(result->broker, sizeof result->broker, name_slice(&send->broker));
+    struct slice broker = name_slice(&send->broker);
+    (void)command_find(response, FIELD_HOME, &broker);
+    copy_text(result->broker, sizeof result->broker, broker);
     error_none(&send->error);
     return true;
 }

@@ -4,6 +4,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/request_table.h"
 #include "broker/core/channel/response_room.h"
+#include "broker/machine/feature.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/rehearsal.h"
@@ -239,6 +240,7 @@ static void send(struct relay *relay, struct relayed *relayed, const struct comm
     relayed->orphaned_ms = 0;
     copy.opaque = relayed->opaque;
     copy.code = command_is_rehearsal(request) ? REQUEST_RAFTMQ_REHEARSE : request->code;
+    copy.code = relayed->to.serial.age_ms > 0 ? REQUEST_RAFTMQ_REPEAT : copy.code;
     command_add(&copy, FIELD_FORWARD_CHANNEL, slice_text(channel));
     command_add(&copy, FIELD_FORWARD_HOST, buf_slice(&host));
     if (relayed->principal.size > 0) {
@@ -556,7 +558,7 @@ void relay_on_leading(struct relay *relay)
     }
 }
 
-/* Whether a request that can be repeated has waited long enough for a former leader. */
+/* Whether a request has waited long enough for a former leader. */
 static bool is_orphaned(const struct relay *relay, struct relayed *relayed, uint64_t now)
 {
     const struct broker *broker = relay->broker;
@@ -564,9 +566,20 @@ static bool is_orphaned(const struct relay *relay, struct relayed *relayed, uint
         (broker_leads(broker) || relayed->connection != broker->leader_connection)) {
         relayed->orphaned_ms = now;
     }
-    return relayed->orphaned_ms != 0 && now - relayed->orphaned_ms >= FORMER_LEADER_GRACE_MS &&
-           request_has_trait(relayed->to.code, REQ_IDEMPOTENT) &&
-           request_changes(relayed->to.code) == CHANGES_NOTHING;
+    return relayed->orphaned_ms != 0 && now - relayed->orphaned_ms >= FORMER_LEADER_GRACE_MS;
+}
+
+/* Any other request goes on waiting, since only that leader can tell its outcome. */
+static void leave_former_leader(struct relay *relay, struct relayed *relayed)
+{
+    int32_t code = relayed->to.code;
+    if (relayed->to.serial.sender != 0 &&
+        machine_feature_level(relay->broker->machine) >= FEATURE_LEVEL_4) {
+        end(relay, relayed, STATUS_UNKNOWN_OUTCOME); // Its sender repeats it.
+    } else if (request_has_trait(code, REQ_IDEMPOTENT) &&
+               request_changes(code) == CHANGES_NOTHING) {
+        (void)hold_again(relay, relayed, 0);
+    }
 }
 
 void relay_tick(struct relay *relay)
@@ -589,7 +602,7 @@ void relay_tick(struct relay *relay)
         if (now - relayed->since_ms > 3 * broker->settings->hold_ms + asks_ms) {
             end(relay, relayed, STATUS_TIMED_OUT);
         } else if (is_orphaned(relay, relayed, now)) {
-            (void)hold_again(relay, relayed, 0);
+            leave_former_leader(relay, relayed);
         }
     }
 }

@@ -79,7 +79,8 @@ enum send_verdict send_serials_judge(struct send_serials *serials, struct call *
         numbering_renew(&call->gateway->numbering, clock_wall_ms(call->gateway->ports->clock));
         return SEND_REPEAT;
     }
-    if (status == STATUS_UNKNOWN_OUTCOME || response->code == UPSTREAM_LOST) {
+    if (status == STATUS_UNKNOWN_OUTCOME || status == STATUS_TIMED_OUT ||
+        response->code == UPSTREAM_LOST) {
         serials->in_doubt = true;
         return SEND_REPEAT;
     }

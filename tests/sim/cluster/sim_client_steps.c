@@ -116,8 +116,10 @@ static void send_step(struct sim_client *client)
     enum raftmq_status status = raftmq_send(client->producer, &message, 0, &result, &error);
     count_end(client, status);
     if (status == RAFTMQ_OK) {
-        ledger_acknowledged(group_named(result.broker), slice_text(ORDER_TOPIC), result.queue_id,
-                            result.queue_offset, id, result.attempts);
+        struct ledger_group *group = group_named(result.broker);
+        // With a shard key, all attempts have one serial.
+        ledger_acknowledged(group, slice_text(ORDER_TOPIC), result.queue_id, result.queue_offset,
+                            id, group->unnumbered_ms == 0 ? 1 : result.attempts);
     }
 }
 

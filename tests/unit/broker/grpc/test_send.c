@@ -269,6 +269,63 @@ static void a_send_that_arrives_with_its_cancellation_is_not_stored(void **state
     assert_int_equal(stored_in(0, "T") + stored_in(1, "T") + stored_in(2, "T"), 1);
 }
 
+static int64_t stored_anywhere(void)
+{
+    return stored_in(0, "T") + stored_in(1, "T") + stored_in(2, "T");
+}
+
+static void raise_levels(void)
+{
+    for (size_t i = 0; i < world.group_count; i++) {
+        harness_raise_level(world.groups[i]);
+    }
+}
+
+static void a_repeated_call_is_stored_once_whichever_group_is_chosen(void **state)
+{
+    (void)state;
+    raise_levels();
+    client->serial = "serial 0 7 1 1 0 0 0";
+    assert_int_equal(send_keyed(-1), PB__CODE__OK);
+    client->serial = "serial 0 7 1 1 0 900 0";
+    send_plain_and_fifo();
+    assert_int_equal(stored_anywhere(), 1);
+}
+
+static void a_first_attempt_that_comes_after_its_repeat_is_stored_in_no_group(void **state)
+{
+    (void)state;
+    raise_levels();
+    client->serial = "serial 0 7 1 1 0 900 0";
+    assert_int_equal(send_keyed(-1), PB__CODE__OK);
+    client->serial = "serial 0 7 1 1 0 0 0";
+    for (int key = 0; key < KEYS; key++) {
+        assert_int_equal(send_keyed(key), PB__CODE__HA_NOT_AVAILABLE);
+    }
+    assert_int_equal(stored_anywhere(), 1);
+}
+
+static void a_send_whose_link_breaks_is_repeated_and_stored_once(void **state)
+{
+    (void)state;
+    raise_levels();
+    Pb__Message *message = outgoing("T", "key-1", slice_text("m"));
+    Pb__SendMessageRequest *request = PROTO_NEW(&world.arena, send_message_request);
+    request->n_messages = 1;
+    request->messages = &message;
+    size_t group = group_of(1);
+    harness_leader(world.groups[group])->room = false;
+    struct stream *stream = stream_open(client, "SendMessage", &request->base, 3000);
+    world_advance(100);
+    world_lose_links(group);
+    harness_leader(world.groups[group])->room = true;
+    stream_wait(stream);
+    const Pb__SendMessageResponse *response =
+        stream_next(stream, &pb__send_message_response__descriptor);
+    assert_int_equal(response->status->code, PB__CODE__OK);
+    assert_int_equal(stored_anywhere(), 2);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
@@ -278,6 +335,9 @@ int main(void)
         TEST(a_batch_with_many_short_properties_is_stored),
         TEST(a_closed_topic_has_a_route_without_permissions),
         TEST(a_send_that_arrives_with_its_cancellation_is_not_stored),
+        TEST(a_repeated_call_is_stored_once_whichever_group_is_chosen),
+        TEST(a_first_attempt_that_comes_after_its_repeat_is_stored_in_no_group),
+        TEST(a_send_whose_link_breaks_is_repeated_and_stored_once),
         TEST(only_the_keys_of_that_group_move),
         TEST(a_hung_nameserver_stops_no_send),
         TEST(a_queue_that_is_gone_is_replaced),

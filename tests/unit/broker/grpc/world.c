@@ -359,6 +359,9 @@ struct stream *stream_open(struct client *client, const char *method,
     put_header(&bytes, "x-mq-client-id", client->id != NULL ? client->id : "client");
     snprintf(text, sizeof text, "%um", timeout_ms);
     put_header(&bytes, "grpc-timeout", text);
+    if (client->serial != NULL) {
+        put_header(&bytes, SERIAL_METADATA, client->serial);
+    }
     send_frame(client, FRAME_HEADERS, END_HEADERS, stream->id, buf_slice(&bytes));
     size_t size = protobuf_c_message_get_packed_size(request);
     buf_clear(&bytes);

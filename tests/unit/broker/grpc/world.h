@@ -30,6 +30,7 @@ struct client {
     uint32_t stream_count;
     const char *id;          /* NULL: "client". */
     const char *http_method; /* NULL: POST. */
+    const char *serial;      /* An agent's; or NULL. */
     bool stalled;            /* It reads nothing, so the gateway cannot write. */
 };
 

@@ -105,6 +105,8 @@ static struct operation *sample_of(enum operation_type type)
         sample->lite.action = 0;
     } else if (type == OPERATION_IMPORT || type == OPERATION_CARRY) {
         sample->mirror.action = 0;
+    } else if (type == OPERATION_SERIAL) {
+        sample->serial.sequence++;
     } else if (type == OPERATION_ITEM) {
         sample->item.key = slice_text("tT");
     }

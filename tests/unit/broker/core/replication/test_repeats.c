@@ -1,4 +1,4 @@
-/* A follower repeats its batches to the next leader, and a client its sends. No time passes. */
+/* A follower repeats its batches to the next leader, and a client its sends. */
 #include "common/remoting/codes.h"
 #include "common/remoting/response_status.h"
 #include "common/remoting/send_header.h"
@@ -136,6 +136,18 @@ static void a_rejected_repeat_is_an_unknown_outcome(void **state)
     assert_int_equal(stored(), 1);
 }
 
+static void a_relayed_read_turns_to_the_next_leader(void **state)
+{
+    (void)state;
+    harness_send(client, REQUEST_GET_MAX_OFFSET, 2, 0, (struct slice){0}, "topic", "Orders",
+                 "queueId", "0", NULL);
+    assert_true(harness_receive(follower->to_leader, &(struct command){0}));
+    begin_next_term();
+    (void)broker_on_leader_connected(&follower->broker);
+    harness_advance(harness, 400);
+    expect(STATUS_OK, -1);
+}
+
 static void a_group_without_serials_rejects_a_repeat(void **state)
 {
     (void)state;
@@ -156,6 +168,7 @@ int main(void)
         AT_LEVEL_4(batches_that_were_not_logged_are_stored_in_order),
         AT_LEVEL_4(a_batch_that_was_logged_is_not_stored_again),
         AT_LEVEL_4(a_client_and_its_follower_may_both_repeat),
+        AT_LEVEL_4(a_relayed_read_turns_to_the_next_leader),
         AT_LEVEL_4(a_rejected_repeat_is_an_unknown_outcome),
         cmocka_unit_test_setup_teardown(a_group_without_serials_rejects_a_repeat, setup_old,
                                         teardown),
