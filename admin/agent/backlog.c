@@ -326,13 +326,12 @@ static void on_final(struct agent_backlog *backlog, struct pending *pending,
     if (!pending->conduct.polls) {
         backlog->outage_ms = 0; // A replica serves pulls without a leader.
     }
-    if (!pending->in_doubt || response->code == RESPONSE_SUCCESS) {
+    bool their_repeat = pending->serial.age_ms > 0; // The application knows of the doubt.
+    if (!pending->in_doubt || their_repeat || response->code == RESPONSE_SUCCESS) {
         finish(backlog, pending, response);
     } else if (response->code == RESPONSE_SYSTEM_BUSY) {
         backlog->pause_ms = now_of(backlog) + PAUSE_MS;
         put_back(backlog, pending);
-    } else if (!ticket_is_open(&pending->ticket) && pending->serial.age_ms > 0) {
-        finish(backlog, pending, response); // The application knows of the doubt.
     } else {
         give_up(backlog, pending); // The rejection says nothing about the earlier attempt.
     }

@@ -9,7 +9,7 @@
 enum {
     PING_TICKS = 200 / AGENT_TICK_MS,
     SILENT_TICKS = 800 / AGENT_TICK_MS,
-    DOUBLINGS_MAX = 3, /* Of that, after each round in which no gateway has served. */
+    DOUBLINGS_MAX = 3, /* Of that, for each gateway in a row that has not served. */
     ROUND_PAUSE_MS = 200,
     UNWRITTEN_MAX = 1024 * 1024,
     QUEUED_FRAMES_MAX = 16384,
@@ -33,6 +33,7 @@ struct gateway_link {
     size_t place;
     bool heard; /* Calls wait for that, so that a failed attempt leaves none in doubt. */
     uint32_t quiet_ticks;
+    uint32_t slow_ticks; /* The longest that a recent ping took. A busy gateway gets more time. */
     struct grpc_upstream upstream;
 };
 
@@ -104,6 +105,10 @@ static void on_gateway_bytes(struct conn *conn, struct slice bytes)
     struct gateway_link *link = conn_context(conn);
     if (link != NULL && bytes.size > 0) {
         link->heard = true;
+        if (link->quiet_ticks >= PING_TICKS) {
+            uint32_t took = link->quiet_ticks - PING_TICKS;
+            link->slow_ticks = took >= link->slow_ticks ? took : link->slow_ticks - 1;
+        }
         link->quiet_ticks = 0;
         receive(conn, link->upstream.http2, bytes);
         serve(link->client);
@@ -172,16 +177,17 @@ static void serve(struct grpc_client *client)
 static void link_tick(struct gateway_link *link)
 {
     const struct grpc_client *client = link->client;
-    size_t rounds =
-        link->upstream.has_served ? 0 : client->failures / client->relay->gateways.count;
     if (link->heard && link->upstream.by_stream.count == 0 && !link->upstream.going_away) {
         return;
     }
     if (++link->quiet_ticks == PING_TICKS) {
         nghttp2_submit_ping(link->upstream.http2, 0, NULL);
     }
-    if (link->quiet_ticks >= (uint32_t)SILENT_TICKS
-                                 << (rounds < DOUBLINGS_MAX ? rounds : DOUBLINGS_MAX)) {
+    size_t failures = link->upstream.has_served ? 0 : client->failures;
+    uint32_t allowed = (uint32_t)SILENT_TICKS
+                       << (failures < DOUBLINGS_MAX ? failures : DOUBLINGS_MAX);
+    if (link->quiet_ticks >=
+        allowed + (link->slow_ticks < SILENT_TICKS ? link->slow_ticks : SILENT_TICKS)) {
         link_lose(link);
     }
 }

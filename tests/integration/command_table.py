@@ -18,7 +18,8 @@ def commands() -> dict[str, str]:
     """The help text of each command that contacts a cluster, by its name."""
     names = re.findall(r"^  (\S+(?: \S+)?)  +[A-Z]", help_of(), re.MULTILINE)
     texts = {name: help_of(*name.split()) for name in names}
-    return {name: text for name, text in texts.items() if "--credentials" in text and "--namesrv" in text}
+    return {name: text for name, text in texts.items()
+            if "--credentials" in text and "--namesrv" in text}
 
 
 def with_dry_run() -> set[str]:

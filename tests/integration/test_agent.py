@@ -266,7 +266,8 @@ class Producer(threading.Thread):
                 connection.send_raw(encode(SEND, fields, body))
             responses = [connection.receive() for _ in range(self.BURST)]
             self.failures += [each.remark for each in responses if each.code != 0]
-            half = send_half(connection, "Orders", f"{self.name}-{self.rounds}", b"%d" % self.rounds)
+            key = f"{self.name}-{self.rounds}"
+            half = send_half(connection, "Orders", key, b"%d" % self.rounds)
             fields = {name: str(value) for name, value in half.items()}
             connection.oneway(END, connection.sign({**fields, "commitOrRollback": "8"}))
             self.rounds += 1
