@@ -165,7 +165,7 @@ static void give_up(struct agent_backlog *backlog, struct pending *pending)
     pending_free(backlog, pending);
 }
 
-/* Once a broker group has been away for the whole time, requests fail soon, and go elsewhere. */
+/* Once a send has waited in vain, requests fail soon, and go elsewhere. */
 static uint64_t deadline_ms(const struct agent_backlog *backlog, const struct pending *pending)
 {
     uint64_t hold_ms = agent_of(backlog)->options.hold_ms;
@@ -173,15 +173,7 @@ static uint64_t deadline_ms(const struct agent_backlog *backlog, const struct pe
         (pending->conduct.outlives && !pending->conduct.sends)) {
         return pending->since_ms + DOUBT_HOLDS * hold_ms;
     }
-    bool earlier = backlog->outage_ms != 0 && backlog->outage_ms < pending->since_ms;
-    uint64_t due_ms = (earlier ? backlog->outage_ms : pending->since_ms) + hold_ms;
-    return due_ms > pending->since_ms + HOLD_MIN_MS ? due_ms : pending->since_ms + HOLD_MIN_MS;
-}
-
-static void note_outage(struct agent_backlog *backlog)
-{
-    backlog->failed_ms = now_of(backlog);
-    backlog->outage_ms = backlog->outage_ms == 0 ? backlog->failed_ms : backlog->outage_ms;
+    return pending->since_ms + (backlog->given_up ? HOLD_MIN_MS : hold_ms);
 }
 
 static void on_unknown_outcome(struct agent_backlog *backlog, struct pending *pending)
@@ -324,7 +316,7 @@ static void on_final(struct agent_backlog *backlog, struct pending *pending,
                      const struct command *response)
 {
     if (!pending->conduct.polls) {
-        backlog->outage_ms = 0; // A replica serves pulls without a leader.
+        backlog->given_up = false; // A replica serves pulls without a leader.
     }
     bool their_repeat = pending->serial.age_ms > 0; // The application knows of the doubt.
     if (!pending->in_doubt || their_repeat || response->code == RESPONSE_SUCCESS) {
@@ -361,7 +353,7 @@ void backlog_on_response(struct agent_backlog *backlog, const struct command *re
     }
     backlog->careful_ms = now + CAREFUL_MS;
     if (verdict == VERDICT_NO_MASTER || verdict == VERDICT_UNKNOWN) {
-        note_outage(backlog);
+        backlog->failed_ms = now_of(backlog);
         backlog->pause_ms = now + PAUSE_MS;
     } else if (verdict == VERDICT_SERIAL_TAKEN) {
         numbering_renew(&backlog->group->numbering, uv_hrtime());
@@ -371,6 +363,7 @@ void backlog_on_response(struct agent_backlog *backlog, const struct command *re
     bool hopeless = verdict == VERDICT_NO_MASTER && !pending->in_doubt &&
                     now + PAUSE_MS + (now - pending->sent_ms) >= deadline_ms(backlog, pending);
     if (hopeless) {
+        backlog->given_up |= pending->conduct.sends;
         agent_of(backlog)->stats.failures_total++;
         finish(backlog, pending, response);
     } else if (verdict == VERDICT_UNKNOWN) {
@@ -384,7 +377,7 @@ void backlog_on_master_lost(struct agent_backlog *backlog, bool heard)
 {
     backlog->master = NULL;
     backlog->pause_ms = backlog->careful_ms = 0;
-    note_outage(backlog);
+    backlog->failed_ms = now_of(backlog);
     while (backlog->sent.count > 0) { // From the last, so that each finds its place at once.
         struct pending *pending =
             CONTAINER_OF(backlog->sent.order.prev, struct pending, by_opaque.order);
@@ -440,7 +433,7 @@ bool backlog_tick(struct agent_backlog *backlog)
 {
     uint64_t now = now_of(backlog);
     if (now - backlog->failed_ms > OUTAGE_FORGOTTEN_MS) {
-        backlog->outage_ms = 0;
+        backlog->given_up = false;
     }
     if (now - backlog->scanned_ms >= SCAN_MS) {
         scan_sent(backlog);
@@ -449,10 +442,11 @@ bool backlog_tick(struct agent_backlog *backlog)
     {
         struct pending *pending = CONTAINER_OF(at, struct pending, in_waiting);
         if (now >= deadline_ms(backlog, pending)) {
+            backlog->given_up |= pending->conduct.sends;
             give_up(backlog, pending);
         }
     }
-    return backlog->slow || (backlog->outage_ms != 0 && now - backlog->failed_ms < SLOW_MS);
+    return backlog->slow || now - backlog->failed_ms < SLOW_MS;
 }
 
 void backlog_init(struct agent_backlog *backlog, struct agent_group *group,

@@ -19,8 +19,8 @@ struct agent_backlog {
     size_t risky_count;  /* Sent, and not freely repeatable. */
     uint64_t pause_ms;   /* Nothing is sent until then, */
     uint64_t careful_ms; /* and until then, one request of a lane at a time. */
-    uint64_t outage_ms;  /* Since when no master has served; or 0. */
-    uint64_t failed_ms;  /* The last sign of that. */
+    uint64_t failed_ms;  /* When a master was last lost, or did not serve. */
+    bool given_up;       /* A send has waited in vain, and no master has served since. */
     uint64_t scanned_ms;
     bool slow; /* By that scan, a response is overdue. */
     struct buf scratch;
