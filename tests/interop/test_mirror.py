@@ -269,6 +269,7 @@ class Migration(unittest.TestCase):
         source.start(first)
         self.old = self.enterContext(source.connect(GROUP))
         wait_for("a send", lambda: send(self.old, "Orders", 1, "next", expect=None).code == 0)
+        commit_offset(self.old, "Billing", "Orders", 0, 7)  # An election can lose it.
         self.mirror.wait_copied(151)
         self.assert_equal_queues("Orders")
         self.leave_pending()
