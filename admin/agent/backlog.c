@@ -12,6 +12,9 @@
 enum {
     RISKY_MAX = 4096, /* Well below the results that a broker group keeps for a sender. */
     HELD_MAX = AGENT_HELD_MAX / 2,
+    PRESSING_MAX = AGENT_HELD_MAX / 8,
+    THROTTLED_CAREFUL_MS = 3000,
+    WARNING_PERIOD_MS = 10000,
     PAUSE_MS = 30,
     CAREFUL_MS = 200,
     HOLD_MIN_MS = 200,
@@ -37,6 +40,8 @@ struct pending {
     int32_t their_opaque;
     enum serialize_type form;
     bool oneway;
+    bool blocked;         /* Which list it waits in. */
+    bool replaced;        /* A repeat could undo a later request. */
     bool in_doubt;        /* An attempt may have taken effect; */
     uint64_t doubted_ms;  /* the first such left then. */
     struct serial serial; /* The application's own, unless the ticket is open. */
@@ -73,6 +78,31 @@ static struct slice lane_key(const struct pending *pending)
     return slice_of(&pending->conduct.lane, sizeof pending->conduct.lane);
 }
 
+static void block(struct agent_backlog *backlog, struct pending *pending)
+{
+    list_remove(&pending->in_waiting);
+    list_append(&backlog->blocked, &pending->in_waiting);
+    pending->blocked = true;
+}
+
+/* Accepts NULL. */
+static void unblock(struct agent_backlog *backlog, struct pending *pending)
+{
+    if (pending != NULL && pending->blocked) {
+        list_remove(&pending->in_waiting);
+        list_prepend(&backlog->waiting, &pending->in_waiting);
+        pending->blocked = false;
+    }
+}
+
+/* So that a walk of the waiting requests sees them too. */
+static void unblock_all(struct agent_backlog *backlog)
+{
+    while (!list_empty(&backlog->blocked)) {
+        unblock(backlog, CONTAINER_OF(backlog->blocked.prev, struct pending, in_waiting));
+    }
+}
+
 static void lane_enter(struct agent_backlog *backlog, struct pending *pending)
 {
     struct map_node *last = map_find(&backlog->lanes, lane_key(pending));
@@ -80,6 +110,7 @@ static void lane_enter(struct agent_backlog *backlog, struct pending *pending)
         map_remove(&backlog->lanes, last);
         pending->ahead = CONTAINER_OF(last, struct pending, by_lane);
         pending->ahead->behind = pending;
+        pending->ahead->replaced = pending->conduct.replaces;
     }
     map_put(&backlog->lanes, &pending->by_lane, lane_key(pending));
 }
@@ -95,6 +126,7 @@ static void lane_leave(struct agent_backlog *backlog, struct pending *pending)
     }
     if (pending->behind != NULL) {
         pending->behind->ahead = ahead;
+        unblock(backlog, pending->behind);
     } else {
         map_remove(&backlog->lanes, &pending->by_lane);
         if (ahead != NULL) {
@@ -124,16 +156,19 @@ static void pending_free(struct agent_backlog *backlog, struct pending *pending)
     agent->open_changes -= pending->conduct.repetition == REPEAT_BY_SERIAL;
     agent->stats.held_bytes -= sizeof *pending + pending->size;
     backlog->held -= sizeof *pending + pending->size;
+    backlog->pressing -= pending->conduct.polls ? 0 : sizeof *pending + pending->size;
     free(pending);
 }
 
 static void put_back(struct agent_backlog *backlog, struct pending *pending)
 {
     take_out(backlog, pending);
-    // Requests mostly return in their order, so the one ahead saves a long walk.
-    struct list *later = pending->ahead != NULL && list_linked(&pending->ahead->in_waiting)
-                             ? &pending->ahead->in_waiting
-                             : backlog->waiting.next;
+    if (pending->conduct.sends && pending->ahead != NULL &&
+        list_linked(&pending->ahead->in_waiting)) {
+        block(backlog, pending);
+        return;
+    }
+    struct list *later = backlog->waiting.next;
     while (later != &backlog->waiting &&
            CONTAINER_OF(later, struct pending, in_waiting)->arrival < pending->arrival) {
         later = later->next;
@@ -152,12 +187,22 @@ static void finish(struct agent_backlog *backlog, struct pending *pending,
     pending_free(backlog, pending);
 }
 
+static void count_failure(struct agent_backlog *backlog, int32_t code)
+{
+    agent_of(backlog)->stats.failures_total++;
+    if (backlog->warned_ms == 0 || now_of(backlog) - backlog->warned_ms >= WARNING_PERIOD_MS) {
+        backlog->warned_ms = now_of(backlog);
+        log_warn(agent_of(backlog)->options.log, "giving up requests", "group=%s first=%s",
+                 backlog->group->name.text, request_code_name(code));
+    }
+}
+
 static void give_up(struct agent_backlog *backlog, struct pending *pending)
 {
     struct agent_stats *stats = &agent_of(backlog)->stats;
     struct command request;
     decode(backlog, pending, &request);
-    stats->failures_total++;
+    count_failure(backlog, pending->code);
     stats->unknown_outcomes_total += pending->in_doubt;
     application_reject(backlog->application, &request,
                        pending->in_doubt ? STATUS_UNKNOWN_OUTCOME : STATUS_NO_LEADER,
@@ -169,6 +214,10 @@ static void give_up(struct agent_backlog *backlog, struct pending *pending)
 static uint64_t deadline_ms(const struct agent_backlog *backlog, const struct pending *pending)
 {
     uint64_t hold_ms = agent_of(backlog)->options.hold_ms;
+    if (!pending->in_doubt && backlog->master != NULL &&
+        now_of(backlog) - backlog->failed_ms > SLOW_MS) {
+        return pending->since_ms + RESPONSE_TIMEOUT_MS; // The master is only busy.
+    }
     if (pending->in_doubt || pending->oneway ||
         (pending->conduct.outlives && !pending->conduct.sends)) {
         return pending->since_ms + DOUBT_HOLDS * hold_ms;
@@ -200,17 +249,36 @@ static void on_unknown_outcome(struct agent_backlog *backlog, struct pending *pe
 
 /* --- Sending ------------------------------------------------------------------------------ */
 
-static bool may_leave(const struct agent_backlog *backlog, const struct pending *pending)
+static bool master_takes_more(const struct agent_backlog *backlog)
+{
+    return backlog->master != NULL && now_of(backlog) >= backlog->pause_ms &&
+           backlog->risky_count < RISKY_MAX && conn_out_size(backlog->master) <= CONN_OUT_PAUSE;
+}
+
+static bool lane_is_free(const struct agent_backlog *backlog, const struct pending *pending)
 {
     const struct pending *ahead = pending->ahead;
-    uint64_t now = now_of(backlog);
-    if (backlog->master == NULL || now < backlog->pause_ms || backlog->risky_count >= RISKY_MAX ||
-        conn_out_size(backlog->master) > CONN_OUT_PAUSE) {
-        return false;
+    return ahead == NULL || pending->conduct.replaces ||
+           (pending->conduct.sends && !list_linked(&ahead->in_waiting) &&
+            now_of(backlog) >= backlog->careful_ms &&
+            ahead->serial.sender == pending->serial.sender &&
+            ahead->serial.sequence < pending->serial.sequence);
+}
+
+static bool is_spread(const struct agent_backlog *backlog, const struct pending *pending)
+{
+    for (size_t i = 0; pending->conduct.keyed_topic != 0 && i < SPREAD_TOPICS_MAX; i++) {
+        if (backlog->spread_topics[i] == pending->conduct.keyed_topic) {
+            return true;
+        }
     }
-    return ahead == NULL || (pending->conduct.sends && now >= backlog->careful_ms &&
-                             ahead->serial.sender == pending->serial.sender &&
-                             ahead->serial.sequence < pending->serial.sequence);
+    return false;
+}
+
+static bool is_crowded(const struct agent_backlog *backlog)
+{
+    return backlog->pressing >
+           (agent_of(backlog)->stats.held_bytes > AGENT_HELD_MAX / 2 ? 0 : PRESSING_MAX);
 }
 
 static void transmit(struct agent_backlog *backlog, struct pending *pending,
@@ -236,6 +304,7 @@ static void transmit(struct agent_backlog *backlog, struct pending *pending,
     map_put(&backlog->sent, &pending->by_opaque,
             slice_of(&pending->opaque, sizeof pending->opaque));
     backlog->risky_count += pending->conduct.repetition != REPEAT_FREELY;
+    unblock(backlog, pending->behind);
     if (pending->conduct.unanswered) {
         pending_free(backlog, pending);
     }
@@ -243,15 +312,26 @@ static void transmit(struct agent_backlog *backlog, struct pending *pending,
 
 void backlog_flush(struct agent_backlog *backlog)
 {
-    LIST_FOREACH(at, &backlog->waiting)
-    {
-        struct pending *pending = CONTAINER_OF(at, struct pending, in_waiting);
+    while (!list_empty(&backlog->waiting) && master_takes_more(backlog)) {
+        struct pending *pending = CONTAINER_OF(backlog->waiting.next, struct pending, in_waiting);
         struct command request;
-        if (!may_leave(backlog, pending)) {
-            return;
+        if (is_spread(backlog, pending)) {
+            lane_leave(backlog, pending);
+        }
+        if (!lane_is_free(backlog, pending)) {
+            block(backlog, pending);
+            continue;
         }
         decode(backlog, pending, &request);
-        transmit(backlog, pending, &request);
+        if (pending->replaced && pending->sent_ms != 0) {
+            application_reject(backlog->application, &request, STATUS_STALE, NULL);
+            pending_free(backlog, pending);
+        } else {
+            transmit(backlog, pending, &request);
+        }
+    }
+    if (backlog->application != NULL && !is_crowded(backlog)) {
+        conn_release_input(backlog->application);
     }
 }
 
@@ -271,11 +351,11 @@ void backlog_add(struct agent_backlog *backlog, const struct command *request, s
     (void)serial_parse(request->remark, &serial,
                        request->code == REQUEST_RAFTMQ_REPEAT ? &copy.code : &(int32_t){0});
     const struct conduct conduct = conduct_of_request(&copy);
-    bool draining = agent->state != AGENT_SERVING && conduct.sends && !conduct.outlives;
+    bool draining = agent->state != AGENT_SERVING && conduct.sends && !command_is_oneway(request);
     agent->stats.requests_total++;
     if (draining || backlog->held + size > HELD_MAX ||
         agent->stats.held_bytes + size > AGENT_HELD_MAX) {
-        agent->stats.failures_total++;
+        count_failure(backlog, copy.code);
         application_reject(backlog->application, request,
                            draining ? STATUS_SHUTTING_DOWN : STATUS_OVERLOADED,
                            draining ? "the agent is stopping" : NULL);
@@ -295,18 +375,25 @@ void backlog_add(struct agent_backlog *backlog, const struct command *request, s
                                 .size = frame.size};
     memcpy(pending->frame, frame.data, frame.size);
     backlog->held += size;
+    backlog->pressing += conduct.polls ? 0 : size;
     agent->stats.held_bytes += size;
     agent->open_changes += conduct.repetition == REPEAT_BY_SERIAL;
     if (conduct.repetition == REPEAT_BY_SERIAL && serial.sender == 0) {
         number(backlog, pending);
     }
-    if (conduct.lane != 0) {
+    pending->conduct.lane = is_spread(backlog, pending) ? 0 : conduct.lane;
+    if (pending->conduct.lane != 0) {
         lane_enter(backlog, pending);
     }
     bool first = list_empty(&backlog->waiting);
     list_append(&backlog->waiting, &pending->in_waiting);
-    if (first && may_leave(backlog, pending)) {
+    if (first && master_takes_more(backlog) && lane_is_free(backlog, pending)) {
         transmit(backlog, pending, &copy);
+    } else {
+        backlog_flush(backlog);
+    }
+    if (is_crowded(backlog)) {
+        conn_hold_input(backlog->application);
     }
 }
 
@@ -317,6 +404,10 @@ static void on_final(struct agent_backlog *backlog, struct pending *pending,
 {
     if (!pending->conduct.polls) {
         backlog->given_up = false; // A replica serves pulls without a leader.
+    }
+    if (response_status(response) == STATUS_THROTTLED) {
+        // The sends behind a rejected one would pay the quota, and then be out of order.
+        backlog->careful_ms = now_of(backlog) + THROTTLED_CAREFUL_MS;
     }
     bool their_repeat = pending->serial.age_ms > 0; // The application knows of the doubt.
     if (!pending->in_doubt || their_repeat || response->code == RESPONSE_SUCCESS) {
@@ -339,19 +430,26 @@ void backlog_on_response(struct agent_backlog *backlog, const struct command *re
     struct pending *pending = CONTAINER_OF(node, struct pending, by_opaque);
     enum verdict verdict = verdict_of_response(pending->code, response);
     uint64_t now = now_of(backlog);
+    bool passed_on =
+        pending->conduct.keyed_topic != 0 && command_find(response, FIELD_HOME, &(struct slice){0});
+    if (passed_on && !is_spread(backlog, pending)) {
+        backlog->spread_topics[backlog->spread_count++ % SPREAD_TOPICS_MAX] =
+            pending->conduct.keyed_topic;
+    }
     if (verdict == VERDICT_FINAL ||
         (verdict == VERDICT_SERIAL_TAKEN && !ticket_is_open(&pending->ticket))) {
         on_final(backlog, pending, response);
         return;
     }
     // It waits for another broker group, and this one's other requests must not wait with it.
-    if (verdict == VERDICT_UNKNOWN && command_find(response, FIELD_HOME, &(struct slice){0})) {
+    if (verdict == VERDICT_UNKNOWN && passed_on) {
         lane_leave(backlog, pending);
         backlog->pause_ms = now < backlog->pause_ms ? backlog->pause_ms : now + PAUSE_MS;
         on_unknown_outcome(backlog, pending);
         return;
     }
-    backlog->careful_ms = now + CAREFUL_MS;
+    backlog->careful_ms =
+        backlog->careful_ms > now + CAREFUL_MS ? backlog->careful_ms : now + CAREFUL_MS;
     if (verdict == VERDICT_NO_MASTER || verdict == VERDICT_UNKNOWN) {
         backlog->failed_ms = now_of(backlog);
         backlog->pause_ms = now + PAUSE_MS;
@@ -364,7 +462,7 @@ void backlog_on_response(struct agent_backlog *backlog, const struct command *re
                     now + PAUSE_MS + (now - pending->sent_ms) >= deadline_ms(backlog, pending);
     if (hopeless) {
         backlog->given_up |= pending->conduct.sends;
-        agent_of(backlog)->stats.failures_total++;
+        count_failure(backlog, pending->code);
         finish(backlog, pending, response);
     } else if (verdict == VERDICT_UNKNOWN) {
         on_unknown_outcome(backlog, pending);
@@ -390,6 +488,7 @@ void backlog_on_master_lost(struct agent_backlog *backlog, bool heard)
 
 static void drop(struct agent_backlog *backlog, bool all)
 {
+    unblock_all(backlog);
     MAP_FOREACH(node, &backlog->sent)
     {
         struct pending *pending = CONTAINER_OF(node, struct pending, by_opaque);
@@ -429,6 +528,18 @@ static void scan_sent(struct agent_backlog *backlog)
     }
 }
 
+static void scan_waiting(struct agent_backlog *backlog)
+{
+    LIST_FOREACH(at, &backlog->waiting)
+    {
+        struct pending *pending = CONTAINER_OF(at, struct pending, in_waiting);
+        if (now_of(backlog) >= deadline_ms(backlog, pending)) {
+            backlog->given_up |= pending->conduct.sends;
+            give_up(backlog, pending);
+        }
+    }
+}
+
 bool backlog_tick(struct agent_backlog *backlog)
 {
     uint64_t now = now_of(backlog);
@@ -437,15 +548,9 @@ bool backlog_tick(struct agent_backlog *backlog)
     }
     if (now - backlog->scanned_ms >= SCAN_MS) {
         scan_sent(backlog);
+        unblock_all(backlog);
     }
-    LIST_FOREACH(at, &backlog->waiting)
-    {
-        struct pending *pending = CONTAINER_OF(at, struct pending, in_waiting);
-        if (now >= deadline_ms(backlog, pending)) {
-            backlog->given_up |= pending->conduct.sends;
-            give_up(backlog, pending);
-        }
-    }
+    scan_waiting(backlog);
     return backlog->slow || now - backlog->failed_ms < SLOW_MS;
 }
 
@@ -454,6 +559,7 @@ void backlog_init(struct agent_backlog *backlog, struct agent_group *group,
 {
     *backlog = (struct agent_backlog){.group = group, .application = application};
     list_init(&backlog->waiting);
+    list_init(&backlog->blocked);
 }
 
 void backlog_close(struct agent_backlog *backlog)

@@ -5,17 +5,21 @@
 
 #include "admin/agent/groups.h"
 
+enum { SPREAD_TOPICS_MAX = 32 };
+
 /* Its requests leave with positive opaques. It must not move. */
 struct agent_backlog {
     struct agent_group *group;
     struct conn *application; /* Borrowed; NULL once it has left. */
     struct conn *master;      /* Borrowed; NULL while nothing may be sent. */
     struct list waiting;
-    struct map sent;  /* By opaque. */
-    struct map lanes; /* The last request of each. */
+    struct list blocked; /* By the request ahead in their lane. */
+    struct map sent;     /* By opaque. */
+    struct map lanes;    /* The last request of each. */
     uint64_t arrivals;
     int32_t last_opaque;
     size_t held;         /* Bytes. */
+    size_t pressing;     /* Those of them that are not polls, and so will soon be free. */
     size_t risky_count;  /* Sent, and not freely repeatable. */
     uint64_t pause_ms;   /* Nothing is sent until then, */
     uint64_t careful_ms; /* and until then, one request of a lane at a time. */
@@ -23,6 +27,10 @@ struct agent_backlog {
     bool given_up;       /* A send has waited in vain, and no master has served since. */
     uint64_t scanned_ms;
     bool slow; /* By that scan, a response is overdue. */
+    uint64_t warned_ms;
+    /* Recent topics whose keys have homes in other groups, and whose queues so keep no order. */
+    uint64_t spread_topics[SPREAD_TOPICS_MAX];
+    size_t spread_count;
     struct buf scratch;
 };
 
@@ -35,7 +43,8 @@ static inline bool backlog_empty(const struct agent_backlog *backlog)
     return backlog->held == 0;
 }
 
-/* Copies the request, or rejects it. */
+/* From on_command. Copies the request, and holds the application's input while much is under way.
+ */
 void backlog_add(struct agent_backlog *backlog, const struct command *request, struct slice frame);
 /* Sends what may leave now. */
 void backlog_flush(struct agent_backlog *backlog);

@@ -4,6 +4,7 @@
 #include "common/base/map.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/idempotent.h"
 #include "common/remoting/response_status.h"
 
 #define CASE(name, place, right, resource, changes, traits, handler)                               \
@@ -46,6 +47,17 @@ static uint64_t lane_of(const struct command *request)
     }
 }
 
+static uint64_t keyed_topic_of(const struct command *request)
+{
+    static const char name[] = PROPERTY_IDEMPOTENCY_KEY "\001";
+    struct slice properties = {0};
+    bool terse = command_find(request, "i", &properties);
+    bool keyed = (terse || command_find(request, "properties", &properties)) &&
+                 properties.size > 0 &&
+                 memmem(properties.data, properties.size, name, strlen(name)) != NULL;
+    return keyed ? lane_by(request, terse ? "b" : "topic", 0) : 0;
+}
+
 struct conduct conduct_of_request(const struct command *request)
 {
     unsigned traits = traits_of(request->code);
@@ -56,6 +68,8 @@ struct conduct conduct_of_request(const struct command *request)
         .unanswered = request->code == REQUEST_END_TRANSACTION &&
                       command_i32(request, "commitOrRollback", true, &decision) == STATUS_OK &&
                       decision == 0,
+        .replaces = request->code == REQUEST_UPDATE_CONSUMER_OFFSET,
+        .keyed_topic = keyed_topic_of(request),
         .lane = lane_of(request),
     };
     // Only Java and libraftmq are sure to mark their one-way requests.

@@ -13,7 +13,9 @@ struct conduct {
     bool polls;      /* A broker may hold it for long. */
     bool unanswered; /* No broker responds to it. */
     bool outlives;   /* The application may leave without waiting for it. */
-    uint64_t lane;   /* Requests of one lane take effect in their order; 0: it has none. */
+    bool replaces;   /* It makes the earlier requests of its lane pointless, so it awaits none. */
+    uint64_t keyed_topic; /* A hash of its topic if it has an idempotency key; else 0. */
+    uint64_t lane;        /* Requests of one lane take effect in their order; 0: it has none. */
 };
 
 struct conduct conduct_of_request(const struct command *request);

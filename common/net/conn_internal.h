@@ -11,7 +11,13 @@
 enum { CONN_HANDLE_COUNT = 3 };
 
 /* What input waits for. Every wait begins and ends in CONN_FLOWING. */
-enum conn_input { CONN_FLOWING, CONN_AWAITS_TURN, CONN_AWAITS_MEMORY, CONN_AWAITS_LOGIN };
+enum conn_input {
+    CONN_FLOWING,
+    CONN_AWAITS_TURN,
+    CONN_AWAITS_MEMORY,
+    CONN_AWAITS_LOGIN,
+    CONN_AWAITS_OWNER
+};
 
 /* A connection's use of its loop's time. */
 struct conn_turn {

@@ -83,3 +83,17 @@ bool conn_login_allowed(struct conn *conn)
     }
     return delay_ms == 0;
 }
+
+void conn_hold_input(struct conn *conn)
+{
+    ASSERT(conn->accepted && conn->dispatching);
+    conn->input = CONN_AWAITS_OWNER;
+}
+
+void conn_release_input(struct conn *conn)
+{
+    if (conn->input == CONN_AWAITS_OWNER && !conn->closing) {
+        conn->input = CONN_FLOWING;
+        conn_resume_later(conn);
+    }
+}

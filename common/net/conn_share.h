@@ -40,6 +40,11 @@ void conn_set_trusted(struct conn *conn, bool trusted);
 /* Whether the budget has room for a response of `size` bytes. True without a share. */
 bool conn_out_affordable(const struct conn *conn, size_t size);
 
+/* From its on_command: take no more input from an accepted connection, not even its end, until
+ * conn_release_input(). That is harmless if it is not held. */
+void conn_hold_input(struct conn *conn);
+void conn_release_input(struct conn *conn);
+
 /* The IPv4 address whose failed logins count for this connection; at first its peer's. */
 void conn_set_origin(struct conn *conn, uint32_t address);
 void conn_note_failed_login(struct conn *conn);

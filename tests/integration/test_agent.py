@@ -22,7 +22,7 @@ from secured import Signed
 from written_cluster import WrittenCluster
 
 PULL, QUERY_OFFSET, HEARTBEAT, UNREGISTER, END, LOCK, UNLOCK = 11, 14, 34, 35, 37, 41, 42
-SEND, PUSH_REPLY, REPEAT, POP = 310, 326, 7129, 200050
+UPDATE_OFFSET, SEND, PUSH_REPLY, REPEAT, POP = 15, 310, 326, 7129, 200050
 BUSY, NOT_SUPPORTED, UNAVAILABLE = 2, 3, 14
 NO_LEADER, UNKNOWN_OUTCOME, OUT_OF_ORDER = "3", "4", "120"
 Serial = collections.namedtuple("Serial", "code sender sequence settled after age probe")
@@ -84,7 +84,7 @@ class Scripted(unittest.TestCase):
         return self.enterContext(Accepted(self.listener.accept()[0]))
 
     def ask(self, code, body=b"", flag=0, **fields):
-        fields = send_fields("Orders", 0, {}) if code == SEND else fields
+        fields = send_fields("Orders", 0, fields) if code == SEND else fields
         self.app.send_raw(encode(code, fields, body, next(self.app.opaque), flag))
 
     def take(self, master, code):
@@ -167,17 +167,58 @@ class Scripted(unittest.TestCase):
 
     def test_a_send_whose_home_is_down_holds_up_no_other(self):
         self.start()
-        self.ask(SEND)
+        self.ask(SEND, RAFTMQ_IDEMPOTENCY_KEY="invoice-1")
         self.ask(SEND)
         master = self.accept()
         first, second = master.receive(), master.receive()
         master.respond(first, UNAVAILABLE, status=UNKNOWN_OUTCOME, raftmqHome="broker-b")
         master.respond(second, BUSY, status=OUT_OF_ORDER)
-        first, second = self.take(master, REPEAT), self.take(master, SEND)
+        second, first = sorted((master.receive(), master.receive()), key=lambda each: each.code)
         self.assertEqual(serial(second).after, 0)
         master.respond(second)
         master.respond(first)
         self.assertEqual([self.told(), self.told()], [(2, 0, None), (1, 0, None)])
+
+    def test_keys_with_other_homes_await_no_earlier_send(self):
+        self.start()
+        self.ask(SEND, RAFTMQ_IDEMPOTENCY_KEY="invoice-1")
+        master = self.accept()
+        master.respond(master.receive(), raftmqHome="broker-b")
+        self.told()
+        for number in 2, 3:
+            self.ask(SEND, RAFTMQ_IDEMPOTENCY_KEY=f"invoice-{number}")
+        for request in master.receive(), master.receive():
+            self.assertEqual(serial(request).after, 0)
+            master.respond(request)
+
+    def test_no_lane_holds_up_another_and_no_old_offset_is_repeated(self):
+        self.start()
+        self.ask(LOCK)
+        self.ask(LOCK)
+        for offset in "12":
+            self.ask(UPDATE_OFFSET, flag=ONEWAY, commitOffset=offset)
+        self.ask(PULL)
+        master = self.accept()
+        _, old, new, pull = (self.take(master, code)
+                             for code in (LOCK, UPDATE_OFFSET, UPDATE_OFFSET, PULL))
+        master.respond(new)
+        for request in old, pull:
+            master.respond(request, UNAVAILABLE, status=NO_LEADER)
+        self.take(master, PULL)
+
+    def test_one_way_sends_wait_in_the_application_while_the_master_is_slow(self):
+        self.start()
+        count = 800
+        sender = threading.Thread(
+            target=lambda: [self.ask(SEND, bytes(1 << 16), ONEWAY) for _ in range(count)])
+        sender.start()
+        master = self.accept()
+        wait_for("a backlog", lambda: self.agent.metric("held_bytes") > 8 << 20)
+        for number in range(count):
+            master.respond(self.take(master, SEND))
+            if number % 100 == 0:
+                self.assertLess(self.agent.metric("held_bytes"), 9 << 20)
+        sender.join()
 
     def test_a_repeated_unlock_does_not_undo_a_later_lock(self):
         self.start()
