@@ -161,7 +161,7 @@ bool request_has_trait(int32_t code, enum request_trait trait);
     SERVED(PEEK_MESSAGE, LEADER, ACL_SUB, TOPIC_GROUP, NOTHING,                                    \
         REQ_READS | REQ_IDEMPOTENT, process_peek)                                                  \
     SERVED(CHANGE_MESSAGE_INVISIBLETIME, HERE, ACL_SUB, TOPIC_GROUP, MESSAGES,                     \
-        REQ_IDEMPOTENT, process_change_invisible)                                                  \
+        REQ_NUMBERED, process_change_invisible)                                                    \
     SERVED(NOTIFICATION, LEADER, ACL_SUB, TOPIC_GROUP, NOTHING, REQ_READS, process_notification)   \
     SERVED(POLLING_INFO, LEADER, ACL_READ, TOPIC_GROUP, NOTHING, 0, process_polling_info)          \
     SERVED(BATCH_ACK_MESSAGE, HERE, ACL_SUB, BATCH_ACK, MESSAGES,                                  \

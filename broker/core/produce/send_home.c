@@ -102,7 +102,7 @@ enum status send_home(struct broker *broker, struct request *request,
         call.host = twin_holders_nearest(broker->txn->twin_holders, &call.home);
     }
     if (call.host.port == 0) {
-        return request_fail(request, STATUS_NO_LEADER,
+        return request_fail(request, STATUS_NOT_STORED,
                             "%.*s, the home of this key, is retired or has no known address",
                             SLICE_ARGS(home));
     }

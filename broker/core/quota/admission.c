@@ -3,6 +3,7 @@
 #include "broker/core/quota/accounts.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/relay.h"
+#include "broker/machine/serials.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
@@ -315,7 +316,7 @@ enum status quota_admit_send(struct broker *broker, struct request *request,
                                        (creates && is_limited(subjects, 1, QUOTA_TOPICS)));
     }
     struct obstacle count = full_count(broker, send, subjects);
-    if (count.subject != NULL) {
+    if (count.subject != NULL && !machine_serial_is_used(broker->machine, &request->to.serial)) {
         return reject_late(broker, request, STATUS_THROTTLED, count, QUOTA_REJECTION_DELAY_MS);
     }
     bool pays = !request->was_held && !broker->proposer.rehearsing;
@@ -337,7 +338,8 @@ static void on_watched(struct broker *broker, const struct waiter *waiter,
 {
     struct watch *watch = waiter->context;
     struct tallies *tallies = &broker->quotas->tallies;
-    bool stored = result->status == STATUS_OK && broker_leads(broker) && !broker->stopping;
+    bool stored = result->status == STATUS_OK && !result->repeated && broker_leads(broker) &&
+                  !broker->stopping;
     for (size_t i = 0; i < SEND_SUBJECTS; i++) {
         for (enum quota_limit limit = QUOTA_TRANSACTIONS; limit <= QUOTA_DELAYS; limit++) {
             struct account *account = watch->accounts[i][limit];

@@ -578,7 +578,9 @@ static void leave_former_leader(struct relay *relay, struct relayed *relayed)
         end(relay, relayed, STATUS_UNKNOWN_OUTCOME); // Its sender repeats it.
     } else if (request_has_trait(code, REQ_IDEMPOTENT) &&
                request_changes(code) == CHANGES_NOTHING) {
-        (void)hold_again(relay, relayed, 0);
+        if (!hold_again(relay, relayed, 0) && request_has_trait(code, REQ_READS)) {
+            end(relay, relayed, STATUS_NO_LEADER); // A long poll: its client asks again.
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/operation_result.h"
+#include "broker/machine/serials.h"
 
 #include <stdlib.h>
 
@@ -197,6 +198,11 @@ bool senders_answer(struct machine *machine, const struct serial *serial, enum o
         return false;
     }
     return true;
+}
+
+bool machine_serial_is_used(const struct machine *machine, const struct serial *serial)
+{
+    return result_of(sender_find(&machine->senders, serial->sender), serial->sequence) != NULL;
 }
 
 void senders_begin(struct machine *machine)

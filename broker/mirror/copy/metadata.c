@@ -3,6 +3,7 @@
 #include "common/remoting/body_group.h"
 #include "common/remoting/body_list.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/idempotent.h"
 #include "common/remoting/names.h"
 #include "common/remoting/reserve_time.h"
 #include "common/remoting/source_fence.h"
@@ -57,8 +58,9 @@ static void put_attributes(struct items *items, const struct topic_config *topic
     }
     for (size_t i = 0; i < topic->attribute_count; i++) {
         const struct text_pair *pair = &topic->attributes[i];
-        if (slice_equals_text(pair->name, "cleanup.policy") &&
-            !slice_equals_text(pair->value, "DELETE")) {
+        if (slice_equals_text(pair->name, ATTRIBUTE_HOMES) ||
+            (slice_equals_text(pair->name, "cleanup.policy") &&
+             !slice_equals_text(pair->value, "DELETE"))) {
             items_warn(items, "the topic %.*s was copied without its attribute %.*s",
                        SLICE_ARGS(topic->name), SLICE_ARGS(pair->name));
         }

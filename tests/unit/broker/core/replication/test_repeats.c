@@ -8,10 +8,12 @@
 static struct harness *harness;
 static struct harness_replica *follower;
 static struct harness_pipe *client;
+static const char *properties;
 
 static int setup_old(void **state)
 {
     (void)state;
+    properties = "";
     harness = harness_new(3);
     follower = &harness->replicas[1];
     harness_link(follower);
@@ -44,7 +46,8 @@ static void send_order(const struct serial *serial)
     struct send_numbers numbers;
     char text[SERIAL_TEXT_SIZE];
     const struct send_header header = {.producer_group = slice_text("Shop"),
-                                       .topic = slice_text("Orders")};
+                                       .topic = slice_text("Orders"),
+                                       .properties = slice_text(properties)};
     command_init_request(&request, REQUEST_SEND_MESSAGE_V2, 1);
     send_header_encode(&header, &numbers, &request);
     request.body = slice_text("order");
@@ -148,6 +151,21 @@ static void a_relayed_read_turns_to_the_next_leader(void **state)
     expect(STATUS_OK, -1);
 }
 
+static void a_repeat_passes_the_quota_that_its_first_attempt_filled(void **state)
+{
+    (void)state;
+    harness_send(client, REQUEST_RAFTMQ_SET_QUOTA, 1, 0, (struct slice){0}, "scope", "topic",
+                 "name", "Orders", "limits", "delays=1", NULL);
+    harness_commit(harness);
+    expect(STATUS_OK, -1);
+    properties = "DELAY\0019\002";
+    for (uint32_t age_ms = 0; age_ms < 3; age_ms++) {
+        send_order(&(struct serial){.sender = 7, .sequence = 1, .age_ms = age_ms});
+        harness_commit(harness);
+        expect(STATUS_OK, 0);
+    }
+}
+
 static void a_group_without_serials_rejects_a_repeat(void **state)
 {
     (void)state;
@@ -169,6 +187,7 @@ int main(void)
         AT_LEVEL_4(a_batch_that_was_logged_is_not_stored_again),
         AT_LEVEL_4(a_client_and_its_follower_may_both_repeat),
         AT_LEVEL_4(a_relayed_read_turns_to_the_next_leader),
+        AT_LEVEL_4(a_repeat_passes_the_quota_that_its_first_attempt_filled),
         AT_LEVEL_4(a_rejected_repeat_is_an_unknown_outcome),
         cmocka_unit_test_setup_teardown(a_group_without_serials_rejects_a_repeat, setup_old,
                                         teardown),

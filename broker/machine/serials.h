@@ -1,0 +1,10 @@
+/* What processors may ask of the senders' state (senders.h). Loop thread only. */
+#ifndef BROKER_MACHINE_SERIALS_H
+#define BROKER_MACHINE_SERIALS_H
+
+#include "broker/machine/machine.h"
+
+/* Whether it has a result, so that an operation under it would store nothing. */
+bool machine_serial_is_used(const struct machine *machine, const struct serial *serial);
+
+#endif
