@@ -89,7 +89,9 @@ static enum cli_exit choose_homes(struct setup *setup, struct slice wanted)
     }
     for (struct slice name; config_next_item(&wanted, ';', &name);) {
         if (!homes_include(buf_slice(&setup->homes), name)) {
-            return cli_fail(setup->cli, CLI_FAILED, "%.*s cannot be a home, as it has no topic %s",
+            return cli_fail(setup->cli, CLI_FAILED,
+                            "%.*s cannot be a home, as it has no topic %s. If it was one, begin "
+                            "anew with --off",
                             SLICE_ARGS(name), setup->places.topic);
         }
     }

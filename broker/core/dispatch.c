@@ -246,7 +246,10 @@ static enum status admit(struct broker *broker, const struct processor *processo
     bool administers = processor->resource == ON_CLUSTER || processor->resource == ON_CLUSTER_RAW;
     status = administers ? STATUS_OK : quota_admit_connection(broker, request);
     status = status == STATUS_OK ? mirror_admits(broker, request) : status;
-    if (status != STATUS_OK) {
+    // A probe stores nothing, and a group that takes no more sends must still answer it.
+    if (status != STATUS_OK ||
+        (request->to.serial.probe && processor->code == REQUEST_SEND_MESSAGE_V2 &&
+         !broker->group->metadata)) {
         return status;
     }
     return permission_allows(&broker->live, request_has_trait(processor->code, REQ_WRITES),

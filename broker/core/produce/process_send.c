@@ -86,6 +86,11 @@ enum status process_send(struct broker *broker, struct request *request)
     if (wishes.error != NULL) {
         return request_fail(request, STATUS_MESSAGE_ILLEGAL, "%s", wishes.error);
     }
+    // These take effect without their serial, and can be repeated anyway.
+    if (request->to.serial.probe &&
+        (send.create || wishes.cancels.size > 0 || send_key_asked(send.header.properties))) {
+        return STATUS_NOT_STORED;
+    }
     if (wishes.cancels.size > 0) {
         const struct delay *delay = &send.delay.delay;
         uint64_t due_ms = delay->absolute ? delay->ms : broker_now_ms(broker) + delay->ms;

@@ -95,7 +95,7 @@ enum status send_home(struct broker *broker, struct request *request,
     uint32_t hash = crc32c(crc32c(0, home.data, home.size), user.data, user.size);
     struct home_call call = {broker, request->to, .share = &sends->shares[hash % HOME_SHARES]};
     if (request->command->code == REQUEST_RAFTMQ_SEND_HOME) {
-        return request_fail(request, STATUS_NO_LEADER,
+        return request_fail(request, STATUS_NOT_STORED,
                             "the broker groups differ in the topic's " ATTRIBUTE_HOMES);
     }
     if (name_set(&call.home, home)) {

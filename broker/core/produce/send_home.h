@@ -22,7 +22,7 @@ struct send_origin {
 };
 
 /* For the leader. Copies the send and returns STATUS_PENDING; the client gets the home's response.
- * Errors, with a remark: STATUS_NOT_STORED  the home is unknown; STATUS_NO_LEADER  the send has
+ * Errors, with a remark: STATUS_NOT_STORED  the home is unknown, or the send has
  * been passed on once already; STATUS_OVERLOADED; STATUS_REHEARSED. */
 WARN_UNUSED enum status send_home(struct broker *broker, struct request *request,
                                   const struct send_header *header, struct slice home);

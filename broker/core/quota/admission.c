@@ -316,7 +316,8 @@ enum status quota_admit_send(struct broker *broker, struct request *request,
                                        (creates && is_limited(subjects, 1, QUOTA_TOPICS)));
     }
     struct obstacle count = full_count(broker, send, subjects);
-    if (count.subject != NULL && !machine_serial_is_used(broker->machine, &request->to.serial)) {
+    if (count.subject != NULL && !request->to.serial.probe &&
+        !machine_serial_is_used(broker->machine, &request->to.serial)) {
         return reject_late(broker, request, STATUS_THROTTLED, count, QUOTA_REJECTION_DELAY_MS);
     }
     bool pays = !request->was_held && !broker->proposer.rehearsing;

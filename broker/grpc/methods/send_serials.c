@@ -14,7 +14,8 @@ void send_serials_begin(struct send_serials *serials, struct call *call,
     }
     serials->holders = arena_array(&call->arena, catalog->count, sizeof(struct target *));
     for (size_t i = 0; i < catalog->count; i++) {
-        if (view->shards[catalog->groups[i]->index].state == SHARD_PRESENT) {
+        const struct shard *shard = &view->shards[catalog->groups[i]->index];
+        if (shard->state == SHARD_PRESENT && shard->configured > 0) {
             serials->holders[serials->holder_count++] = catalog->groups[i];
         }
     }
@@ -84,7 +85,8 @@ enum send_verdict send_serials_judge(struct send_serials *serials, struct call *
         serials->in_doubt = true;
         return SEND_REPEAT;
     }
-    if (response->code == UPSTREAM_NOT_SENT || (doubted && status_awaits_leader(status))) {
+    if (response->code == UPSTREAM_NOT_SENT ||
+        (doubted && (status_awaits_leader(status) || response->code == RESPONSE_SYSTEM_BUSY))) {
         return SEND_REPEAT;
     }
     return doubted && status != STATUS_OK ? SEND_UNKNOWN : SEND_ENDED;

@@ -305,6 +305,24 @@ static void a_first_attempt_that_comes_after_its_repeat_is_stored_in_no_group(vo
     assert_int_equal(stored_anywhere(), 1);
 }
 
+static void a_group_that_takes_no_sends_still_answers_a_probe(void **state)
+{
+    (void)state;
+    raise_levels();
+    client->serial = "serial 0 7 1 1 0 0 0";
+    size_t group = group_of(1);
+    struct harness_pipe *pipe = harness_connect(harness_leader(world.groups[group]), 5000);
+    harness_send(pipe, REQUEST_UPDATE_BROKER_CONFIG, 1, 0, slice_text("brokerPermission=4"), NULL);
+    harness_commit(world.groups[group]);
+    expect_answer(pipe, 1, 0);
+    harness_disconnect(pipe);
+    world.wiped[group] = true;
+    world_advance(4000);
+    client->serial = "serial 0 7 1 1 0 4000 0";
+    assert_int_equal(send_keyed(1), PB__CODE__OK);
+    assert_int_equal(stored_anywhere(), 1);
+}
+
 static void a_send_whose_link_breaks_is_repeated_and_stored_once(void **state)
 {
     (void)state;
@@ -337,6 +355,7 @@ int main(void)
         TEST(a_send_that_arrives_with_its_cancellation_is_not_stored),
         TEST(a_repeated_call_is_stored_once_whichever_group_is_chosen),
         TEST(a_first_attempt_that_comes_after_its_repeat_is_stored_in_no_group),
+        TEST(a_group_that_takes_no_sends_still_answers_a_probe),
         TEST(a_send_whose_link_breaks_is_repeated_and_stored_once),
         TEST(only_the_keys_of_that_group_move),
         TEST(a_hung_nameserver_stops_no_send),
