@@ -19,7 +19,8 @@ void backoff_on_silence(struct election_backoff *backoff, uint64_t silence_ms, b
                         uint64_t now_ms)
 {
     uint32_t timeout_ms = backoff_timeout_ms(backoff);
-    if (silence_ms > (uint64_t)BACKOFF_SILENCE_MAX * backoff->base_ms) {
+    if (silence_ms > (uint64_t)BACKOFF_SILENCE_MAX * timeout_ms ||
+        silence_ms > (uint64_t)backoff->base_ms << BACKOFF_DOUBLINGS_MAX) {
         return;
     }
     if (mattered && silence_ms > timeout_ms) {

@@ -11,10 +11,10 @@
 
 enum {
     BACKOFF_DOUBLINGS_MAX = 3,
-    /* In configured timeouts: a longer silence is an outage, which no back-off would have bridged,
-     */
-    BACKOFF_SILENCE_MAX = 16,
-    /* and after so long without need, one alarm is forgotten. */
+    /* In present timeouts. A longer silence is an outage, as is one that no back-off would bridge.
+     * A starved host also causes short ones. */
+    BACKOFF_SILENCE_MAX = 4,
+    /* In configured timeouts: after so long without need, one alarm is forgotten. */
     BACKOFF_CALM = 150,
 };
 

@@ -50,7 +50,7 @@ static void leaders_that_die_or_stay_away_for_long_cost_no_speed(void **state)
     for (uint64_t term = 2; term < 12; term++) {
         heartbeat(&f, 2 + term % 2, term);
         assert_true(stands_within(&f, 2 * FIXTURE_E + 1));
-        pass(&f, (uint64_t)BACKOFF_SILENCE_MAX * FIXTURE_E);
+        pass(&f, (1 + term) * FIXTURE_E); // From a second on, at the default timeout.
         heartbeat(&f, 2 + term % 2, term);
         assert_true(stands_within(&f, 2 * FIXTURE_E + 1));
     }
