@@ -237,10 +237,10 @@ class Migrate(unittest.TestCase):
     def cut_over_behind_an_agent(self, source, client):
         self.begin(source, client, fast=False, through_agent=True)
         self.wait_served("the clients at Apache")
-        self.manual.step("start")
+        self.manual.run("start")
         Mirror(self.cluster).wait_copied(1)
         failed = Journal(self.path).failed
-        print(self.manual.step("cutover"))
+        self.manual.run("cutover --yes")
         self.wait_served("the clients at raftmq")
         self.assertEqual(Journal(self.path).failed, failed)
         self.note_ends()
