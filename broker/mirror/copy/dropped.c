@@ -36,6 +36,16 @@ static const char *topic_of(const struct mirror_record *own, char to[QUEUE_NAME_
     return to;
 }
 
+static enum finding publish(struct context *context, const char *text)
+{
+    if (slice_equals_text(dropped_offset(context), text)) {
+        return FINDING_KNOWN;
+    }
+    json_object_set_new(context->notes, "dropped", json_string(text));
+    notes_changed(context);
+    return FINDING_NEW;
+}
+
 static enum finding note(struct context *context, const struct mirror_record *own)
 {
     const char *broker = context->group->name.text;
@@ -49,13 +59,9 @@ static enum finding note(struct context *context, const struct mirror_record *ow
                broker, SLICE_ARGS(own->group), broker);
     buf_text(&text);
     text_make_printable((char *)text.data);
-    bool known = slice_equals(dropped_offset(context), buf_slice(&text));
-    if (!known) {
-        json_object_set_new(context->notes, "dropped", json_string(buf_text(&text)));
-        notes_changed(context);
-    }
+    enum finding finding = publish(context, buf_text(&text));
     buf_close(&text);
-    return known ? FINDING_KNOWN : FINDING_NEW;
+    return finding;
 }
 
 static bool search(struct call *call, struct context *context, const struct mirror_record *own,
@@ -93,6 +99,11 @@ static enum finding look(struct dropped *dropped, struct context *context,
 {
     struct mirror_record own;
     struct draft draft;
+    if (census_is_full(&offsets->places)) {
+        return publish(context, "the source has too many consumer offsets to find those that it "
+                                "has dropped; delete unused consumer groups there, or copy it with "
+                                "`raftmq migrate start --standby`");
+    }
     draft_init(&draft, REQUEST_RAFTMQ_MIRROR_PENDING);
     draft_text(&draft, "kind", slice_text("offsets"));
     draft_after(&draft, &dropped->page, &dropped->after);

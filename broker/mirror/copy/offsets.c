@@ -55,6 +55,7 @@ void offsets_release(struct offsets *offsets)
 {
     forget(offsets, UINT64_MAX);
     map_close(&offsets->known);
+    census_close(&offsets->places);
     call_reset(&offsets->call);
     for (size_t i = 0; i < RAISE_WINDOW; i++) {
         call_reset(&offsets->raises[i]);
@@ -85,6 +86,9 @@ static void offer(struct offsets *offsets, const struct copier *copier,
     }
     struct buf key = {0};
     put_place(record, &key);
+    if (offsets_table(offsets) == NULL) {
+        census_add(&offsets->places, buf_slice(&key));
+    }
     struct map_node *node = map_find(&offsets->known, buf_slice(&key));
     struct known *known = node == NULL ? NULL : CONTAINER_OF(node, struct known, node);
     bool changed = known == NULL
@@ -137,9 +141,9 @@ bool offsets_source_lacks(const struct offsets *offsets, const struct mirror_rec
     }
     struct buf key = {0};
     put_place(own, &key);
-    bool known = map_find(&offsets->known, buf_slice(&key)) != NULL;
+    bool known = census_has(&offsets->places, buf_slice(&key));
     buf_close(&key);
-    return !known && offsets->rejected == 0 && offsets->known.count < KNOWN_MAX;
+    return !known;
 }
 
 static bool take_table(struct offsets *offsets, const struct copier *copier)
@@ -268,6 +272,7 @@ void offsets_step(struct offsets *offsets, struct context *context, const struct
         offsets->state = read_offsets(offsets, context, copier) ? OFFSETS_WRITING : OFFSETS_READING;
         return;
     }
+    census_end_round(&offsets->places);
     offsets->rejected = offsets->carrier.rejected;
     offsets->carrier.rejected = 0;
     forget(offsets, offsets->rejected > 0 ? UINT64_MAX : offsets->rounds.begun);

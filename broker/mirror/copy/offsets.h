@@ -3,6 +3,7 @@
 #ifndef BROKER_MIRROR_COPY_OFFSETS_H
 #define BROKER_MIRROR_COPY_OFFSETS_H
 
+#include "broker/mirror/copy/census.h"
 #include "broker/mirror/copy/copier.h"
 #include "broker/mirror/links/carrier.h"
 
@@ -28,6 +29,7 @@ struct offsets {
     struct call call;
     struct buf after;
     struct map known;
+    struct census places; /* Of a raftmq source's offsets. */
     struct carrier carrier;
     struct call raises[RAISE_WINDOW];
     size_t raised_size;
@@ -44,8 +46,8 @@ void offsets_resend(struct offsets *offsets);
 void offsets_each(const struct offsets *offsets,
                   void (*visit)(void *argument, const struct mirror_record *record),
                   void *argument);
-/* Whether the last round found no offset at the source in the place of `own`. False where that is
- * not known. */
+/* Whether the last round found no offset at the source in the place of `own`. It means nothing
+ * while `places` is full. */
 bool offsets_source_lacks(const struct offsets *offsets, const struct mirror_record *own);
 
 /* From Apache's table of the last round: the "offsetTable" object, or NULL; and one offset, or -1.

@@ -196,6 +196,33 @@ static void test_own_users_stay(void **state)
     assert_non_null(strstr(json_string_value(json_object_get(world->report, "warning")), "admin"));
 }
 
+static void test_a_dropped_offset_shows_among_more_than_a_million(void **state)
+{
+    (void)state;
+    struct offsets offsets = {.rejected = 1};
+    const struct mirror_record own = {
+        .kind = MIRROR_OFFSET, .group = slice_text("W"), .topic = slice_text("T")};
+    struct buf place = {0};
+    mirror_record_put(&own, &place);
+    for (int round = 0; round < 2; round++) {
+        for (uint32_t other = 0; other < 1100000; other++) {
+            census_add(&offsets.places, slice_of(&other, sizeof other));
+        }
+        if (round == 0) {
+            census_add(&offsets.places, buf_slice(&place));
+        }
+        assert_false(offsets_source_lacks(&offsets, &own));
+        census_end_round(&offsets.places);
+    }
+    assert_true(offsets_source_lacks(&offsets, &own));
+    for (uint32_t other = 0; other < 1100000; other += 1000) {
+        assert_true(census_has(&offsets.places, slice_of(&other, sizeof other)));
+    }
+    assert_false(census_is_full(&offsets.places));
+    buf_close(&place);
+    offsets_release(&offsets);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -212,6 +239,7 @@ int main(void)
         TEST(test_deletions_follow_unless_the_source_was_away),
         TEST(test_apaches_reserve_time_only_extends_retention),
         TEST(test_own_users_stay),
+        TEST(test_a_dropped_offset_shows_among_more_than_a_million),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
