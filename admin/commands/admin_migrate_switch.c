@@ -305,7 +305,7 @@ static enum cli_exit check_polled(struct switching *switching, const struct mirr
     return switching->options->force
                ? CLI_OK
                : cli_fail(cli, CLI_FAILED,
-                          "nothing was changed: that consumer group may skip messages; abort and "
+                          "nothing was changed: such a consumer group may skip messages; abort and "
                           "delete it unless its offset is right, and then promote with --force");
 }
 

@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-enum { PERIOD_MS = 3000, QUEUE_NAME_SIZE = 2 * NAME_MAX_SIZE + 16 };
+enum { PERIOD_MS = 3000, TEXT_SIZE_ABOUT = 960, QUEUE_NAME_SIZE = 2 * NAME_MAX_SIZE + 16 };
 
 enum finding { FINDING_AWAITED, FINDING_NONE, FINDING_NEW, FINDING_KNOWN };
 
@@ -15,6 +15,9 @@ void dropped_close(struct dropped *dropped)
     call_reset(&dropped->needed);
     call_reset(&dropped->first);
     buf_close(&dropped->after);
+    buf_close(&dropped->text);
+    json_decref(dropped->groups);
+    dropped->groups = NULL;
     dropped->judged = 0;
 }
 
@@ -46,22 +49,43 @@ static enum finding publish(struct context *context, const char *text)
     return FINDING_NEW;
 }
 
-static enum finding note(struct context *context, const struct mirror_record *own)
+static bool is_named(const struct dropped *dropped, struct slice group)
+{
+    return json_object_getn(dropped->groups, (const char *)group.data, group.size) != NULL;
+}
+
+/* It names every consumer group, because no second look is possible once the source is lost. */
+static void note(struct dropped *dropped, const struct context *context,
+                 const struct mirror_record *own)
 {
     const char *broker = context->group->name.text;
     char topic[QUEUE_NAME_SIZE];
-    struct buf text = {0};
-    buf_printf(&text,
-               "the source no longer has the consumer offset %" PRId64
-               " of %.*s in queue %d of %s; to copy that consumer group again, run `raftmq migrate "
-               "abort -b %s`, `raftmq group delete -b %s %.*s` and `raftmq migrate start -b %s`",
-               own->offset, SLICE_ARGS(own->group), own->queue_id, topic_of(own, topic), broker,
-               broker, SLICE_ARGS(own->group), broker);
-    buf_text(&text);
-    text_make_printable((char *)text.data);
-    enum finding finding = publish(context, buf_text(&text));
-    buf_close(&text);
-    return finding;
+    if (dropped->groups == NULL) {
+        dropped->groups = json_object();
+        buf_printf(
+            &dropped->text,
+            "the source no longer has the consumer offset %" PRId64
+            " of %.*s in queue %d of %s; to copy that consumer group again, run `raftmq migrate "
+            "abort -b %s`, `raftmq group delete -b %s %.*s` and `raftmq migrate start -b %s`",
+            own->offset, SLICE_ARGS(own->group), own->queue_id, topic_of(own, topic), broker,
+            broker, SLICE_ARGS(own->group), broker);
+    } else {
+        buf_printf(&dropped->text, "%s %.*s",
+                   json_object_size(dropped->groups) == 1 ? "; the same holds for" : ",",
+                   SLICE_ARGS(own->group));
+    }
+    json_object_setn_new_nocheck(dropped->groups, (const char *)own->group.data, own->group.size,
+                                 json_null());
+}
+
+static enum finding conclude(struct dropped *dropped, struct context *context)
+{
+    if (dropped->text.size == 0) {
+        return FINDING_NONE;
+    }
+    buf_text(&dropped->text);
+    text_make_printable((char *)dropped->text.data);
+    return publish(context, buf_text(&dropped->text));
 }
 
 static bool search(struct call *call, struct context *context, const struct mirror_record *own,
@@ -91,7 +115,7 @@ static enum finding judge_lite(struct dropped *dropped, struct context *context,
         (needed > 0 && !search(&dropped->first, context, own, 0, &first))) {
         return FINDING_AWAITED;
     }
-    return needed > first ? note(context, own) : FINDING_NONE;
+    return needed > first ? FINDING_NEW : FINDING_NONE;
 }
 
 static enum finding look(struct dropped *dropped, struct context *context,
@@ -114,21 +138,30 @@ static enum finding look(struct dropped *dropped, struct context *context,
     for (struct slice rest = slice_from(page, dropped->judged);
          mirror_record_next(&rest, &own) == STATUS_OK; dropped->judged = page.size - rest.size) {
         enum finding finding = FINDING_NONE;
-        bool lacks = own.kind == MIRROR_OFFSET && offsets_source_lacks(offsets, &own);
+        bool lacks = own.kind == MIRROR_OFFSET && !is_named(dropped, own.group) &&
+                     offsets_source_lacks(offsets, &own);
         if (lacks && own.lite.size > 0) {
             finding = judge_lite(dropped, context, &own);
         } else if (lacks && copier_find(copier, own.topic, own.queue_id) != NULL) {
-            finding = note(context, &own);
+            finding = FINDING_NEW;
         }
-        if (finding != FINDING_NONE) {
+        if (finding == FINDING_AWAITED) {
             return finding;
+        }
+        if (finding == FINDING_NEW && dropped->text.size > TEXT_SIZE_ABOUT) {
+            buf_put_text(&dropped->text, ", and more consumer groups");
+            return conclude(dropped, context);
+        }
+        if (finding == FINDING_NEW) {
+            note(dropped, context, &own);
         }
         call_reset(&dropped->needed);
         call_reset(&dropped->first);
     }
     dropped->judged = 0;
     context->again = true;
-    return call_turn_page(&dropped->page, &dropped->after) ? FINDING_AWAITED : FINDING_NONE;
+    return call_turn_page(&dropped->page, &dropped->after) ? FINDING_AWAITED
+                                                           : conclude(dropped, context);
 }
 
 static void end_look(struct dropped *dropped, struct context *context, enum finding finding)

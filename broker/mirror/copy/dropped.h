@@ -27,6 +27,8 @@ struct dropped {
     size_t judged;      /* Bytes of the page. */
     struct call needed; /* These two ask the source about a lite queue. */
     struct call first;
+    struct buf text; /* Of this look's findings. */
+    json_t *groups;  /* Those that it names, as keys; or NULL. */
 };
 
 void dropped_close(struct dropped *dropped);
