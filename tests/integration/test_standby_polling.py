@@ -1,5 +1,6 @@
 """A mirror that polls a raftmq source, where the two sites meet other features."""
 
+import signal
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -140,7 +141,7 @@ class Polling(TwoSites):
 
     @long_only
     def test_a_promotion_refuses_an_offset_that_was_dropped(self):
-        self.drop_offsets_unseen({"Anew": "T"})
+        self.drop_offsets_unseen({"Anew": "T", "Doors": "%LMQ%door"})
         self.wait_row(A, "the alarm", lambda row: "Anew" in str(row["problems"]))
         self.first.kill(1)
         self.second.stop(1)
@@ -148,12 +149,41 @@ class Polling(TwoSites):
         self.second.wait_ready()
         self.wait_row(A, "the silence", lambda row: row.get("silentMs", 0) > 10000)
         self.assertIn(f"group delete -b {A} Anew", self.manual.run("promote --yes", (1,)))
-        self.assertIn("Anew", self.manual.run("promote --yes --force --dry-run"))
+        self.assertRegex(self.manual.run("promote --yes --force --dry-run"), "Anew.*Doors")
         self.manual.run("abort --yes")
         self.second.cli("group", "delete", "-b", A, "Anew")
         self.manual.run("promote --yes --force")
         with self.second.connect(A) as new:
             self.assertFalse(offset_of(new, "Anew", "T", 0))
+
+    @long_only
+    def test_a_running_mirror_takes_no_offset_from_a_source_that_began_anew(self):
+        self.open_sites(site_of_0_3(), site(nodes=1, groups=1))
+        with self.first.connect(A) as old:
+            wait_for("its record", lambda: call(old, "RAFTMQ_TOPOLOGY", expect=None).code == 0)
+
+        def fill(offset):
+            self.first.create_topic("T", 1)
+            send(self.first, "T", *[b"unread"] * 10)
+            with self.first.connect(A) as old:
+                commit_offset(old, "Billing", "T", 0, offset)
+
+        def mirrored():
+            with self.second.connect(A) as new:
+                return offset_of(new, "Billing", "T", 0)
+
+        fill(2)
+        self.manual.run("start")
+        wait_for("the offset", lambda: mirrored() == 2)
+        self.second.processes["node-1"].send_signal(signal.SIGSTOP)
+        try:
+            wipe(self.first)
+            fill(9)
+        finally:
+            self.second.processes["node-1"].send_signal(signal.SIGCONT)
+        self.wait_row(A, "the alarm", lambda row: "begun anew" in str(row["problems"]))
+        self.manual.run("promote --yes --force")
+        self.assertEqual(mirrored(), 2)
 
     def test_twins_that_are_checked_back_between_the_turns_of_two_groups(self):
         self.open_sites(site(nodes=1, groups=2), site(nodes=1, groups=2))

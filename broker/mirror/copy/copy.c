@@ -52,6 +52,16 @@ static bool throttle(struct copy *copy, const struct context *context, int64_t r
     return copy->credit < 0;
 }
 
+/* Offsets count only if the source was still the same after they were read. */
+static void copy_offsets(struct copy *copy, struct context *context)
+{
+    if (context->apache || !copy->offsets.unconfirmed ||
+        rounds_await(context, &copy->life.rounds, &copy->life_ticket)) {
+        copy->offsets.unconfirmed = false;
+        offsets_step(&copy->offsets, context, &copy->copier);
+    }
+}
+
 void copy_step(struct copy *copy, struct context *context, int64_t rate)
 {
     source_step(&copy->source, context);
@@ -70,7 +80,7 @@ void copy_step(struct copy *copy, struct context *context, int64_t rate)
     copier_step(&copy->copier, context, copy->scans.paused);
     if (copy->metadata.rounds.completed > 0) {
         continuity_step(&copy->continuity, context, &copy->copier);
-        offsets_step(&copy->offsets, context, &copy->copier);
+        copy_offsets(copy, context);
     }
     if (copy->offsets.rounds.completed > 0) {
         dropped_step(&copy->dropped, context, &copy->metadata, &copy->offsets, &copy->copier);

@@ -15,6 +15,7 @@ struct copy {
     struct copier copier;
     struct continuity continuity;
     struct offsets offsets;
+    uint64_t life_ticket; /* For the offsets. */
     struct dropped dropped;
     /* For reads other than the copier's: verification, and the scans of system topics. */
     struct flow scans;

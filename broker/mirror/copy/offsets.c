@@ -214,6 +214,7 @@ static bool read_offsets(struct offsets *offsets, struct context *context,
         return false;
     }
     bool more = call_turn_page(&offsets->call, &offsets->after) && !context->apache;
+    offsets->unconfirmed = !more || offsets->carrier.queued.size > 0;
     context->again = true;
     return !more;
 }

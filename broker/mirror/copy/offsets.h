@@ -25,6 +25,9 @@ struct offsets {
     enum offsets_mode mode; /* The owner may change it; a round keeps that of its beginning. */
     enum offsets_mode round_mode;
     bool held; /* By the owner: no round begins. */
+    /* The next step would act on what was just read. The owner may check the source first, and
+     * clears this. */
+    bool unconfirmed;
     enum { OFFSETS_IDLE, OFFSETS_READING, OFFSETS_WRITING } state;
     struct call call;
     struct buf after;
