@@ -1,6 +1,8 @@
 """A mirror that polls a raftmq source, where the two sites meet other features."""
 
+import json
 import signal
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -157,7 +159,7 @@ class Polling(TwoSites):
             self.assertFalse(offset_of(new, "Anew", "T", 0))
 
     @long_only
-    def test_a_running_mirror_takes_no_offset_from_a_source_that_began_anew(self):
+    def test_a_running_mirror_takes_nothing_from_a_source_that_began_anew(self):
         self.open_sites(site_of_0_3(), site(nodes=1, groups=1))
         with self.first.connect(A) as old:
             wait_for("its record", lambda: call(old, "RAFTMQ_TOPOLOGY", expect=None).code == 0)
@@ -172,18 +174,25 @@ class Polling(TwoSites):
             with self.second.connect(A) as new:
                 return offset_of(new, "Billing", "T", 0)
 
+        def attributes():
+            with self.second.connect(A) as new:
+                return json.loads(call(new, 351, topic="T").body).get("attributes")
+
         fill(2)
         self.manual.run("start")
         wait_for("the offset", lambda: mirrored() == 2)
+        before = attributes()
         self.second.processes["node-1"].send_signal(signal.SIGSTOP)
         try:
+            time.sleep(3)  # So that a round of the metadata is due.
             wipe(self.first)
             fill(9)
+            self.first.cli("topic", "create", "T", "-q", "1", "--retention", "1h")
         finally:
             self.second.processes["node-1"].send_signal(signal.SIGCONT)
         self.wait_row(A, "the alarm", lambda row: "begun anew" in str(row["problems"]))
         self.manual.run("promote --yes --force")
-        self.assertEqual(mirrored(), 2)
+        self.assertEqual((mirrored(), attributes()), (2, before))
 
     def test_twins_that_are_checked_back_between_the_turns_of_two_groups(self):
         self.open_sites(site(nodes=1, groups=2), site(nodes=1, groups=2))

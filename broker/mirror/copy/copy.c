@@ -75,7 +75,7 @@ void copy_step(struct copy *copy, struct context *context, int64_t rate)
             return;
         }
     }
-    metadata_step(&copy->metadata, context, &copy->source, &copy->copier);
+    metadata_step(&copy->metadata, context, &copy->source, &copy->copier, &copy->life.rounds);
     copy->scans.paused = throttle(copy, context, rate);
     copier_step(&copy->copier, context, copy->scans.paused);
     if (copy->metadata.rounds.completed > 0) {

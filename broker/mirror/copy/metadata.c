@@ -487,7 +487,7 @@ static bool lacks_queues(const struct copier *copier)
 }
 
 void metadata_step(struct metadata *metadata, struct context *context, struct source *source,
-                   struct copier *copier)
+                   struct copier *copier, struct rounds *life)
 {
     // The name of the source's cluster tells its system topics.
     if (part_rests(context, PART_METADATA) || source->cluster.size == 0) {
@@ -498,7 +498,8 @@ void metadata_step(struct metadata *metadata, struct context *context, struct so
         metadata->swept = false;
         metadata->breaks = context->source_side.breaks;
     }
-    if (metadata->state == METADATA_READING && read_tables(metadata, context, source)) {
+    if (metadata->state == METADATA_READING && read_tables(metadata, context, source) &&
+        (context->apache || rounds_await(context, life, &metadata->ticket))) {
         enum table unusable = plan(metadata, context, source, copier);
         if (unusable == TABLE_COUNT) {
             metadata->state = METADATA_WRITING;

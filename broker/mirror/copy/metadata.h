@@ -42,7 +42,8 @@ struct metadata {
 /* The metadata must not move. */
 void metadata_init(struct metadata *metadata, const struct context *context);
 void metadata_close(struct metadata *metadata);
+/* A raftmq source's tables count only after a round of `life` (source_life.h). */
 void metadata_step(struct metadata *metadata, struct context *context, struct source *source,
-                   struct copier *copier);
+                   struct copier *copier, struct rounds *life);
 
 #endif
