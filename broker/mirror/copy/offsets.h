@@ -3,6 +3,7 @@
 #ifndef BROKER_MIRROR_COPY_OFFSETS_H
 #define BROKER_MIRROR_COPY_OFFSETS_H
 
+#include "broker/mirror/copy/census.h"
 #include "broker/mirror/copy/copier.h"
 #include "broker/mirror/links/carrier.h"
 
@@ -24,10 +25,14 @@ struct offsets {
     enum offsets_mode mode; /* The owner may change it; a round keeps that of its beginning. */
     enum offsets_mode round_mode;
     bool held; /* By the owner: no round begins. */
+    /* The next step would act on what was just read. The owner may check the source first, and
+     * clears this. */
+    bool unconfirmed;
     enum { OFFSETS_IDLE, OFFSETS_READING, OFFSETS_WRITING } state;
     struct call call;
     struct buf after;
     struct map known;
+    struct census places; /* Of a raftmq source's offsets. */
     struct carrier carrier;
     struct call raises[RAISE_WINDOW];
     size_t raised_size;
@@ -44,8 +49,8 @@ void offsets_resend(struct offsets *offsets);
 void offsets_each(const struct offsets *offsets,
                   void (*visit)(void *argument, const struct mirror_record *record),
                   void *argument);
-/* Whether the last round found no offset at the source in the place of `own`. False where that is
- * not known. */
+/* Whether the last round found no offset at the source in the place of `own`. It means nothing
+ * while `places` is full. */
 bool offsets_source_lacks(const struct offsets *offsets, const struct mirror_record *own);
 
 /* From Apache's table of the last round: the "offsetTable" object, or NULL; and one offset, or -1.
