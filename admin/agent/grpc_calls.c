@@ -8,6 +8,7 @@ enum {
     STREAMS_MAX = 4096,
     STREAM_WINDOW = 1024 * 1024,
     CONNECTION_WINDOW = 8 * 1024 * 1024,
+    RESPONSE_KEPT_MAX = 1024 * 1024, /* A larger one is passed on as it comes. */
     METADATA_MAX = 64,
     METADATA_SIZE_MAX = 16 * 1024,
     PREFIX_SIZE = 5,         /* Of a message: a flag, and its size. */
@@ -15,7 +16,7 @@ enum {
     SETTINGS_TAG = 2 << 3 | 2,
 };
 
-enum call_kind { CALL_PLAIN, CALL_SEND, CALL_TELEMETRY };
+enum call_kind { CALL_PLAIN, CALL_SEND, CALL_RECEIVE, CALL_TELEMETRY };
 
 /* Each name and value ends with a NUL, which HTTP/2 allows in neither. */
 struct metadata {
@@ -104,10 +105,9 @@ static void call_fail(struct relayed_call *call, uint32_t error)
 static void charge(struct relayed_call *call)
 {
     struct agent_stats *stats = &call->calls->agent->stats;
-    size_t size = sizeof *call + call->request.headers.texts.capacity +
-                  call->request.bytes.capacity + call->response.headers.texts.capacity +
-                  call->response.bytes.capacity + call->trailers.texts.capacity +
-                  call->settings.capacity;
+    size_t size = sizeof *call + call->request.headers.texts.capacity + call->request.bytes.size +
+                  call->response.headers.texts.capacity + call->response.bytes.size +
+                  call->trailers.texts.capacity + call->settings.capacity;
     stats->held_bytes += size - call->charged;
     call->charged = size;
     // A small response must pass, or the SDK would retry a send that has succeeded.
@@ -185,9 +185,10 @@ static ssize_t flow_read(struct flow *flow, bool streams, uint8_t *to, size_t ca
         *flags |= NGHTTP2_DATA_FLAG_EOF;
     } else if (size == 0) {
         return NGHTTP2_ERR_DEFERRED;
-    } else if (flow->taken == flow->whole && streams) {
-        buf_consume(&flow->bytes, flow->whole);
-        flow->taken = flow->whole = 0;
+    } else if (streams && flow->taken > flow->bytes.size / 2) {
+        buf_consume(&flow->bytes, flow->taken);
+        flow->whole -= flow->taken;
+        flow->taken = 0;
     }
     return (ssize_t)size;
 }
@@ -215,6 +216,10 @@ static void wait_again(struct relayed_call *call, bool cancel)
 {
     struct flow *request = &call->request;
     detach(call, cancel);
+    if (call->responding && call->kind != CALL_TELEMETRY) {
+        call_fail(call, NGHTTP2_INTERNAL_ERROR); // The application has a part of the response.
+        return;
+    }
     metadata_clear(&call->response.headers);
     metadata_clear(&call->trailers);
     call->response.bytes.size = call->response.whole;
@@ -247,6 +252,8 @@ void grpc_calls_start(struct grpc_calls *calls, struct grpc_upstream *upstream)
 {
     const nghttp2_data_provider body = {.read_callback = read_request};
     uint64_t now = agent_now(calls->agent);
+    calls->latest = upstream;
+    upstream->calls = calls;
     LIST_FOREACH(at, &calls->waiting)
     {
         struct relayed_call *call = CONTAINER_OF(at, struct relayed_call, in_waiting);
@@ -284,7 +291,7 @@ static ssize_t read_response(nghttp2_session *http2, int32_t stream, uint8_t *to
     if (call == NULL) {
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
-    ssize_t size = flow_read(&call->response, call->kind == CALL_TELEMETRY, to, capacity, flags);
+    ssize_t size = flow_read(&call->response, true, to, capacity, flags);
     if ((*flags & NGHTTP2_DATA_FLAG_EOF) != 0 && call->trailers.count > 0) {
         *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
         nghttp2_submit_trailer(http2, stream, pairs, metadata_list(&call->trailers, pairs));
@@ -329,7 +336,9 @@ static int on_response_data(nghttp2_session *http2, uint8_t flags, int32_t strea
     (void)flags;
     if (call != NULL) {
         buf_put(&call->response.bytes, data, size);
-        while (call->kind == CALL_TELEMETRY && flow_next(&call->response, &(struct slice){0})) {
+        bool streams =
+            call->kind == CALL_TELEMETRY || call->response.bytes.size > RESPONSE_KEPT_MAX;
+        while (streams && flow_next(&call->response, &(struct slice){0})) {
             respond(call);
         }
         charge(call);
@@ -356,7 +365,13 @@ static int on_response_frame(nghttp2_session *http2, const nghttp2_frame *frame,
     if (frame->hd.type == NGHTTP2_GOAWAY) {
         on_go_away(context);
     } else if (call != NULL && ends_stream(frame)) {
-        call->upstream->has_served = true;
+        struct grpc_upstream *upstream = context;
+        upstream->has_served = true;
+        if (call->kind == CALL_RECEIVE) {
+            size_t place = upstream->receive_count++ % GRPC_RECEIVES_KEPT;
+            upstream->receives[place].stream = call->stream;
+            upstream->receives[place].their_stream = call->their_stream;
+        }
         detach(call, !call->request.ended);
         flow_end(&call->response);
         respond(call);
@@ -410,6 +425,8 @@ static int on_request_header(nghttp2_session *http2, const nghttp2_frame *frame,
     if (slice_equals_text(slice_of(name, name_size), ":path")) {
         call->kind = slice_equals_text(text, SERVICE_PATH "SendMessage") ? CALL_SEND : CALL_PLAIN;
         call->kind =
+            slice_equals_text(text, SERVICE_PATH "ReceiveMessage") ? CALL_RECEIVE : call->kind;
+        call->kind =
             slice_equals_text(text, SERVICE_PATH "Telemetry") ? CALL_TELEMETRY : call->kind;
     }
     metadata_add(call, &call->request.headers, slice_of(name, name_size), text);
@@ -437,11 +454,27 @@ static int on_request_data(nghttp2_session *http2, uint8_t flags, int32_t stream
     return 0;
 }
 
+static void pass_late_reset(struct grpc_upstream *upstream, int32_t stream, uint32_t error)
+{
+    static const uint8_t head[] = {0, 0, 4, NGHTTP2_RST_STREAM, 0};
+    for (size_t i = 0; i < GRPC_RECEIVES_KEPT; i++) {
+        if (upstream->receives[i].stream == stream) {
+            upstream->receives[i].stream = 0;
+            buf_put(&upstream->late_resets, head, sizeof head);
+            buf_put_be32(&upstream->late_resets, (uint32_t)upstream->receives[i].their_stream);
+            buf_put_be32(&upstream->late_resets, error);
+        }
+    }
+}
+
 static int on_request_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
 {
     struct grpc_calls *calls = context;
     struct relayed_call *call = call_of(calls, frame->hd.stream_id);
     (void)http2;
+    if (frame->hd.type == NGHTTP2_RST_STREAM && calls->latest != NULL) {
+        pass_late_reset(calls->latest, frame->hd.stream_id, frame->rst_stream.error_code);
+    }
     if (call == NULL) {
         return 0;
     }
@@ -538,6 +571,10 @@ void grpc_upstream_close(struct grpc_upstream *upstream)
     {
         wait_again(CONTAINER_OF(node, struct relayed_call, by_their_stream), false);
     }
+    if (upstream->calls != NULL && upstream->calls->latest == upstream) {
+        upstream->calls->latest = NULL;
+    }
+    buf_close(&upstream->late_resets);
     map_close(&upstream->by_stream);
     nghttp2_session_del(upstream->http2);
 }

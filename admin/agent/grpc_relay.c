@@ -171,6 +171,10 @@ static void serve(struct grpc_client *client)
     {
         struct gateway_link *link = CONTAINER_OF(at, struct gateway_link, in_client);
         flush(link->conn, link->upstream.http2);
+        if (link->upstream.late_resets.size > 0 && conn_out_size(link->conn) < UNWRITTEN_MAX) {
+            conn_send(link->conn, buf_slice(&link->upstream.late_resets));
+            buf_clear(&link->upstream.late_resets);
+        }
     }
 }
 

@@ -85,7 +85,9 @@ enum send_verdict send_serials_judge(struct send_serials *serials, struct call *
         serials->in_doubt = true;
         return SEND_REPEAT;
     }
-    if (response->code == UPSTREAM_NOT_SENT ||
+    // An agent's client expects an election to be hidden. The other half is for another group.
+    bool held = call->serial.sender != 0 && call_remaining_ms(call) > call->timeout_ms / 2;
+    if (response->code == UPSTREAM_NOT_SENT || (held && status_awaits_leader(status)) ||
         (doubted && (status_awaits_leader(status) || response->code == RESPONSE_SYSTEM_BUSY))) {
         return SEND_REPEAT;
     }
