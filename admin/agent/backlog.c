@@ -46,8 +46,9 @@ struct pending {
     uint64_t doubted_ms;  /* the first such left then. */
     struct serial serial; /* The application's own, unless the ticket is open. */
     struct ticket ticket;
-    uint64_t since_ms; /* From when it waits for a master. */
-    uint64_t sent_ms;  /* 0: never. */
+    uint64_t since_ms;   /* From when it waits for a master. */
+    uint64_t sent_ms;    /* 0: never. */
+    uint64_t careful_ms; /* Until then, the next of its lane awaits its end. */
     size_t size;
     uint8_t frame[];
 };
@@ -103,6 +104,11 @@ static void unblock_all(struct agent_backlog *backlog)
     }
 }
 
+static void be_careful(struct pending *pending, uint64_t until_ms)
+{
+    pending->careful_ms = until_ms > pending->careful_ms ? until_ms : pending->careful_ms;
+}
+
 static void lane_enter(struct agent_backlog *backlog, struct pending *pending)
 {
     struct map_node *last = map_find(&backlog->lanes, lane_key(pending));
@@ -126,6 +132,7 @@ static void lane_leave(struct agent_backlog *backlog, struct pending *pending)
     }
     if (pending->behind != NULL) {
         pending->behind->ahead = ahead;
+        be_careful(pending->behind, pending->careful_ms);
         unblock(backlog, pending->behind);
     } else {
         map_remove(&backlog->lanes, &pending->by_lane);
@@ -214,15 +221,20 @@ static void give_up(struct agent_backlog *backlog, struct pending *pending)
 static uint64_t deadline_ms(const struct agent_backlog *backlog, const struct pending *pending)
 {
     uint64_t hold_ms = agent_of(backlog)->options.hold_ms;
-    if (!pending->in_doubt && backlog->master != NULL &&
-        now_of(backlog) - backlog->failed_ms > SLOW_MS) {
-        return pending->since_ms + RESPONSE_TIMEOUT_MS; // The master is only busy.
+    if (pending->in_doubt && pending->conduct.lane == 0) {
+        return pending->doubted_ms + DOUBT_HOLDS * hold_ms; // Its home may be down.
+    }
+    // Time in a line that moves is no time without a master.
+    bool in_line = backlog->served_ms > pending->since_ms;
+    uint64_t since_ms = in_line ? backlog->served_ms : pending->since_ms;
+    if (backlog->master != NULL && now_of(backlog) - backlog->failed_ms > SLOW_MS) {
+        return pending->in_doubt ? pending->doubted_ms + SERIAL_AGE_MAX_MS : UINT64_MAX;
     }
     if (pending->in_doubt || pending->oneway ||
         (pending->conduct.outlives && !pending->conduct.sends)) {
-        return pending->since_ms + DOUBT_HOLDS * hold_ms;
+        return since_ms + DOUBT_HOLDS * hold_ms;
     }
-    return pending->since_ms + (backlog->given_up ? HOLD_MIN_MS : hold_ms);
+    return since_ms + (backlog->given_up ? HOLD_MIN_MS : hold_ms);
 }
 
 static void on_unknown_outcome(struct agent_backlog *backlog, struct pending *pending)
@@ -260,7 +272,7 @@ static bool lane_is_free(const struct agent_backlog *backlog, const struct pendi
     const struct pending *ahead = pending->ahead;
     return ahead == NULL || pending->conduct.replaces ||
            (pending->conduct.sends && !list_linked(&ahead->in_waiting) &&
-            now_of(backlog) >= backlog->careful_ms &&
+            now_of(backlog) >= ahead->careful_ms &&
             ahead->serial.sender == pending->serial.sender &&
             ahead->serial.sequence < pending->serial.sequence);
 }
@@ -275,10 +287,12 @@ static bool is_spread(const struct agent_backlog *backlog, const struct pending 
     return false;
 }
 
-static bool is_crowded(const struct agent_backlog *backlog)
+/* When memory is short, each connection gets one request at a time. */
+static bool has_room(const struct agent_backlog *backlog, size_t size)
 {
-    return backlog->pressing >
-           (agent_of(backlog)->stats.held_bytes > AGENT_HELD_MAX / 2 ? 0 : PRESSING_MAX);
+    uint64_t total = agent_of(backlog)->stats.held_bytes;
+    return backlog->pressing <= (total > AGENT_HELD_MAX / 2 ? 0 : PRESSING_MAX) &&
+           total + size <= AGENT_HELD_MAX;
 }
 
 static void transmit(struct agent_backlog *backlog, struct pending *pending,
@@ -330,7 +344,7 @@ void backlog_flush(struct agent_backlog *backlog)
             transmit(backlog, pending, &request);
         }
     }
-    if (backlog->application != NULL && !is_crowded(backlog)) {
+    if (backlog->application != NULL && has_room(backlog, backlog->declined)) {
         conn_release_input(backlog->application);
     }
 }
@@ -341,7 +355,24 @@ static void number(struct agent_backlog *backlog, struct pending *pending)
     pending->serial = ticket_serial(&pending->ticket, &backlog->group->numbering);
 }
 
-void backlog_add(struct agent_backlog *backlog, const struct command *request, struct slice frame)
+/* False if it has rejected the request. */
+static bool admit(struct agent_backlog *backlog, const struct command *request,
+                  const struct conduct *conduct, size_t size)
+{
+    struct agent *agent = agent_of(backlog);
+    bool draining = agent->state != AGENT_SERVING && conduct->sends && !command_is_oneway(request);
+    agent->stats.requests_total++;
+    if (!draining && !(conduct->polls && backlog->held + size > HELD_MAX)) {
+        return true;
+    }
+    count_failure(backlog, request->code);
+    application_reject(backlog->application, request,
+                       draining ? STATUS_SHUTTING_DOWN : STATUS_OVERLOADED,
+                       draining ? "the agent is stopping" : NULL);
+    return false;
+}
+
+bool backlog_add(struct agent_backlog *backlog, const struct command *request, struct slice frame)
 {
     struct agent *agent = agent_of(backlog);
     struct command copy = *request;
@@ -351,15 +382,13 @@ void backlog_add(struct agent_backlog *backlog, const struct command *request, s
     (void)serial_parse(request->remark, &serial,
                        request->code == REQUEST_RAFTMQ_REPEAT ? &copy.code : &(int32_t){0});
     const struct conduct conduct = conduct_of_request(&copy);
-    bool draining = agent->state != AGENT_SERVING && conduct.sends && !command_is_oneway(request);
-    agent->stats.requests_total++;
-    if (draining || backlog->held + size > HELD_MAX ||
-        agent->stats.held_bytes + size > AGENT_HELD_MAX) {
-        count_failure(backlog, copy.code);
-        application_reject(backlog->application, request,
-                           draining ? STATUS_SHUTTING_DOWN : STATUS_OVERLOADED,
-                           draining ? "the agent is stopping" : NULL);
-        return;
+    if (!has_room(backlog, size)) {
+        backlog->declined = size;
+        conn_decline_frame(backlog->application, frame);
+        return false;
+    }
+    if (!admit(backlog, request, &conduct, size)) {
+        return true;
     }
     struct pending *pending = mem_alloc(size);
     *pending = (struct pending){.conduct = conduct,
@@ -392,9 +421,7 @@ void backlog_add(struct agent_backlog *backlog, const struct command *request, s
     } else {
         backlog_flush(backlog);
     }
-    if (is_crowded(backlog)) {
-        conn_hold_input(backlog->application);
-    }
+    return true;
 }
 
 /* --- Events ------------------------------------------------------------------------------- */
@@ -407,7 +434,10 @@ static void on_final(struct agent_backlog *backlog, struct pending *pending,
     }
     if (response_status(response) == STATUS_THROTTLED) {
         // The sends behind a rejected one would pay the quota, and then be out of order.
-        backlog->careful_ms = now_of(backlog) + THROTTLED_CAREFUL_MS;
+        be_careful(pending, now_of(backlog) + THROTTLED_CAREFUL_MS);
+    }
+    if (pending->conduct.sends) {
+        backlog->served_ms = now_of(backlog);
     }
     bool their_repeat = pending->serial.age_ms > 0; // The application knows of the doubt.
     if (!pending->in_doubt || their_repeat || response->code == RESPONSE_SUCCESS) {
@@ -448,8 +478,7 @@ void backlog_on_response(struct agent_backlog *backlog, const struct command *re
         on_unknown_outcome(backlog, pending);
         return;
     }
-    backlog->careful_ms =
-        backlog->careful_ms > now + CAREFUL_MS ? backlog->careful_ms : now + CAREFUL_MS;
+    be_careful(pending, now + CAREFUL_MS);
     if (verdict == VERDICT_NO_MASTER || verdict == VERDICT_UNKNOWN) {
         backlog->failed_ms = now_of(backlog);
         backlog->pause_ms = now + PAUSE_MS;
@@ -474,7 +503,7 @@ void backlog_on_response(struct agent_backlog *backlog, const struct command *re
 void backlog_on_master_lost(struct agent_backlog *backlog, bool heard)
 {
     backlog->master = NULL;
-    backlog->pause_ms = backlog->careful_ms = 0;
+    backlog->pause_ms = 0;
     backlog->failed_ms = now_of(backlog);
     while (backlog->sent.count > 0) { // From the last, so that each finds its place at once.
         struct pending *pending =

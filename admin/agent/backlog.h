@@ -18,13 +18,14 @@ struct agent_backlog {
     struct map lanes;    /* The last request of each. */
     uint64_t arrivals;
     int32_t last_opaque;
-    size_t held;         /* Bytes. */
-    size_t pressing;     /* Those of them that are not polls, and so will soon be free. */
-    size_t risky_count;  /* Sent, and not freely repeatable. */
-    uint64_t pause_ms;   /* Nothing is sent until then, */
-    uint64_t careful_ms; /* and until then, one request of a lane at a time. */
-    uint64_t failed_ms;  /* When a master was last lost, or did not serve. */
-    bool given_up;       /* A send has waited in vain, and no master has served since. */
+    size_t held;        /* Bytes. */
+    size_t pressing;    /* Those of them that are not polls, and so will soon be free. */
+    size_t risky_count; /* Sent, and not freely repeatable. */
+    uint64_t pause_ms;  /* Nothing is sent until then. */
+    uint64_t served_ms; /* When a master last gave its verdict on a send. */
+    size_t declined;    /* Bytes of the request that waits in the connection. */
+    uint64_t failed_ms; /* When a master was last lost, or did not serve. */
+    bool given_up;      /* A send has waited in vain, and no master has served since. */
     uint64_t scanned_ms;
     bool slow; /* By that scan, a response is overdue. */
     uint64_t warned_ms;
@@ -43,9 +44,8 @@ static inline bool backlog_empty(const struct agent_backlog *backlog)
     return backlog->held == 0;
 }
 
-/* From on_command. Copies the request, and holds the application's input while much is under way.
- */
-void backlog_add(struct agent_backlog *backlog, const struct command *request, struct slice frame);
+/* From on_command. Copies the request. False: there is no room, and it will come again. */
+bool backlog_add(struct agent_backlog *backlog, const struct command *request, struct slice frame);
 /* Sends what may leave now. */
 void backlog_flush(struct agent_backlog *backlog);
 void backlog_on_response(struct agent_backlog *backlog, const struct command *response);

@@ -246,9 +246,10 @@ static void on_command(struct conn *conn, const struct command *command, struct 
         return;
     }
     session->encrypted = conn_encrypted(conn);
-    backlog_add(&session->backlog, command, frame);
-    dial_if_due(session);
-    keep_for_greeting(session, command, frame);
+    if (backlog_add(&session->backlog, command, frame)) {
+        dial_if_due(session);
+        keep_for_greeting(session, command, frame);
+    }
 }
 
 static void on_close(struct conn *conn, enum status why)

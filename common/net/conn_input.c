@@ -180,7 +180,9 @@ static void dispatch(struct conn *conn)
         conn->active_ms = uv_now(conn->tcp.loop);
         conn->events->on_command(conn, &command, frame);
         conn_turn_end(conn);
-        conn_input_release(conn);
+        if (conn->input != CONN_AWAITS_OWNER) {
+            conn_input_release(conn);
+        }
     }
     conn->dispatching = false;
     if (!conn->closing) {

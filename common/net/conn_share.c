@@ -84,9 +84,10 @@ bool conn_login_allowed(struct conn *conn)
     return delay_ms == 0;
 }
 
-void conn_hold_input(struct conn *conn)
+void conn_decline_frame(struct conn *conn, struct slice frame)
 {
-    ASSERT(conn->accepted && conn->dispatching);
+    ASSERT(conn->accepted && conn->dispatching && conn->in_start >= frame.size);
+    conn->in_start -= frame.size;
     conn->input = CONN_AWAITS_OWNER;
 }
 

@@ -40,9 +40,9 @@ void conn_set_trusted(struct conn *conn, bool trusted);
 /* Whether the budget has room for a response of `size` bytes. True without a share. */
 bool conn_out_affordable(const struct conn *conn, size_t size);
 
-/* From its on_command: take no more input from an accepted connection, not even its end, until
- * conn_release_input(). That is harmless if it is not held. */
-void conn_hold_input(struct conn *conn);
+/* From on_command of an accepted connection: leave this frame unread, and take no more input, not
+ * even its end, until conn_release_input(). That is harmless if no frame was declined. */
+void conn_decline_frame(struct conn *conn, struct slice frame);
 void conn_release_input(struct conn *conn);
 
 /* The IPv4 address whose failed logins count for this connection; at first its peer's. */

@@ -220,6 +220,30 @@ class Scripted(unittest.TestCase):
                 self.assertLess(self.agent.metric("held_bytes"), 9 << 20)
         sender.join()
 
+    def test_one_way_sends_of_many_connections_wait_for_memory(self):
+        self.start()
+        frame = encode(SEND, send_fields("Orders", 0, {}), bytes(3 << 20), flag=ONEWAY)
+        count = 24
+        for _ in range(count):
+            self.enterContext(Connection(self.address, 60)).send_raw(frame)
+        wait_for("a full agent", lambda: self.agent.metric("held_bytes") > 61 << 20)
+        self.listener.close()
+        self.elect()
+        for _ in range(count):
+            master = self.accept()
+            master.respond(master.receive())
+
+    def test_a_throttled_queue_slows_no_other(self):
+        self.start()
+        self.app.send_raw(encode(SEND, send_fields("Clicks", 0, {})))
+        master = self.accept()
+        master.respond(master.receive(), BUSY, status="65")
+        self.told()
+        for code in SEND, SEND, PULL:
+            self.ask(code)
+        for request in [self.take(master, code) for code in (SEND, SEND, PULL)]:
+            master.respond(request)
+
     def test_a_repeated_unlock_does_not_undo_a_later_lock(self):
         self.start()
         self.ask(UNLOCK, flag=ONEWAY)
