@@ -492,7 +492,7 @@ static int on_request_frame(nghttp2_session *http2, const nghttp2_frame *frame, 
         call_fail(call, NGHTTP2_REFUSED_STREAM);
         return 0;
     }
-    if (call->kind == CALL_SEND) {
+    if (call->kind == CALL_SEND || call->kind == CALL_PLAIN) { // A stop awaits commits, too.
         ticket_open(&call->ticket, &calls->numbering, SERIALS_PER_CALL);
         calls->agent->open_changes++;
     }

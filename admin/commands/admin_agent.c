@@ -11,7 +11,13 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 
-enum { NAMESERVER_PORT = 9876, GRPC_PORT = 8081, PORT_MAX = 65535, HOLD_MAX_MS = 15000 };
+enum {
+    NAMESERVER_PORT = 9876,
+    GRPC_PORT = 8081,
+    PORT_MAX = 65535,
+    HOLD_MAX_MS = 15000,
+    DRAIN_MAX_MS = 15000
+};
 
 struct options {
     const char *nameservers;
@@ -134,6 +140,12 @@ static bool open_tls(struct cli *cli, const struct options *given, const struct 
                                        .trust_file = given->tls.trust_file,
                                        .verify_host = given->tls.verify_host,
                                        .log = log};
+    if ((accepted.certificate_file == NULL) != (accepted.key_file == NULL) ||
+        (dialed.certificate_file == NULL) != (dialed.key_file == NULL)) {
+        cli_fail(cli, CLI_USAGE,
+                 "--listen-cert goes with --listen-key, and --tls-cert with --tls-key");
+        return false;
+    }
     tls->always = given->tls.on || dialed.certificate_file != NULL || dialed.key_file != NULL ||
                   dialed.trust_file != NULL || dialed.verify_host;
     if (tls_new(&accepted, &tls->accepted, why) != STATUS_OK ||
@@ -171,7 +183,7 @@ static void on_signal(uv_signal_t *handle, int number)
     struct process *process = handle->data;
     (void)number;
     if (process->drain_until_ms == 0) {
-        process->drain_until_ms = uv_now(&process->loop) + process->options.hold_ms;
+        process->drain_until_ms = uv_now(&process->loop) + DRAIN_MAX_MS;
         uv_timer_start(&process->drain, on_drain, 0, AGENT_TICK_MS);
     }
 }

@@ -301,6 +301,7 @@ class Scripted(unittest.TestCase):
                                ("-n 127.0.0.9 --listen 0.0.0.0", "wildcard"),
                                ("-n 127.0.0.9 --listen 9877", "expected HOST:PORT"),
                                ("-n 127.0.0.9 --grpc-listen 127.0.0.1", "--grpc: give"),
+                               ("-n 127.0.0.9 --listen-cert agent.pem", "--listen-key"),
                                ("-n 127.0.0.9 --tls-trust absent.pem", "absent.pem")):
             done = subprocess.run([os.path.join(BINARIES, "raftmq"), "agent", *options.split()],
                                   capture_output=True, text=True, timeout=60, check=False, env={})
