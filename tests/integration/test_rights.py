@@ -14,9 +14,9 @@ from remoting import message_position, send_fields
 from secured import ROOT, SecuredCluster
 from web import commit_offset, dead_letter
 
-# They contact no cluster.
+# They send no request as a user.
 LOCAL = {"dev", "cluster init", "profile set", "profile use", "profile list", "profile delete",
-         "backup list", "backup verify", "restore cluster"}
+         "backup list", "backup verify", "restore cluster", "agent"}
 TOPIC, GROUP = "Topic:T", "Group:G"
 # By the table's "Needs": the actions and resources of each grant.
 GRANTS = {

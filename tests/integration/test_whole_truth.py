@@ -286,6 +286,9 @@ class WholeTruth(unittest.TestCase):
         half, node = self.half(), self.cluster.processes["node-3"]
         node.send_signal(signal.SIGSTOP)
         try:
+            # The frozen node may lead the metadata, which names the topic's groups.
+            wait_for("the groups' names", lambda: "waiting for broker group" in self.run_cli(
+                f"txn commit {half} --dry-run").stdout)
             dry, real = (self.run_cli(f"txn commit {half} {flag}") for flag in ("--dry-run", ""))
             forced = self.run_cli(f"txn commit {self.half()} --force --dry-run")
         finally:
