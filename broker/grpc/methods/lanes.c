@@ -2,7 +2,7 @@
 
 enum {
     SCHEME_IPV4 = 1,
-    SCHEME_IPV6 = 2, /* Also Java's for several host names. */
+    SCHEME_IPV6 = 2,
     ADDRESSES_MAX = 32,
     LANE_SIZE_MIN = 2, /* So that an SDK leaves a killed node without a new route. */
     /* A client learns that its connection died with a host only from TCP's next retransmission. */
@@ -34,7 +34,8 @@ static bool is_python(int32_t language)
 bool lanes_possible(const Pb__Endpoints *asked, int32_t language)
 {
     size_t count = access_point_of(asked).n_addresses;
-    return (language == LANGUAGE_JAVA || language == LANGUAGE_GO || is_python(language)) &&
+    // Not Java: check-backs on several connections can block all of its threads.
+    return (language == LANGUAGE_GO || is_python(language)) &&
            (asked->scheme == SCHEME_IPV4 || asked->scheme == SCHEME_IPV6) &&
            count > LANE_SIZE_MIN && count <= ADDRESSES_MAX;
 }
@@ -121,7 +122,7 @@ struct lanes lanes_plan(struct arena *arena, const Pb__Endpoints *asked, int32_t
     if (usable.count < LANE_SIZE_MIN || usable.count + silent < whole.n_addresses) {
         return lanes;
     }
-    lanes.kind = usable.count < whole.n_addresses ? LANES_DEGRADED : LANES_SPLIT;
+    lanes.kind = LANES_SPLIT;
     usable = without_restarted(&usable);
     for (size_t i = 0; i < LANES; i++) {
         // Go retries at the same queue, so more connections would only expose it to more nodes.

@@ -9,9 +9,8 @@
 enum { LANES = 3 /* As many as a send has attempts. */ };
 
 enum lanes_kind {
-    LANES_UNSPLIT,  /* Each is the whole access point. */
-    LANES_SPLIT,    /* Each has two or more addresses, and none is the access point. */
-    LANES_DEGRADED, /* Split, and without an address whose node does not respond. */
+    LANES_UNSPLIT, /* Each is the whole access point. */
+    LANES_SPLIT,   /* Each has two or more addresses, and none is the access point. */
 };
 
 struct lanes {

@@ -120,9 +120,7 @@ static void release_access_point(struct call *call, const struct lanes *lanes)
     }
     bool routed = session->routed_ms != 0 &&
                   gateway_now(call->gateway) - session->routed_ms < HEARTBEAT_AGE_MAX_MS;
-    // Java dials one address at a time, and a silent one takes up the whole call.
-    bool slow_dial = lanes->kind == LANES_DEGRADED && session->language == LANGUAGE_JAVA;
-    if (!routed && !slow_dial && !call_cancelled(call)) {
+    if (!routed && !call_cancelled(call)) {
         http2_dismiss(call->connection);
     }
 }

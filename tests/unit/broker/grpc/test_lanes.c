@@ -70,8 +70,8 @@ static void expect(struct lanes lanes, enum lanes_kind kind, const char *expecte
 static void each_node_is_missing_from_one_lane(void **state)
 {
     (void)state;
-    expect(plan(list("cab"), "JAVA"), LANES_SPLIT, "bc ac ab");
-    expect(plan(list("ABC"), "JAVA"), LANES_SPLIT, "BC AC AB");
+    expect(plan(list("cab"), "PYTHON"), LANES_SPLIT, "bc ac ab");
+    expect(plan(list("ABC"), "PYTHON"), LANES_SPLIT, "BC AC AB");
     expect(plan(list("abcde"), "PYTHON"), LANES_SPLIT, "bce acd abde");
     expect(plan(list("abc"), "GO"), LANES_SPLIT, "bc bc bc");
     expect(lanes_plan(&arena, list("abc"), LANGUAGE_GO, 4, &reports), LANES_SPLIT, "ac ac ac");
@@ -80,42 +80,43 @@ static void each_node_is_missing_from_one_lane(void **state)
 static void other_clients_get_their_own_list(void **state)
 {
     (void)state;
-    expect(plan(list("z"), "JAVA"), LANES_UNSPLIT, "z z z");
-    expect(plan(list("ba"), "JAVA"), LANES_UNSPLIT, "ba ba ba");
-    expect(plan(list("xbc"), "JAVA"), LANES_UNSPLIT, "xbc xbc xbc");
-    expect(plan(list("ybc"), "JAVA"), LANES_UNSPLIT, "ybc ybc ybc");
-    expect(plan(list("aAb"), "JAVA"), LANES_UNSPLIT, "aAb aAb aAb");
+    expect(plan(list("z"), "PYTHON"), LANES_UNSPLIT, "z z z");
+    expect(plan(list("ba"), "PYTHON"), LANES_UNSPLIT, "ba ba ba");
+    expect(plan(list("xbc"), "PYTHON"), LANES_UNSPLIT, "xbc xbc xbc");
+    expect(plan(list("ybc"), "PYTHON"), LANES_UNSPLIT, "ybc ybc ybc");
+    expect(plan(list("aAb"), "PYTHON"), LANES_UNSPLIT, "aAb aAb aAb");
+    expect(plan(list("abc"), "JAVA"), LANES_UNSPLIT, "abc abc abc");
     expect(plan(list("abc"), "RUST"), LANES_UNSPLIT, "abc abc abc");
     assert_int_equal(plan(list("abcdeabcdeabcdeabcdeabcdeabcdeabc"), "GO").kind, LANES_UNSPLIT);
     Pb__Endpoints *mapped = list("abc");
     mapped->addresses[0]->port++;
-    expect(plan(mapped, "JAVA"), LANES_UNSPLIT, "abc abc abc");
+    expect(plan(mapped, "PYTHON"), LANES_UNSPLIT, "abc abc abc");
     reports.of[0] = (struct node_report){.responds = true}; // An earlier release.
-    expect(plan(list("abc"), "JAVA"), LANES_UNSPLIT, "abc abc abc");
+    expect(plan(list("abc"), "PYTHON"), LANES_UNSPLIT, "abc abc abc");
 }
 
 static void a_silent_node_is_left_out(void **state)
 {
     (void)state;
     reports.of[1] = (struct node_report){0};
-    expect(plan(list("abc"), "GO"), LANES_DEGRADED, "ac ac ac");
-    expect(plan(list("abcd"), "JAVA"), LANES_DEGRADED, "cd ad ac");
-    expect(plan(list("xyz"), "JAVA"), LANES_UNSPLIT, "xyz xyz xyz");
+    expect(plan(list("abc"), "GO"), LANES_SPLIT, "ac ac ac");
+    expect(plan(list("abcd"), "PYTHON"), LANES_SPLIT, "cd ad ac");
+    expect(plan(list("xyz"), "PYTHON"), LANES_UNSPLIT, "xyz xyz xyz");
     reports.of[2] = (struct node_report){0};
-    expect(plan(list("abc"), "JAVA"), LANES_UNSPLIT, "abc abc abc");
+    expect(plan(list("abc"), "PYTHON"), LANES_UNSPLIT, "abc abc abc");
 }
 
 static void a_restarted_node_waits_unless_it_is_needed(void **state)
 {
     (void)state;
     reports.of[0].uptime_ms = 120000;
-    expect(plan(list("abc"), "JAVA"), LANES_SPLIT, "bc ac ab");
+    expect(plan(list("abc"), "PYTHON"), LANES_SPLIT, "bc ac ab");
     reports.of[0].uptime_ms = 1000;
-    expect(plan(list("abc"), "JAVA"), LANES_SPLIT, "bc bc bc");
+    expect(plan(list("abc"), "PYTHON"), LANES_SPLIT, "bc bc bc");
     reports.of[1].uptime_ms = 5000;
-    expect(plan(list("abc"), "JAVA"), LANES_SPLIT, "bc ac ab");
+    expect(plan(list("abc"), "PYTHON"), LANES_SPLIT, "bc ac ab");
     reports.of[1] = (struct node_report){0};
-    expect(plan(list("abc"), "JAVA"), LANES_DEGRADED, "ac ac ac");
+    expect(plan(list("abc"), "PYTHON"), LANES_SPLIT, "ac ac ac");
 }
 
 static void python_gets_the_same_lanes_when_it_asks_with_one(void **state)
