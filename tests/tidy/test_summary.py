@@ -70,8 +70,10 @@ class Summary(unittest.TestCase):
             {sys.executable} -m unittest -v test_x >log 2>&1
             count_python $? log {module}
             {then}
+            printf %s "$failures" >&2
             echo $passed $failed $skipped $left"""],
             cwd=folder, capture_output=True, text=True, check=True)
+        self.failures = done.stderr
         return [int(each) for each in done.stdout.splitlines()[-1].split()]
 
     def test_skipped_tests_do_not_pass(self):
@@ -79,6 +81,11 @@ class Summary(unittest.TestCase):
 
     def test_failing_subtests_are_one_failure(self):
         self.assertEqual(self.count(SUBTESTS), [2, 1, 0, 0])
+
+    def test_the_end_names_all_that_failed(self):
+        self.count(SUBTESTS, then="count_status 0 lint; count_status 1 faults 'seed 7'")
+        self.assertRegex(self.failures, "^FAIL: integration/test_x\n +test_fails_thrice .*\n"
+                                        "FAIL: faults\n +seed 7\n$")
 
     def test_a_broken_class_takes_nothing_from_the_passed(self):
         self.assertEqual(self.count(BROKEN_CLASS), [2, 1, 0, 0])
