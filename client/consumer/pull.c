@@ -3,7 +3,6 @@
 #include "client/message/received.h"
 #include "client/net/invoke.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -71,7 +70,6 @@ enum raftmq_status raftmq_pull(struct raftmq_client *client,
     command_add(&request, "subVersion", slice_text("0"));
     command_add(&request, "expressionType", expression_type_name(options->expression_type));
     command_add(&request, "bname", broker);
-    command_add(&request, FIELD_OFFSETS_FILE, slice_text("0")); // The caller keeps its offsets.
     uint64_t timeout_ms = client->options.timeout_ms + (hold_ms > 0 ? hold_ms + HOLD_LATE_MS : 0);
     enum raftmq_status status =
         invoke_broker(client, topic, broker, &request, timeout_ms, codes_ok, &reply, error);

@@ -10,6 +10,7 @@ from backups import (QUICK, bodies, config, destroy, now_ms, quiet_moment, read,
                      send, start_nodes, tool, wait_archived)
 from cluster import wait_for
 from consumers import MOVED, NOT_FOUND, Running, numbered
+from mirroring import offset_of
 from operations import call, end, heartbeat, send_half
 from remoting import encode, pull
 from secured import SecuredCluster
@@ -191,6 +192,8 @@ class Restored(unittest.TestCase):
         with self.cluster.connect("broker-a") as broker:
             heartbeat(broker, "Slow", "T")
             Running("Slow", "T", 5).pull(broker)
+            # The answer to a pull does not wait for its commit.
+            wait_for("its commit", lambda: offset_of(broker, "Slow", "T", 0) == 5)
         stale = Running("Slow", "T", 30, client="second")
         with self.cluster.connect("broker-a") as broker:
             self.assertEqual(stale.catch_up(broker), OLD[5:] + NEW)
@@ -276,10 +279,8 @@ class Restored(unittest.TestCase):
         with cluster.connect("broker-a") as broker:
             for consumer in consumers:
                 self.assertEqual(consumer.catch_up(broker), NEW, consumer.group)
-            for fields, code in ({}, 0), ({"rmqOffsetsFile": 0}, MOVED):  # A tool; raftmq_pull().
-                call(broker, 11, expect=code, consumerGroup="Bare", topic="Again", queueId=0,
-                     queueOffset=10, maxMsgNums=1, sysFlag=4, subscription="*",
-                     expressionType="TAG", **fields)
+            self.assertEqual([pull(broker, "Again", 0, 10, group=group).code
+                              for group in ("TOOLS_CONSUMER", "Bare")], [0, MOVED])
 
 
 if __name__ == "__main__":

@@ -266,13 +266,6 @@ static int64_t target_of(const struct position *at, const struct fork_watch *wat
     return higher(at->stored >= 0 ? at->stored : last, at->first);
 }
 
-/* Its topic or LMQ was made anew. Apache allows that too, so its tools expect to read anywhere. */
-static bool is_return(const struct broker *broker, const struct fork_watch *watch,
-                      struct slice topic)
-{
-    return (watch->id & LOCAL_WATCH) != 0 || machine_topic_return_ms(broker->machine, topic) != 0;
-}
-
 struct position_judgment position_judge(const struct broker *broker, const struct position *at,
                                         int64_t commit, bool waits)
 {
@@ -282,8 +275,7 @@ struct position_judgment position_judge(const struct broker *broker, const struc
         watch->id == 0 ? NULL : channels_group(&broker->channels, MEMBER_CONSUMER, at->group);
     bool maybe_tool = members == NULL && commit < 0 && !waits;
     bool bare = maybe_tool && at->stored < 0;
-    if (watch->id == 0 || group_is_system(at->group) ||
-        (bare && at->puller.file == 0 && is_return(broker, watch, at->topic))) {
+    if (watch->id == 0 || group_is_system(at->group)) {
         return judgment;
     }
     const struct note *shown = evidence_of(broker, watch, at, at->group);
