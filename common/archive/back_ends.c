@@ -1,6 +1,7 @@
 #include "common/archive/back_ends.h"
 
 #include "common/archive/s3_signature.h"
+#include "common/archive/web_identity.h"
 
 #include <time.h>
 #include <unistd.h>
@@ -36,9 +37,12 @@ enum status object_store_check_files(const struct object_store_options *options,
                                      struct object_call *call)
 {
     struct s3_credentials credentials;
+    bool s3 =
+        object_option_set(options->url) && slice_starts_with(slice_text(options->url), S3_SCHEME);
     const char *error = object_option_set(options->credentials_file)
                             ? s3_credentials_read(options->credentials_file, &credentials)
-                            : NULL;
+                        : s3 && web_identity_is_wanted(options) ? web_identity_check()
+                                                                : NULL;
     if (error != NULL) {
         return object_fail(call, STATUS_INVALID_ARGUMENT, "the S3 credentials: %s", error);
     }

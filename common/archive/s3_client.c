@@ -2,6 +2,7 @@
 
 #include "common/archive/s3_document.h"
 #include "common/archive/s3_signature.h"
+#include "common/archive/web_identity.h"
 #include "common/base/random.h"
 
 #include <curl/curl.h>
@@ -14,6 +15,7 @@
 enum {
     IDLE_MAX = 128, /* Parallel reads keep their connections. */
     ERROR_BODY_MAX = 16 * 1024,
+    ISSUED_SIZE_MAX = 64 * 1024,
     CONNECT_S = 5,
     STALLED_BYTES = 1024, /* A second, during one of the next two. */
     STALLED_S = 20,
@@ -26,9 +28,11 @@ enum {
 
 struct s3_client {
     struct object_store_options options;
-    struct buf origin; /* http[s]://HOST[:PORT] */
-    const char *host;  /* In origin. */
-    struct buf root;   /* The bucket's path, with a final slash. */
+    struct buf origin;             /* http[s]://HOST[:PORT] */
+    const char *host;              /* In origin. */
+    struct buf root;               /* The bucket's path, with a final slash. */
+    struct web_identity *identity; /* NULL: the credentials are in a file or the environment. */
+    struct buf token_service;      /* Its URL. */
     pthread_mutex_t lock;
     size_t idle_count;
     CURL *idle[IDLE_MAX]; /* Each keeps its connection. */
@@ -46,6 +50,12 @@ static bool consists_of(struct slice text, const char *others)
         }
     }
     return text.size > 0;
+}
+
+static void put_amazon_host(struct buf *url, const char *service, const char *region)
+{
+    buf_printf(url, "%s.%s.amazonaws.com%s", service, region,
+               slice_starts_with(slice_text(region), "cn-") ? ".cn" : "");
 }
 
 /* Returns NULL, or what is wrong. */
@@ -83,11 +93,37 @@ static const char *set_address(struct s3_client *client, struct slice bucket)
     buf_put_u8(path_style ? &client->root : &client->origin, path_style ? '/' : '.');
     buf_put_slice(&client->origin, host);
     if (!own) {
-        buf_printf(&client->origin, "s3.%s.amazonaws.com%s", options->region,
-                   slice_starts_with(slice_text(options->region), "cn-") ? ".cn" : "");
+        put_amazon_host(&client->origin, "s3", options->region);
     }
     client->host = buf_text(&client->origin) + strlen(scheme);
     buf_text(&client->root);
+    return NULL;
+}
+
+static enum status post_form(void *context, struct object_call *call, struct slice form,
+                             struct buf *response, bool *again);
+
+/* Returns as above. A token that is meant for another store must not go to Amazon. */
+static const char *set_identity(struct s3_client *client)
+{
+    const char *given = getenv(WEB_IDENTITY_ENDPOINT);
+    if (object_option_set(given)) {
+        const struct slice url = slice_text(given);
+        if ((!slice_starts_with(url, "http://") && !slice_starts_with(url, "https://")) ||
+            !consists_of(url, "._-:[]/")) {
+            return WEB_IDENTITY_ENDPOINT " is http[s]://HOST[:PORT][/PATH]";
+        }
+        buf_put_slice(&client->token_service, url);
+    } else if (object_option_set(client->options.endpoint)) {
+        return "with an S3 endpoint, a web identity needs " WEB_IDENTITY_ENDPOINT;
+    } else if (!object_option_set(getenv(WEB_IDENTITY_ROLE))) {
+        return "a web identity needs " WEB_IDENTITY_ROLE;
+    } else {
+        buf_put_text(&client->token_service, "https://");
+        put_amazon_host(&client->token_service, "sts", client->options.region);
+    }
+    buf_text(&client->token_service);
+    client->identity = web_identity_new((struct token_service){post_form, client}, clock_system());
     return NULL;
 }
 
@@ -110,7 +146,8 @@ enum status s3_client_open(struct slice bucket, const struct object_store_option
     const char *about = error == NULL ? "the S3 credentials: " : "";
     // A file may be mounted later, but the environment stays as it is.
     if (error == NULL && !object_option_set(options->credentials_file)) {
-        error = s3_credentials_read(options->credentials_file, &credentials);
+        error = web_identity_is_wanted(options) ? set_identity(client)
+                                                : s3_credentials_read(NULL, &credentials);
     }
     if (error != NULL) {
         s3_client_close(client);
@@ -129,6 +166,8 @@ void s3_client_close(struct s3_client *client)
     pthread_mutex_destroy(&client->lock);
     buf_close(&client->origin);
     buf_close(&client->root);
+    buf_close(&client->token_service);
+    web_identity_free(client->identity);
     free(client);
 }
 
@@ -159,13 +198,15 @@ struct attempt {
     struct s3_client *client;
     struct object_call *call;
     const struct s3_request *request;
-    const char *md5; /* NULL: none is sent. */
+    const char *server; /* For errors. */
+    const char *md5;    /* NULL: none is sent. */
     const char *payload_hash;
     CURL *curl;
     struct slice unsent;
     uint64_t received; /* Bytes of the body, kept or not. */
     size_t kept;
     bool complete;         /* The transfer was ended because the range is there. */
+    bool expired;          /* The credentials may be: each store has its own words for that. */
     struct buf error_body; /* Also the beginning of a body with status 200. */
     char curl_error[CURL_ERROR_SIZE];
 };
@@ -244,7 +285,7 @@ static struct curl_slist *add_header(struct curl_slist *list, struct buf *line)
 static struct curl_slist *signed_headers(const struct attempt *attempt, const char *path,
                                          const struct s3_credentials *credentials)
 {
-    static const char *const methods[] = {"GET", "PUT", "DELETE"};
+    static const char *const methods[] = {"GET", "PUT", "DELETE", "POST"};
     const struct s3_request *request = attempt->request;
     const struct object_store_options *options = &attempt->client->options;
     bool encrypts = request->method == S3_PUT && object_option_set(options->encryption);
@@ -316,6 +357,9 @@ static void set_options(struct attempt *attempt)
     }
     if (attempt->request->method == S3_DELETE) {
         curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, "DELETE");
+    } else if (attempt->request->method == S3_POST) {
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)attempt->request->body.size);
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, attempt->request->body.data);
     } else if (attempt->request->method == S3_PUT) {
         curl_easy_setopt(curl, CURLOPT_UPLOAD, 1L);
         curl_easy_setopt(curl, CURLOPT_INFILESIZE_LARGE, (curl_off_t)attempt->unsent.size);
@@ -352,12 +396,14 @@ static enum status judge_rejection(struct attempt *attempt, long http, bool *aga
     s3_document_parse(without_blanks(buf_slice(&attempt->error_body)), &error);
     struct slice code = buf_slice(&error.code);
     *again = http < 300 || http >= 500 || http == 429 || http == 408 || http == 409 ||
-             slice_equals_text(code, "RequestTimeout") || slice_equals_text(code, "BadDigest");
+             slice_equals_text(code, "RequestTimeout") || slice_equals_text(code, "BadDigest") ||
+             slice_equals_text(code, "IDPCommunicationError");
+    attempt->expired = http == 401 || http == 403 || strstr(buf_text(&error.code), "Token") != NULL;
     // A bare 404 may come from a proxy, and says nothing about the object.
     enum status status = http == 404 && slice_equals_text(code, "NoSuchKey") ? STATUS_NOT_FOUND
                          : http == 401 || http == 403                        ? STATUS_DENIED
                                                                              : STATUS_IO;
-    object_fail(attempt->call, status, "%s responded %ld %s: %s", attempt->client->host, http,
+    object_fail(attempt->call, status, "%s responded %ld %s: %s", attempt->server, http,
                 buf_text(&error.code), buf_text(&error.message));
     s3_document_close(&error);
     return status;
@@ -382,39 +428,73 @@ static enum status judge(struct attempt *attempt, CURLcode code, bool *again)
              code != CURLE_WRITE_ERROR;
     return object_fail(attempt->call,
                        code == CURLE_OPERATION_TIMEDOUT ? STATUS_TIMED_OUT : STATUS_IO, "%s: %s",
-                       attempt->client->host,
+                       attempt->server,
                        code == CURLE_WRITE_ERROR        ? "the response is too large"
                        : attempt->curl_error[0] != '\0' ? attempt->curl_error
                                                         : curl_easy_strerror(code));
+}
+
+static enum status transfer(struct attempt *attempt, const char *url, struct curl_slist *headers,
+                            bool *again)
+{
+    attempt->curl = handle_take(attempt->client);
+    set_options(attempt);
+    curl_easy_setopt(attempt->curl, CURLOPT_URL, url);
+    curl_easy_setopt(attempt->curl, CURLOPT_HTTPHEADER, headers);
+    enum status status = judge(attempt, curl_easy_perform(attempt->curl), again);
+    handle_return(attempt->client, attempt->curl);
+    if (status != STATUS_OK && attempt->request->out != NULL) {
+        attempt->request->out->size -= attempt->kept;
+    }
+    buf_close(&attempt->error_body);
+    return status;
+}
+
+static enum status post_form(void *context, struct object_call *call, struct slice form,
+                             struct buf *response, bool *again)
+{
+    struct s3_client *client = context;
+    const char *url = (const char *)client->token_service.data;
+    const struct s3_request request = {
+        .method = S3_POST, .key = "", .body = form, .size_max = ISSUED_SIZE_MAX, .out = response};
+    struct attempt attempt = {.client = client, .call = call, .request = &request, .server = url};
+    return transfer(&attempt, url, NULL, again);
+}
+
+/* For each attempt, since session tokens are replaced. */
+static enum status get_credentials(struct attempt *attempt, struct s3_credentials *out, bool *again)
+{
+    const struct s3_client *client = attempt->client;
+    if (client->identity != NULL) {
+        return web_identity_get(client->identity, attempt->call, out, again);
+    }
+    const char *error = s3_credentials_read(client->options.credentials_file, out);
+    *again = error != NULL; // The file may be half written.
+    return error == NULL
+               ? STATUS_OK
+               : object_fail(attempt->call, STATUS_DENIED, "the S3 credentials: %s", error);
 }
 
 static enum status run(struct attempt *attempt, bool *again)
 {
     struct s3_client *client = attempt->client;
     const struct s3_request *request = attempt->request;
-    struct s3_credentials credentials; // Each time, since session tokens are replaced.
-    const char *error = s3_credentials_read(client->options.credentials_file, &credentials);
-    if (error != NULL) {
-        *again = true; // The file may be half written.
-        return object_fail(attempt->call, STATUS_DENIED, "the S3 credentials: %s", error);
+    struct s3_credentials credentials;
+    enum status status = get_credentials(attempt, &credentials, again);
+    if (status != STATUS_OK) {
+        return status;
     }
     struct buf url = {0};
     buf_printf(&url, "%s%s%s", client->origin.data, client->root.data, request->key);
     struct curl_slist *headers =
         signed_headers(attempt, buf_text(&url) + client->origin.size, &credentials);
     buf_printf(&url, "%s%s", request->query[0] != '\0' ? "?" : "", request->query);
-    attempt->curl = handle_take(client);
-    set_options(attempt);
-    curl_easy_setopt(attempt->curl, CURLOPT_URL, buf_text(&url));
-    curl_easy_setopt(attempt->curl, CURLOPT_HTTPHEADER, headers);
-    enum status status = judge(attempt, curl_easy_perform(attempt->curl), again);
-    handle_return(client, attempt->curl);
-    if (status != STATUS_OK && request->out != NULL) {
-        request->out->size -= attempt->kept;
+    status = transfer(attempt, buf_text(&url), headers, again);
+    if (attempt->expired && client->identity != NULL) {
+        *again = web_identity_doubt(client->identity, &credentials);
     }
     curl_slist_free_all(headers);
     buf_close(&url);
-    buf_close(&attempt->error_body);
     return status;
 }
 
@@ -437,6 +517,7 @@ enum status s3_client_call(struct s3_client *client, struct object_call *call,
         struct attempt attempt = {.client = client,
                                   .call = call,
                                   .request = request,
+                                  .server = client->host,
                                   .md5 = has_md5 ? (const char *)md5 : NULL,
                                   .payload_hash = payload_hash,
                                   .unsent = request->body};

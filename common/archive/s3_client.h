@@ -13,7 +13,7 @@ WARN_UNUSED enum status s3_client_open(struct slice bucket,
                                        struct object_call *call, struct s3_client **out);
 void s3_client_close(struct s3_client *client);
 
-enum s3_method { S3_GET, S3_PUT, S3_DELETE };
+enum s3_method { S3_GET, S3_PUT, S3_DELETE, S3_POST /* A form. */ };
 
 struct s3_request {
     enum s3_method method;

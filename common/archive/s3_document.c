@@ -4,6 +4,8 @@
 
 #include <expat.h>
 
+#define ISSUED "/AssumeRoleWithWebIdentityResponse/AssumeRoleWithWebIdentityResult/Credentials/"
+
 enum { DEPTH_MAX = 8 };
 
 struct reading {
@@ -59,6 +61,29 @@ static void end_contents(struct reading *reading)
     reading->size = -1;
 }
 
+static void keep_text(struct s3_document *document, struct slice path, struct slice text)
+{
+    const struct {
+        const char *path;
+        struct buf *to;
+    } texts[] = {
+        {"/ListBucketResult/NextContinuationToken", &document->token},
+        {"/Error/Code", &document->code},
+        {"/Error/Message", &document->message},
+        {"/ErrorResponse/Error/Code", &document->code},
+        {"/ErrorResponse/Error/Message", &document->message},
+        {ISSUED "AccessKeyId", &document->access_key},
+        {ISSUED "SecretAccessKey", &document->secret_key},
+        {ISSUED "SessionToken", &document->session_token},
+        {ISSUED "Expiration", &document->expiration},
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        if (slice_equals_text(path, texts[i].path)) {
+            replace(texts[i].to, text);
+        }
+    }
+}
+
 static void on_end(void *context, const char *name)
 {
     struct reading *reading = context;
@@ -78,12 +103,8 @@ static void on_end(void *context, const char *name)
     } else if (slice_equals_text(path, "/ListBucketResult/IsTruncated")) {
         document->truncated = !slice_equals_text(text, "false");
         reading->ended = true;
-    } else if (slice_equals_text(path, "/ListBucketResult/NextContinuationToken")) {
-        replace(&document->token, text);
-    } else if (slice_equals_text(path, "/Error/Code")) {
-        replace(&document->code, text);
-    } else if (slice_equals_text(path, "/Error/Message")) {
-        replace(&document->message, text);
+    } else {
+        keep_text(document, path, text);
     }
     reading->path.size = reading->path_sizes[reading->depth];
 }
@@ -122,4 +143,8 @@ void s3_document_close(struct s3_document *document)
     buf_close(&document->listed);
     buf_close(&document->code);
     buf_close(&document->message);
+    buf_close(&document->access_key);
+    buf_close(&document->secret_key);
+    buf_close(&document->session_token);
+    buf_close(&document->expiration);
 }

@@ -1,4 +1,4 @@
-/* The XML of S3's responses: a page of a listing, or an error. Pure. */
+/* The XML of S3's responses: a page of a listing, issued credentials, or an error. Pure. */
 #ifndef COMMON_ARCHIVE_S3_DOCUMENT_H
 #define COMMON_ARCHIVE_S3_DOCUMENT_H
 
@@ -17,6 +17,11 @@ struct s3_document {
     struct buf listed; /* Of struct s3_listed. */
     struct buf code;   /* Of an Error, as the next. */
     struct buf message;
+    /* Of an AssumeRoleWithWebIdentityResponse. */
+    struct buf access_key;
+    struct buf secret_key;
+    struct buf session_token;
+    struct buf expiration;
 };
 
 /* Fills *document with what it understands, in memory of about the input's size. */

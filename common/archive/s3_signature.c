@@ -44,6 +44,15 @@ static bool take(struct s3_credentials *out, struct slice name, struct slice val
     return good;
 }
 
+bool s3_credentials_set(struct s3_credentials *out, struct slice access_key,
+                        struct slice secret_key, struct slice token)
+{
+    return take(out, slice_text("aws_access_key_id"), access_key) &&
+           take(out, slice_text("aws_secret_access_key"), secret_key) &&
+           take(out, slice_text("aws_session_token"), token) && out->access_key[0] != '\0' &&
+           out->secret_key[0] != '\0';
+}
+
 static const char *const bad_value =
     "a key or token is too long, or has a space or a character that is not ASCII";
 
@@ -92,7 +101,8 @@ static const char *from_environment(struct s3_credentials *out)
     }
     return out->access_key[0] != '\0' && out->secret_key[0] != '\0'
                ? NULL
-               : "give a file, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
+               : "give a file, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+                 "AWS_WEB_IDENTITY_TOKEN_FILE";
 }
 
 const char *s3_credentials_read(const char *path, struct s3_credentials *out)

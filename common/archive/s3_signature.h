@@ -14,6 +14,9 @@ struct s3_credentials {
     char token[S3_TOKEN_SIZE]; /* Empty: none. */
 };
 
+/* False if a key is empty, or a value could not stand in a header. */
+bool s3_credentials_set(struct s3_credentials *out, struct slice access_key,
+                        struct slice secret_key, struct slice token);
 /* Takes one profile from text in the format of ~/.aws/credentials. Lines above the first section
  * belong to every profile. Returns NULL, or a static sentence that quotes nothing. */
 const char *s3_credentials_parse(struct slice text, const char *profile,

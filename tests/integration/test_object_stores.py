@@ -181,7 +181,7 @@ class Scripted(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    do_GET = do_PUT = do_DELETE = respond
+    do_GET = do_PUT = do_DELETE = do_POST = respond
 
     def log_message(self, *_):
         pass
@@ -194,7 +194,7 @@ def page(keys, token=None):
         f"<NextContinuationToken>{token or ''}</NextContinuationToken></ListBucketResult>").encode()
 
 
-class Failures(Calls):
+class OnScript(Calls):
     def setUp(self):
         self.archive = self.enterContext(DirectoryArchive())
         self.server = self.enterContext(
@@ -211,6 +211,8 @@ class Failures(Calls):
     def script(self, *responses):
         self.server.script = collections.deque(responses)
 
+
+class Failures(OnScript):
     def test_retries_and_a_server_that_ignores_ranges(self):
         self.script((503, b"<Error><Code>SlowDown</Code></Error>"), (None, b""), (200, b""))
         self.call("put", "k", data=DATA)

@@ -1,0 +1,1 @@
+raftmq_unit_test(archive/web_identity LINK raftmq_archive)
