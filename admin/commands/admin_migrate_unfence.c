@@ -3,6 +3,7 @@
 #include "admin/migrate/markers.h"
 #include "admin/migrate/sides.h"
 #include "common/base/config_syntax.h"
+#include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/source_fence.h"
@@ -19,9 +20,11 @@ struct rescue {
     struct cli *cli;
     struct cli source; /* Quiet. */
     const struct unfence_options *options;
-    /* {broker, address, result, settings}; until they are printed, with "changes" and "stopped". */
+    /* {broker, address, result, settings}; until they are printed, with those of `unprinted`. */
     json_t *rows;
 };
+
+static const char *const unprinted[] = {"changes", "stopped", "master", "owner"};
 
 /* --- The note ----------------------------------------------------------------------------- */
 
@@ -102,7 +105,8 @@ static const char *old_value(const struct fence_setting *setting, const json_t *
 {
     bool role = strcmp(setting->key, FENCE_ROLE) == 0;
     // Without a note, the hold shows which server was the master.
-    bool held = is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100);
+    bool held = is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100) &&
+                (is(config, "brokerId", "0") || is(config, FENCE_REVIVALS, "-1"));
     const char *value = old != NULL                     ? json_member_word(old, setting->key)
                         : !held && !setting->everywhere ? ""
                         : role && replicated            ? "SYNC_MASTER"
@@ -160,15 +164,17 @@ static enum cli_exit plan_server(struct rescue *rescue, const char *broker, cons
     bool fenced = is(config, "brokerName", broker) && is_fenced(config);
     json_t *changes = fenced ? changes_of(config, old, replicated) : json_array();
     // Its old role may be back already, by a rescue or an abort that did not finish.
-    bool stopped = is(config, "brokerId", "0") && is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100) &&
-                   is(config, FENCE_SENDS, FENCE_YEAR_2100);
-    json_array_append_new(rescue->rows, json_pack("{s:s, s:s, s:s, s:o, s:o, s:b}", "broker",
-                                                  broker, "address", address, "result",
-                                                  config == NULL ? "unreachable"
-                                                  : fenced       ? "fenced"
-                                                                 : "not fenced",
-                                                  "settings", one_line(changes), "changes", changes,
-                                                  "stopped", stopped));
+    bool stopped =
+        is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100) && is(config, FENCE_SENDS, FENCE_YEAR_2100);
+    json_array_append_new(
+        rescue->rows,
+        json_pack("{s:s, s:s, s:s, s:o, s:o, s:b, s:b}", "broker", broker, "address", address,
+                  "result",
+                  config == NULL ? "unreachable"
+                  : fenced       ? "fenced"
+                                 : "not fenced",
+                  "settings", one_line(changes), "changes", changes, "stopped", stopped, "master",
+                  is(config, "brokerName", broker) && is(config, "brokerId", "0")));
     code = code == CLI_UNREACHABLE ? CLI_OK : code;
     if (fenced && is(config, "brokerPermission", "0")) {
         code = cli_fail(rescue->cli, CLI_FAILED,
@@ -195,13 +201,18 @@ static enum cli_exit plan_server(struct rescue *rescue, const char *broker, cons
 
 /* --- A raftmq source ---------------------------------------------------------------------- */
 
-static enum cli_exit ask_group(struct rescue *rescue, const struct broker_data *group, int32_t code,
-                               const char *state, struct cli_reply *reply)
+/* The reply is the group's status. With a row, it lifts that row's fence first. */
+static enum cli_exit ask_group(struct rescue *rescue, const struct broker_data *group,
+                               const json_t *row, struct cli_reply *reply)
 {
     struct command request;
-    command_init_request(&request, code, 1);
-    if (state != NULL) {
-        command_add(&request, "state", slice_text(state));
+    char owner[DECIMAL_SIZE_MAX];
+    command_init_request(
+        &request, row == NULL ? REQUEST_RAFTMQ_MIRROR_STATUS : REQUEST_RAFTMQ_MIRROR_FENCE, 1);
+    if (row != NULL) {
+        command_add(&request, "state", slice_text("none"));
+        command_add(&request, "owner",
+                    slice_of(owner, decimal_format(json_member_number(row, "owner"), owner)));
     }
     if (call_leader(&rescue->source, group, &request, reply) != CLI_OK) {
         return cli_fail(rescue->cli, CLI_UNREACHABLE,
@@ -217,13 +228,13 @@ static enum cli_exit ask_group(struct rescue *rescue, const struct broker_data *
 static enum cli_exit plan_group(struct rescue *rescue, const struct survey *survey)
 {
     struct cli_reply reply = {0};
-    enum cli_exit code =
-        ask_group(rescue, survey->broker, REQUEST_RAFTMQ_MIRROR_STATUS, NULL, &reply);
+    enum cli_exit code = ask_group(rescue, survey->broker, NULL, &reply);
     json_t *status = code == CLI_OK ? json_parse(reply.command.body) : NULL;
     if (is(status, "fence", "fenced") && rescue->options->force) {
         json_array_append_new(rescue->rows,
-                              json_pack("{s:s, s:s, s:s, s:s}", "broker", survey->name, "address",
-                                        "", "result", "fenced", "settings", ""));
+                              json_pack("{s:s, s:s, s:s, s:s, s:I}", "broker", survey->name,
+                                        "address", "", "result", "fenced", "settings", "", "owner",
+                                        (json_int_t)json_member_number(status, "fenceOwner")));
     } else if (is(status, "fence", "fenced")) {
         code = cli_fail(rescue->cli, CLI_FAILED,
                         "nothing was changed: a mirror may have taken messages for %s; start the "
@@ -242,8 +253,13 @@ static enum cli_exit plan_group(struct rescue *rescue, const struct survey *surv
 static enum cli_exit restore_group(struct rescue *rescue, const struct survey *survey, json_t *row)
 {
     struct cli_reply reply = {0};
-    enum cli_exit code =
-        ask_group(rescue, survey->broker, REQUEST_RAFTMQ_MIRROR_FENCE, "none", &reply);
+    enum cli_exit code = ask_group(rescue, survey->broker, row, &reply);
+    json_t *status = code == CLI_OK ? json_parse(reply.command.body) : NULL;
+    if (code == CLI_OK && !is(status, "fence", "none")) {
+        code = cli_fail(rescue->cli, CLI_FAILED, "a mirror has fenced or replaced %s meanwhile",
+                        survey->name);
+    }
+    json_decref(status);
     json_object_set_new(row, "result", json_string(code == CLI_OK ? "restored" : "failed"));
     cli_reply_close(&reply);
     return code;
@@ -292,13 +308,28 @@ static enum cli_exit doubt_commits(struct rescue *rescue, const struct survey *s
                      survey->name);
 }
 
+static bool has_free_master(const struct rescue *rescue, const char *broker)
+{
+    for (size_t i = 0; i < json_array_size(rescue->rows); i++) {
+        const json_t *row = json_array_get(rescue->rows, i);
+        if (is(row, "broker", broker) && json_is_true(json_object_get(row, "master")) &&
+            (is(row, "result", "restored") || is(row, "result", "not fenced"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum cli_exit send_changes(struct rescue *rescue, struct survey *survey, const json_t *row)
 {
     const json_t *changes = json_object_get(row, "changes");
     struct last_commits commits = {0};
     bool stopped = json_is_true(json_object_get(row, "stopped"));
-    enum cli_exit code =
-        !stopped || markers_find(survey, &commits) ? CLI_OK : doubt_commits(rescue, survey);
+    // A replica may be elected, so it waits until a master has written the markers.
+    bool sure = !stopped || (json_is_true(json_object_get(row, "master"))
+                                 ? markers_find(survey, &commits)
+                                 : has_free_master(rescue, survey->name));
+    enum cli_exit code = sure ? CLI_OK : doubt_commits(rescue, survey);
     for (size_t i = 0; code == CLI_OK && i < json_array_size(changes); i++) {
         const char *lines = json_string_value(json_array_get(changes, i));
         struct cli_reply reply = {0};
@@ -366,6 +397,26 @@ static size_t count_rows(const json_t *rows, const char *result)
     return count;
 }
 
+static enum cli_exit restore_rows(struct rescue *rescue, const struct side *side, bool masters)
+{
+    enum cli_exit code = CLI_OK;
+    for (size_t i = 0; i < json_array_size(rescue->rows); i++) {
+        json_t *row = json_array_get(rescue->rows, i);
+        if (!is(row, "result", "fenced") ||
+            json_is_true(json_object_get(row, "master")) != masters) {
+            continue;
+        }
+        struct survey *survey = side_find(side, json_member_word(row, "broker"));
+        enum cli_exit one =
+            survey->raftmq ? restore_group(rescue, survey, row) : restore(rescue, survey, row);
+        if (one == CLI_OK && is(row, "result", "restored")) {
+            delete_claims(survey);
+        }
+        code = code == CLI_OK ? one : code;
+    }
+    return code;
+}
+
 static enum cli_exit unfence(struct rescue *rescue, const struct side *side)
 {
     static const struct column columns[] = {{"BROKER", "broker"},
@@ -380,18 +431,15 @@ static enum cli_exit unfence(struct rescue *rescue, const struct side *side)
     if (code != CLI_OK) {
         return code;
     }
+    if (acts) {
+        code = restore_rows(rescue, side, true);
+        enum cli_exit others = restore_rows(rescue, side, false);
+        code = code == CLI_OK ? others : code;
+    }
     for (size_t i = 0; i < json_array_size(rescue->rows); i++) {
-        json_t *row = json_array_get(rescue->rows, i);
-        struct survey *survey = side_find(side, json_member_word(row, "broker"));
-        enum cli_exit one = !acts || !is(row, "result", "fenced") ? CLI_OK
-                            : survey->raftmq ? restore_group(rescue, survey, row)
-                                             : restore(rescue, survey, row);
-        if (one == CLI_OK && is(row, "result", "restored")) {
-            delete_claims(survey);
+        for (size_t k = 0; k < OUTPUT_COUNT(unprinted); k++) {
+            json_object_del(json_array_get(rescue->rows, i), unprinted[k]);
         }
-        code = code == CLI_OK ? one : code;
-        json_object_del(row, "changes");
-        json_object_del(row, "stopped");
     }
     output_rows(cli, json_incref(rescue->rows), columns, OUTPUT_COUNT(columns));
     return code == CLI_OK && count_rows(rescue->rows, "unreachable") > 0

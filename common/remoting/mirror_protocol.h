@@ -126,8 +126,9 @@
  * it. "replaced", after the switch, also takes the group out of its nameservers' routes.
  *
  * From feature level 4 on, ext owner, a number, names the cut-over. "fenced" leaves an existing
- * fence as it is, and STATUS shows whose it is as "fenceOwner". With an owner, "none" undoes
- * neither another's fence nor "replaced". Both requests succeed anyway, so read STATUS. */
+ * fence as it is, and STATUS shows whose it is as "fenceOwner". "none" undoes neither another's
+ * fence nor "replaced". Both requests succeed anyway, so read STATUS. Only "fenced" without an
+ * owner fails at a fence that has one, with STATUS_EXISTS. */
 enum { FENCE_OWNER_UNNAMED = 1 }; /* Of a fence whose request named none. */
 
 /* MIRROR_PENDING, to a raftmq group that is the source:

@@ -15,6 +15,7 @@
 #define FENCE_CLAIM_PREFIX "RAFTMQ_CUTOVER_"
 #define FENCE_CHECK_BACKS "transactionTimeOut"
 #define FENCE_SENDS "startAcceptSendRequestTimeStamp"
+#define FENCE_REVIVALS "reviveScanTime"
 #define FENCE_ROLE "brokerRole"
 #define FENCE_BATCH_INTERVAL "transactionOpBatchInterval"
 #define FENCE_YEAR_2100 "4102444800000"

@@ -101,9 +101,13 @@ def run(*arguments, **environment):
 
 class Plan(unittest.TestCase):
     def setUp(self):
-        self.source = self.enterContext(Scripted())
-        threading.Thread(target=self.source.serve_forever, args=(0.02,), daemon=True).start()
-        self.addCleanup(self.source.shutdown)
+        self.source = self.serve()
+
+    def serve(self):
+        server = self.enterContext(Scripted())
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(server.shutdown)
+        return server
 
     def table(self, *arguments, **environment):
         return run("plan", "--no-target", "--source", self.source.address, "--sample-ms", "200",
@@ -268,6 +272,21 @@ class Plan(unittest.TestCase):
         self.assertEqual(source.config["brokerRole"], "SLAVE")
         self.assertIn("twice", run(*unfence, "--accept-repeats").stderr)
         self.assertEqual(source.config["transactionTimeOut"], "2345")
+
+    def test_unfence_frees_no_replica_before_a_master_has_the_last_commits(self):
+        source, replica, old = self.source, self.serve(), self.fence()
+        source.note["members"] = {replica.address: old, source.address: old}
+        replica.config = source.config | {"brokerId": "2"}
+        unfence = ("unfence", "--yes", "--source", source.address)
+        source.config["brokerId"] = "1"  # An election is under way.
+        self.assertIn("--accept-repeats", run(*unfence).stderr)
+        source.config["brokerId"] = "0"
+        source.topics, source.length, source.overrides = {"T": TOPIC}, 2, {321: "nonsense"}
+        self.assertIn("--accept-repeats", run(*unfence).stderr)
+        self.assertEqual(replica.config["transactionTimeOut"], "4102444800000")
+        source.length = 0
+        self.assertEqual(run(*unfence).returncode, 0)
+        self.assertEqual(replica.config["transactionTimeOut"], "2345")
 
     def test_unfence_restores_the_noted_settings_until_the_switch(self):
         old, config = self.fence(switching=True), self.source.config

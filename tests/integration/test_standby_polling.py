@@ -109,6 +109,19 @@ class Polling(TwoSites):
         for cluster in self.second, third:
             self.assertNotIn("CUTOVER", cluster.cli("group", "list", expect=None))
 
+    @long_only
+    def test_a_mirror_that_runs_release_0_3_neither_shares_nor_lifts_anothers_fence(self):
+        self.open_sites(site(nodes=1, groups=2), site_of_0_3(2))
+        self.first.create_topic("T", 1)
+        self.manual.run("start")
+        with self.first.connect(A) as old:
+            for state in "fenced", "replaced":
+                call(old, "RAFTMQ_MIRROR_FENCE", state=state, owner=7)
+                self.assertIn("aborted", self.manual.run(f"cutover --yes -b {A}", (1,)))
+                self.wait_row(A, "its abort", lambda row: row["phase"] == "copying")
+                self.assertEqual(json.loads(call(old, "RAFTMQ_MIRROR_STATUS").body)["fence"], state)
+        self.manual.run(f"cutover --yes -b {B}")
+
     def drop_offsets_unseen(self, queues):
         """`queues` has a topic for each consumer group."""
         self.open_sites(site(nodes=1, groups=1), site(nodes=1, groups=1))

@@ -14,7 +14,7 @@ import unittest
 from pathlib import Path
 
 from apache import START_SECONDS
-from apache_sources import Masters, OldMaster, require
+from apache_sources import DLedgerGroup, Masters, OldMaster, require
 
 # isort: split
 from cluster import wait_for
@@ -89,10 +89,11 @@ class Case(unittest.TestCase):
         self.mirror.control("cutover")
         wait_for("the hold", lambda: self.setting("timerStopEnqueue") == "true", 120)
 
-    def stop_under_the_fence(self):
+    def stop_under_the_fence(self, clean_up=True):
         """A topic that raftmq rejects makes the cut-over abort, but only under the fence."""
         self.source.create_topic("Wide", 1025)
-        self.addCleanup(self.old.invoke, 215, {"topic": "Wide"})
+        if clean_up:
+            self.addCleanup(self.old.invoke, 215, {"topic": "Wide"})
         deadline_ms = now_ms() + 60000
         while self.setting("brokerRole") != "SLAVE":  # The fence lasts for half a second.
             self.assertLess(now_ms(), deadline_ms)
@@ -360,6 +361,45 @@ class Expired(Case):
     def test_5_5(self):
         require("5.5.0")
         self.migrate(Masters((GROUP,), settings=self.SMALL))
+
+
+@long_only
+class Electing(Case):
+    def setUp(self):
+        require("5.5.0")
+        self.source = self.enterContext(DLedgerGroup(settings={
+            **SETTINGS, "transactionCheckInterval": 500}))
+        super().setUp()
+
+    def setting(self, key):
+        return self.source.config(self.master)[key]
+
+    def test_a_master_that_is_elected_under_the_fence_repeats_no_commit(self):
+        source = self.source
+        self.master = source.master(GROUP)
+        source.create_topic("Paid", 1)
+        for server in source.running:
+            with source.connect(server) as replica:
+                wait_for("its metadata", lambda r=replica: b"Paid" in r.invoke(21).body, 120)
+        self.begin_cut_over()
+        send_half(self.old, "Paid", "open")
+        paid = send_half(self.old, "Paid", "paid")
+        node = self.stop_under_the_fence(clean_up=False)
+        # As a commit whose marker the fence has overtaken.
+        source.configure(self.master, brokerRole="SYNC_MASTER", transactionOpBatchInterval=600000)
+        decide(self.old, paid, COMMIT)
+        source.kill(self.master)
+        elected = self.enterContext(source.connect(GROUP))
+        self.assertEqual(source.config(source.master(GROUP))["transactionTimeOut"], "4102444800000")
+        node.send_signal(signal.SIGCONT)
+        self.mirror.control("abort")
+
+        def checked():  # Apache copies a half message for each check-back.
+            return keys(elected, HALF)[2:]
+
+        wait_for("check-backs", lambda: checked().count("open") > 1, 120)
+        self.assertNotIn("paid", checked())
+        self.assertEqual(keys(elected, "Paid"), ["paid"])
 
 
 class Growing(Case):

@@ -15,7 +15,9 @@ static void reply_rejected(struct broker *broker, const struct waiter *waiter,
     char remark[NAME_MAX_SIZE + 192] = "";
     const char *group = broker->group->name.text;
     const char *phase = mirror_phases[machine_mirror(broker->machine)->phase].name;
-    if (status == STATUS_EXISTS && mirror_follows_log(machine_mirror(broker->machine))) {
+    if (status == STATUS_EXISTS && operation != NULL && operation->mirror.action == MIRROR_FENCE) {
+        snprintf(remark, sizeof remark, "the cut-over of another mirror has fenced %s", group);
+    } else if (status == STATUS_EXISTS && mirror_follows_log(machine_mirror(broker->machine))) {
         snprintf(remark, sizeof remark,
                  "%s is the standby of another source; `raftmq migrate set` changes its addresses",
                  group);

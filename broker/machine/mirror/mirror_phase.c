@@ -284,8 +284,12 @@ static enum status fence(struct machine *machine, uint8_t to, uint64_t owner)
     if (mirror_phase_is_passive(mirror->phase)) {
         return STATUS_MIRRORING;
     }
+    // A mirror of release 0.3 names no owner, and would take any fence for its own.
+    if (to == FENCE_FENCED && owner == 0 && mirror->fence_owner > FENCE_OWNER_UNNAMED) {
+        return STATUS_EXISTS;
+    }
+    owner = owner == 0 ? FENCE_OWNER_UNNAMED : owner;
     if (changes_fence(mirror, to, has_owners ? owner : 0)) {
-        owner = owner == 0 ? FENCE_OWNER_UNNAMED : owner;
         mirror->fence = (enum mirror_fence)to;
         mirror->fence_owner = has_owners && to == FENCE_FENCED ? owner : 0;
     }

@@ -202,6 +202,14 @@ static enum task take_config(struct fence *fence, struct context *context,
     if (!ending && master != config_is(config, "brokerId", "0")) {
         return task_fail(context, "the source has changed its master");
     }
+    // A mirror of release 0.3 fences without a claim.
+    if (goal == GOAL_SURVEY && (config_is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100) ||
+                                config_is(config, FENCE_SENDS, FENCE_YEAR_2100))) {
+        return task_fail(context,
+                         "%s has the settings of another cut-over; if that mirror is gone for "
+                         "good, run `raftmq migrate unfence`",
+                         address);
+    }
     if (goal == GOAL_SURVEY) {
         fence->survey = fence->survey == NULL ? json_object() : fence->survey;
         json_object_set_new(fence->survey, address, old_values(config, master));

@@ -195,7 +195,7 @@ static bool save_outcomes(struct cutover *cutover)
 }
 
 /* For a stage that is overdue. Waiting helps only while the master's check-backs are held: an
- * operator may have lifted the fence, or a replica without one may have been elected. */
+ * operator may have lifted the fence, or a replica that missed it may have been elected. */
 static bool is_too_late(struct cutover *cutover)
 {
     struct context *context = cutover->context;

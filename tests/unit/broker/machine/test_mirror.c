@@ -222,15 +222,20 @@ static void test_a_fence_has_an_owner_from_level_4_on(void **state)
     expect_fence(FENCE_NONE, 7, FENCE_NONE, 0);
     expect_fence(FENCE_FENCED, 7, FENCE_FENCED, 7);
     expect_fence(FENCE_FENCED, 8, FENCE_FENCED, 7);
-    expect_fence(FENCE_FENCED, 0, FENCE_FENCED, 7);
+    // Release 0.3 names no owner, and would take any fence for its own.
+    const struct operation_mirror unnamed = {.action = MIRROR_FENCE, .to = FENCE_FENCED};
+    assert_int_equal(apply(OPERATION_MIRROR, unnamed).status, STATUS_EXISTS);
+    expect_fence(FENCE_NONE, 0, FENCE_FENCED, 7);
     expect_fence(FENCE_NONE, 8, FENCE_FENCED, 7);
     expect_fence(FENCE_NONE, 7, FENCE_NONE, 0);
     expect_fence(FENCE_FENCED, 0, FENCE_FENCED, FENCE_OWNER_UNNAMED);
     expect_fence(FENCE_NONE, 7, FENCE_FENCED, FENCE_OWNER_UNNAMED);
+    expect_fence(FENCE_FENCED, 0, FENCE_FENCED, FENCE_OWNER_UNNAMED);
+    expect_fence(FENCE_NONE, 0, FENCE_NONE, 0);
     expect_fence(FENCE_REPLACED, 8, FENCE_REPLACED, 0);
     expect_fence(FENCE_NONE, 8, FENCE_REPLACED, 0);
     expect_fence(FENCE_FENCED, 8, FENCE_REPLACED, 0);
-    expect_fence(FENCE_NONE, 0, FENCE_NONE, 0);
+    expect_fence(FENCE_NONE, 0, FENCE_REPLACED, 0);
 }
 
 static void test_the_cluster_record_does_not_delete_a_mirrored_topic(void **state)

@@ -1,4 +1,5 @@
 #include "common/remoting/names.h"
+#include "common/remoting/source_fence.h"
 #include "tests/support/test.h"
 #include "tests/unit/broker/mirror/mirror_world.h"
 
@@ -284,6 +285,20 @@ static void test_refuses_what_it_cannot_carry(void **state)
     world_free(world);
 }
 
+/* Release 0.3 leaves no claim. */
+static void test_refuses_a_source_that_another_cut_over_holds(void **state)
+{
+    (void)state;
+    struct world *world = prepared();
+    json_t *usual = json_incref(json_object_get(world->config, FENCE_CHECK_BACKS));
+    json_object_set_new(world->config, FENCE_CHECK_BACKS, json_string(FENCE_YEAR_2100));
+    cut_over(world);
+    assert_int_equal(world->config_writes, 0);
+    json_object_set_new(world->config, FENCE_CHECK_BACKS, usual);
+    expect_failure(world, "another cut-over");
+    world_free(world);
+}
+
 static void test_after_the_switch_only_changed_offsets_follow(void **state)
 {
     (void)state;
@@ -389,6 +404,7 @@ int main(void)
         cmocka_unit_test(test_a_difference_aborts_before_the_fence),
         cmocka_unit_test(test_verifies_a_queue_whose_beginning_the_source_has_dropped),
         cmocka_unit_test(test_refuses_what_it_cannot_carry),
+        cmocka_unit_test(test_refuses_a_source_that_another_cut_over_holds),
         cmocka_unit_test(test_after_the_switch_only_changed_offsets_follow),
         cmocka_unit_test(test_a_source_that_returns_after_a_promotion_is_retired),
         cmocka_unit_test(test_a_promotion_ends_any_step_of_a_cut_over_or_an_abort),
