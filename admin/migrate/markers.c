@@ -6,11 +6,10 @@
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
+#include "common/remoting/properties.h"
 #include "common/remoting/response_status.h"
 
-#include <stdlib.h>
-
-/* Only commits, retries and due delays are stored after sends have ended. */
+/* Only commits, retries and due delays are stored between the end of sends and the stop. */
 enum { TAIL_MAX = 16 * LAST_COMMITS };
 
 static const char what[] = "its last commits";
@@ -20,33 +19,26 @@ struct place {
     const char *topic; /* Borrows from the survey. */
 };
 
-/* The last messages of the commit log, the newest first. */
-struct tail {
+/* Reads a queue backwards. */
+struct cursor {
+    const char *topic; /* Borrows from the survey. */
+    size_t queue_id;
+    int64_t first;
+    int64_t end; /* Of the offsets that it has not read. */
     size_t count;
-    struct place at[TAIL_MAX + 1];
+    int64_t positions[LAST_COMMITS]; /* Read and not yet taken, the oldest first. */
 };
 
-static void tail_offer(struct tail *tail, struct place place)
-{
-    size_t at = tail->count;
-    for (; at > 0 && tail->at[at - 1].position < place.position; at--) {
-        tail->at[at] = tail->at[at - 1];
-    }
-    tail->at[at] = place;
-    tail->count += tail->count < TAIL_MAX;
-}
-
 /* A response ends with its index file, and has no body if that has expired. */
-static bool read_index(struct survey *survey, const char *topic, size_t queue_id, int64_t *offset,
-                       struct tail *tail)
+static bool read_index(struct survey *survey, struct cursor *cursor, int64_t *offset)
 {
     struct command request;
     struct cli_reply reply = {0};
     struct buf numbers = {0};
     buf_reserve(&numbers, 4 * (size_t)DECIMAL_SIZE_MAX);
     command_init_request(&request, REQUEST_QUERY_CONSUME_QUEUE, 1);
-    command_add(&request, "topic", slice_text(topic));
-    command_add_i64(&request, "queueId", (int64_t)queue_id, &numbers);
+    command_add(&request, "topic", slice_text(cursor->topic));
+    command_add_i64(&request, "queueId", (int64_t)cursor->queue_id, &numbers);
     command_add_i64(&request, "index", *offset, &numbers);
     command_add_i64(&request, "count", LAST_COMMITS, &numbers);
     bool known = survey_ask(survey, what, &request, &reply);
@@ -55,9 +47,10 @@ static bool read_index(struct survey *survey, const char *topic, size_t queue_id
     size_t count = 0;
     known = known && (json_is_object(body) || reply.command.body.size == 0 ||
                       survey_note(survey, what, &reply));
-    for (; count < json_array_size(entries) && count < LAST_COMMITS; count++) {
-        int64_t position = json_member_number(json_array_get(entries, count), "physicOffset");
-        tail_offer(tail, (struct place){position, topic});
+    for (; count < json_array_size(entries) && *offset + (int64_t)count < cursor->end; count++) {
+        ASSERT(cursor->count < LAST_COMMITS);
+        cursor->positions[cursor->count++] =
+            json_member_number(json_array_get(entries, count), "physicOffset");
     }
     *offset += count > 0 ? (int64_t)count : 1;
     json_decref(body);
@@ -66,24 +59,56 @@ static bool read_index(struct survey *survey, const char *topic, size_t queue_id
     return known;
 }
 
-static bool read_tail(struct survey *survey, struct tail *tail)
+static bool refill(struct survey *survey, struct cursor *cursor)
+{
+    int64_t from =
+        cursor->end - cursor->first > LAST_COMMITS ? cursor->end - LAST_COMMITS : cursor->first;
+    for (int64_t offset = from; offset < cursor->end;) {
+        if (!read_index(survey, cursor, &offset)) {
+            return false;
+        }
+    }
+    cursor->end = cursor->count == 0 ? cursor->first : from; // The rest has expired too.
+    return true;
+}
+
+static void put_cursors(const struct survey *survey, struct buf *cursors)
 {
     const char *topic;
     json_t *queues;
     json_object_foreach(survey->queues, topic, queues)
     {
         for (size_t id = 0; id < json_array_size(queues); id++) {
-            int64_t first = queue_first(json_array_get(queues, id));
-            int64_t next = queue_next(json_array_get(queues, id));
-            int64_t offset = next - first > LAST_COMMITS ? next - LAST_COMMITS : first;
-            while (offset < next) {
-                if (!read_index(survey, topic, id, &offset, tail)) {
-                    return false;
-                }
-            }
+            const json_t *queue = json_array_get(queues, id);
+            const struct cursor cursor = {.topic = topic,
+                                          .queue_id = id,
+                                          .first = queue_first(queue),
+                                          .end = queue_next(queue)};
+            buf_put(cursors, &cursor, sizeof cursor);
         }
     }
-    return true;
+}
+
+/* False at the beginning of the commit log, and after a trouble. */
+static bool take_newest(struct survey *survey, struct buf *cursors, struct place *out)
+{
+    struct cursor *all = (void *)cursors->data;
+    struct cursor *newest = NULL;
+    for (size_t i = 0; i < cursors->size / sizeof *all; i++) {
+        struct cursor *cursor = &all[i];
+        if (cursor->count == 0 && !refill(survey, cursor)) {
+            return false;
+        }
+        if (cursor->count > 0 &&
+            (newest == NULL || cursor->positions[cursor->count - 1] > out->position)) {
+            newest = cursor;
+            *out = (struct place){cursor->positions[cursor->count - 1], cursor->topic};
+        }
+    }
+    if (newest != NULL) {
+        newest->count--;
+    }
+    return newest != NULL;
 }
 
 /* The reply has no body if the message has expired. */
@@ -99,23 +124,38 @@ static bool view(struct survey *survey, struct place place, struct cli_reply *re
             survey_note(survey, what, reply));
 }
 
-bool markers_find(struct survey *survey, struct last_commits *commits)
+/* Whether a master that rejects sends may have stored it. */
+static bool needs_no_send(const struct message *message)
 {
-    struct tail *tail = mem_zalloc(sizeof *tail);
+    struct slice value;
+    return (message->sys_flag & SYS_FLAG_TRANSACTION_MASK) == SYS_FLAG_COMMIT ||
+           topic_group(message->topic).size > 0 ||
+           properties_find(message->properties, PROPERTY_REAL_TOPIC, &value) ||
+           properties_find(message->properties, PROPERTY_TIMER_OUT_MS, &value);
+}
+
+bool markers_find(struct survey *survey, int64_t stores_since_ms, struct last_commits *commits)
+{
+    struct buf cursors = {0};
     struct cli_reply reply = {0};
+    struct place place = {0};
     struct message message;
     size_t size;
+    size_t tail = 0; // Messages from before the stop.
     json_object_clear(survey->troubles);
     survey_read(survey, SURVEY_METADATA | SURVEY_QUEUES);
-    bool known = read_tail(survey, tail);
-    for (size_t i = 0; known && i < tail->count && commits->count < LAST_COMMITS; i++) {
-        known = view(survey, tail->at[i], &reply);
-        if (known && message_decode(reply.command.body, &message, &size) == STATUS_OK) {
+    put_cursors(survey, &cursors);
+    while (tail < TAIL_MAX && commits->count < LAST_COMMITS &&
+           take_newest(survey, &cursors, &place) && view(survey, place, &reply)) {
+        bool kept = message_decode(reply.command.body, &message, &size) == STATUS_OK;
+        if (kept) {
             last_commits_offer(commits, &message);
         }
+        tail += tail > 0 || !kept || message.store_time_ms < stores_since_ms ||
+                !needs_no_send(&message);
     }
     cli_reply_close(&reply);
-    free(tail);
+    buf_close(&cursors);
     return json_object_size(survey->troubles) == 0;
 }
 

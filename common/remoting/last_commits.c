@@ -22,7 +22,9 @@ static uint64_t fingerprint_of(const struct message *message, struct slice topic
 
 void last_commits_offer(struct last_commits *commits, const struct message *message)
 {
-    if ((message->sys_flag & SYS_FLAG_TRANSACTION_MASK) != SYS_FLAG_COMMIT) {
+    // A retry keeps the flag.
+    if ((message->sys_flag & SYS_FLAG_TRANSACTION_MASK) != SYS_FLAG_COMMIT ||
+        topic_group(message->topic).size > 0) {
         return;
     }
     struct last_commit *place = &commits->at[0];
@@ -38,7 +40,7 @@ void last_commits_offer(struct last_commits *commits, const struct message *mess
                                   fingerprint_of(message, message->topic, message->queue_id)};
 }
 
-/* A retry or a forwarded copy has the flag of a commit too, and may name any position. */
+/* A forwarded copy has the flag of a commit too, and may name any position. */
 static bool is_half_of(const struct message *half, const struct last_commit *commit)
 {
     int64_t queue_id;

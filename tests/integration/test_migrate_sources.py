@@ -263,6 +263,26 @@ class Plan(unittest.TestCase):
         self.assertEqual([fields["groupName"] for code, fields in source.requests if code == 207],
                          ["RAFTMQ_CUTOVER_1"])
 
+    def test_unfence_looks_behind_what_an_elected_master_has_stored(self):
+        source = self.source
+        self.fence()
+        source.config["brokerRole"] = "SYNC_MASTER"
+        source.topics, source.length = {"T": TOPIC}, 1200
+        half = {"UNIQ_KEY": "paid", "PGROUP": "P", "REAL_TOPIC": "T", "REAL_QID": "0"}
+        log = [stored("RMQ_SYS_TRANS_HALF_TOPIC", 0, 7, b"paid", half),
+               stored("T", 0, 0, b"paid", half, position=1, sys_flag=8)]
+        # A timer, a delay, and a retry, which keeps the flag of a commit.
+        kinds = ("T", "TIMER_OUT_MS", 0), ("T", "REAL_TOPIC", 0), ("%RETRY%G", "RETRY_TOPIC", 8)
+        for at, (topic, key, flag) in enumerate(kinds * 400, 2):
+            log.append(stored(topic, 0, at - 1, b"due", {key: "1"}, position=at, sys_flag=flag))
+        index = [{"physicOffset": at + 1} for at in range(source.length)]
+        source.overrides = {
+            321: lambda fields: {"queueData": index[int(fields["index"]):][:int(fields["count"])]},
+            33: lambda fields: log[int(fields["offset"])]}
+        self.assertEqual(run("unfence", "--yes", "--source", source.address).returncode, 0)
+        self.assertEqual([fields["msgId"] for code, fields in source.requests if code == 37],
+                         ["paid"])
+
     def test_unfence_refuses_if_it_cannot_read_the_last_commits(self):
         source = self.source
         self.fence()

@@ -263,7 +263,8 @@ class Aged(Case):
         self.cluster.cli("topic", "delete", "-b", GROUP, "Remade")
         self.manual.run("start")
         with self.cluster.connect(GROUP) as new:
-            wait_for("the copy", lambda: pull(new, "Remade", 0, 49).code == 0)
+            wait_for("the copy",
+                     lambda: pull(new, "Remade", 0, 49, group="TOOLS_CONSUMER").code == 0)
             self.assertEqual(essence(new, "Remade", 0), essence(self.old, "Remade", 0))
 
     def test_5_a_group_that_is_made_anew(self):
@@ -368,7 +369,7 @@ class Electing(Case):
     def setUp(self):
         require("5.5.0")
         self.source = self.enterContext(DLedgerGroup(settings={
-            **SETTINGS, "transactionCheckInterval": 500}))
+            **SETTINGS, "messageDelayLevel": "25s", "transactionCheckInterval": 500}))
         super().setUp()
 
     def setting(self, key):
@@ -378,9 +379,15 @@ class Electing(Case):
         source = self.source
         self.master = source.master(GROUP)
         source.create_topic("Paid", 1)
-        for server in source.running:
+
+        def has_topic(server):  # The third may not listen yet.
             with source.connect(server) as replica:
-                wait_for("its metadata", lambda r=replica: b"Paid" in r.invoke(21).body, 120)
+                return b"Paid" in replica.invoke(21).body
+
+        wait_for("their metadata", lambda: all(map(has_topic, source.running)), 120)
+        for _ in range(100):  # They come due at the elected master, behind the commit.
+            self.old.send(send_fields("Paid", 0, {"UNIQ_KEY": "due", "KEYS": "due", "DELAY": "1"}),
+                          b"due")
         self.begin_cut_over()
         send_half(self.old, "Paid", "open")
         paid = send_half(self.old, "Paid", "paid")
@@ -391,6 +398,7 @@ class Electing(Case):
         source.kill(self.master)
         elected = self.enterContext(source.connect(GROUP))
         self.assertEqual(source.config(source.master(GROUP))["transactionTimeOut"], "4102444800000")
+        wait_for("the delays", lambda: end_of(elected, "Paid") > 100, 120)
         node.send_signal(signal.SIGCONT)
         self.mirror.control("abort")
 
@@ -399,7 +407,7 @@ class Electing(Case):
 
         wait_for("check-backs", lambda: checked().count("open") > 1, 120)
         self.assertNotIn("paid", checked())
-        self.assertEqual(keys(elected, "Paid"), ["paid"])
+        self.assertEqual(keys(elected, "Paid").count("paid"), 1)
 
 
 class Growing(Case):

@@ -223,7 +223,7 @@ static enum task take_config(struct fence *fence, struct context *context,
         (goal == GOAL_HOLD && noted(context, "held") != NULL)) {
         put_changes(config, old, GOAL_HOLD, 0, &changes);
     }
-    bool hold_lifted = changes.size > 0;
+    bool hold_lifted = master && changes.size > 0; // The hold did not wait for a slow replica.
     put_changes(config, old, goal, (size_t)(member - fence->members), &changes);
     json_decref(old);
     call_reset(&member->call);

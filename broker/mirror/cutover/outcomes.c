@@ -1,11 +1,12 @@
 #include "broker/mirror/cutover/outcomes.h"
 #include "common/remoting/names.h"
 
-enum { PULLS_MAX = 16 };
+enum { PULLS_MAX = 16, CLOCK_MARGIN_MS = 60000, FENCING_MS = 1000 };
 
 void outcomes_close(struct outcomes *outcomes)
 {
     scan_close(&outcomes->scan);
+    call_reset(&outcomes->search);
     call_reset(&outcomes->view);
     call_reset(&outcomes->end);
     queue_list_close(&outcomes->queues);
@@ -18,10 +19,33 @@ static void keep_if_late(void *argument, const struct message *message)
     last_commits_offer(&outcomes->commits, message);
 }
 
-bool outcomes_find(struct outcomes *outcomes, struct context *context, struct copy *copy,
-                   int64_t since_ms)
+/* True when the entry's queue has been read, or is gone. */
+static bool read_queue(struct outcomes *outcomes, struct context *context, struct copy *copy,
+                       int64_t fenced_ms)
 {
-    struct queue_entry entry;
+    const struct slice topic = name_slice(&outcomes->entry.topic);
+    const int32_t id = outcomes->entry.queue_id;
+    const struct copy_queue *queue = copier_find(&copy->copier, topic, id);
+    if (!outcomes->scan.open && queue != NULL) {
+        int64_t fence = queue->swept_end;
+        // A master that was elected since stores any number of retries and due delays.
+        if (queue->swept_ms > fenced_ms + FENCING_MS &&
+            !scan_search(context, PART_CUTOVER, &outcomes->search, &context->master, topic, id,
+                         fenced_ms, &fence)) {
+            return false;
+        }
+        fence = fence < queue->swept_end ? fence : queue->swept_end;
+        scan_open(&outcomes->scan, &context->master_bulk, &outcomes->flow, queue->reader.topic, id,
+                  fence > LAST_COMMITS ? fence - LAST_COMMITS : 0, queue->swept_end);
+    }
+    call_reset(&outcomes->search);
+    return !outcomes->scan.open || scan_step(&outcomes->scan, context, PART_CUTOVER, keep_if_late,
+                                             outcomes) != TASK_WORKING;
+}
+
+bool outcomes_find(struct outcomes *outcomes, struct context *context, struct copy *copy,
+                   int64_t fenced_ms)
+{
     if (!outcomes->listed) {
         if (copy->metadata.rounds.completed == 0 ||
             !rounds_await(context, &copy->copier.sweeps, &outcomes->ticket)) {
@@ -29,26 +53,16 @@ bool outcomes_find(struct outcomes *outcomes, struct context *context, struct co
         }
         COPIER_FOREACH(queue, &copy->copier)
         {
-            if (queue->swept_ms >= since_ms) {
+            if (queue->swept_ms >= fenced_ms - CLOCK_MARGIN_MS) {
                 queue_list_add(&outcomes->queues, queue);
             }
         }
         outcomes->flow.slots_max = PULLS_MAX;
         outcomes->listed = true;
     }
-    while (outcomes->scan.open || queue_list_take(&outcomes->queues, &entry)) {
-        const struct copy_queue *queue =
-            outcomes->scan.open
-                ? NULL
-                : copier_find(&copy->copier, name_slice(&entry.topic), entry.queue_id);
-        if (queue != NULL) {
-            scan_open(&outcomes->scan, &context->master_bulk, &outcomes->flow, queue->reader.topic,
-                      entry.queue_id,
-                      queue->swept_end > LAST_COMMITS ? queue->swept_end - LAST_COMMITS : 0,
-                      queue->swept_end);
-        }
-        if (outcomes->scan.open && scan_step(&outcomes->scan, context, PART_CUTOVER, keep_if_late,
-                                             outcomes) == TASK_WORKING) {
+    while (outcomes->has_entry || queue_list_take(&outcomes->queues, &outcomes->entry)) {
+        outcomes->has_entry = !read_queue(outcomes, context, copy, fenced_ms);
+        if (outcomes->has_entry) {
             return false;
         }
         scan_close(&outcomes->scan);

@@ -10,6 +10,9 @@ struct outcomes {
     bool listed;
     uint64_t ticket;
     struct queue_list queues;
+    bool has_entry;
+    struct queue_entry entry; /* Taken from the list. */
+    struct call search;
     struct flow flow;
     struct scan scan;
     struct call view;
@@ -18,10 +21,10 @@ struct outcomes {
 };
 
 void outcomes_close(struct outcomes *outcomes);
-/* While the source is still fenced: looks in the queues that grew since `since_ms`, a wall time.
- * True when that is done. */
+/* While the source is still fenced: looks in the queues that grew around `fenced_ms`, a wall time,
+ * or later. True when that is done. */
 bool outcomes_find(struct outcomes *outcomes, struct context *context, struct copy *copy,
-                   int64_t since_ms);
+                   int64_t fenced_ms);
 /* When the source stores again, but before it checks back. True when that is done. */
 bool outcomes_mark(struct outcomes *outcomes, struct context *context);
 

@@ -6,7 +6,6 @@ enum {
     ROUTE_WAIT_MS = 3000,
     RETIRE_WAIT_MS = 30000,
     OUTCOMES_WAIT_MS = 5000, /* After so long, an abort reports why clients still wait. */
-    CLOCK_MARGIN_MS = 60000,
     GUARD_PERIOD_MS = 2000,
     FOLLOW_OFFSETS_MS = 120000, /* Four of the clients' route polls. */
 };
@@ -184,7 +183,7 @@ static bool save_outcomes(struct cutover *cutover)
     switch (cutover->stage) {
     case RESTORE_FIND:
         return outcomes_find(&cutover->outcomes, context, cutover->copy,
-                             json_get_i64(attempt_notes(cutover), "fencedMs", 0) - CLOCK_MARGIN_MS);
+                             json_get_i64(attempt_notes(cutover), "fencedMs", 0));
     case RESTORE_REOPEN:
         return fence_step(&cutover->fence, context, GOAL_REOPEN, true) != TASK_WORKING;
     case RESTORE_MARK:

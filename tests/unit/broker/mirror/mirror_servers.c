@@ -27,7 +27,7 @@ static struct name name_of(struct slice text)
 /* --- The source --------------------------------------------------------------------------- */
 
 /* No setting changes before the log has its old value. */
-static void update_config(struct world *world, struct slice text)
+static void update_config(struct world *world, json_t *config, struct slice text)
 {
     json_t *notes = json_loads(buf_text(&world->notes), 0, NULL);
     json_t *members = json_object_get(json_object_get(notes, "cutover"), "members");
@@ -38,9 +38,29 @@ static void update_config(struct world *world, struct slice text)
         const struct name key = name_of(text_split(&value, '='));
         ASSERT(json_object_get(old, key.text) != NULL || world->promoted);
         ASSERT(strcmp(key.text, "brokerId") != 0 || !mirror_phase_is_passive(world->phase));
-        json_object_set_new(world->config, key.text, json_string(name_of(value).text));
+        json_object_set_new(config, key.text, json_string(name_of(value).text));
     }
     json_decref(notes);
+}
+
+static void put_config(json_t *config, struct buf *body)
+{
+    const char *key;
+    json_t *value;
+    json_object_foreach(config, key, value)
+    {
+        buf_printf(body, "%s=%s\n", key, json_string_value(value));
+    }
+}
+
+void replica_serve(struct world *world, const struct command *request, struct buf *body)
+{
+    if (request->code == REQUEST_UPDATE_BROKER_CONFIG) {
+        update_config(world, world->replica, request->body);
+    } else {
+        ASSERT(request->code == REQUEST_GET_BROKER_CONFIG);
+        put_config(world->replica, body);
+    }
 }
 
 static void put_bounds(struct world *world, const struct command *request, struct buf *body)
@@ -102,8 +122,12 @@ static bool serve_table(struct world *world, int32_t code, struct buf *body)
     if (code == REQUEST_GET_BROKER_CLUSTER_INFO) {
         buf_printf(body,
                    "{\"brokerAddrTable\":{\"broker-a\":{\"cluster\":\"Old\",\"brokerName\":"
-                   "\"broker-a\",\"brokerAddrs\":{0:\"%s\"}}",
+                   "\"broker-a\",\"brokerAddrs\":{0:\"%s\"",
                    mirror_phase_is_passive(world->phase) ? SOURCE_ADDRESS : "127.0.0.1:1");
+        if (world->replica != NULL) {
+            buf_printf(body, ",1:\"127.0.0.1:%d\"", WORLD_REPLICA_PORT);
+        }
+        buf_put_text(body, "}}");
         if (world->other_broker != NULL) {
             buf_printf(body,
                        ",\"%s\":{\"cluster\":\"Old\",\"brokerName\":\"%s\","
@@ -142,10 +166,7 @@ static bool serve_table(struct world *world, int32_t code, struct buf *body)
                    "\"}}",
                    world->boot_ms, world->position);
     } else if (code == REQUEST_GET_BROKER_CONFIG) {
-        json_object_foreach(world->config, key, value)
-        {
-            buf_printf(body, "%s=%s\n", key, json_string_value(value));
-        }
+        put_config(world->config, body);
     } else {
         return false;
     }
@@ -189,7 +210,7 @@ void source_serve(struct world *world, const struct command *request, struct dra
         serve_by_index(world, request, response, body);
         break;
     case REQUEST_UPDATE_BROKER_CONFIG:
-        update_config(world, request->body);
+        update_config(world, world->config, request->body);
         break;
     case REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP:
         put_claim(world, request->body);

@@ -135,7 +135,7 @@ void world_free(struct world *world)
     }
     json_t *all[] = {world->config,  world->topics,     world->offsets,      world->home_topics,
                      world->carried, world->pops,       world->home_offsets, world->report,
-                     world->users,   world->home_users, world->claims};
+                     world->users,   world->home_users, world->claims,       world->replica};
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         json_decref(all[i]);
     }
@@ -160,14 +160,18 @@ static void serve(struct world *world, struct fake_request *request)
     struct draft response;
     struct buf body = {0};
     bool to_source = request->remote->port != HOME_PORT;
+    bool to_replica = request->remote->port == WORLD_REPLICA_PORT;
+    bool down = to_replica ? world->replica_down : to_source && world->source_down;
     world->served++;
-    world->loss = to_source && world->source_down ? LOSE_REQUEST : LOSE_NOTHING;
+    world->loss = down ? LOSE_REQUEST : LOSE_NOTHING;
     world->forged_body = NULL;
     if (world->before != NULL) {
         world->before(world, request->command, to_source);
     }
     draft_init(&response, RESPONSE_SUCCESS);
-    if (world->loss != LOSE_REQUEST) {
+    if (world->loss != LOSE_REQUEST && to_replica) {
+        replica_serve(world, request->command, &body);
+    } else if (world->loss != LOSE_REQUEST) {
         (to_source ? source_serve : home_serve)(world, request->command, &response, &body);
     }
     response.command.body = world->forged_body != NULL ? *world->forged_body : buf_slice(&body);

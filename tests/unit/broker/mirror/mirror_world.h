@@ -8,7 +8,7 @@
 
 #define WORLD_REVIVE_TOPIC "rmq_sys_REVIVE_LOG_Old"
 
-enum { WORLD_QUEUES_MAX = 2100, WORLD_WALL_MS = 1000000000 };
+enum { WORLD_QUEUES_MAX = 2100, WORLD_WALL_MS = 1000000000, WORLD_REPLICA_PORT = 5 };
 
 struct fake_queue {
     char topic[64];
@@ -54,6 +54,8 @@ struct world {
     bool source_down;
     struct fake_store source;
     json_t *config;
+    json_t *replica; /* The settings of a second server of the source; or NULL. */
+    bool replica_down;
     json_t *topics;  /* Name to queue count. */
     json_t *offsets; /* As its offsetTable. */
     int64_t level_offset;
@@ -112,9 +114,10 @@ const char *world_carried(const struct world *world);
 void world_add_pending(struct world *world);
 #define WORLD_PENDING "checked level open pop-new pop-open rolled timer"
 
-/* The two halves of the world. */
+/* The servers of the world. */
 void source_serve(struct world *world, const struct command *request, struct draft *response,
                   struct buf *body);
+void replica_serve(struct world *world, const struct command *request, struct buf *body);
 void home_serve(struct world *world, const struct command *request, struct draft *response,
                 struct buf *body);
 /* Pulls and searches; false for other requests. */

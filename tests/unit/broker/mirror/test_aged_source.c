@@ -435,6 +435,41 @@ static void test_or_until_an_operator_has_lifted_the_fence(void **state)
     assert_int_equal(world->phase, MIRROR_COPYING);
 }
 
+/* An election gives a master its role back, and with it the delays that are due. */
+static void test_an_abort_looks_behind_what_an_elected_master_has_stored(void **state)
+{
+    struct world *world = *state;
+    struct batch batch = {0};
+    abort_blindly(world, &batch);
+    json_object_set_new(world->config, "brokerRole", json_string("SYNC_MASTER"));
+    for (int i = 0; i < 200; i++) {
+        world_store(world, "T", 0, "REAL_TOPIC=T", "due");
+    }
+    world->before = commit_at_the_fence;
+    world_settle(world);
+    assert_string_equal(world_config(world, "transactionTimeOut"), "6000");
+}
+
+static void miss_the_hold(struct world *world, const struct command *request, bool to_source)
+{
+    (void)request;
+    (void)to_source;
+    world->replica_down =
+        world->fence_note.size > 0 && strstr(buf_text(&world->notes), "\"held\"") == NULL;
+}
+
+static void test_a_replica_that_missed_the_hold_gets_it_with_the_fence(void **state)
+{
+    struct world *world = *state;
+    world->replica = json_pack("{s:s, s:s, s:s}", "brokerId", "1", "brokerRole", "SLAVE",
+                               "enableDLegerCommitLog", "true");
+    json_object_update_missing(world->replica, world->config);
+    world->before = miss_the_hold;
+    expect_carried(world, "");
+    assert_true(json_equal(json_object_get(world->replica, "transactionTimeOut"),
+                           json_object_get(world->config, "transactionTimeOut")));
+}
+
 static void test_a_source_that_another_mirror_has_claimed_is_left_alone(void **state)
 {
     static const char *const rivals[] = {"RAFTMQ_CUTOVER_0", "RAFTMQ_CUTOVER_z"};
@@ -719,6 +754,8 @@ int main(void)
         TEST(test_an_abort_notes_the_commit_that_the_fence_overtook),
         TEST(test_an_abort_waits_until_it_can_read_the_last_commits),
         TEST(test_or_until_an_operator_has_lifted_the_fence),
+        TEST(test_a_replica_that_missed_the_hold_gets_it_with_the_fence),
+        TEST(test_an_abort_looks_behind_what_an_elected_master_has_stored),
         TEST(test_a_source_that_another_mirror_has_claimed_is_left_alone),
         TEST(test_a_cut_over_that_has_lost_its_claim_aborts),
         TEST(test_the_sources_nameserver_knows_how_to_undo_the_fence),
