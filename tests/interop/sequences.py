@@ -76,6 +76,7 @@ class Session:
         self.connection, self.broker = connection, broker
         self.locked = []
         self.joined = []
+        self.deleted = set()
 
     def ask(self, code, step, body=b"", **fields):
         return call(
@@ -116,7 +117,8 @@ class Session:
         ).code
 
     def delete_topic(self, step):
-        """Members that outlive their topic are left to CORNERS."""
+        """Members and readers that outlive their topic are left to CORNERS."""
+        self.deleted.add(step.topic)
         self.unlock_all()
         while self.joined:
             self.leave(self.joined.pop())
@@ -165,6 +167,8 @@ class Session:
         return codes
 
     def pull(self, step, **fields):
+        if step.topic in self.deleted and step.number > 0:
+            step = step._replace(group="TOOLS_CONSUMER")
         frame = self.ask(
             11,
             step,

@@ -2,6 +2,7 @@
 #include "client/include/raftmq.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/message.h"
+#include "common/remoting/names.h"
 #include "tests/sim/cluster/sim_audit.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger.h"
@@ -75,10 +76,11 @@ static size_t pull(const struct ledger_group *group, const char *address,
     snprintf(texts[0], sizeof texts[0], "%d", queue->queue_id);
     snprintf(texts[1], sizeof texts[1], "%" PRId64, offset);
     const struct raftmq_property fields[FIELDS] = {
-        {"consumerGroup", "AUDIT"}, {"topic", queue->topic.text}, {"queueId", texts[0]},
-        {"queueOffset", texts[1]},  {"maxMsgNums", "32"},         {"sysFlag", "4"},
-        {"commitOffset", "0"},      {"subscription", "*"},        {"suspendTimeoutMillis", "0"},
-        {"subVersion", "0"},
+        {"consumerGroup", GROUP_TOOLS}, {"topic", queue->topic.text},
+        {"queueId", texts[0]},          {"queueOffset", texts[1]},
+        {"maxMsgNums", "32"},           {"sysFlag", "4"},
+        {"commitOffset", "0"},          {"subscription", "*"},
+        {"suspendTimeoutMillis", "0"},  {"subVersion", "0"},
     };
     for (int i = 0; i < TRIES; i++) {
         size_t retained = ledger_next_retained(queue, (size_t)offset);

@@ -112,7 +112,7 @@ static void and_a_member_that_had_an_offset(void **state)
     assert_int_equal(pull("0", 0), 15);
 }
 
-/* As raftmq_pull() of release 0.3 does. Without an offset, its group may be any tool's. */
+/* As raftmq_pull() does. */
 static void and_one_that_neither_joins_nor_waits(void **state)
 {
     (void)state;
@@ -120,7 +120,7 @@ static void and_one_that_neither_joins_nor_waits(void **state)
     delete_topic();
     send_some("", 15);
     send_pull(consumer, 1, "10", "4", "*");
-    assert_int_equal(next_offset(0), 15);
+    assert_int_equal(next_offset(OFFSET_MOVED), 0);
     commit("2");
     send_pull(consumer, 1, "10", "4", "*");
     assert_int_equal(next_offset(OFFSET_MOVED), 2);
