@@ -8,8 +8,6 @@
 #include "common/remoting/extension.h"
 #include "common/remoting/source_fence.h"
 
-enum { CLOCK_MARGIN_MS = 60000 };
-
 struct unfence_options {
     struct source_options source;
     struct side_choice choice;
@@ -26,7 +24,7 @@ struct rescue {
     json_t *rows;
 };
 
-static const char *const unprinted[] = {"changes", "stopped", "master", "storesSinceMs", "owner"};
+static const char *const unprinted[] = {"changes", "stopped", "master", "since", "owner"};
 
 /* --- The note ----------------------------------------------------------------------------- */
 
@@ -60,13 +58,6 @@ static struct note read_note(struct rescue *rescue, const char *broker)
         cli_reply_close(&reply);
     }
     return note;
-}
-
-/* A time before the note by any server's clock; 0 without a note. */
-static json_int_t noted_ms(const struct note *note)
-{
-    json_int_t time_ms = json_member_number(note->json, "timeMs");
-    return time_ms > CLOCK_MARGIN_MS ? time_ms - CLOCK_MARGIN_MS : 0;
 }
 
 static bool is_switching(const struct note *note)
@@ -175,17 +166,17 @@ static enum cli_exit plan_server(struct rescue *rescue, const char *broker, cons
     // Its old role may be back already, by a rescue or an abort that did not finish.
     bool stopped =
         is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100) && is(config, FENCE_SENDS, FENCE_YEAR_2100);
-    json_int_t stores_since_ms = is(config, FENCE_ROLE, "SLAVE") ? INT64_MAX : noted_ms(note);
-    json_array_append_new(rescue->rows,
-                          json_pack("{s:s, s:s, s:s, s:o, s:o, s:b, s:b, s:I}", "broker", broker,
-                                    "address", address, "result",
-                                    config == NULL ? "unreachable"
-                                    : fenced       ? "fenced"
-                                                   : "not fenced",
-                                    "settings", one_line(changes), "changes", changes, "stopped",
-                                    stopped, "master",
-                                    is(config, "brokerName", broker) && is(config, "brokerId", "0"),
-                                    "storesSinceMs", stores_since_ms));
+    json_int_t since =
+        is(config, FENCE_ROLE, "SLAVE") ? INT64_MAX : json_member_number(note->json, "position");
+    json_array_append_new(
+        rescue->rows,
+        json_pack("{s:s, s:s, s:s, s:o, s:o, s:b, s:b, s:I}", "broker", broker, "address", address,
+                  "result",
+                  config == NULL ? "unreachable"
+                  : fenced       ? "fenced"
+                                 : "not fenced",
+                  "settings", one_line(changes), "changes", changes, "stopped", stopped, "master",
+                  is(config, "brokerName", broker) && is(config, "brokerId", "0"), "since", since));
     code = code == CLI_UNREACHABLE ? CLI_OK : code;
     if (fenced && is(config, "brokerPermission", "0")) {
         code = cli_fail(rescue->cli, CLI_FAILED,
@@ -334,13 +325,12 @@ static bool has_free_master(const struct rescue *rescue, const char *broker)
 static enum cli_exit send_changes(struct rescue *rescue, struct survey *survey, const json_t *row)
 {
     const json_t *changes = json_object_get(row, "changes");
-    struct last_commits commits = {0};
+    struct last_commits commits = {.since = json_member_number(row, "since")};
     bool stopped = json_is_true(json_object_get(row, "stopped"));
     // A replica may be elected, so it waits until a master has written the markers.
-    bool sure =
-        !stopped || (json_is_true(json_object_get(row, "master"))
-                         ? markers_find(survey, json_member_number(row, "storesSinceMs"), &commits)
-                         : has_free_master(rescue, survey->name));
+    bool sure = !stopped || (json_is_true(json_object_get(row, "master"))
+                                 ? markers_find(survey, &commits)
+                                 : has_free_master(rescue, survey->name));
     enum cli_exit code = sure ? CLI_OK : doubt_commits(rescue, survey);
     for (size_t i = 0; code == CLI_OK && i < json_array_size(changes); i++) {
         const char *lines = json_string_value(json_array_get(changes, i));
@@ -355,6 +345,7 @@ static enum cli_exit send_changes(struct rescue *rescue, struct survey *survey, 
         }
         cli_reply_close(&reply);
     }
+    last_commits_close(&commits);
     return code;
 }
 

@@ -134,7 +134,7 @@ static bool needs_no_send(const struct message *message)
            properties_find(message->properties, PROPERTY_TIMER_OUT_MS, &value);
 }
 
-bool markers_find(struct survey *survey, int64_t stores_since_ms, struct last_commits *commits)
+bool markers_find(struct survey *survey, struct last_commits *commits)
 {
     struct buf cursors = {0};
     struct cli_reply reply = {0};
@@ -145,18 +145,20 @@ bool markers_find(struct survey *survey, int64_t stores_since_ms, struct last_co
     json_object_clear(survey->troubles);
     survey_read(survey, SURVEY_METADATA | SURVEY_QUEUES);
     put_cursors(survey, &cursors);
-    while (tail < TAIL_MAX && commits->count < LAST_COMMITS &&
+    while (tail < TAIL_MAX && commits->early_count < LAST_COMMITS && !commits->overflowed &&
            take_newest(survey, &cursors, &place) && view(survey, place, &reply)) {
         bool kept = message_decode(reply.command.body, &message, &size) == STATUS_OK;
         if (kept) {
             last_commits_offer(commits, &message);
         }
-        tail += tail > 0 || !kept || message.store_time_ms < stores_since_ms ||
-                !needs_no_send(&message);
+        tail += tail > 0 || !kept || place.position <= commits->since || !needs_no_send(&message);
+        if (tail > 0 && place.position > commits->since) {
+            commits->since = place.position; // Sends had not ended yet.
+        }
     }
     cli_reply_close(&reply);
     buf_close(&cursors);
-    return json_object_size(survey->troubles) == 0;
+    return json_object_size(survey->troubles) == 0 && !commits->overflowed;
 }
 
 bool markers_write(struct survey *survey, const struct last_commits *commits)

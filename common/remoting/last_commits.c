@@ -6,6 +6,8 @@
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 
+#include <stdlib.h>
+
 static struct slice text_of(const struct message *message, const char *name)
 {
     struct slice value;
@@ -20,6 +22,30 @@ static uint64_t fingerprint_of(const struct message *message, struct slice topic
     return map_hash(slice_of(parts, sizeof parts));
 }
 
+void last_commits_close(struct last_commits *commits)
+{
+    free(commits->at);
+    *commits = (struct last_commits){0};
+}
+
+/* NULL if it is not kept. */
+static struct last_commit *place_of(struct last_commits *commits, int64_t position)
+{
+    if (position > commits->since) {
+        commits->overflowed |= commits->count - commits->early_count == LATE_COMMITS_MAX;
+        return commits->overflowed ? NULL : &commits->at[commits->count++];
+    }
+    if (commits->early_count < LAST_COMMITS) {
+        commits->at[commits->count++] = commits->at[commits->early_count];
+        return &commits->at[commits->early_count++];
+    }
+    struct last_commit *oldest = &commits->at[0];
+    for (size_t i = 1; i < LAST_COMMITS; i++) {
+        oldest = commits->at[i].position < oldest->position ? &commits->at[i] : oldest;
+    }
+    return oldest->position < position ? oldest : NULL;
+}
+
 void last_commits_offer(struct last_commits *commits, const struct message *message)
 {
     // A retry keeps the flag.
@@ -27,17 +53,14 @@ void last_commits_offer(struct last_commits *commits, const struct message *mess
         topic_group(message->topic).size > 0) {
         return;
     }
-    struct last_commit *place = &commits->at[0];
-    for (size_t i = 1; i < commits->count; i++) {
-        place = commits->at[i].position < place->position ? &commits->at[i] : place;
+    if (commits->at == NULL) {
+        commits->at = mem_zalloc((LAST_COMMITS + LATE_COMMITS_MAX) * sizeof *commits->at);
     }
-    if (commits->count < LAST_COMMITS) {
-        place = &commits->at[commits->count++];
-    } else if (place->position > message->physical_offset) {
-        return;
+    struct last_commit *place = place_of(commits, message->physical_offset);
+    if (place != NULL) {
+        *place = (struct last_commit){message->physical_offset, message->prepared_offset,
+                                      fingerprint_of(message, message->topic, message->queue_id)};
     }
-    *place = (struct last_commit){message->physical_offset, message->prepared_offset,
-                                  fingerprint_of(message, message->topic, message->queue_id)};
 }
 
 /* A forwarded copy has the flag of a commit too, and may name any position. */

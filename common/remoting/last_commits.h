@@ -8,8 +8,10 @@
 #include "common/remoting/command.h"
 #include "common/remoting/message.h"
 
-/* Sends ended well before the fence, so few commits came in its last moments. */
-enum { LAST_COMMITS = 64 };
+enum {
+    LAST_COMMITS = 64,        /* Of those before `since`: a marker may have been slow. */
+    LATE_COMMITS_MAX = 65536, /* Of those behind it. */
+};
 
 struct last_commit {
     int64_t position;
@@ -17,13 +19,20 @@ struct last_commit {
     uint64_t fingerprint; /* Of what it shares with its half message. */
 };
 
-/* Zeroed: empty. */
+/* Zeroed, it is empty. Set `since` before the first offer. */
 struct last_commits {
+    /* A position that the commit log had reached before the stop. A master that has got its role
+     * back stores any number of messages behind the commit that the stop overtook, and no clock
+     * tells them apart. INT64_MAX for a master that has stood still since. */
+    int64_t since;
+    size_t early_count; /* These come first. */
     size_t count;
-    struct last_commit at[LAST_COMMITS];
+    bool overflowed;
+    struct last_commit *at; /* Owned. */
 };
 
-/* Keeps the message if it is a commit, and among the last of those offered. */
+void last_commits_close(struct last_commits *commits);
+/* Keeps the message if it is a commit behind `since`, or among the last before it. */
 void last_commits_offer(struct last_commits *commits, const struct message *message);
 
 /* `stored` is what the broker has at the commit's half position. False if that is not its half

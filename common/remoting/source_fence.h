@@ -3,8 +3,9 @@
  *
  * Before the engine changes any, it puts a note into the key-value configuration of the source's
  * nameservers, under FENCE_NAMESPACE and the broker's name, so that the fence can be undone without
- * raftmq: {"timeMs", "switching", "members": {address: {key: old value}}}. With "switching", the
- * broker group may have begun to serve. Pure; any thread. */
+ * raftmq: {"timeMs", "position", "switching", "members": {address: {key: old value}}}. "position"
+ * is the `since` of last_commits.h. With "switching", the broker group may have begun to serve.
+ * Pure; any thread. */
 #ifndef COMMON_REMOTING_SOURCE_FENCE_H
 #define COMMON_REMOTING_SOURCE_FENCE_H
 

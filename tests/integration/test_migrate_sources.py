@@ -239,7 +239,7 @@ class Plan(unittest.TestCase):
         config = self.source.config
         config |= dict.fromkeys(old, "4102444800000")
         config |= {"brokerName": "old", "brokerId": "0", "brokerRole": "SLAVE"}
-        self.source.note = {"timeMs": 1, "switching": switching,
+        self.source.note = {"timeMs": 1 << 50, "position": 0, "switching": switching,
                             "members": {self.source.address: old}}
         return old
 
@@ -264,15 +264,17 @@ class Plan(unittest.TestCase):
                          ["RAFTMQ_CUTOVER_1"])
 
     def test_unfence_looks_behind_what_an_elected_master_has_stored(self):
+        """Its clock is behind that of the note."""
         source = self.source
         self.fence()
         source.config["brokerRole"] = "SYNC_MASTER"
-        source.topics, source.length = {"T": TOPIC}, 1200
+        source.topics, source.length = {"T": TOPIC}, 1601
         half = {"UNIQ_KEY": "paid", "PGROUP": "P", "REAL_TOPIC": "T", "REAL_QID": "0"}
         log = [stored("RMQ_SYS_TRANS_HALF_TOPIC", 0, 7, b"paid", half),
                stored("T", 0, 0, b"paid", half, position=1, sys_flag=8)]
-        # A timer, a delay, and a retry, which keeps the flag of a commit.
-        kinds = ("T", "TIMER_OUT_MS", 0), ("T", "REAL_TOPIC", 0), ("%RETRY%G", "RETRY_TOPIC", 8)
+        # A timer, a delay, a retry, which keeps the flag of a commit, and a slow transaction.
+        kinds = (("T", "TIMER_OUT_MS", 0), ("T", "REAL_TOPIC", 0), ("%RETRY%G", "RETRY_TOPIC", 8),
+                 ("T", "PGROUP", 8))
         for at, (topic, key, flag) in enumerate(kinds * 400, 2):
             log.append(stored(topic, 0, at - 1, b"due", {key: "1"}, position=at, sys_flag=flag))
         index = [{"physicOffset": at + 1} for at in range(source.length)]

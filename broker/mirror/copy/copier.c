@@ -491,6 +491,22 @@ void copier_step(struct copier *copier, struct context *context, bool throttled)
     step_catch_up(copier, context);
 }
 
+struct source_reach copier_reach(struct copier *copier, const struct context *context)
+{
+    struct source_reach reach = {0};
+    int64_t now_ms = (int64_t)clock_wall_ms(context->ports->clock);
+    COPIER_FOREACH(queue, copier)
+    {
+        if (queue->reader.position > reach.position) {
+            reach.position = queue->reader.position;
+        }
+        if (queue->swept_ms > reach.time_ms && queue->swept_ms != INT64_MAX) {
+            reach.time_ms = queue->swept_ms < now_ms ? queue->swept_ms : now_ms;
+        }
+    }
+    return reach;
+}
+
 struct copy_lag copier_lag(struct copier *copier, const struct context *context)
 {
     struct copy_lag lag = {0};

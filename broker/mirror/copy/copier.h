@@ -33,7 +33,7 @@ struct copy_queue {
     int64_t goal;        /* Of the catch-up that is under way; 0: reached. */
     int64_t swept_first; /* At the source, by the last sweep. */
     int64_t swept_end;
-    int64_t swept_ms; /* The store time of its last message there. */
+    int64_t swept_ms; /* The store time of its last message there; INT64_MAX: unknown. */
     bool unproven;    /* Nothing is copied until continuity.h has compared what is here. */
     uint64_t changes; /* Those of the source, when that was last done. */
     int64_t mark;     /* The source's end at mark_ms, which measures the lag. */
@@ -127,6 +127,12 @@ void copier_diverge(struct copier *copier, struct context *context, struct copy_
 
 /* `throttled`: ask the source for no more messages now. */
 void copier_step(struct copier *copier, struct context *context, bool throttled);
+/* What the source had reached before now; 0 where nothing is known. Visits every queue. */
+struct source_reach {
+    int64_t position; /* In its commit log. */
+    int64_t time_ms;  /* By its clock and by this one, since either may be wrong. */
+};
+struct source_reach copier_reach(struct copier *copier, const struct context *context);
 /* Visits every queue. */
 struct copy_lag copier_lag(struct copier *copier, const struct context *context);
 

@@ -67,9 +67,9 @@ struct cutover {
     struct buf after;
     struct carrier carrier;
     /* Of the attempt. */
-    uint64_t round_ms;     /* When the last round of preparation began, */
-    int64_t round_wall_ms; /* also by the wall clock, */
-    uint64_t catch_up_ms;  /* and how long its catch-up took. */
+    uint64_t round_ms;      /* When the last round of preparation began, */
+    int64_t round_store_ms; /* also as a store time of the source, */
+    uint64_t catch_up_ms;   /* and how long its catch-up took. */
     unsigned rounds;
     struct host inspected;
     uint64_t held_until_ms; /* The hold has taken effect by then; 0: there is none yet. */

@@ -17,10 +17,11 @@ static void send_all(struct fence_note *note, struct context *context, struct so
                      enum note_kind kind)
 {
     struct buf text = {0};
-    json_t *value =
-        json_pack("{s:I, s:b, s:O?}", "timeMs", (json_int_t)clock_wall_ms(context->ports->clock),
-                  "switching", kind == NOTE_SWITCHING, "members",
-                  json_object_get(json_object_get(context->notes, "cutover"), "members"));
+    const json_t *attempt = json_object_get(context->notes, "cutover");
+    json_t *value = json_pack(
+        "{s:I, s:O?, s:b, s:O?}", "timeMs", (json_int_t)clock_wall_ms(context->ports->clock),
+        "position", json_object_get(attempt, "position"), "switching", kind == NOTE_SWITCHING,
+        "members", json_object_get(attempt, "members"));
     json_append(value, &text);
     for (size_t i = 0; i < source->nameservers.count; i++) {
         struct draft draft;

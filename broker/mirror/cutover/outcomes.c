@@ -1,14 +1,14 @@
 #include "broker/mirror/cutover/outcomes.h"
 #include "common/remoting/names.h"
 
-enum { PULLS_MAX = 16, CLOCK_MARGIN_MS = 60000, FENCING_MS = 1000 };
+enum { PULLS_MAX = 16, CLOCK_MARGIN_MS = 60000, WINDOW_MAX = 4096 };
 
 void outcomes_close(struct outcomes *outcomes)
 {
     scan_close(&outcomes->scan);
-    call_reset(&outcomes->search);
     call_reset(&outcomes->view);
     call_reset(&outcomes->end);
+    last_commits_close(&outcomes->commits);
     queue_list_close(&outcomes->queues);
     *outcomes = (struct outcomes){0};
 }
@@ -16,58 +16,83 @@ void outcomes_close(struct outcomes *outcomes)
 static void keep_if_late(void *argument, const struct message *message)
 {
     struct outcomes *outcomes = argument;
+    outcomes->early_count += message->physical_offset <= outcomes->commits.since;
     last_commits_offer(&outcomes->commits, message);
 }
 
-/* True when the entry's queue has been read, or is gone. */
-static bool read_queue(struct outcomes *outcomes, struct context *context, struct copy *copy,
-                       int64_t fenced_ms)
+/* True when the entry's queue has been read back to before the fence, or is gone. */
+static bool read_queue(struct outcomes *outcomes, struct context *context, struct copy *copy)
 {
-    const struct slice topic = name_slice(&outcomes->entry.topic);
-    const int32_t id = outcomes->entry.queue_id;
-    const struct copy_queue *queue = copier_find(&copy->copier, topic, id);
-    if (!outcomes->scan.open && queue != NULL) {
-        int64_t fence = queue->swept_end;
-        // A master that was elected since stores any number of retries and due delays.
-        if (queue->swept_ms > fenced_ms + FENCING_MS &&
-            !scan_search(context, PART_CUTOVER, &outcomes->search, &context->master, topic, id,
-                         fenced_ms, &fence)) {
+    const struct copy_queue *queue =
+        copier_find(&copy->copier, name_slice(&outcomes->entry.topic), outcomes->entry.queue_id);
+    if (queue != NULL && outcomes->window == 0) {
+        outcomes->unread_end = queue->swept_end;
+        outcomes->window = LAST_COMMITS;
+    }
+    while (queue != NULL) {
+        if (!outcomes->scan.open) {
+            int64_t end = outcomes->unread_end;
+            if (end <= queue->swept_first || outcomes->early_count >= LAST_COMMITS) {
+                break;
+            }
+            outcomes->window *= outcomes->window < WINDOW_MAX ? 2 : 1;
+            outcomes->unread_end = end > outcomes->window ? end - outcomes->window : 0;
+            scan_open(&outcomes->scan, &context->master_bulk, &outcomes->flow, queue->reader.topic,
+                      outcomes->entry.queue_id, outcomes->unread_end, end);
+        }
+        if (scan_step(&outcomes->scan, context, PART_CUTOVER, keep_if_late, outcomes) ==
+            TASK_WORKING) {
             return false;
         }
-        fence = fence < queue->swept_end ? fence : queue->swept_end;
-        scan_open(&outcomes->scan, &context->master_bulk, &outcomes->flow, queue->reader.topic, id,
-                  fence > LAST_COMMITS ? fence - LAST_COMMITS : 0, queue->swept_end);
+        if (outcomes->scan.moved) {
+            break;
+        }
+        scan_close(&outcomes->scan);
     }
-    call_reset(&outcomes->search);
-    return !outcomes->scan.open || scan_step(&outcomes->scan, context, PART_CUTOVER, keep_if_late,
-                                             outcomes) != TASK_WORKING;
+    scan_close(&outcomes->scan);
+    outcomes->window = 0;
+    outcomes->early_count = 0;
+    return true;
+}
+
+static void list_queues(struct outcomes *outcomes, const struct context *context, struct copy *copy,
+                        const json_t *attempt)
+{
+    struct host fenced;
+    // Another master has another clock.
+    bool same = host_parse(json_get_text(attempt, "master"), &fenced) == STATUS_OK &&
+                host_equals(fenced, context->master.host);
+    int64_t quiet_ms = same ? json_get_i64(attempt, "storedMs", 0) - CLOCK_MARGIN_MS : INT64_MIN;
+    outcomes->commits.since = json_get_i64(attempt, "position", INT64_MAX);
+    COPIER_FOREACH(queue, &copy->copier)
+    {
+        bool grew = queue->swept_ms >= quiet_ms || queue->cursor < queue->swept_end ||
+                    queue->reader.position > outcomes->commits.since;
+        if (grew && topic_group(queue->reader.topic).size == 0) {
+            queue_list_add(&outcomes->queues, queue);
+        }
+    }
+    outcomes->flow.slots_max = PULLS_MAX;
+    outcomes->listed = true;
 }
 
 bool outcomes_find(struct outcomes *outcomes, struct context *context, struct copy *copy,
-                   int64_t fenced_ms)
+                   const json_t *attempt)
 {
     if (!outcomes->listed) {
         if (copy->metadata.rounds.completed == 0 ||
             !rounds_await(context, &copy->copier.sweeps, &outcomes->ticket)) {
             return false;
         }
-        COPIER_FOREACH(queue, &copy->copier)
-        {
-            if (queue->swept_ms >= fenced_ms - CLOCK_MARGIN_MS) {
-                queue_list_add(&outcomes->queues, queue);
-            }
-        }
-        outcomes->flow.slots_max = PULLS_MAX;
-        outcomes->listed = true;
+        list_queues(outcomes, context, copy, attempt);
     }
     while (outcomes->has_entry || queue_list_take(&outcomes->queues, &outcomes->entry)) {
-        outcomes->has_entry = !read_queue(outcomes, context, copy, fenced_ms);
+        outcomes->has_entry = !read_queue(outcomes, context, copy);
         if (outcomes->has_entry) {
             return false;
         }
-        scan_close(&outcomes->scan);
     }
-    return true;
+    return !outcomes->commits.overflowed;
 }
 
 /* True when the call has ended in a way that asking again would not change. */

@@ -12,7 +12,9 @@ struct outcomes {
     struct queue_list queues;
     bool has_entry;
     struct queue_entry entry; /* Taken from the list. */
-    struct call search;
+    int64_t unread_end;       /* That queue is read backwards, and has been from here on. */
+    int64_t window;           /* Offsets that the last scan took. */
+    size_t early_count;       /* Messages in it that preceded the fence. */
     struct flow flow;
     struct scan scan;
     struct call view;
@@ -21,10 +23,10 @@ struct outcomes {
 };
 
 void outcomes_close(struct outcomes *outcomes);
-/* While the source is still fenced: looks in the queues that grew around `fenced_ms`, a wall time,
- * or later. True when that is done. */
+/* While the source is still fenced: looks behind the "position" that the attempt's notes have, in
+ * the queues that grew around their "storedMs" or later. True when that is done. */
 bool outcomes_find(struct outcomes *outcomes, struct context *context, struct copy *copy,
-                   int64_t fenced_ms);
+                   const json_t *attempt);
 /* When the source stores again, but before it checks back. True when that is done. */
 bool outcomes_mark(struct outcomes *outcomes, struct context *context);
 

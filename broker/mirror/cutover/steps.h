@@ -6,7 +6,8 @@
 #include "broker/mirror/cutover/cutover.h"
 
 /* The notes' "cutover", or NULL; beside what fence.h names, it has bootMs, noted, verifiedMs,
- * claiming, claimed, fencedMs, owner, decidedMs, takeOver and retired. */
+ * claiming, claimed, position, storedMs, closed, fencedMs, owner, decidedMs, takeOver and retired.
+ */
 json_t *attempt_notes(const struct cutover *cutover);
 void attempt_note(struct cutover *cutover, const char *key, int64_t value);
 /* Before the source is stopped. */

@@ -182,8 +182,7 @@ static bool save_outcomes(struct cutover *cutover)
     struct context *context = cutover->context;
     switch (cutover->stage) {
     case RESTORE_FIND:
-        return outcomes_find(&cutover->outcomes, context, cutover->copy,
-                             json_get_i64(attempt_notes(cutover), "fencedMs", 0));
+        return outcomes_find(&cutover->outcomes, context, cutover->copy, attempt_notes(cutover));
     case RESTORE_REOPEN:
         return fence_step(&cutover->fence, context, GOAL_REOPEN, true) != TASK_WORKING;
     case RESTORE_MARK:

@@ -146,7 +146,7 @@ enum task run_catch_up(struct cutover *cutover)
             return TASK_WORKING;
         }
         cutover->round_ms = context->now_ms;
-        cutover->round_wall_ms = attempt_wall_ms(cutover);
+        cutover->round_store_ms = copier_reach(&cutover->copy->copier, context).time_ms;
         return step_advance(cutover, true);
     }
     // What was compared holds only while this master runs.
@@ -191,7 +191,7 @@ enum task run_scan(struct cutover *cutover)
     if ((!quick && cutover->held_until_ms == 0) || context->now_ms < cutover->held_until_ms) {
         return step_enter(cutover, CUTOVER_CATCH_UP);
     }
-    attempt_note(cutover, "verifiedMs", cutover->round_wall_ms - CLOCK_MARGIN_MS);
+    attempt_note(cutover, "verifiedMs", cutover->round_store_ms - CLOCK_MARGIN_MS);
     attempt_note_fence(cutover);
     return step_enter(cutover, CUTOVER_STOP);
 }
@@ -208,9 +208,21 @@ static uint64_t longer(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+/* Only before the stop: an abort looks for commits from there on. */
+static void note_reach(struct cutover *cutover)
+{
+    const struct source_reach reach = copier_reach(&cutover->copy->copier, cutover->context);
+    int64_t known = json_get_i64(attempt_notes(cutover), "position", cutover->position);
+    attempt_note(cutover, "position", reach.position > known ? reach.position : known);
+    attempt_note(cutover, "storedMs", reach.time_ms);
+}
+
 enum task run_hold(struct cutover *cutover)
 {
     struct context *context = cutover->context;
+    if (json_object_get(attempt_notes(cutover), "position") == NULL) {
+        note_reach(cutover);
+    }
     if (cutover->stage == 0) {
         enum task task =
             fence_note_step(&cutover->note, context, &cutover->copy->source, NOTE_FENCING);
@@ -247,6 +259,13 @@ enum task run_stop(struct cutover *cutover)
     if (context->apache && cutover->stage == 0) {
         cutover->wait_until_ms = context->now_ms + DECISIONS_MS;
         return step_advance_by(cutover, fence_step(&cutover->fence, context, GOAL_CLOSE, true));
+    }
+    // Release 0.3 noted no position, and may have stopped the source already.
+    if (context->apache && json_object_get(attempt_notes(cutover), "position") != NULL &&
+        json_object_get(attempt_notes(cutover), "closed") == NULL) {
+        note_reach(cutover);
+        attempt_note(cutover, "closed", 1);
+        return TASK_WORKING;
     }
     if (context->now_ms < cutover->wait_until_ms) {
         return TASK_WORKING;

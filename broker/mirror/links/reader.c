@@ -351,7 +351,7 @@ static bool is_at(const struct reader *reader, const struct message *message, in
 }
 
 /* How many messages the slot's response holds; 0 if they are not what was asked for. */
-static int32_t count_messages(const struct reader *reader, const struct slot *slot)
+static int32_t count_messages(struct reader *reader, const struct slot *slot)
 {
     int32_t count = 0;
     for (struct slice rest = call_body(&slot->call); rest.size > 0; count++) {
@@ -361,6 +361,7 @@ static int32_t count_messages(const struct reader *reader, const struct slot *sl
             !is_at(reader, &message, slot->from + count)) {
             return 0;
         }
+        reader->position = message.physical_offset;
         rest = slice_from(rest, size);
     }
     return count;

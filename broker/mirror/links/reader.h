@@ -40,6 +40,7 @@ struct reader {
     int64_t first; /* The queue's bounds, as last reported. */
     int64_t end;
     int64_t gone; /* Lower offsets have expired, although the broker may report a lower `first`. */
+    int64_t position; /* In the broker's commit log, of the last valid message that has arrived. */
     struct call failed;
     bool at_end; /* It failed because the queue ends at `next`. */
     /* private from here */

@@ -324,7 +324,7 @@ bool store_serve(struct fake_store *store, int32_t pull_max, const struct comman
 static int64_t store(struct world *world, struct fake_queue *queue, const char *properties,
                      const char *body, int64_t half_position)
 {
-    queue->updated_ms = (int64_t)wall_ms(world);
+    queue->updated_ms = (int64_t)wall_ms(world) + world->skew_ms;
     struct buf text = {0};
     for (const char *at = properties; *at != '\0'; at++) {
         buf_put_u8(&text, *at == '=' ? 1 : *at == ';' ? 2 : (uint8_t)*at);
@@ -334,7 +334,7 @@ static int64_t store(struct world *world, struct fake_queue *queue, const char *
                                     .prepared_offset = half_position,
                                     .queue_offset = queue->next++,
                                     .physical_offset = world->position += 1000,
-                                    .store_time_ms = (int64_t)wall_ms(world),
+                                    .store_time_ms = queue->updated_ms,
                                     .topic = slice_text(queue->topic),
                                     .body = slice_text(body),
                                     .properties = buf_slice(&text)};

@@ -62,6 +62,7 @@ struct world {
     int64_t wheel_ms;
     int64_t wheel_offset;
     int64_t boot_ms;
+    int64_t skew_ms; /* Its clock is ahead of the engine's by this. */
     int64_t position;
     int32_t pull_max;
     size_t config_writes;

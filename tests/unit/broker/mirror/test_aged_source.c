@@ -435,19 +435,45 @@ static void test_or_until_an_operator_has_lifted_the_fence(void **state)
     assert_int_equal(world->phase, MIRROR_COPYING);
 }
 
-/* An election gives a master its role back, and with it the delays that are due. */
-static void test_an_abort_looks_behind_what_an_elected_master_has_stored(void **state)
+/* An election gives a master its role back, and with it the delays that are due and the commits of
+ * slow transactions. */
+static void abort_after_an_election(struct world *world, int64_t skew_ms, int commits)
 {
-    struct world *world = *state;
     struct batch batch = {0};
     abort_blindly(world, &batch);
     json_object_set_new(world->config, "brokerRole", json_string("SYNC_MASTER"));
+    world->skew_ms += skew_ms;
     for (int i = 0; i < 200; i++) {
         world_store(world, "T", 0, "REAL_TOPIC=T", "due");
+    }
+    for (int i = 0; i < commits; i++) {
+        world_commit(world, 1, HALF "-slow");
     }
     world->before = commit_at_the_fence;
     world_settle(world);
     assert_string_equal(world_config(world, "transactionTimeOut"), "6000");
+}
+
+static void test_an_abort_looks_behind_what_an_elected_master_has_stored(void **state)
+{
+    abort_after_an_election(*state, 0, 0);
+}
+
+static void test_also_behind_the_commits_of_slow_transactions(void **state)
+{
+    abort_after_an_election(*state, 0, 300);
+}
+
+static void test_also_if_the_masters_clock_was_set_back(void **state)
+{
+    abort_after_an_election(*state, -70000, 0);
+}
+
+static void test_an_abort_finds_the_last_commit_whatever_the_sources_clock_says(void **state)
+{
+    struct world *world = *state;
+    world->skew_ms = -3600000;
+    test_an_abort_notes_the_commit_that_the_fence_overtook(state);
 }
 
 static void miss_the_hold(struct world *world, const struct command *request, bool to_source)
@@ -756,6 +782,9 @@ int main(void)
         TEST(test_or_until_an_operator_has_lifted_the_fence),
         TEST(test_a_replica_that_missed_the_hold_gets_it_with_the_fence),
         TEST(test_an_abort_looks_behind_what_an_elected_master_has_stored),
+        TEST(test_also_behind_the_commits_of_slow_transactions),
+        TEST(test_also_if_the_masters_clock_was_set_back),
+        TEST(test_an_abort_finds_the_last_commit_whatever_the_sources_clock_says),
         TEST(test_a_source_that_another_mirror_has_claimed_is_left_alone),
         TEST(test_a_cut_over_that_has_lost_its_claim_aborts),
         TEST(test_the_sources_nameserver_knows_how_to_undo_the_fence),
