@@ -551,6 +551,9 @@ class Operation(unittest.TestCase):
         cluster.wait_metric("raftmq_grpc_clients", 1)
         cluster.stop(2)
         cluster.stop(3)
+        # A send that a leader has taken is in doubt, and is repeated until its deadline.
+        wait_for("no leader", lambda: not any(
+            cluster.status(1, group)["leaderId"] for group in cluster.group_names))
         self.assertEqual(client.call("SendMessage", messages=[client.message()]).status.code,
                          pb.HA_NOT_AVAILABLE)
         for method, result, count in (
