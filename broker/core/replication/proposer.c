@@ -4,6 +4,7 @@
 #include "broker/core/replication/batch_serials.h"
 #include "broker/core/replication/forwarded_results.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/serials.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>
@@ -205,6 +206,24 @@ static void drop_decisions(struct proposer *proposer, struct batch *batch)
     batch_end(proposer, dropped, STATUS_NOT_LEADER);
 }
 
+static bool is_at_former_leader(const struct proposer *proposer, const struct batch *batch)
+{
+    const struct replica_state *state = &proposer->broker->state;
+    return state->leader_id != 0 && batch->leader_term != state->term && batch_is_repeatable(batch);
+}
+
+/* proposer_follow() has left a batch there, which no later one may overtake. */
+static bool awaits_former_leader(const struct proposer *proposer)
+{
+    LIST_FOREACH(at, &proposer->forwarded)
+    {
+        if (is_at_former_leader(proposer, CONTAINER_OF(at, struct batch, link))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void proposer_turn(struct proposer *proposer)
 {
     while (!list_empty(&proposer->ready)) {
@@ -232,7 +251,7 @@ static bool batch_propose(struct proposer *proposer, struct batch *batch)
 {
     struct broker *broker = proposer->broker;
     const struct broker_ports *ports = broker->ports;
-    if (!ports->has_room(ports->context)) {
+    if (!ports->has_room(ports->context) || awaits_former_leader(proposer)) {
         return false;
     }
     batch_age_serials(batch, clock_monotonic_ms(ports->clock));
@@ -266,14 +285,21 @@ void proposer_on_leader_changed(struct proposer *proposer)
     proposer->refused_ms = 0;
 }
 
+/* A leader that has handed over knows the outcome, where a repeat may not learn it. */
+static bool is_worth_waiting_for(const struct proposer *proposer, const struct batch *batch)
+{
+    const struct broker *broker = proposer->broker;
+    uint64_t now = clock_monotonic_ms(broker->ports->clock);
+    return now - batch->left_ms < FORMER_LEADER_GRACE_MS &&
+           machine_is_blind_to_repeat(broker->machine, serial_age_ms(batch->opened_ms, now));
+}
+
 void proposer_follow(struct proposer *proposer)
 {
-    const struct replica_state *state = &proposer->broker->state;
     LIST_FOREACH(at, &proposer->forwarded)
     {
         struct batch *batch = CONTAINER_OF(at, struct batch, link);
-        if (state->leader_id != 0 && batch->leader_term != state->term &&
-            batch_is_repeatable(batch)) {
+        if (is_at_former_leader(proposer, batch) && !is_worth_waiting_for(proposer, batch)) {
             forwarded_remove(proposer, batch);
             repeat(proposer, batch);
         }
@@ -320,6 +346,7 @@ void proposer_tick(struct proposer *proposer)
 {
     struct broker *broker = proposer->broker;
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
+    proposer_follow(proposer);
     LIST_FOREACH(at, &proposer->ready)
     {
         struct batch *batch = CONTAINER_OF(at, struct batch, link);

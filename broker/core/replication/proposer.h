@@ -100,6 +100,8 @@ void proposer_add(struct proposer *proposer, const struct waiter *waiter);
 void proposer_turn(struct proposer *proposer);
 /* Another leader, or another connection to it: what was refused need not wait. */
 void proposer_on_leader_changed(struct proposer *proposer);
+/* A leader that has handed over responds within this time. One that is silent never does. */
+enum { FORMER_LEADER_GRACE_MS = 200 };
 /* After a change of the replica's state: repeat what an earlier leader has not answered. */
 void proposer_follow(struct proposer *proposer);
 /* Give up what waited too long for a leader. */

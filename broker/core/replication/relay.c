@@ -15,8 +15,6 @@
 #include <stdlib.h>
 
 enum { REFUSED_REST_MS = 20 /* Before a leader that took nothing is asked again. */ };
-/* A leader that has handed over responds within this time. One that is silent never does. */
-enum { FORMER_LEADER_GRACE_MS = 200 };
 
 /* A request on its way. */
 struct relayed {

@@ -205,6 +205,11 @@ bool machine_serial_is_used(const struct machine *machine, const struct serial *
     return result_of(sender_find(&machine->senders, serial->sender), serial->sequence) != NULL;
 }
 
+bool machine_is_blind_to_repeat(const struct machine *machine, uint32_t age_ms)
+{
+    return is_blind_to(machine, &(struct serial){.age_ms = age_ms});
+}
+
 void senders_begin(struct machine *machine)
 {
     const struct machine_counters *counters = &machine->meta.counters;
