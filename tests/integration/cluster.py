@@ -4,6 +4,7 @@ Ports come from the kernel's free ones, data lives in a temporary directory, and
 that were started here are ever ended, by pid.
 """
 
+import contextlib
 import functools
 import json
 import os
@@ -56,6 +57,8 @@ class Cluster:
     """Nameservers and nodes. Use as a context manager. Groups by number, or a list of names.
     `spare_groups` leaves ports for groups that are added later."""
 
+    starting = ()  # Nodes that wait_ready() has yet to wait for.
+
     def __init__(self, nodes=3, groups=3, nameservers=1, settings=None, spare_groups=0):
         self.directory = tempfile.mkdtemp(prefix="raftmq-test-")
         self.settings = settings or {}
@@ -96,6 +99,8 @@ class Cluster:
             self.start_nameserver(number)
         for node in self.nodes:
             self.start(node)
+        self.starting = [node for node in self.nodes
+                         if "groups" not in self.node_settings.get(node, {})]
         return self
 
     def __exit__(self, failed, *_):
@@ -250,9 +255,23 @@ class Cluster:
 
         return wait_for(f"a leader of {group}", led, seconds)
 
+    def listens(self, node, group):
+        with self.open(self.address(node, group)):
+            return True
+
+    def wait_first_start(self):
+        """A majority can be ready before the last node listens. Some tests start a node that
+        never does, so this is no assertion."""
+        nodes, self.starting = self.starting, ()
+        with contextlib.suppress(NotInTime):
+            wait_for("all nodes to listen", lambda: all(
+                self.listens(node, group) for node in nodes if self.running(node)
+                for group in self.group_names), 10.0)
+
     def wait_ready(self, seconds=30.0):
         """All groups are led, and by their preferred nodes if those run, and routed."""
         balanced = self.settings.get("leaderBalanceDelayMs") != 0
+        self.wait_first_start()
 
         def ready():
             for index, group in enumerate(self.group_names):
