@@ -141,5 +141,7 @@ class Prometheus(unittest.TestCase):
         tests = (MONITORING / "alerts_test.yml").read_text()
         self.assertEqual(re.findall(r"- alert: (\w+)", rules),
                          re.findall(r"- alertname: (\w+)", tests))
+        self.assertCountEqual(re.findall(r"- alert: (\w+)", rules),
+                              re.findall(r"`(Raftmq\w+)`", (ROOT / "docs/alerts.md").read_text()))
         for name in set(re.findall(METRIC, rules)):
             wait_for(name, lambda n=name: self.query(n), 60)
