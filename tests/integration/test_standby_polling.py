@@ -207,6 +207,38 @@ class Polling(TwoSites):
         self.manual.run("promote --yes --force")
         self.assertEqual((mirrored(), attributes()), (2, before))
 
+    @long_only
+    def test_a_source_that_began_anew_clears_no_finding(self):
+        self.open_sites(site_of_0_3(), site(nodes=1, groups=1))
+        first = self.first
+        with first.connect(A) as old:
+            wait_for("its record", lambda: call(old, "RAFTMQ_TOPOLOGY", expect=None).code == 0)
+
+        def fill():
+            first.create_topic("T", 1)
+            send(first, "T", b"unread")
+            with first.connect(A) as old:
+                commit_offset(old, "Billing", "T", 0, 1)
+
+        fill()
+        self.manual.run("start")
+        with self.second.connect(A) as new:
+            wait_for("the offset", lambda: offset_of(new, "Billing", "T", 0) == 1)
+        self.manual.run("abort --yes")
+        first.cli("group", "delete", "Billing")
+        first.cli("group", "create", "Billing")
+        self.manual.run("start")
+        self.wait_row(A, "the finding", lambda row: "Billing" in str(row["problems"]))
+        self.second.processes["node-1"].send_signal(signal.SIGSTOP)
+        try:
+            time.sleep(3)  # So that a look at the offsets is due.
+            wipe(first)
+            fill()
+        finally:
+            self.second.processes["node-1"].send_signal(signal.SIGCONT)
+        self.wait_row(A, "the alarm", lambda row: "begun anew" in str(row["problems"]))
+        self.assertIn("Billing", self.manual.run("promote --yes --force --dry-run"))
+
     def test_twins_that_are_checked_back_between_the_turns_of_two_groups(self):
         self.open_sites(site(nodes=1, groups=2), site(nodes=1, groups=2))
         self.first.create_topic("Twins", 1)

@@ -83,6 +83,7 @@ void copy_step(struct copy *copy, struct context *context, int64_t rate)
         copy_offsets(copy, context);
     }
     if (copy->offsets.rounds.completed > 0) {
-        dropped_step(&copy->dropped, context, &copy->metadata, &copy->offsets, &copy->copier);
+        dropped_step(&copy->dropped, context, &copy->metadata, &copy->offsets, &copy->copier,
+                     &copy->life.rounds);
     }
 }

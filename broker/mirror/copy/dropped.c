@@ -172,6 +172,12 @@ static void end_look(struct dropped *dropped, struct context *context, enum find
         dropped->state = DROPPED_AWAITING_METADATA;
         return;
     }
+    if (finding == FINDING_NONE && dropped->state != DROPPED_AWAITING_LIFE && !context->apache &&
+        dropped_offset(context).size > 0) {
+        dropped->state = DROPPED_AWAITING_LIFE;
+        context->again = true;
+        return;
+    }
     if (finding == FINDING_NONE && json_object_del(context->notes, "dropped") == 0) {
         notes_changed(context);
     }
@@ -180,7 +186,7 @@ static void end_look(struct dropped *dropped, struct context *context, enum find
 }
 
 void dropped_step(struct dropped *dropped, struct context *context, struct metadata *metadata,
-                  struct offsets *offsets, const struct copier *copier)
+                  struct offsets *offsets, const struct copier *copier, struct rounds *life)
 {
     if (dropped->state == DROPPED_IDLE && rounds_begin(context, &dropped->rounds)) {
         dropped->state = DROPPED_LOOKING;
@@ -192,6 +198,9 @@ void dropped_step(struct dropped *dropped, struct context *context, struct metad
     if (dropped->state == DROPPED_AWAITING_OFFSETS &&
         rounds_await(context, &offsets->rounds, &dropped->ticket)) {
         dropped->state = DROPPED_LOOKING_AGAIN;
+    }
+    if (dropped->state == DROPPED_AWAITING_LIFE && rounds_await(context, life, &dropped->ticket)) {
+        end_look(dropped, context, FINDING_NONE);
     }
     bool looks = dropped->state == DROPPED_LOOKING || dropped->state == DROPPED_LOOKING_AGAIN;
     enum finding finding = looks ? look(dropped, context, offsets, copier) : FINDING_AWAITED;

@@ -8,13 +8,15 @@
 #include "broker/mirror/copy/metadata.h"
 #include "broker/mirror/copy/offsets.h"
 
-/* The copy may be just about to repeat a deletion, so a new finding is looked at twice. */
+/* The copy may be just about to repeat a deletion, so a new finding is looked at twice. A source
+ * that began anew may have offsets in the same places, so a finding ends only if it has not. */
 enum dropped_state {
     DROPPED_IDLE,
     DROPPED_LOOKING,
     DROPPED_AWAITING_METADATA,
     DROPPED_AWAITING_OFFSETS,
     DROPPED_LOOKING_AGAIN,
+    DROPPED_AWAITING_LIFE,
 };
 
 /* Zeroed, it is valid. It must not move. */
@@ -32,9 +34,9 @@ struct dropped {
 };
 
 void dropped_close(struct dropped *dropped);
-/* Only after a round of the offsets. */
+/* Only after a round of the offsets. `life` has the rounds of source_life.h. */
 void dropped_step(struct dropped *dropped, struct context *context, struct metadata *metadata,
-                  struct offsets *offsets, const struct copier *copier);
+                  struct offsets *offsets, const struct copier *copier, struct rounds *life);
 
 /* The finding and its remedy; empty if there is none. Borrows from the notes. */
 struct slice dropped_offset(const struct context *context);
