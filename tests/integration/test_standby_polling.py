@@ -231,11 +231,16 @@ class Polling(TwoSites):
         self.wait_row(A, "the finding", lambda row: "Billing" in str(row["problems"]))
         self.second.processes["node-1"].send_signal(signal.SIGSTOP)
         try:
-            time.sleep(3)  # So that a look at the offsets is due.
+            first.settings["metadataPortOffset"] = 0  # Its new life shows only with its record.
             wipe(first)
             fill()
         finally:
             self.second.processes["node-1"].send_signal(signal.SIGCONT)
+        self.wait_row(A, "the doubt", lambda row: "cluster record" in str(row["problems"]))
+        time.sleep(7)  # Two looks at the offsets.
+        del first.settings["metadataPortOffset"]
+        first.stop(1)
+        first.start(1)
         self.wait_row(A, "the alarm", lambda row: "begun anew" in str(row["problems"]))
         self.assertIn("Billing", self.manual.run("promote --yes --force --dry-run"))
 
