@@ -6,6 +6,7 @@
  * the process runs; RAFTMQ_FAULT_ROOT names the data directory. */
 #include <dlfcn.h>
 #include <errno.h>
+#include <execinfo.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <stdbool.h>
@@ -84,6 +85,13 @@ EXPORTED int epoll_pwait(int fd, struct epoll_event *events, int count, int time
     return original(fd, events, count, timeout, mask);
 }
 
+/* Into the node's log, for addr2line: such a read is too rare to catch in a debugger. */
+static void log_caller(void)
+{
+    void *frames[64];
+    backtrace_symbols_fd(frames, backtrace(frames, 64), STDERR_FILENO);
+}
+
 EXPORTED ssize_t pread(int fd, void *to, size_t size, off_t offset)
 {
     ORIGINAL(pread)
@@ -94,7 +102,10 @@ EXPORTED ssize_t pread(int fd, void *to, size_t size, off_t offset)
     }
     if (control->table_delay_ms != 0 && path_has(fd, ".sst")) {
         control->table_reads++;
-        control->loop_table_reads += runs_a_loop;
+        if (runs_a_loop) {
+            control->loop_table_reads++;
+            log_caller();
+        }
         usleep((useconds_t)control->table_delay_ms * 1000);
     }
     if (control->hold_log_reads != 0 && path_has(fd, "/segment-")) {
