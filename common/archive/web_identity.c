@@ -30,7 +30,8 @@ struct web_identity {
     pthread_mutex_t lock;
     struct s3_credentials credentials; /* None while the access key is empty. */
     uint64_t renew_ms;
-    uint64_t doubt_ms; /* A rejection ends the credentials only from then on. */
+    bool doubted;      /* Callers wait for the next exchange. If it fails, the credentials stay. */
+    uint64_t doubt_ms; /* A rejection counts only from then on. */
     uint64_t begun;    /* Exchanges. At most one is under way. */
     uint64_t ended;
     struct exchange last;
@@ -139,7 +140,7 @@ static struct exchange ask_service(const struct web_identity *identity, struct o
 
 static bool has_credentials(const struct web_identity *identity)
 {
-    return identity->credentials.access_key[0] != '\0';
+    return identity->credentials.access_key[0] != '\0' && !identity->doubted;
 }
 
 /* With the lock, which it releases meanwhile. */
@@ -157,6 +158,7 @@ static void renew(struct web_identity *identity, const struct object_call *call)
     pthread_mutex_lock(&identity->lock);
     identity->ended++;
     identity->last = done;
+    identity->doubted = identity->doubted && done.status == STATUS_CANCELED;
     identity->renew_ms = clock_monotonic_ms(identity->clock) + lasts_ms;
     if (done.status == STATUS_OK) {
         identity->credentials = issued;
@@ -170,11 +172,13 @@ enum status web_identity_get(struct web_identity *identity, struct object_call *
     const struct exchange *last = &identity->last;
     pthread_mutex_lock(&identity->lock);
     const uint64_t ended_before = identity->ended;
+    const bool needs_others = !has_credentials(identity);
     if (identity->begun == identity->ended &&
         clock_monotonic_ms(identity->clock) >= identity->renew_ms) {
         renew(identity, call);
     }
-    while (status == STATUS_OK && !has_credentials(identity)) {
+    while (status == STATUS_OK && needs_others &&
+           !(has_credentials(identity) && last->status == STATUS_OK)) {
         // All who waited for an exchange share its failure, or each would time out in turn.
         if (identity->ended > ended_before && last->status != STATUS_OK &&
             last->status != STATUS_CANCELED) {
@@ -200,9 +204,9 @@ bool web_identity_doubt(struct web_identity *identity, const struct s3_credentia
     uint64_t now_ms = clock_monotonic_ms(identity->clock);
     bool current = strcmp(identity->credentials.token, rejected->token) == 0;
     // A role that lacks a right must not cost an exchange for each request.
-    if (current && now_ms >= identity->doubt_ms) {
+    if (current && (now_ms >= identity->doubt_ms || identity->last.status != STATUS_OK)) {
         identity->doubt_ms = now_ms + RENEW_MIN_MS;
-        identity->credentials.access_key[0] = '\0';
+        identity->doubted = true;
     }
     bool others = !current || !has_credentials(identity);
     pthread_mutex_unlock(&identity->lock);

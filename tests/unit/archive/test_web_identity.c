@@ -104,7 +104,7 @@ static void test_one_caller_renews_after_half_of_their_life(void **state)
     expect("b", 2);
 }
 
-static void test_they_outlast_an_outage_until_the_store_rejects_them(void **state)
+static void test_they_outlast_an_outage_also_after_a_rejection(void **state)
 {
     (void)state;
     rotate("a");
@@ -117,7 +117,9 @@ static void test_they_outlast_an_outage_until_the_store_rejects_them(void **stat
     expect("a", 3);
     assert_true(web_identity_doubt(service.identity, &got));
     expect("the S3 credentials: down", 4);
+    expect("a", 4); // The store may have denied only that request.
     service.down = false;
+    assert_true(web_identity_doubt(service.identity, &got));
     expect("a", 5);
     assert_false(web_identity_doubt(service.identity, &got));
     expect("a", 5);
@@ -144,8 +146,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_one_caller_renews_after_half_of_their_life, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(test_they_outlast_an_outage_until_the_store_rejects_them,
-                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_they_outlast_an_outage_also_after_a_rejection, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(test_a_caller_that_waits_for_another_can_be_canceled,
                                         set_up, tear_down),
     };
