@@ -286,11 +286,12 @@ void proposer_on_leader_changed(struct proposer *proposer)
 }
 
 /* A leader that has handed over knows the outcome, where a repeat may not learn it. */
-static bool is_worth_waiting_for(const struct proposer *proposer, const struct batch *batch)
+static bool is_worth_waiting_for(const struct proposer *proposer, struct batch *batch)
 {
     const struct broker *broker = proposer->broker;
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
-    return now - batch->left_ms < FORMER_LEADER_GRACE_MS &&
+    batch->orphaned_ms = batch->orphaned_ms == 0 ? now : batch->orphaned_ms;
+    return now - batch->orphaned_ms < FORMER_LEADER_GRACE_MS &&
            machine_is_blind_to_repeat(broker->machine, serial_age_ms(batch->opened_ms, now));
 }
 
@@ -322,13 +323,14 @@ static bool batch_forward(struct proposer *proposer, struct batch *batch)
     const struct broker_ports *ports = broker->ports;
     struct buf *out = broker->state.leader_id == 0 ? NULL : ports->leader_out(ports->context);
     if (out == NULL || proposer->forwarded_size >= PROPOSER_FORWARDED_MAX ||
-        was_just_refused(proposer) || awaits_proof(proposer)) {
+        was_just_refused(proposer) || awaits_proof(proposer) || awaits_former_leader(proposer)) {
         return false; // Waits for a leader, or for answers; proposer_tick() bounds how long.
     }
     batch->opaque = proposer->next_opaque;
     proposer->next_opaque = proposer->next_opaque == INT32_MAX ? 1 : proposer->next_opaque + 1;
     batch->connection = broker->leader_connection;
     batch->leader_term = broker->state.term;
+    batch->orphaned_ms = 0;
     batch_age_serials(batch, clock_monotonic_ms(ports->clock));
     forwarded_batch_encode(batch->opaque, batch_is_repeatable(batch) ? batch->leader_term : 0,
                            buf_slice(&batch->entry), out);

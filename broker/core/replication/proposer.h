@@ -59,8 +59,9 @@ struct batch {
     /* See batch_serials.h. */
     struct ticket ticket;
     uint32_t unnumbered_count;
-    uint64_t left_ms; /* Monotonic: when it was last handed on. */
-    bool in_doubt;    /* A leader may have logged it. */
+    uint64_t left_ms;     /* Monotonic: when it was last handed on. */
+    uint64_t orphaned_ms; /* Monotonic: when its leader was seen to have a successor; or 0. */
+    bool in_doubt;        /* A leader may have logged it. */
 };
 
 struct proposer {

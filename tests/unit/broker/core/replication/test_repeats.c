@@ -193,6 +193,7 @@ static void a_transfer_right_after_the_upgrade_fails_no_send(void **state)
 {
     (void)state;
     send_order(NULL);
+    harness->now_ms += 250; // The leader has waited for its successor to catch up.
     begin_next_term();
     send_order(NULL);
     harness_commit(harness);
