@@ -78,16 +78,6 @@ static void note(struct dropped *dropped, const struct context *context,
                                  json_null());
 }
 
-static enum finding conclude(struct dropped *dropped, struct context *context)
-{
-    if (dropped->text.size == 0) {
-        return FINDING_NONE;
-    }
-    buf_text(&dropped->text);
-    text_make_printable((char *)dropped->text.data);
-    return publish(context, buf_text(&dropped->text));
-}
-
 static bool search(struct call *call, struct context *context, const struct mirror_record *own,
                    uint64_t time_ms, int64_t *offset)
 {
@@ -118,21 +108,25 @@ static enum finding judge_lite(struct dropped *dropped, struct context *context,
     return needed > first ? FINDING_NEW : FINDING_NONE;
 }
 
-static enum finding look(struct dropped *dropped, struct context *context,
-                         const struct offsets *offsets, const struct copier *copier)
+/* True when `text` has all that this look has found. */
+static bool look(struct dropped *dropped, struct context *context, const struct offsets *offsets,
+                 const struct copier *copier)
 {
     struct mirror_record own;
     struct draft draft;
     if (census_is_full(&offsets->places)) {
-        return publish(context, "the source has too many consumer offsets to find those that it "
-                                "has dropped; delete unused consumer groups there, or copy it with "
-                                "`raftmq migrate start --standby`");
+        buf_clear(&dropped->text);
+        buf_put_text(&dropped->text,
+                     "the source has too many consumer offsets to find those that it has dropped; "
+                     "delete unused consumer groups there, or copy it with `raftmq migrate start "
+                     "--standby`");
+        return true;
     }
     draft_init(&draft, REQUEST_RAFTMQ_MIRROR_PENDING);
     draft_text(&draft, "kind", slice_text("offsets"));
     draft_after(&draft, &dropped->page, &dropped->after);
     if (!request_succeeds(context, PART_DROPPED, &dropped->page, &context->home, &draft, what)) {
-        return FINDING_AWAITED;
+        return false;
     }
     const struct slice page = call_body(&dropped->page);
     for (struct slice rest = slice_from(page, dropped->judged);
@@ -146,11 +140,11 @@ static enum finding look(struct dropped *dropped, struct context *context,
             finding = FINDING_NEW;
         }
         if (finding == FINDING_AWAITED) {
-            return finding;
+            return false;
         }
         if (finding == FINDING_NEW && dropped->text.size > TEXT_SIZE_ABOUT) {
             buf_put_text(&dropped->text, ", and more consumer groups");
-            return conclude(dropped, context);
+            return true;
         }
         if (finding == FINDING_NEW) {
             note(dropped, context, &own);
@@ -160,22 +154,17 @@ static enum finding look(struct dropped *dropped, struct context *context,
     }
     dropped->judged = 0;
     context->again = true;
-    return call_turn_page(&dropped->page, &dropped->after) ? FINDING_AWAITED
-                                                           : conclude(dropped, context);
+    return !call_turn_page(&dropped->page, &dropped->after);
 }
 
-static void end_look(struct dropped *dropped, struct context *context, enum finding finding)
+static void end_look(struct dropped *dropped, struct context *context)
 {
+    enum finding finding =
+        dropped->text.size == 0 ? FINDING_NONE : publish(context, buf_text(&dropped->text));
     dropped_close(dropped);
     problem_clear(context, PART_DROPPED);
-    if (finding == FINDING_NEW && dropped->state == DROPPED_LOOKING) {
+    if (finding == FINDING_NEW && dropped->looked == DROPPED_LOOKING) {
         dropped->state = DROPPED_AWAITING_METADATA;
-        return;
-    }
-    if (finding == FINDING_NONE && dropped->state != DROPPED_AWAITING_LIFE && !context->apache &&
-        dropped_offset(context).size > 0) {
-        dropped->state = DROPPED_AWAITING_LIFE;
-        context->again = true;
         return;
     }
     if (finding == FINDING_NONE && json_object_del(context->notes, "dropped") == 0) {
@@ -183,6 +172,20 @@ static void end_look(struct dropped *dropped, struct context *context, enum find
     }
     dropped->state = DROPPED_IDLE;
     rounds_end(context, &dropped->rounds, PERIOD_MS);
+}
+
+static void conclude(struct dropped *dropped, struct context *context)
+{
+    const struct slice known = dropped_offset(context);
+    buf_text(&dropped->text);
+    text_make_printable((char *)dropped->text.data);
+    dropped->looked = dropped->state;
+    if (!context->apache && known.size > 0 && !slice_equals(known, buf_slice(&dropped->text))) {
+        dropped->state = DROPPED_AWAITING_LIFE;
+        context->again = true;
+    } else {
+        end_look(dropped, context);
+    }
 }
 
 void dropped_step(struct dropped *dropped, struct context *context, struct metadata *metadata,
@@ -200,11 +203,10 @@ void dropped_step(struct dropped *dropped, struct context *context, struct metad
         dropped->state = DROPPED_LOOKING_AGAIN;
     }
     if (dropped->state == DROPPED_AWAITING_LIFE && rounds_await(context, life, &dropped->ticket)) {
-        end_look(dropped, context, FINDING_NONE);
+        end_look(dropped, context);
     }
     bool looks = dropped->state == DROPPED_LOOKING || dropped->state == DROPPED_LOOKING_AGAIN;
-    enum finding finding = looks ? look(dropped, context, offsets, copier) : FINDING_AWAITED;
-    if (finding != FINDING_AWAITED) {
-        end_look(dropped, context, finding);
+    if (looks && look(dropped, context, offsets, copier)) {
+        conclude(dropped, context);
     }
 }

@@ -9,7 +9,7 @@
 #include "broker/mirror/copy/offsets.h"
 
 /* The copy may be just about to repeat a deletion, so a new finding is looked at twice. A source
- * that began anew may have offsets in the same places, so a finding ends only if it has not. */
+ * that began anew may have offsets in the same places, so a finding changes only if it has not. */
 enum dropped_state {
     DROPPED_IDLE,
     DROPPED_LOOKING,
@@ -23,6 +23,7 @@ enum dropped_state {
 struct dropped {
     struct rounds rounds;
     enum dropped_state state;
+    enum dropped_state looked; /* The state before DROPPED_AWAITING_LIFE. */
     uint64_t ticket;
     struct call page;
     struct buf after;
