@@ -166,8 +166,7 @@ static enum cli_exit plan_server(struct rescue *rescue, const char *broker, cons
     // Its old role may be back already, by a rescue or an abort that did not finish.
     bool stopped =
         is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100) && is(config, FENCE_SENDS, FENCE_YEAR_2100);
-    json_int_t since =
-        is(config, FENCE_ROLE, "SLAVE") ? INT64_MAX : json_member_number(note->json, "position");
+    json_int_t since = json_member_number(note->json, "position");
     json_array_append_new(
         rescue->rows,
         json_pack("{s:s, s:s, s:s, s:o, s:o, s:b, s:b, s:I}", "broker", broker, "address", address,

@@ -9,8 +9,11 @@
 #include "common/remoting/properties.h"
 #include "common/remoting/response_status.h"
 
+#include <unistd.h>
+
 /* Only commits, retries and due delays are stored between the end of sends and the stop. */
-enum { TAIL_MAX = 16 * LAST_COMMITS };
+enum { TAIL_MAX = 16 * LAST_COMMITS, VIEWS_MAX = 4 * LATE_COMMITS_MAX };
+enum { READS_BACK_MAX = 500, READ_BACK_PERIOD_US = 20000 };
 
 static const char what[] = "its last commits";
 
@@ -89,6 +92,31 @@ static void put_cursors(const struct survey *survey, struct buf *cursors)
     }
 }
 
+/* Adds a cursor at the end of a system topic's only queue. */
+static bool put_system_cursor(struct survey *survey, const char *topic, int64_t first,
+                              struct buf *cursors)
+{
+    struct command request;
+    struct cli_reply reply = {0};
+    struct cursor cursor = {.topic = topic, .first = first};
+    command_init_request(&request, REQUEST_GET_MAX_OFFSET, 1);
+    command_add(&request, "topic", slice_text(topic));
+    command_add(&request, "queueId", slice_text("0"));
+    bool known = survey_ask(survey, what, &request, &reply) &&
+                 (command_i64(&reply.command, "offset", true, &cursor.end) == STATUS_OK ||
+                  survey_note(survey, what, &reply));
+    cursor.end = cursor.end > first ? cursor.end : first;
+    buf_put(cursors, &cursor, sizeof cursor);
+    cli_reply_close(&reply);
+    return known;
+}
+
+static bool give_up(struct survey *survey, const char *reason)
+{
+    json_object_set_new(survey->troubles, what, json_pack("{s:s}", "reason", reason));
+    return false;
+}
+
 /* False at the beginning of the commit log, and after a trouble. */
 static bool take_newest(struct survey *survey, struct buf *cursors, struct place *out)
 {
@@ -128,6 +156,10 @@ static bool view(struct survey *survey, struct place place, struct cli_reply *re
 static bool needs_no_send(const struct message *message)
 {
     struct slice value;
+    if (slice_equals_text(message->topic, TOPIC_HALF)) { // Its check service stores copies.
+        return properties_find(message->properties, PROPERTY_CHECK_TIMES, &value) ||
+               properties_find(message->properties, "TRAN_PREPARED_QUEUE_OFFSET", &value);
+    }
     return (message->sys_flag & SYS_FLAG_TRANSACTION_MASK) == SYS_FLAG_COMMIT ||
            topic_group(message->topic).size > 0 ||
            properties_find(message->properties, PROPERTY_REAL_TOPIC, &value) ||
@@ -145,8 +177,10 @@ bool markers_find(struct survey *survey, struct last_commits *commits)
     json_object_clear(survey->troubles);
     survey_read(survey, SURVEY_METADATA | SURVEY_QUEUES);
     put_cursors(survey, &cursors);
-    while (tail < TAIL_MAX && commits->early_count < LAST_COMMITS && !commits->overflowed &&
-           take_newest(survey, &cursors, &place) && view(survey, place, &reply)) {
+    bool going = put_system_cursor(survey, TOPIC_HALF, 0, &cursors);
+    for (size_t views = 1; going && tail < TAIL_MAX && commits->early_count < LAST_COMMITS &&
+                           take_newest(survey, &cursors, &place) && view(survey, place, &reply);
+         views++) {
         bool kept = message_decode(reply.command.body, &message, &size) == STATUS_OK;
         if (kept) {
             last_commits_offer(commits, &message);
@@ -155,29 +189,77 @@ bool markers_find(struct survey *survey, struct last_commits *commits)
         if (tail > 0 && place.position > commits->since) {
             commits->since = place.position; // Sends had not ended yet.
         }
+        going = (views < VIEWS_MAX && !commits->overflowed) ||
+                give_up(survey, "it has stored too many messages since its last send");
     }
     cli_reply_close(&reply);
     buf_close(&cursors);
-    return json_object_size(survey->troubles) == 0 && !commits->overflowed;
+    return json_object_size(survey->troubles) == 0;
+}
+
+/* Looks among the markers from *next on, and advances that. */
+static bool find_marker(struct survey *survey, int64_t half_offset, int64_t *next)
+{
+    struct buf cursors = {0};
+    struct cli_reply reply = {0};
+    struct place place = {0};
+    struct message markers;
+    size_t size;
+    bool known = put_system_cursor(survey, TOPIC_HALF_OP, *next, &cursors);
+    bool found = false;
+    *next = ((const struct cursor *)(const void *)cursors.data)->end;
+    while (known && !found && take_newest(survey, &cursors, &place) &&
+           view(survey, place, &reply)) {
+        found = message_decode(reply.command.body, &markers, &size) == STATUS_OK &&
+                last_commit_is_marked(&markers, half_offset);
+    }
+    cli_reply_close(&reply);
+    buf_close(&cursors);
+    return found;
+}
+
+static bool await_marker(struct survey *survey, int64_t half_offset, int64_t next)
+{
+    for (unsigned reads = 1; !find_marker(survey, half_offset, &next); reads++) {
+        if (json_object_size(survey->troubles) > 0) {
+            return false;
+        }
+        if (reads == READS_BACK_MAX) {
+            return give_up(survey, "it does not store their outcomes");
+        }
+        usleep(READ_BACK_PERIOD_US);
+    }
+    return true;
 }
 
 bool markers_write(struct survey *survey, const struct last_commits *commits)
 {
-    bool written = true;
+    struct buf cursors = {0};
+    int64_t awaited = -1;
+    if (commits->count == 0) {
+        return true;
+    }
+    json_object_clear(survey->troubles);
+    bool written = put_system_cursor(survey, TOPIC_HALF_OP, 0, &cursors);
+    int64_t next = ((const struct cursor *)(const void *)cursors.data)->end;
+    buf_close(&cursors);
     for (size_t i = 0; written && i < commits->count; i++) {
         struct cli_reply half = {0};
         struct cli_reply reply = {0};
         struct buf scratch = {0};
         struct command request;
+        int64_t half_offset;
         written = view(survey, (struct place){commits->at[i].half_position, TOPIC_HALF}, &half);
-        if (written && last_commit_marker(&commits->at[i], half.command.body, &request, &scratch)) {
+        if (written && last_commit_marker(&commits->at[i], half.command.body, &request, &scratch,
+                                          &half_offset)) {
             written = survey_call(survey, what, &request, &reply) &&
                       (!last_commit_marker_missed(reply.command.code) ||
                        survey_note(survey, what, &reply));
+            awaited = written && reply.command.code == RESPONSE_SUCCESS ? half_offset : awaited;
         }
         buf_close(&scratch);
         cli_reply_close(&reply);
         cli_reply_close(&half);
     }
-    return written;
+    return written && (awaited < 0 || await_marker(survey, awaited, next));
 }

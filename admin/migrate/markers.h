@@ -1,6 +1,5 @@
 /* The last commits of a fenced Apache broker (common/remoting/last_commits.h), for `migrate
- * unfence`. Both functions block. They return false after noting a trouble in the survey, or if
- * there are too many commits. */
+ * unfence`. Both functions block, and return false after noting a trouble in the survey. */
 #ifndef ADMIN_MIGRATE_MARKERS_H
 #define ADMIN_MIGRATE_MARKERS_H
 

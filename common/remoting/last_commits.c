@@ -1,5 +1,6 @@
 #include "common/remoting/last_commits.h"
 
+#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/base/map.h"
 #include "common/remoting/codes.h"
@@ -75,13 +76,14 @@ static bool is_half_of(const struct message *half, const struct last_commit *com
 }
 
 bool last_commit_marker(const struct last_commit *commit, struct slice stored,
-                        struct command *request, struct buf *scratch)
+                        struct command *request, struct buf *scratch, int64_t *half_offset)
 {
     struct message half;
     size_t size;
     if (message_decode(stored, &half, &size) != STATUS_OK || !is_half_of(&half, commit)) {
         return false;
     }
+    *half_offset = half.queue_offset;
     buf_reserve(scratch, 4 * (size_t)DECIMAL_SIZE_MAX);
     command_init_request(request, REQUEST_END_TRANSACTION, 0);
     command_add(request, "topic", text_of(&half, PROPERTY_REAL_TOPIC));
@@ -99,4 +101,17 @@ bool last_commit_marker_missed(int32_t code)
 {
     return code == RESPONSE_SYSTEM_BUSY || code == RESPONSE_SLAVE_NOT_AVAILABLE ||
            code == RESPONSE_NO_PERMISSION;
+}
+
+bool last_commit_is_marked(const struct message *markers, int64_t half_offset)
+{
+    struct slice rest = markers->body;
+    struct slice item;
+    int64_t offset;
+    while (config_next_item(&rest, ',', &item)) {
+        if (decimal_parse(item, &offset) && offset == half_offset) {
+            return true;
+        }
+    }
+    return false;
 }

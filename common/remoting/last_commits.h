@@ -23,7 +23,7 @@ struct last_commit {
 struct last_commits {
     /* A position that the commit log had reached before the stop. A master that has got its role
      * back stores any number of messages behind the commit that the stop overtook, and no clock
-     * tells them apart. INT64_MAX for a master that has stood still since. */
+     * tells them apart. With INT64_MAX only the last ones count. */
     int64_t since;
     size_t early_count; /* These come first. */
     size_t count;
@@ -36,11 +36,14 @@ void last_commits_close(struct last_commits *commits);
 void last_commits_offer(struct last_commits *commits, const struct message *message);
 
 /* `stored` is what the broker has at the commit's half position. False if that is not its half
- * message. Otherwise *request writes the marker, and borrows from `stored` and the empty `scratch`.
- */
+ * message. Otherwise *request writes the marker of *half_offset, and borrows from `stored` and the
+ * empty `scratch`. */
 bool last_commit_marker(const struct last_commit *commit, struct slice stored,
-                        struct command *request, struct buf *scratch);
+                        struct command *request, struct buf *scratch, int64_t *half_offset);
 /* Whether that request must be repeated after this response code. */
 bool last_commit_marker_missed(int32_t code);
+/* Apache 5 responds when it has queued a marker, and stores the queue in order. So whoever writes
+ * markers reads the last one back: this says whether a message of TOPIC_HALF_OP has it. */
+bool last_commit_is_marked(const struct message *markers, int64_t half_offset);
 
 #endif

@@ -21,6 +21,8 @@ from secured import SecuredCluster, secret_of
 BLOCKERS, USAGE, UNREACHABLE, WARNINGS = 1, 2, 4, 5
 CLI = Path(BINARIES, "raftmq")
 ESCAPE = "\x1b[2J\x9b%s"
+HALVES, OPS = "RMQ_SYS_TRANS_HALF_TOPIC", "RMQ_SYS_TRANS_OP_HALF_TOPIC"
+HALF = {"UNIQ_KEY": "paid", "PGROUP": "P", "REAL_TOPIC": "T", "REAL_QID": "0"}
 TOPIC = {"readQueueNums": 1, "writeQueueNums": 1, "perm": 6}
 
 
@@ -38,10 +40,34 @@ class Scripted(socketserver.ThreadingTCPServer):
         self.length = 0  # Of every queue.
         self.bodies = {}  # The last of each code.
         self.note = None  # Of a fence.
+        self.log = {}  # Stored messages by position.
+        self.indexes = {}  # Their positions, by topic.
+        self.queued = []  # Markers that it has taken and not stored.
+
+    def store(self, topic, body, pairs, queue=None, **more):
+        position, index = len(self.log), self.indexes.setdefault(queue or topic, [])
+        self.log[position] = stored(topic, 0, len(index), body, pairs, position=position, **more)
+        index.append({"physicOffset": position})
+        self.length = len(self.indexes.get("T", []))
+
+    def respond_from_log(self, code, fields):
+        index = self.indexes.get(fields.get("topic"), [])
+        if code == 37:
+            self.queued.append(fields["tranStateTableOffset"])
+        if code == 30 and self.queued:  # Like Apache 5, it stores them after its response.
+            end = len(index)
+            self.store(OPS, ",".join(self.queued).encode(), {"TAGS": "d"})
+            self.queued.clear()
+            return {"offset": str(end)}, ""
+        if code == 321:
+            return {}, {"queueData": index[int(fields["index"]):][:int(fields["count"])]}
+        return {"offset": str(len(index))}, self.log[int(fields["offset"])] if code == 33 else ""
 
     def respond(self, code, fields, body):
         self.requests.append((code, fields))
         self.bodies[code] = body
+        if self.log and code in (30, 33, 37, 321):
+            return self.respond_from_log(code, fields)
         if code == 25:
             self.config.update(line.split("=") for line in body.decode().split())
         if code == 101 and self.note:
@@ -243,47 +269,62 @@ class Plan(unittest.TestCase):
                             "members": {self.source.address: old}}
         return old
 
-    def test_unfence_has_the_last_commits_marked_before_check_backs_resume(self):
-        source, marked = self.source, []
+    def overtake_a_commit(self):
         self.fence()
-        source.topics, source.length = {"T": TOPIC}, 2
-        half = {"UNIQ_KEY": "paid", "PGROUP": "P", "REAL_TOPIC": "T", "REAL_QID": "0"}
-        log = {0: stored("RMQ_SYS_TRANS_HALF_TOPIC", 0, 7, b"paid", half),
-               1: stored("T", 0, 0, b"paid", half, position=1, sys_flag=8),
-               2: stored("T", 0, 1, b"forwarded", half, position=2, sys_flag=8)}
-        source.overrides = {
-            201: {"subscriptionGroupTable": {"RAFTMQ_CUTOVER_1": {}, "Billing": {}}},
-            321: {"queueData": [{"physicOffset": 1}, {"physicOffset": 2}]},
-            33: lambda fields: log[int(fields["offset"])],
-            37: lambda fields: marked.append((
-                fields["tranStateTableOffset"], fields["commitOrRollback"],
-                source.config["brokerRole"], source.config["transactionTimeOut"]))}
-        self.assertEqual(run("unfence", "--yes", "--source", source.address).returncode, 0)
-        self.assertEqual(marked, [("7", "12", "SYNC_MASTER", "4102444800000")])
+        self.source.topics = {"T": TOPIC}
+        self.source.store(HALVES, b"paid", HALF)
+        self.source.store("T", b"paid", HALF, sys_flag=8)
+
+    def assert_unfence_marks_it(self):
+        done = run("unfence", "--yes", "--source", self.source.address)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual([(fields["msgId"], fields["commitOrRollback"])
+                          for code, fields in self.source.requests if code == 37], [("paid", "12")])
+
+    def test_unfence_has_the_last_commits_marked_before_check_backs_resume(self):
+        source, respond, settings = self.source, self.source.respond_from_log, set()
+        self.overtake_a_commit()
+        source.store("T", b"forwarded", HALF, sys_flag=8)
+        source.overrides = {201: {"subscriptionGroupTable": {"RAFTMQ_CUTOVER_1": {}, "Billing": {}}}}
+
+        def watch(code, fields):
+            if code == 37 or fields["topic"] == OPS:
+                settings.add((source.config["brokerRole"], source.config["transactionTimeOut"]))
+            return respond(code, fields)
+
+        source.respond_from_log = watch
+        self.assert_unfence_marks_it()
+        self.assertEqual(settings, {("SYNC_MASTER", "4102444800000")})
+        self.assertEqual((source.queued, len(source.indexes[OPS])), ([], 1))
         self.assertEqual([fields["groupName"] for code, fields in source.requests if code == 207],
                          ["RAFTMQ_CUTOVER_1"])
 
+    def test_unfence_looks_behind_a_burst_of_commits(self):
+        self.overtake_a_commit()
+        for _ in range(200):
+            self.source.store("T", b"other", HALF, sys_flag=8)
+        self.assert_unfence_marks_it()
+
     def test_unfence_looks_behind_what_an_elected_master_has_stored(self):
         """Its clock is behind that of the note."""
-        source = self.source
-        self.fence()
-        source.config["brokerRole"] = "SYNC_MASTER"
-        source.topics, source.length = {"T": TOPIC}, 1601
-        half = {"UNIQ_KEY": "paid", "PGROUP": "P", "REAL_TOPIC": "T", "REAL_QID": "0"}
-        log = [stored("RMQ_SYS_TRANS_HALF_TOPIC", 0, 7, b"paid", half),
-               stored("T", 0, 0, b"paid", half, position=1, sys_flag=8)]
+        self.overtake_a_commit()
+        self.source.config["brokerRole"] = "SYNC_MASTER"
         # A timer, a delay, a retry, which keeps the flag of a commit, and a slow transaction.
         kinds = (("T", "TIMER_OUT_MS", 0), ("T", "REAL_TOPIC", 0), ("%RETRY%G", "RETRY_TOPIC", 8),
                  ("T", "PGROUP", 8))
-        for at, (topic, key, flag) in enumerate(kinds * 400, 2):
-            log.append(stored(topic, 0, at - 1, b"due", {key: "1"}, position=at, sys_flag=flag))
-        index = [{"physicOffset": at + 1} for at in range(source.length)]
-        source.overrides = {
-            321: lambda fields: {"queueData": index[int(fields["index"]):][:int(fields["count"])]},
-            33: lambda fields: log[int(fields["offset"])]}
-        self.assertEqual(run("unfence", "--yes", "--source", source.address).returncode, 0)
-        self.assertEqual([fields["msgId"] for code, fields in source.requests if code == 37],
-                         ["paid"])
+        for topic, key, flag in kinds * 400:
+            self.source.store(topic, b"due", {key: "1"}, queue="T", sys_flag=flag)
+        self.source.store(HALVES, b"immune", HALF | {"TRAN_PREPARED_QUEUE_OFFSET": "0"})
+        self.assert_unfence_marks_it()
+
+    def test_unfence_without_a_note_reads_back_only_to_the_last_half_message(self):
+        self.fence()
+        self.source.note, self.source.topics = None, {"T": TOPIC}
+        for _ in range(2000):
+            self.source.store(HALVES, b"half", HALF)
+            self.source.store("T", b"other", HALF, sys_flag=8)
+        self.assertEqual(run("unfence", "--yes", "--source", self.source.address).returncode, 0)
+        self.assertLess(len(self.source.requests), 500)
 
     def test_unfence_refuses_if_it_cannot_read_the_last_commits(self):
         source = self.source

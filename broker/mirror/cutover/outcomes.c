@@ -2,6 +2,7 @@
 #include "common/remoting/names.h"
 
 enum { PULLS_MAX = 16, CLOCK_MARGIN_MS = 60000, WINDOW_MAX = 4096 };
+enum { READ_PERIOD_MS = 10, RESEND_MS = 4000 /* Above Apache's usual batch interval. */ };
 
 void outcomes_close(struct outcomes *outcomes)
 {
@@ -55,14 +56,9 @@ static bool read_queue(struct outcomes *outcomes, struct context *context, struc
     return true;
 }
 
-static void list_queues(struct outcomes *outcomes, const struct context *context, struct copy *copy,
-                        const json_t *attempt)
+static void list_queues(struct outcomes *outcomes, struct copy *copy, const json_t *attempt)
 {
-    struct host fenced;
-    // Another master has another clock.
-    bool same = host_parse(json_get_text(attempt, "master"), &fenced) == STATUS_OK &&
-                host_equals(fenced, context->master.host);
-    int64_t quiet_ms = same ? json_get_i64(attempt, "storedMs", 0) - CLOCK_MARGIN_MS : INT64_MIN;
+    int64_t quiet_ms = json_get_i64(attempt, "storedMs", 0) - CLOCK_MARGIN_MS;
     outcomes->commits.since = json_get_i64(attempt, "position", INT64_MAX);
     COPIER_FOREACH(queue, &copy->copier)
     {
@@ -84,7 +80,7 @@ bool outcomes_find(struct outcomes *outcomes, struct context *context, struct co
             !rounds_await(context, &copy->copier.sweeps, &outcomes->ticket)) {
             return false;
         }
-        list_queues(outcomes, context, copy, attempt);
+        list_queues(outcomes, copy, attempt);
     }
     while (outcomes->has_entry || queue_list_take(&outcomes->queues, &outcomes->entry)) {
         outcomes->has_entry = !read_queue(outcomes, context, copy);
@@ -120,20 +116,90 @@ static bool mark(struct outcomes *outcomes, struct context *context,
     if (!settles(&outcomes->view, context, &draft)) {
         return false;
     }
-    bool done = !last_commit_marker(commit, call_body(&outcomes->view), &draft.command, &scratch) ||
+    int64_t half_offset = -1;
+    bool done = !last_commit_marker(commit, call_body(&outcomes->view), &draft.command, &scratch,
+                                    &half_offset) ||
                 settles(&outcomes->end, context, &draft);
+    outcomes->awaited = done && call_ok(&outcomes->end) ? half_offset : outcomes->awaited;
     buf_close(&scratch);
     return done;
 }
 
-bool outcomes_mark(struct outcomes *outcomes, struct context *context)
+static bool read_markers_end(struct outcomes *outcomes, struct context *context, int64_t *end)
 {
-    for (struct last_commits *left = &outcomes->commits; left->count > 0; left->count--) {
-        if (!mark(outcomes, context, &left->at[left->count - 1])) {
-            return false;
+    static const char what[] = "read the source's outcomes back";
+    struct draft draft;
+    draft_init(&draft, REQUEST_GET_MAX_OFFSET);
+    draft_text(&draft, "topic", slice_text(TOPIC_HALF_OP));
+    draft_number(&draft, "queueId", 0);
+    if (!request_succeeds(context, PART_CUTOVER, &outcomes->end, &context->master, &draft, what)) {
+        return false;
+    }
+    if (!call_number(&outcomes->end, "offset", end) || *end < 0 || *end >= INT64_MAX / 2) {
+        problem_of_call(context, PART_CUTOVER, &outcomes->end, what);
+        return false;
+    }
+    call_reset(&outcomes->end);
+    return true;
+}
+
+static void send_markers(struct outcomes *outcomes, struct context *context)
+{
+    for (; outcomes->sent < outcomes->commits.count; outcomes->sent++) {
+        if (!mark(outcomes, context, &outcomes->commits.at[outcomes->sent])) {
+            return;
         }
         call_reset(&outcomes->view);
         call_reset(&outcomes->end);
     }
-    return true;
+    outcomes->marking = outcomes->awaited < 0 ? MARKING_DONE : MARKING_READS_BACK;
+    outcomes->resend_ms = context->now_ms + RESEND_MS;
+}
+
+static void look_for_marker(void *argument, const struct message *markers)
+{
+    struct outcomes *outcomes = argument;
+    if (last_commit_is_marked(markers, outcomes->awaited)) {
+        outcomes->marking = MARKING_DONE;
+    }
+}
+
+static void read_back(struct outcomes *outcomes, struct context *context)
+{
+    int64_t end;
+    if (!outcomes->scan.open) {
+        if (context->now_ms < outcomes->read_ms || !read_markers_end(outcomes, context, &end)) {
+            return;
+        }
+        scan_open(&outcomes->scan, &context->master_bulk, &outcomes->flow,
+                  slice_text(TOPIC_HALF_OP), 0, outcomes->markers_next, end);
+        outcomes->markers_next = end;
+    }
+    if (scan_step(&outcomes->scan, context, PART_CUTOVER, look_for_marker, outcomes) ==
+        TASK_WORKING) {
+        return;
+    }
+    scan_close(&outcomes->scan);
+    outcomes->read_ms = context->now_ms + READ_PERIOD_MS;
+    if (outcomes->marking != MARKING_DONE && context->now_ms >= outcomes->resend_ms) {
+        outcomes->marking = MARKING_BEGINS;
+    }
+}
+
+bool outcomes_mark(struct outcomes *outcomes, struct context *context)
+{
+    if (outcomes->marking == MARKING_BEGINS &&
+        (outcomes->commits.count == 0 ||
+         read_markers_end(outcomes, context, &outcomes->markers_next))) {
+        outcomes->marking = MARKING_SENDS;
+        outcomes->sent = 0;
+        outcomes->awaited = -1;
+    }
+    if (outcomes->marking == MARKING_SENDS) {
+        send_markers(outcomes, context);
+    }
+    if (outcomes->marking == MARKING_READS_BACK) {
+        read_back(outcomes, context);
+    }
+    return outcomes->marking == MARKING_DONE;
 }

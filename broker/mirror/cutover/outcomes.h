@@ -20,6 +20,12 @@ struct outcomes {
     struct call view;
     struct call end;
     struct last_commits commits;
+    enum { MARKING_BEGINS, MARKING_SENDS, MARKING_READS_BACK, MARKING_DONE } marking;
+    size_t sent;          /* Of the commits. */
+    int64_t awaited;      /* The half offset of the last marker that the source took; or -1. */
+    int64_t markers_next; /* The next offset to read among its markers. */
+    uint64_t read_ms;     /* Monotonic: when to look for further ones, */
+    uint64_t resend_ms;   /* and when to take them for dropped. */
 };
 
 void outcomes_close(struct outcomes *outcomes);

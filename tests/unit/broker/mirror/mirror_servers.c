@@ -182,9 +182,18 @@ static void put_claim(struct world *world, struct slice text)
     json_object_set_new(world->claims, name.text, group);
 }
 
+static void flush_markers(struct world *world)
+{
+    if (world->markers.size > 0 && world->now_ms >= world->marker_due_ms) {
+        world_store(world, TOPIC_HALF_OP, 0, "TAGS=d", buf_text(&world->markers));
+        buf_close(&world->markers);
+    }
+}
+
 void source_serve(struct world *world, const struct command *request, struct draft *response,
                   struct buf *body)
 {
+    flush_markers(world);
     ASSERT(field_text(request, FIELD_SIGNATURE).size > 0);
     if (store_serve(&world->source, world->pull_max, request, response, body) ||
         serve_table(world, request->code, body)) {
@@ -227,8 +236,10 @@ void source_serve(struct world *world, const struct command *request, struct dra
     case REQUEST_END_TRANSACTION: // A commit would store a message.
         ASSERT(field_number(request, "commitOrRollback") == SYS_FLAG_ROLLBACK);
         ASSERT(strcmp(world_config(world, "brokerRole"), "SLAVE") != 0);
-        world_store(world, TOPIC_HALF_OP, 0, "TAGS=d",
-                    name_of(field_text(request, "tranStateTableOffset")).text);
+        buf_printf(&world->markers, "%.*s,",
+                   SLICE_ARGS(field_text(request, "tranStateTableOffset")));
+        world->marker_due_ms = world->now_ms + world->marker_delay_ms;
+        flush_markers(world);
         break;
     default:
         ASSERT(request->code == REQUEST_GET_KVLIST_BY_NAMESPACE); // Others might change something.

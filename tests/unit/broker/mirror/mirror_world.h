@@ -64,6 +64,9 @@ struct world {
     int64_t boot_ms;
     int64_t skew_ms; /* Its clock is ahead of the engine's by this. */
     int64_t position;
+    uint64_t marker_delay_ms; /* It responds to END_TRANSACTION this long before it stores. */
+    uint64_t marker_due_ms;
+    struct buf markers; /* Those that wait. */
     int32_t pull_max;
     size_t config_writes;
     int64_t topic_version;

@@ -393,6 +393,54 @@ static void test_an_abort_notes_the_commit_that_the_fence_overtook(void **state)
     assert_int_equal(world->fence_note.size, 0);
 }
 
+static void test_an_abort_waits_for_markers_that_apache_has_only_queued(void **state)
+{
+    struct world *world = *state;
+    world->marker_delay_ms = 700;
+    test_an_abort_notes_the_commit_that_the_fence_overtook(state);
+}
+
+static void drop_a_batch(struct world *world, const struct command *request, bool to_source)
+{
+    if (world->markers.size > 0 && world->marker_delay_ms > 0) {
+        buf_close(&world->markers);
+        world->marker_delay_ms = 0;
+    }
+    commit_at_the_fence(world, request, to_source);
+}
+
+static void test_and_repeats_those_that_it_has_dropped(void **state)
+{
+    struct world *world = *state;
+    struct batch batch = {.position = world_store(world, TOPIC_HALF, 0, HALF, "half")};
+    world->marker_delay_ms = 700;
+    world->argument = &batch;
+    world->before = drop_a_batch;
+    cut_over(world);
+    assert_string_equal(world_config(world, "transactionTimeOut"), "6000");
+}
+
+static void miss_the_close(struct world *world, const struct command *request, bool to_source)
+{
+    if (to_source && writes(request, "startAcceptSendRequestTimeStamp=4")) {
+        world_commit(world, *(int64_t *)world->argument, HALF);
+        world->loss = LOSE_REQUEST;
+        world->phase = MIRROR_ABORTING;
+    }
+    assert_int_not_equal(request->code, REQUEST_END_TRANSACTION);
+}
+
+static void test_a_source_that_was_never_stopped_needs_no_markers(void **state)
+{
+    struct world *world = *state;
+    int64_t position = world_store(world, TOPIC_HALF, 0, HALF, "half");
+    world->argument = &position;
+    world->before = miss_the_close;
+    cut_over(world);
+    assert_int_equal(world->phase, MIRROR_COPYING);
+    assert_string_equal(world_config(world, "transactionTimeOut"), "6000");
+}
+
 static void hide_the_queues(struct world *world, const struct command *request, bool to_source)
 {
     commit_at_the_fence(world, request, to_source);
@@ -778,6 +826,9 @@ int main(void)
         TEST(test_a_hole_does_not_pass_for_retention),
         TEST(test_the_fence_waits_for_apaches_batch_of_outcomes),
         TEST(test_an_abort_notes_the_commit_that_the_fence_overtook),
+        TEST(test_an_abort_waits_for_markers_that_apache_has_only_queued),
+        TEST(test_and_repeats_those_that_it_has_dropped),
+        TEST(test_a_source_that_was_never_stopped_needs_no_markers),
         TEST(test_an_abort_waits_until_it_can_read_the_last_commits),
         TEST(test_or_until_an_operator_has_lifted_the_fence),
         TEST(test_a_replica_that_missed_the_hold_gets_it_with_the_fence),
