@@ -3,6 +3,7 @@
 #include "admin/cluster/fan_out.h"
 #include "admin/cluster/member_change.h"
 #include "admin/cluster/operations.h"
+#include "admin/cluster/record_nodes.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
@@ -21,6 +22,7 @@ struct node_options {
     bool force;
     bool off;
     bool wait;
+    bool record;
 };
 
 static const struct node_options defaults = {.wait_s = 600, .refresh_s = 30};
@@ -36,7 +38,12 @@ static const struct node_options defaults = {.wait_s = 600, .refresh_s = 30};
             offsetof(struct node_options, wait_s), 1, 86400                                        \
     }
 
-static const struct cli_flag list_flags[] = {FLAG_BROKER, {0}};
+static const struct cli_flag list_flags[] = {
+    FLAG_BROKER,
+    {'r', "record", CLI_SWITCH, NULL, "one row for each node of the cluster record, with its state",
+     offsetof(struct node_options, record), 0, 0},
+    {0},
+};
 static const struct cli_flag change_flags[] = {FLAG_BROKER, FLAG_WITHIN, {0}};
 static const struct cli_flag add_flags[] = {
     FLAG_BROKER,
@@ -179,6 +186,9 @@ static enum cli_exit run_list(struct cli *cli, const void *opaque, char **argume
 {
     (void)arguments;
     const struct node_options *options = opaque;
+    if (options->record) {
+        return record_nodes_print(cli, options->broker);
+    }
     struct brokers brokers;
     enum cli_exit code = brokers_find(cli, &brokers);
     code = code == CLI_OK ? broker_check(cli, &brokers, options->broker) : code;
@@ -498,6 +508,7 @@ const struct cli_command node_commands[] = {
         .verb = "list",
         .arguments = "",
         .summary = "Show which nodes belong to which broker groups",
+        .notes = "With --record, --broker chooses the cluster if the nameservers list several.\n",
         .flags = list_flags,
         .defaults = &defaults,
         .options_size = sizeof(struct node_options),

@@ -21,6 +21,7 @@ struct node_init_options {
     const char *from;
     const char *directory;
     const char *rack;
+    int64_t id; /* 0: the record chooses. */
 };
 
 struct joiner {
@@ -239,6 +240,7 @@ static enum cli_exit join(struct cli *cli, struct joiner *joiner)
     command_add(&request.command, "clientAddr", slice_text(host_text(joiner->client_host, client)));
     command_add(&request.command, "raftAddr", slice_text(host_text(joiner->raft_host, raft)));
     command_add(&request.command, "rack", slice_text(joiner->options->rack));
+    command_add_i64(&request.command, "node", joiner->options->id, &request.scratch);
     enum cli_exit code = change_submit(cli, &record, &request, &plan);
     if (code == CLI_OK && !joiner->options->change.dry_run) {
         code = write_files(cli, joiner, json_member_number(plan, "nodeId"));
@@ -273,6 +275,8 @@ static const struct cli_flag flags[] = {
      offsetof(struct node_init_options, from), 0, 0},
     {'R', "rack", CLI_TEXT, "RACK", "the host's failure domain (default: one of its own)",
      offsetof(struct node_init_options, rack), 0, 0},
+    {'i', "id", CLI_NUMBER, "ID", "an unused or decommissioned id (default: the lowest unused one)",
+     offsetof(struct node_init_options, id), 1, NODE_ID_MAX},
     {'D', "directory", CLI_TEXT, "DIRECTORY", "where to write the files (default: raftmq-cluster)",
      offsetof(struct node_init_options, directory), 0, 0},
     CHANGE_FLAG_DRY_RUN,
