@@ -1,0 +1,7 @@
+apiVersion: v2
+name: raftmq
+description: A Raft-replicated message broker for Apache RocketMQ clients
+type: application
+version: 0.4.0
+appVersion: 0.4.0
+kubeVersion: ">=1.29.0-0"

@@ -1,0 +1,91 @@
+#!/bin/sh
+# Runs before Helm changes anything, and fails if the change must not happen. It decommissions the
+# nodes whose pods are to go, and adds the broker groups that the new pods will expect.
+# /state describes the last installation; the variables describe the new one.
+# The arguments are the user's settings, as broker:KEY=VALUE and nameserver:KEY=VALUE.
+
+# A server only warns of an unknown key in its file, but rejects it as an option.
+check_settings() {
+    server=$1 file=$2
+    shift 2
+    for setting; do
+        shift
+        [ "${setting%%:*}" != "$server" ] || set -- "$@" --set "${setting#*:}"
+    done
+    if [ ! -e /etc/raftmq/cluster.key ] && [ -z "$EXISTING_SECRET" ]; then # Not generated yet.
+        printf '%064d\n' 1 >/tmp/cluster.key
+        printf 'accessKey=admin\nsecretKey=%064d\n' 1 >/tmp/admin.credentials
+        set -- "$@" --set clusterKeyPath=/tmp/cluster.key
+        [ "$server" != broker ] || ! grep -q ^adminCredentialsPath= "$file" ||
+            set -- "$@" --set adminCredentialsPath=/tmp/admin.credentials
+    fi
+    "raftmq-$server" -c "$file" --check-config "$@" ||
+        refuse "The $server rejects these values, or a Secret that they name is incomplete."
+}
+
+# A StatefulSet restarts its last pod first, even if another one is down.
+restart_is_safe() {
+    ready=0 down=
+    last=$((REPLICAS < old_replicas ? REPLICAS - 1 : old_replicas - 1))
+    for ordinal in $(seq 0 "$last"); do
+        if curl --silent --fail --max-time 3 --noproxy '*' --output /dev/null \
+            "http://$NAME-$ordinal.$DOMAIN:10915/readyz"; then
+            ready=$((ready + 1))
+        elif [ "$ordinal" != "$last" ]; then
+            down="$down $NAME-$ordinal"
+        fi
+    done
+    [ -z "$down" ] || [ "$ready" = 0 ] # Without any node, there is no majority to keep.
+}
+
+# The founders' broker.conf is about to list the new groups, and they will then expect to hold them.
+add_groups() {
+    astray=$(awk -v known=" $old_groups " '!index(known, " " $1 " ") && $2 != "retired" &&
+        ($3 ",") !~ /^1,2,3,/ { print $1 }' /tmp/groups)
+    [ -z "$astray" ] || refuse "A group that was added by hand must be on nodes 1, 2 and 3 when" \
+        "it enters brokerGroups. Use raftmq broker-group move for: $astray"
+    for group in ${BROKER_GROUPS#"$(recorded_groups)"}; do
+        change broker-group add "$group" --nodes 1,2,3 || refuse "$group could not be added."
+    done
+}
+
+remove_nodes() {
+    surplus=$(awk -v keep="$REPLICAS" '$1 > keep + 0 && $2 != "removed" { print $1 }' /tmp/nodes |
+        sort -rn)
+    # All begin first, so that no further replica is copied to a node that is about to leave.
+    for id in $surplus; do
+        change node decommission "$id" --no-wait || refuse "Node $id cannot leave, so no pod is" \
+            "removed. Correct the cause above, or accept a warning with upgrades.acceptWarnings."
+    done
+    for id in $surplus; do
+        change node decommission "$id" || refuse "Node $id has not left, so no pod is removed."
+    done
+}
+
+check_settings broker /etc/raftmq/broker.conf "$@"
+check_settings nameserver /etc/raftmq/namesrv.conf "$@"
+[ -e /state/replicas ] || exit 0
+
+old_replicas=$(cat /state/replicas)
+old_groups=$(cat /state/brokerGroups)
+anew="If you have deleted the volumes to begin a new cluster, delete the ConfigMap $NAME-state too."
+[ "$(cat /state/clusterName)" = "$CLUSTER_NAME" ] ||
+    refuse "clusterName must stay $(cat /state/clusterName), which the volumes belong to. $anew"
+
+if [ "$(cat /state/podChecksum)" != "$POD_CHECKSUM" ] && [ "$ALLOW_NODES_DOWN" = false ]; then
+    await 20 "all nodes to be ready" restart_is_safe ||
+        refuse "Not ready:$down. A rolling restart now could cost a broker group its majority." \
+            "Repair that first, or set upgrades.allowNodesDown."
+fi
+
+if [ "$REPLICAS" -ge "$old_replicas" ] && [ "$BROKER_GROUPS" = "$old_groups" ]; then
+    # An upgrade must be able to repair a cluster that does not run.
+    read_record || exit 0
+else
+    await 20 "the cluster record" read_record ||
+        refuse "The cluster does not respond, so it cannot shrink or change its groups. Start it" \
+            "first with replicas=$old_replicas and these brokerGroups: $old_groups. $anew"
+fi
+check_groups "$(recorded_groups)"
+add_groups
+remove_nodes

@@ -1,0 +1,47 @@
+{{/* A Service cannot choose pods by broker group, and not every node holds every group. HAProxy
+     finds the pods in DNS, so that scaling does not restart it, and asks each for each group. */}}
+{{- define "raftmq.haproxyConf" -}}
+{{- $suffix := print .Release.Namespace ".svc." .Values.proxy.clusterDomain -}}
+{{- $name := include "raftmq.name" . -}}
+global
+    fd-hard-limit 50000
+
+resolvers cluster
+    parse-resolv-conf
+    accepted_payload_size 8192
+    hold valid 2s
+
+defaults
+    mode tcp
+    timeout connect 500ms
+    timeout check 3s
+    # Longer than the brokers' own idle timeout of 120 s.
+    timeout client 150s
+    timeout server 150s
+    retries 3
+    option redispatch 1
+    balance leastconn
+    default-server resolvers cluster init-addr none check inter 1s fall 2 rise 1 on-marked-down shutdown-sessions
+
+frontend health
+    mode http
+    bind :8404
+    monitor-uri /healthz
+{{ range $number, $group := .Values.brokerGroups }}
+listen group-{{ $group }}
+    bind :{{ add 10911 (mul 10 $number) }}
+    option httpchk GET /readyz/{{ $group }}
+    server-template node 64 {{ $name }}.{{ $suffix }}:{{ add 10911 (mul 10 $number) }} port 10915
+{{ end }}
+{{- if .Values.external.host }}
+listen grpc
+    bind :8081
+    option httpchk GET /readyz
+    server-template node 64 {{ $name }}.{{ $suffix }}:8081 port 10915
+
+listen nameserver
+    bind :9876
+    option httpchk GET /readyz
+    server-template nameserver 9 {{ $name }}-nameserver.{{ $suffix }}:9877 port 9880
+{{ end }}
+{{- end }}

@@ -1,0 +1,105 @@
+{{/* What the pods share. */}}
+
+{{/* Text for a command, an argument or a variable, in which Kubernetes would expand $(NAME). */}}
+{{- define "raftmq.literal" -}}
+{{ replace "$" "$$" . | toJson }}
+{{- end }}
+
+{{/* Takes (list $ FILE...), and gives a command that runs those scripts as one. */}}
+{{- define "raftmq.script" -}}
+{{- $text := "" }}
+{{- range $file := rest . }}{{ $text = print $text ((first $).Files.Get (print "scripts/" $file)) }}{{ end -}}
+[sh, -c, {{ include "raftmq.literal" $text }}, {{ last . }}]
+{{- end }}
+
+{{/* Takes (list $ USER). */}}
+{{- define "raftmq.podSpec" -}}
+{{- $values := (first .).Values -}}
+enableServiceLinks: false
+automountServiceAccountToken: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: {{ last . }}
+  runAsGroup: {{ last . }}
+  fsGroup: {{ last . }}
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+nodeSelector: {{ toJson $values.placement.nodeSelector }}
+tolerations: {{ toJson $values.placement.tolerations }}
+{{- with $values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "raftmq.confinement" -}}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{- define "raftmq.container" -}}
+image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{ include "raftmq.confinement" . }}
+{{- end }}
+
+{{/* Takes (list $ COMPONENT). */}}
+{{- define "raftmq.spread" -}}
+{{- $placement := (first .).Values.placement -}}
+topologySpreadConstraints:
+  {{- range list $placement.rackLabel "kubernetes.io/hostname" | compact | uniq }}
+  - topologyKey: {{ quote . }}
+    maxSkew: 1
+    whenUnsatisfiable: {{ and (eq (last $) "broker") (eq . $placement.rackLabel) | ternary "DoNotSchedule" "ScheduleAnyway" }}
+    nodeTaintsPolicy: Honor
+    labelSelector: {matchLabels: {{ include "raftmq.labels" $ }}}
+  {{- end }}
+{{- end }}
+
+{{/* The variables of a node, and of a hook that acts like one. */}}
+{{- define "raftmq.environment" -}}
+- {name: DOMAIN, value: {{ include "raftmq.domain" . }}}
+- {name: CLIENT_REFRESH, value: "{{ int .Values.clientRefreshSeconds }}"}
+- {name: TMPDIR, value: /tmp}
+- {name: XDG_CONFIG_HOME, value: /etc}
+- {name: RAFTMQ_PROFILE, value: pod}
+{{- with .Values.archive.webIdentity }}{{ if .roleArn }}
+- {name: AWS_WEB_IDENTITY_TOKEN_FILE, value: /etc/raftmq/archive.token}
+- {name: AWS_ROLE_ARN, value: {{ include "raftmq.literal" .roleArn }}}
+{{- with .stsEndpoint }}
+- {name: AWS_ENDPOINT_URL_STS, value: {{ include "raftmq.literal" . }}}
+{{- end }}
+{{- end }}{{ end }}
+{{- end }}
+
+{{/* Takes a `storage` value. */}}
+{{- define "raftmq.claims" -}}
+volumeClaimTemplates:
+  - apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata: {name: data}
+    spec:
+      accessModes: [ReadWriteOnce]
+      {{- with .className }}
+      storageClassName: {{ quote . }}
+      {{- end }}
+      resources:
+        requests: {storage: {{ quote .size }}}
+{{- end }}
+
+{{/* Takes (list $ COMPONENT). */}}
+{{- define "raftmq.budget" -}}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "raftmq.name" (first .) }}-{{ last . }}
+  labels: {{ include "raftmq.labels" . }}
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {{ include "raftmq.labels" . }}}
+{{- end }}

@@ -1,0 +1,84 @@
+{{- $name := include "raftmq.name" . }}
+{{- $labels := include "raftmq.labels" (list . "proxy") }}
+{{- if or .Values.stableAddress.enabled .Values.external.host -}}
+{{ include "raftmq.budget" (list . "proxy") }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}-proxy
+  labels: {{ $labels }}
+spec:
+  replicas: {{ int .Values.proxy.replicas }}
+  minReadySeconds: 3
+  selector: {matchLabels: {{ $labels }}}
+  template:
+    metadata:
+      labels: {{ $labels }}
+      annotations:
+        raftmq/haproxy.cfg: {{ include "raftmq.haproxyConf" . | toJson }}
+    spec:
+      {{- include "raftmq.podSpec" (list . 99) | nindent 6 }}
+      {{- include "raftmq.spread" (list . "proxy") | nindent 6 }}
+      # Clients keep their connections, so a longer wait would not end them.
+      terminationGracePeriodSeconds: 5
+      containers:
+        - name: haproxy
+          image: {{ quote .Values.proxy.image }}
+          {{- include "raftmq.confinement" . | nindent 10 }}
+          command: [haproxy, -db, -f, /config/haproxy.cfg]
+          readinessProbe:
+            httpGet: {path: /healthz, port: 8404}
+            periodSeconds: 2
+            timeoutSeconds: 5
+          resources: {{ toJson .Values.proxy.resources }}
+          volumeMounts:
+            - {name: config, mountPath: /config, readOnly: true}
+      volumes:
+        - name: config
+          projected:
+            sources:
+              - downwardAPI:
+                  items:
+                    - {path: haproxy.cfg, fieldRef: {fieldPath: "metadata.annotations['raftmq/haproxy.cfg']"}}
+{{- end }}
+{{- if .Values.stableAddress.enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-stable
+  labels: {{ $labels }}
+spec:
+  selector: {{ $labels }}
+  ports:
+    {{- range $number, $_ := .Values.brokerGroups }}
+    - {name: group-{{ $number }}, port: {{ add 10911 (mul 10 $number) }}}
+    {{- end }}
+{{- end }}
+{{- with .Values.external }}{{ if .host }}
+{{- $first := int .firstNodePort }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-external
+  labels: {{ $labels }}
+  annotations: {{ toJson .annotations }}
+spec:
+  type: {{ .type }}
+  {{- with .sourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
+  selector: {{ $labels }}
+  ports:
+    - {name: nameserver, port: 9876{{ if $first }}, nodePort: {{ add $first 1 }}{{ end }}}
+    - {name: grpc, port: 8081{{ if $first }}, nodePort: {{ add $first 2 }}{{ end }}}
+    {{- range $number, $_ := $.Values.brokerGroups }}
+    - name: group-{{ $number }}
+      port: {{ add 10911 (mul 10 $number) }}
+      {{- if $first }}
+      nodePort: {{ add $first (mul 10 $number) }}
+      {{- end }}
+    {{- end }}
+{{- end }}{{ end }}

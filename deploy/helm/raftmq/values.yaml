@@ -1,0 +1,101 @@
+# docs/helm.md is the manual. values.schema.json rejects any other key.
+
+image:
+  repository: raftmq
+  tag: ""  # Empty: the chart's appVersion.
+  pullPolicy: IfNotPresent
+  pullSecrets: []  # Names of Secrets.
+
+# It cannot change once the cluster has data.
+clusterName: DefaultCluster
+# Nodes, at least 3. Change it with `helm upgrade`, never with `kubectl scale`.
+replicas: 3
+# Replicas of each broker group.
+replicationFactor: 3
+# Append a name to add a group. The order gives the ports, so a retired group stays listed.
+brokerGroups: [broker-a, broker-b, broker-c]
+# Further keys of docs/settings.md, such as `fileReservedTime: 7d`.
+settings: {}
+# The route polling interval of your clients. Drains and moves wait that long for them.
+clientRefreshSeconds: 30
+
+storage:
+  size: 100Gi
+  className: ""  # Empty: the default class.
+resources:
+  requests: {cpu: "1", memory: 2Gi}
+podAnnotations: {}
+
+placement:
+  # The label of Kubernetes nodes that names their rack, such as topology.kubernetes.io/zone.
+  rackLabel: ""
+  onePerHost: true
+  # These two apply to all pods of the chart.
+  nodeSelector: {}
+  tolerations: []
+
+upgrades:
+  # Accept plans that leave a broker group with fewer replicas or racks.
+  acceptWarnings: false
+  # Begin a rolling restart although a node is not ready.
+  allowNodesDown: false
+  # Limit of each hook. Operations that it has started go on.
+  timeoutSeconds: 3600
+
+security:
+  accessControl: true
+  # A Secret with cluster.key and admin.credentials. Empty: the chart generates one, once.
+  existingSecret: ""
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. Empty: each server generates a certificate.
+  existingSecret: ""
+  mode: permissive  # Or enforcing.
+  requireClientCertificate: false
+
+nameserver:
+  replicas: 2
+  settings: {}
+  storage:
+    size: 1Gi
+    className: ""
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
+
+# Routes name the proxy in place of each leader.
+stableAddress:
+  enabled: true
+
+# Clients outside Kubernetes, through the proxy.
+external:
+  host: ""  # The name or IPv4 address that they use. Empty: off.
+  type: LoadBalancer  # Or NodePort.
+  firstNodePort: 0  # For NodePort, such as 30911.
+  annotations: {}
+  sourceRanges: []
+
+# HAProxy, for stableAddress and external.
+proxy:
+  image: haproxy:3.2
+  replicas: 2
+  clusterDomain: cluster.local
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+
+archive:
+  url: ""  # s3://BUCKET/PREFIX. Empty: off.
+  # A Secret with archive.key; with `credentials` unless webIdentity is used; with ca.crt if privateCa.
+  existingSecret: ""
+  region: ""
+  endpoint: ""  # Empty: Amazon S3.
+  privateCa: false
+  webIdentity:
+    roleArn: ""  # Empty: off.
+    audience: sts.amazonaws.com
+    stsEndpoint: ""  # Required with `endpoint`.
+
+monitoring:
+  podMonitor: false  # Needs the Prometheus Operator, as do the rules.
+  rules: ""  # --set-file monitoring.rules=deploy/monitoring/alerts.yml
+  dashboard: ""  # --set-file monitoring.dashboard=deploy/monitoring/dashboard.json
+  labels: {}  # By which Prometheus selects the PodMonitor and the rules.
