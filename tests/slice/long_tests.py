@@ -19,8 +19,10 @@ COSTLY = {
         "test_upgrade.": "fills a whole schedule of delays",
     },
     "interop": {
+        "test_chart_": "installs Helm and a Kubernetes control plane",
         "test_client_failover": "takes minutes",
         "test_deployments": "needs the deployment tools",
+        "test_image": "builds the image",
         "test_migrate.": "starts clusters of Apache brokers",
         "test_migrate_aged.": "starts clusters of Apache brokers",
         "test_migrate_plan.": "starts clusters of Apache brokers",

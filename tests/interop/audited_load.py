@@ -1,0 +1,98 @@
+"""The stock Java client at its defaults sends and consumes, and keeps its own accounts."""
+
+import collections
+import contextlib
+import os
+import types
+from unittest import mock
+
+from probes import probe
+
+# isort: split
+from cluster import wait_for
+from secured import secret_of
+
+USER = "shop"
+
+
+class AuditedLoad:
+    """Transactions go to Orders and keyed messages to Keyed. Both topics and USER must exist."""
+
+    def __init__(self, host, namesrv, hosts_file):
+        self.host, self.hosts_file = host, hosts_file
+        self.cluster = types.SimpleNamespace(directory=host.network.directory, namesrv=namesrv)
+        self.audits = 0
+
+    def start_client(self, name):
+        with (self.host.entered(),
+              mock.patch.dict(os.environ, ACCESS_KEY=USER, SECRET_KEY=secret_of(USER))):
+            return probe(self.cluster, name, main="Audit", hosts=self.hosts_file)
+
+    @staticmethod
+    def consume(client, group):
+        client("consume", group, "Orders")
+        client("orderly", f"{group}InOrder", "Keyed")
+
+    def __enter__(self):
+        with contextlib.ExitStack() as stack:
+            self.client = stack.enter_context(self.start_client("load"))
+            self.consume(self.client, "Running")
+            self.client("transactions", "Orders")
+            self.client("keyed", "Keyed")
+            self.wait_progress()
+            self.stack = stack.pop_all()
+        return self
+
+    def __exit__(self, *_):
+        self.stack.close()
+
+    def told(self, what):
+        return self.client(what).split()
+
+    def wait_progress(self):
+        sent, committed = len(self.told("sent")), len(self.told("committed"))
+        wait_for("sends and commits", lambda: len(self.told("sent")) > sent + 50
+                 and len(self.told("committed")) > committed + 50, 180)
+
+    def stop(self):
+        self.wait_progress()
+        self.client("stop")
+        self.sent, self.committed = self.told("sent"), self.told("committed")
+        self.check(self.client)
+        print(f"\n{len(self.sent)} sends and {len(self.committed)} commits were delivered; "
+              f"{len(self.told('failed'))} calls failed")
+
+    def audit(self):
+        """After stop(). A new consumer finds what was lost after the running one had got it."""
+        self.audits += 1
+        with self.start_client("audit") as client:
+            self.consume(client, f"Audit{self.audits}")
+            self.check(client)
+
+    def check(self, client):
+        places = collections.defaultdict(set)  # In the order of first delivery.
+
+        def complete():
+            for body, place in (each.split("@") for each in client("received").split()):
+                places[body].add(place)
+            return places.keys() >= {*self.sent, *self.committed}
+
+        wait_for("all that was acknowledged", complete, 240)
+        copies = {body: len(found) for body, found in places.items() if body.startswith("txn:")}
+        assert copies == dict.fromkeys(self.committed, 1), "a second copy, or a rolled-back message"
+        acknowledged = set(self.sent)
+        for key in {body.rpartition(":")[0] + ":" for body in self.sent}:
+            received = [body for body in places if body.startswith(key) and body in acknowledged]
+            assert received == [body for body in self.sent if body.startswith(key)], key
+
+
+def prepare(cli, directory="/tmp"):
+    """`cli` runs a command where the administrator's raftmq is, with a writable directory."""
+    file = f"{directory}/{USER}.credentials"
+    cli("sh", "-c", 'printf "accessKey=%s\\nsecretKey=%s\\n" "$1" "$2" >"$0"', file, USER,
+        secret_of(USER))
+    cli("raftmq", "user", "create", USER, "--file", file)
+    cli("raftmq", "acl", "grant", USER, "Pub,Sub", "Topic:*", "Group:*")
+    cli("raftmq", "topic", "create", "Orders", "-q", 2)
+    # In one group, so that a key keeps its queue when a route lacks a group for a moment.
+    cli("raftmq", "topic", "create", "Keyed", "-q", 4, "-b", "broker-c")
