@@ -77,11 +77,9 @@ class Features(unittest.TestCase):
             archive = {"url": "s3://bucket/production", "existingSecret": "archive",
                        "endpoint": bucket_mock.URL, "region": "eu-central-1", "privateCa": True}
             release = self.begin(
-                kubelet, security={"existingSecret": "keys"}, external={"host": PUBLIC},
-                tls={"existingSecret": "tls", "mode": "enforcing",
-                     "requireClientCertificate": True},
-                archive=archive | {
-                    "webIdentity": {"roleArn": ROLE, "stsEndpoint": bucket_mock.URL}})
+                kubelet, security={"existingSecret": "keys"}, archive=archive,
+                stableAddress={"enabled": False},
+                external={"host": PUBLIC, "type": "NodePort", "firstNodePort": 30911})
             files = self.files
             self.make_certificate()
             for name in "cluster.key", "archive.key":
@@ -91,17 +89,22 @@ class Features(unittest.TestCase):
                 "[default]\naws_access_key_id = Static\naws_secret_access_key = secret\n")
             self.secret("keys", "cluster.key", "admin.credentials")
             self.secret("archive", "archive.key", "credentials", "ca.crt")
-            self.assertIn("tls.crt", release.refusal())
-            self.secret("tls", "tls.crt", "tls.key", "ca.crt")
             bucket = bucket_mock.start(self.plane, files / "tls.crt", files / "tls.key")
             release.apply()
-
             outside = kubelet.add_outside()
             login = "--credentials", files / "admin.credentials"
+            self.assert_served(outside, "Outside", "-n", f"{PUBLIC}:30912", *login)
+            self.assert_backed_up(bucket, "Static")
+
+            tls = {"existingSecret": "tls", "mode": "enforcing", "requireClientCertificate": True}
+            self.assertIn("tls.crt", release.refusal(tls=tls))
+            self.secret("tls", "tls.crt", "tls.key", "ca.crt")
+            release.apply(tls=tls, stableAddress={}, external={"host": PUBLIC}, archive=archive | {
+                "webIdentity": {"roleArn": ROLE, "stsEndpoint": bucket_mock.URL}})
             trust = "--tls-trust", files / "ca.crt", "--tls-verify-host"
             identity = "--tls-cert", files / "tls.crt", "--tls-key", files / "tls.key"
             namesrv = "-n", f"{PUBLIC}:9876"
-            self.assert_served(outside, "Outside", *namesrv, *login, *trust, *identity)
+            self.assert_served(outside, "Encrypted", *namesrv, *login, *trust, *identity)
             for lacking in login, (*login, *trust), (*trust, *identity):
                 self.assertNotEqual(outside.attempt("raftmq", "message", "send", "Outside", "no",
                                                     *namesrv, *lacking).returncode, 0)
@@ -110,12 +113,6 @@ class Features(unittest.TestCase):
                 files / "tls.crt", "-key", files / "tls.key"))
             self.assert_backed_up(bucket, bucket_mock.ISSUED_KEY)
             self.assertEqual(bucket.roles, {(f"system:serviceaccount:{NAMESPACE}:{NAME}", ROLE)})
-
-            release.apply(archive=archive, stableAddress={"enabled": False},
-                          external={"host": PUBLIC, "type": "NodePort", "firstNodePort": 30911})
-            self.assert_served(outside, "NodePort", "-n", f"{PUBLIC}:30912", *login, *trust,
-                               *identity)
-            self.assert_backed_up(bucket, "Static")
 
     def check_monitoring(self):
         path = f"/apis/monitoring.coreos.com/v1/namespaces/{NAMESPACE}"

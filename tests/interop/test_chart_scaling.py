@@ -155,6 +155,7 @@ class Mishaps(Steps):
             self.assert_nodes(release, 4)
 
     def a_rollback_decommissions(self, release):
+        release.plane.kubectl("delete", "configmap", f"{NAME}-state")  # The record is enough.
         release.helm("rollback", NAME, "1", "--wait", "--timeout=10m")
         release.values["replicas"] = 3
         self.assert_nodes(release, 3)

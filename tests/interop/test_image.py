@@ -97,7 +97,8 @@ class TheImage(unittest.TestCase):
 
     def test_it_has_all_that_the_scripts_of_the_chart_need(self):
         with Kubelet("abca", built_image()) as kubelet:
-            release = Release(kubelet, placement={"rackLabel": ZONE})
+            release = Release(kubelet, placement={"rackLabel": ZONE},
+                              security={"accessControl": False})
             for count in 4, 3, 4:
                 release.apply(replicas=count)
                 holders = [row for row in release.nodes().values() if row["replicas"]]

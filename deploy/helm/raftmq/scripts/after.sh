@@ -33,6 +33,8 @@ is_balanced() {
 }
 
 await 0 "the cluster record" read_record
+[ -z "$(surplus_nodes)" ] ||
+    refuse "The cluster still has nodes without a pod. Repeat the upgrade to decommission them."
 for id in $(seq "$REPLICAS"); do
     invite "$id"
 done

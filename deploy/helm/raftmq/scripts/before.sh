@@ -4,6 +4,9 @@
 # /state describes the last installation; the variables describe the new one.
 # The arguments are the user's settings, as broker:KEY=VALUE and nameserver:KEY=VALUE.
 
+# earlier KEY DEFAULT. A missing ConfigMap does not prove that the cluster is new.
+earlier() { cat "/state/$1" 2>/dev/null || echo "$2"; }
+
 # A server only warns of an unknown key in its file, but rejects it as an option.
 check_settings() {
     server=$1 file=$2
@@ -50,8 +53,7 @@ add_groups() {
 }
 
 remove_nodes() {
-    surplus=$(awk -v keep="$REPLICAS" '$1 > keep + 0 && $2 != "removed" { print $1 }' /tmp/nodes |
-        sort -rn)
+    surplus=$(surplus_nodes)
     # All begin first, so that no further replica is copied to a node that is about to leave.
     for id in $surplus; do
         change node decommission "$id" --no-wait || refuse "Node $id cannot leave, so no pod is" \
@@ -64,23 +66,23 @@ remove_nodes() {
 
 check_settings broker /etc/raftmq/broker.conf "$@"
 check_settings nameserver /etc/raftmq/namesrv.conf "$@"
-[ -e /state/replicas ] || exit 0
 
-old_replicas=$(cat /state/replicas)
-old_groups=$(cat /state/brokerGroups)
+old_replicas=$(earlier replicas "$REPLICAS")
+old_groups=$(earlier brokerGroups "$BROKER_GROUPS")
+old_name=$(earlier clusterName "$CLUSTER_NAME")
 anew="If you have deleted the volumes to begin a new cluster, delete the ConfigMap $NAME-state too."
-[ "$(cat /state/clusterName)" = "$CLUSTER_NAME" ] ||
-    refuse "clusterName must stay $(cat /state/clusterName), which the volumes belong to. $anew"
+[ "$old_name" = "$CLUSTER_NAME" ] ||
+    refuse "clusterName must stay $old_name, which the volumes belong to. $anew"
 
-if [ "$(cat /state/podChecksum)" != "$POD_CHECKSUM" ] && [ "$ALLOW_NODES_DOWN" = false ]; then
+if [ "$(earlier podChecksum '')" != "$POD_CHECKSUM" ] && [ "$ALLOW_NODES_DOWN" = false ]; then
     await 20 "all nodes to be ready" restart_is_safe ||
         refuse "Not ready:$down. A rolling restart now could cost a broker group its majority." \
             "Repair that first, or set upgrades.allowNodesDown."
 fi
 
 if [ "$REPLICAS" -ge "$old_replicas" ] && [ "$BROKER_GROUPS" = "$old_groups" ]; then
-    # An upgrade must be able to repair a cluster that does not run.
-    read_record || exit 0
+    # The cluster may be new, or need this upgrade to run again.
+    read_record 2>/dev/null || exit 0
 else
     await 20 "the cluster record" read_record ||
         refuse "The cluster does not respond, so it cannot shrink or change its groups. Start it" \

@@ -37,6 +37,10 @@ check_groups() {
 
 recorded_groups() { awk '{ printf "%s%s", (NR > 1 ? " " : ""), $1 }' /tmp/groups; }
 
+surplus_nodes() {
+    awk -v keep="$REPLICAS" '$1 > keep + 0 && $2 != "removed" { print $1 }' /tmp/nodes | sort -rn
+}
+
 # Runs a command that starts an operation.
 change() {
     [ "$ACCEPT_WARNINGS" = false ] || set -- "$@" --yes
