@@ -3,13 +3,14 @@
 import collections
 import contextlib
 import os
+import sys
 import types
 from unittest import mock
 
-from probes import probe
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
 
-# isort: split
 from cluster import wait_for
+from probes import probe
 from secured import secret_of
 
 USER = "shop"

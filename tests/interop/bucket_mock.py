@@ -1,11 +1,14 @@
 """An S3 bucket in memory, and a token service that asks Kubernetes whose token it was given."""
 
 import http.server
+import os
 import ssl
+import sys
 import threading
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-import container_tools  # noqa: F401 (It extends sys.path.)
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
+
 from network import GATEWAY
 from test_web_identity import error, issued
 

@@ -66,6 +66,7 @@ def built_image():
                 "-f", ROOT / "deploy/docker/Dockerfile", "-t", NAME,
                 "--output", f"type=local,dest={root}", ROOT)
         buildah("rmi", "--prune")
+    root.chmod(0o755)  # buildah leaves it to root alone.
     return Image(root, json.loads(buildah("inspect", "--type=image", NAME))["Docker"]["config"], {})
 
 

@@ -104,6 +104,7 @@ class UnderLoad(Steps):
                     load.wait_progress()
                 self.restart_all_by_an_upgrade(release)
                 load.wait_progress()
+                print(f"\n{len(load.told('failed'))} calls failed before the uninstallation")
                 self.reinstall(release)
                 load.wait_progress()
                 release.apply(replicas=3)
