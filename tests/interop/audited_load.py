@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import itertools
 import os
 import sys
 import types
@@ -10,34 +11,35 @@ from unittest import mock
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
 
 from cluster import wait_for
-from probes import probe
+from probes import probe, retried
 from secured import secret_of
 
 USER = "shop"
 
 
 class AuditedLoad:
-    """Transactions go to Orders and keyed messages to Keyed. Both topics and USER must exist."""
+    """Transactions go to Orders and keyed messages to Keyed. It signs as USER."""
 
     def __init__(self, host, namesrv, hosts_file):
         self.host, self.hosts_file = host, hosts_file
         self.cluster = types.SimpleNamespace(directory=host.network.directory, namesrv=namesrv)
-        self.audits = 0
+        self.audits = itertools.count()
 
-    def start_client(self, name):
+    def start_client(self, group):
+        """With consumers of both topics."""
         with (self.host.entered(),
               mock.patch.dict(os.environ, ACCESS_KEY=USER, SECRET_KEY=secret_of(USER))):
-            return probe(self.cluster, name, main="Audit", hosts=self.hosts_file)
-
-    @staticmethod
-    def consume(client, group):
-        client("consume", group, "Orders")
-        client("orderly", f"{group}InOrder", "Keyed")
+            client = probe(self.cluster, group, main="Audit", hosts=self.hosts_file)
+        with contextlib.ExitStack() as on_failure:
+            on_failure.enter_context(client)
+            client("consume", group, "Orders")
+            client("orderly", f"{group}InOrder", "Keyed")
+            on_failure.pop_all()
+        return client
 
     def __enter__(self):
         with contextlib.ExitStack() as stack:
-            self.client = stack.enter_context(self.start_client("load"))
-            self.consume(self.client, "Running")
+            self.client = stack.enter_context(retried(self.start_client, "Running"))
             self.client("transactions", "Orders")
             self.client("keyed", "Keyed")
             self.wait_progress()
@@ -65,9 +67,8 @@ class AuditedLoad:
 
     def audit(self):
         """After stop(). A new consumer finds what was lost after the running one had got it."""
-        self.audits += 1
-        with self.start_client("audit") as client:
-            self.consume(client, f"Audit{self.audits}")
+        # A failed attempt may have consumed, so each has its own group.
+        with retried(lambda: self.start_client(f"Audit{next(self.audits)}")) as client:
             self.check(client)
 
     def check(self, client):
@@ -87,13 +88,16 @@ class AuditedLoad:
             assert received == [body for body in self.sent if body.startswith(key)], key
 
 
-def prepare(cli, directory="/tmp"):
-    """`cli` runs a command where the administrator's raftmq is, with a writable directory."""
-    file = f"{directory}/{USER}.credentials"
+def create_user(cli):
+    """`cli` runs a command where the administrator's raftmq is."""
+    file = f"/tmp/{USER}.credentials"
     cli("sh", "-c", 'printf "accessKey=%s\\nsecretKey=%s\\n" "$1" "$2" >"$0"', file, USER,
         secret_of(USER))
     cli("raftmq", "user", "create", USER, "--file", file)
     cli("raftmq", "acl", "grant", USER, "Pub,Sub", "Topic:*", "Group:*")
+
+
+def create_topics(cli):
     cli("raftmq", "topic", "create", "Orders", "-q", 2)
     # In one group, so that a key keeps its queue when a route lacks a group for a moment.
     cli("raftmq", "topic", "create", "Keyed", "-q", 4, "-b", "broker-c")

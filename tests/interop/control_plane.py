@@ -55,9 +55,9 @@ class ControlPlane:
 
         def ready():
             self.tls = ssl.create_default_context(cafile=certificate)
-            return self.call("GET", "/api/v1/namespaces/kube-system")
+            return self.call("GET", "/readyz")
 
-        wait_for("the API server", ready, 180)
+        wait_for("the API server", ready, 300)  # The controller manager gives it only 10 s.
         shared = f"--kubeconfig={self.config}", "--leader-elect=false", "--secure-port=0"
         self.start("kube-controller-manager", *shared, f"--controllers={CONTROLLERS}",
                    f"--root-ca-file={certificate}", "--pvclaimbinder-sync-period=1s")
@@ -67,7 +67,9 @@ class ControlPlane:
         wait_for("the controllers", lambda: self.get("serviceaccounts/default"), 120)
 
     def start(self, program, *arguments):
-        self.network.router.start(self.tools / program, *arguments)
+        log = Path(self.network.directory, f"{program}.log")
+        self.network.router.start("sh", "-c", 'exec "$@" 2>"$0"', log, self.tools / program,
+                                  *arguments)
 
     def call(self, method, path, body=None):
         connection = http.client.HTTPSConnection(GATEWAY, PORT, timeout=60, context=self.tls)
@@ -82,7 +84,7 @@ class ControlPlane:
             connection.close()
         if response.status >= 300:
             raise ApiError(response.status, text)
-        return json.loads(text)
+        return json.loads(text) if text.startswith("{") else text
 
     def core(self, method, path, body=None):
         return self.call(method, f"/api/v1/namespaces/{NAMESPACE}/{path}", body)

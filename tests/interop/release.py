@@ -4,7 +4,7 @@ import json
 import tempfile
 from pathlib import Path
 
-from audited_load import AuditedLoad, prepare
+from audited_load import AuditedLoad, create_topics, create_user
 from container_tools import ROOT
 
 # isort: split
@@ -92,6 +92,7 @@ class Release:
         return self.brokers()[node].volumes["data"]
 
     def load(self):
-        prepare(self.run)
+        create_user(self.run)
+        create_topics(self.run)
         return AuditedLoad(self.kubelet.add_host("shop"), self.namesrv(),
                            self.kubelet.services.hosts_file)

@@ -6,6 +6,7 @@ import unittest
 from pathlib import Path
 
 import bucket_mock
+from audited_load import USER, create_user
 from container_tools import ROOT, from_conda, run
 from control_plane import NAMESPACE
 from kubelet import Kubelet
@@ -14,6 +15,7 @@ from release import CHART, NAME, SETTINGS, Release
 # isort: split
 from cluster import wait_for
 from network import GATEWAY, PUBLIC
+from secured import secret_of
 from tier import long_only
 
 ROLE = "arn:aws:iam::123456789012:role/raftmq+$(DOMAIN)"
@@ -135,14 +137,11 @@ class Features(unittest.TestCase):
                          (MONITORING / "dashboard.json").read_text())
 
     def check_sidecar(self):
-        self.release.run("sh", "-ec", """
-            printf 'accessKey=shop\\nsecretKey=secret-of-shop\\n' >/tmp/shop
-            raftmq user create shop --file /tmp/shop
-            raftmq acl grant shop Pub Topic:Agent
-            raftmq topic create Agent""")
+        create_user(self.release.run)
+        self.release.run("raftmq", "topic", "create", "Agent")
         self.plane.kubectl("create", "secret", "generic", "shop",
-                           "--from-literal=RAFTMQ_ACCESS_KEY=shop",
-                           "--from-literal=RAFTMQ_SECRET_KEY=secret-of-shop")
+                           f"--from-literal=RAFTMQ_ACCESS_KEY={USER}",
+                           f"--from-literal=RAFTMQ_SECRET_KEY={secret_of(USER)}")
         self.plane.kubectl("apply", "-f", "-", text=(
             CHART / "examples/agent-sidecar.yaml").read_text().replace(
                 "image: shop\n", "image: shop\n          command: [sleep, infinity]\n"))

@@ -6,7 +6,7 @@ import re
 import unittest
 from pathlib import Path
 
-from audited_load import AuditedLoad, prepare
+from audited_load import AuditedLoad, create_topics
 from container_tools import ROOT, from_debian
 from image import built_image
 from kubelet import ZONE, Kubelet
@@ -62,7 +62,7 @@ class TheImage(unittest.TestCase):
             wait_healthy()
             for node in nodes.values():
                 self.assert_confined(node)
-            prepare(cli.run, DATA)
+            create_topics(cli.run)
             with AuditedLoad(network.add("shop"), namesrv, network.hosts_file) as load:
                 status = cli.run("raftmq", "cluster", "status", "-b", "broker-c", "-o", "json")
                 leader = nodes[json.loads(status)[0]["leader"].partition(":")[0]]
