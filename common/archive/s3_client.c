@@ -4,6 +4,7 @@
 #include "common/archive/s3_signature.h"
 #include "common/archive/web_identity.h"
 #include "common/base/random.h"
+#include "common/base/system_trust.h"
 
 #include <curl/curl.h>
 #include <inttypes.h>
@@ -32,6 +33,7 @@ struct s3_client {
     const char *host;              /* In origin. */
     struct buf root;               /* The bucket's path, with a final slash. */
     struct web_identity *identity; /* NULL: the credentials are in a file or the environment. */
+    const char *system_trust;      /* The host's CA bundle, or NULL. */
     struct buf token_service;      /* Its URL. */
     pthread_mutex_t lock;
     size_t idle_count;
@@ -141,6 +143,7 @@ enum status s3_client_open(struct slice bucket, const struct object_store_option
     struct s3_client *client = mem_zalloc(sizeof *client);
     client->options = *options;
     client->options.region = object_option_set(options->region) ? options->region : "us-east-1";
+    client->system_trust = system_trust_file("");
     pthread_mutex_init(&client->lock, NULL);
     const char *error = set_address(client, bucket);
     const char *about = error == NULL ? "the S3 credentials: " : "";
@@ -354,6 +357,8 @@ static void set_options(struct attempt *attempt)
     if (object_option_set(options->trust_file)) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, options->trust_file);
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+    } else if (attempt->client->system_trust != NULL) {
+        curl_easy_setopt(curl, CURLOPT_CAINFO, attempt->client->system_trust);
     }
     if (attempt->request->method == S3_DELETE) {
         curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, "DELETE");

@@ -1,5 +1,6 @@
 #include "common/net/tls.h"
 
+#include "common/base/system_trust.h"
 #include "common/net/cluster_key.h"
 #include "common/net/tls_certificate.h"
 
@@ -7,6 +8,7 @@
 #include <openssl/ssl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 enum {
     READ_SIZE = 16 * 1024,
@@ -139,6 +141,17 @@ static bool use_certificate(const struct tls_options *options, SSL_CTX *context,
     return true;
 }
 
+/* A bundled OpenSSL looks where Debian keeps the CAs. Its variables still override the host's. */
+static bool use_system_trust(SSL_CTX *context)
+{
+    const char *file = system_trust_file("");
+    bool is_elsewhere = file != NULL && getenv(X509_get_default_cert_file_env()) == NULL &&
+                        getenv(X509_get_default_cert_dir_env()) == NULL &&
+                        access(X509_get_default_cert_dir(), F_OK) != 0;
+    return SSL_CTX_set_default_verify_paths(context) == 1 &&
+           (!is_elsewhere || SSL_CTX_load_verify_file(context, file) == 1);
+}
+
 static bool use_trust(const struct tls_options *options, SSL_CTX *context, char why[TLS_WHY_SIZE])
 {
     int mode = SSL_VERIFY_NONE;
@@ -154,7 +167,7 @@ static bool use_trust(const struct tls_options *options, SSL_CTX *context, char 
         }
         X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     } else if (options->verify_server || options->verify_host) {
-        if (SSL_CTX_set_default_verify_paths(context) != 1) {
+        if (!use_system_trust(context)) {
             return complain(why, TLS_WHY_TRUST, "of the system");
         }
         mode = SSL_VERIFY_PEER;
