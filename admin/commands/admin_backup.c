@@ -1,6 +1,7 @@
 #include "admin/commands/admin_backup.h"
 
 #include "admin/cluster/record.h"
+#include "common/base/program_path.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -27,7 +28,7 @@ static enum cli_exit hand_over(struct cli *cli)
     static char option[] = ARCHIVE_TOOL_OPTION;
     char self[PATH_MAX];
     char program[PATH_MAX + sizeof "-broker"];
-    if (command_line == NULL || realpath("/proc/self/exe", self) == NULL) {
+    if (command_line == NULL || !program_path(self)) {
         return cli_fail(cli, CLI_FAILED, "this command runs only from the command line");
     }
     snprintf(program, sizeof program, "%.*s/raftmq-broker", (int)(strrchr(self, '/') - self), self);

@@ -4,6 +4,7 @@
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/program_path.h"
 #include "common/net/listen_socket.h"
 
 #include <errno.h>
@@ -167,8 +168,7 @@ static int open_data(struct dev *dev)
 static bool find_programs(struct dev *dev)
 {
     char broker[PATH_MAX];
-    char *slash =
-        realpath("/proc/self/exe", dev->programs) == NULL ? NULL : strrchr(dev->programs, '/');
+    char *slash = program_path(dev->programs) ? strrchr(dev->programs, '/') : NULL;
     if (slash != NULL) {
         *slash = '\0';
         snprintf(broker, sizeof broker, "%s/raftmq-broker", dev->programs);
