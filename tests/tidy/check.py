@@ -12,6 +12,9 @@ import re
 import subprocess
 import sys
 
+sys.dont_write_bytecode = True
+from clang_tools import clang_tool
+
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 LINE_MAX = 100
 FUNCTION_MAX = 70
@@ -272,12 +275,12 @@ def check_guard(name, text, say):
 
 def check_format(names, say):
     """clang-format, where it is installed (it is a package of the build)."""
-    try:
-        done = subprocess.run(["clang-format", "--dry-run", "-Werror", *names], cwd=ROOT,
-                              capture_output=True, text=True, check=False)
-    except FileNotFoundError:
+    program = clang_tool("clang-format")
+    if program is None:
         print("clang-format is not installed: formats not checked")
         return
+    done = subprocess.run([program, "--dry-run", "-Werror", *names], cwd=ROOT,
+                          capture_output=True, text=True, check=False)
     for line in done.stderr.split("\n"):
         match = re.match(r"(\S+?):(\d+):\d+: error", line)
         if match:

@@ -32,8 +32,9 @@ if [ -z "$files" ]; then
     echo "nothing to look at"
     exit 0
 fi
+tidy=$(tests/tidy/clang_tools.py clang-tidy) || exit 2
 found=$(printf '%s\n' "$files" | xargs -P "${JOBS:-2}" -n 4 \
-    clang-tidy -p build/dev --quiet --extra-arg=-Wno-unknown-warning-option 2>/dev/null)
+    "$tidy" -p build/dev --quiet --extra-arg=-Wno-unknown-warning-option 2>/dev/null)
 if [ -n "$found" ]; then
     printf '%s\n' "$found"
     exit 1

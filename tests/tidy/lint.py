@@ -21,6 +21,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 import worktree
+from clang_tools import clang_tool
 from worktree import ROOT
 
 HERE = Path(__file__).resolve().parent
@@ -53,6 +54,12 @@ def system_tool(name):
     if shutil.which(name) is None:
         raise Unavailable(f"{name} is not installed: run deploy/install-packages test")
     return name
+
+
+def clang_tidy():
+    if clang_tool("clang-tidy") is None:
+        raise Unavailable("clang-tidy 14 could not be installed")
+    return clang_tool("clang-tidy")
 
 
 def python_tool(name):
@@ -112,7 +119,7 @@ def commands(path):
     kind = language(path)
     if kind == "c":
         # Headers are linted as files of their own, so that exempt ones stay quiet.
-        yield [system_tool("clang-tidy"), "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
+        yield [clang_tidy(), "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
                "--header-filter=^$", "--warnings-as-errors=*", path, "--", *c_flags(path)]
     elif kind == "shell":
         yield [system_tool("shellcheck"), "--external-sources", "--format=gcc", path]
