@@ -1,0 +1,17 @@
+# Finds C-Raft as PkgConfig::RAFT. Older releases are unsafe: see docs/decisions/0002.
+
+pkg_check_modules(RAFT IMPORTED_TARGET raft>=0.22.1)
+if(NOT RAFT_FOUND)
+  execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --modversion raft ERROR_QUIET
+                  OUTPUT_VARIABLE found OUTPUT_STRIP_TRAILING_WHITESPACE)
+  if(found)
+    set(problem "This host has ${found}, which is unsafe (docs/decisions/0002-driving-c-raft.md).")
+  else()
+    set(problem "This host has none.")
+  endif()
+  message(FATAL_ERROR
+          "raftmq needs libraft 0.22.1. ${problem}\n"
+          "On Debian 12 or 13, run deploy/install-packages build. Elsewhere, install raftmq's "
+          "tarball or .rpm, or build v0.22.1 of github.com/cowsql/raft and add its lib/pkgconfig "
+          "to PKG_CONFIG_PATH. See docs/platforms.md.")
+endif()
