@@ -15,6 +15,7 @@ import unittest
 from pathlib import Path
 
 from cluster import wait_for
+from linux_roots import debian, packages, run
 from network import ROOT, Network, require
 from tier import long_only
 
@@ -30,13 +31,6 @@ endforeach()
 """
 
 
-def run(*command, **options):
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          check=False, **options)
-    assert done.returncode == 0, f"{command}\n{done.stdout[-3000:]}{done.stderr[-3000:]}"
-    return done.stdout
-
-
 @long_only
 class Packages(unittest.TestCase):
     @classmethod
@@ -44,16 +38,8 @@ class Packages(unittest.TestCase):
         require("debootstrap", "git")
         if os.geteuid() != 0:
             raise unittest.SkipTest("debootstrap needs root")
-        cls.packages = Path(os.environ.get("RAFTMQ_PACKAGES", ROOT / "build/packages"))
-        if "RAFTMQ_PACKAGES" not in os.environ:
-            run(ROOT / "deploy/package")
-        cls.base = ROOT / "build/deploy-tests/root-bookworm"
-        if not cls.base.exists():
-            partial = cls.base.with_suffix(".part")
-            shutil.rmtree(partial, ignore_errors=True)
-            partial.mkdir(parents=True)
-            run("unshare", "--mount", "debootstrap", "--variant=minbase", "bookworm", partial)
-            partial.rename(cls.base)
+        cls.packages = packages()
+        cls.base = debian("bookworm")
 
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="raftmq-test-")))

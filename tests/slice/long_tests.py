@@ -16,6 +16,7 @@ PER_FOLDER = 1
 COSTLY = {
     "integration": {
         "test_packages": "builds and installs packages",
+        "test_platforms": "builds packages for other releases and architectures",
         "test_upgrade.": "fills a whole schedule of delays",
     },
     "interop": {

@@ -1,0 +1,54 @@
+"""On a host that cannot build raftmq, the scripts and CMake say so before they do anything."""
+
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from linux_roots import write_script
+from network import ROOT
+
+
+class BuildChecks(unittest.TestCase):
+    def setUp(self):
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="raftmq-test-")))
+        (self.directory / "raft.pc").write_text("Name: raft\nDescription: old\nVersion: 0.22.0\n")
+        self.environment = os.environ | {"PKG_CONFIG_PATH": str(self.directory)}
+
+    def only_programs(self, *names):
+        for name in ("bash", "dirname", "env", "pkg-config", "sed", "tr", "uname", *names):
+            (self.directory / name).symlink_to(shutil.which(name))
+        self.environment["PATH"] = str(self.directory)
+
+    def failure(self, *command):
+        done = subprocess.run(command, env=self.environment, capture_output=True, text=True,
+                              check=False)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn("docs/platforms.md", done.stderr)
+        return " ".join(done.stderr.split())
+
+    def test_cmake_rejects_libraft_0_22_0(self):
+        self.assertIn("needs libraft 0.22.1. This host has 0.22.0, which is unsafe",
+                      self.failure("cmake", "-GNinja", "-S", ROOT, "-B", self.directory / "build"))
+
+    def test_nothing_is_installed_where_apt_offers_libraft_0_22_0(self):
+        self.only_programs("dpkg", "grep", "tee")
+        calls = self.directory / "calls"
+        for name, script in (("apt-get", f'echo "$*" >>{calls}'), ("id", "echo 0"),
+                             ("apt-cache", "echo '  Candidate: 0.22.0-1'; echo backports"),
+                             ("dpkg-query", "exit 1")):
+            write_script(self.directory / name, script)
+        self.assertRegex(self.failure(ROOT / "deploy/demo"), r"0\.22\.1, and .* offers 0\.22\.0-1")
+        self.assertNotIn("cmake", calls.read_text())
+
+    def test_without_apt_the_missing_parts_are_named(self):
+        self.only_programs("cc", "cmake", "protoc-c")
+        self.assertIn("it lacks: install-packages: ninja python3 raft>=0.22.1 install-packages:",
+                      self.failure(ROOT / "deploy/demo"))
+        self.assertIn("on Debian 12 or 13 only", self.failure(ROOT / "deploy/package"))
+
+
+if __name__ == "__main__":
+    unittest.main()
