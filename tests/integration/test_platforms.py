@@ -31,6 +31,11 @@ DEBIAN_CAS = "/etc/ssl/certs/ca-certificates.crt"
 RED_HAT_CAS = "/etc/pki/tls/certs/ca-bundle.crt"
 
 
+def glibc_needed(*files):
+    """The minor version."""
+    return max(map(int, re.findall(r"GLIBC_2\.(\d+)", run("objdump", "-T", *files))))
+
+
 class Platform(unittest.TestCase):
     def setUp(self):
         require_root()
@@ -227,7 +232,7 @@ class OldGlibc(Platform):
         run("cc", f"--sysroot={self.root.path}", f"-B{libraries}", f"-L{libraries}",
             "-isystem", self.root.at("/usr/include"), Path(__file__).with_name("packaged_client.c"),
             "-o", application, *flags.split())
-        self.assertNotIn("GLIBC_2.3", re.sub(r"GLIBC_2\.3\b", "", run("nm", "-D", application)))
+        self.assertLessEqual(glibc_needed(application), 28)
         self.start_dev(self.root)
         raftmq = self.root.bin / "raftmq"
         self.host.run(raftmq, "topic", "create", "Pay")
@@ -237,8 +242,7 @@ class OldGlibc(Platform):
     def test_libraftmq_needs_no_newer_glibc_than_the_manual_says(self):
         library = self.root.at("/opt/raftmq/lib/libraftmq.so")
         needed = re.findall(r"=> (\S+/lib/raftmq/\S+)", run("ldd", library))
-        versions = re.findall(r"GLIBC_2\.(\d+)", run("objdump", "-T", library, *needed))
-        self.assertIn(f"`libraftmq.so` needs glibc 2.{max(map(int, versions))}",
+        self.assertIn(f"`libraftmq.so` needs glibc 2.{glibc_needed(library, *needed)}",
                       (ROOT / "docs/platforms.md").read_text())
 
     def test_the_launcher_is_transparent(self):

@@ -64,9 +64,8 @@ def configure(compiler):
 
 
 def commands():
-    """One for each source file. The linters must not find this build's database."""
+    """One for each source file."""
     entries = json.loads(output("ninja", "-C", BUILD, "-t", "compdb"))
-    (BUILD / "compile_commands.json").unlink(missing_ok=True)
     found = {}
     for entry in entries:
         file = (BUILD / entry["file"]).resolve()
