@@ -6,6 +6,7 @@ docs/platforms.md lists what these tests run.
 import collections
 import csv
 import http.server
+import json
 import os
 import re
 import shutil
@@ -185,6 +186,8 @@ class Emulated(WithoutGlibc):
                                   (cluster.kill, [FOREIGN] * 3), (cluster.kill, [NATIVE] * 3),
                                   (cluster.stop, [FOREIGN, NATIVE, FOREIGN])):
                 self.write(cluster, sent)
+                delayed = cluster.cli("message", "delayed", "Moved", "-ojson")
+                self.assertEqual(len(json.loads(delayed)), len(sent))
                 for node in cluster.nodes:
                     end(node)
                 for node, machine in zip(cluster.nodes, machines, strict=True):
@@ -192,6 +195,7 @@ class Emulated(WithoutGlibc):
                     cluster.start(node)
                 cluster.wait_ready(120)
                 self.assert_has(cluster, sent)
+                self.assertEqual(cluster.cli("message", "delayed", "Moved", "-ojson"), delayed)
             self.write(cluster, sent)
             wait_for("one state on both architectures", lambda: len(
                 {cluster.status(node, "broker-a", hash_too=True)["stateHash"]
@@ -211,7 +215,6 @@ class Emulated(WithoutGlibc):
         self.assertEqual(bodies("tail", "Moved", "-T", "标签"), sent)
         for body in sent:
             self.assertEqual(bodies("query", "Moved", f"键{body}"), [body])
-        self.assertEqual(bodies("delayed", "Moved"), sent)
 
 
 @long_only
