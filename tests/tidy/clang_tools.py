@@ -3,38 +3,49 @@
 
     tests/tidy/clang_tools.py clang-format|clang-tidy
 
-Each release formats and warns differently. Debian 12 has this one; elsewhere it is installed from
-PyPI into build/ on first use.
+Each release formats and warns differently. Debian 12 has this one; elsewhere its packages are
+unpacked into build/sysroot on first use. PyPI's clang-tidy 14 lacks the compiler's own headers.
 """
 
 import functools
+import shlex
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
-VERSION = "14.0.6"
-BUILD = Path(__file__).resolve().parents[2] / "build"
+TOOLS = {"clang-format": "clang-format-14", "clang-tidy": "clang-tidy-14"}
+ROOT = Path(__file__).resolve().parents[2]
+SYSROOT = ROOT / "build/sysroot/clang-14"
+
+
+def unpack():
+    if shutil.which("dpkg") is None:
+        return False
+    architecture = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
+    return subprocess.run([ROOT / "deploy/sysroot", SYSROOT, "bookworm", architecture,
+                           *TOOLS.values()], check=False).returncode == 0
 
 
 @functools.cache
 def clang_tool(name):
     """None if it could not be installed."""
-    found = shutil.which(f"{name}-{VERSION.split('.')[0]}")
-    if found:
+    found = shutil.which(TOOLS[name])
+    if found or not unpack():
         return found
-    venv = BUILD / f"{name}-{VERSION}"
-    if not (venv / "bin" / name).exists():
-        for command in ([sys.executable, "-m", "venv", venv],
-                        [venv / "bin/pip", "install", "--quiet", "--only-binary=:all:",
-                         f"{name}=={VERSION}"]):
-            if subprocess.run(command, stdout=sys.stderr, check=False).returncode != 0:
-                return None
-    # The program itself: bin/ has a Python script that starts it.
-    return str(next(venv.glob(f"lib/*/site-packages/*/data/bin/{name}")))
+    llvm = SYSROOT / "usr/lib/llvm-14"
+    loader = next(SYSROOT.glob("usr/lib/*-linux-gnu/ld-linux-*"))
+    command = [loader, "--library-path", loader.parent, llvm / "bin" / name]
+    if name == "clang-tidy":
+        command.append(f"--extra-arg=-resource-dir={next(llvm.glob('lib/clang/14.*'))}")
+    script, text = SYSROOT / name, f'#!/bin/sh\nexec {shlex.join(map(str, command))} "$@"\n'
+    if not script.exists() or script.read_text() != text:
+        script.write_text(text)
+        script.chmod(0o755)
+    return str(script)
 
 
 if __name__ == "__main__":
-    if sys.argv[1:] not in (["clang-format"], ["clang-tidy"]):
+    if len(sys.argv) != 2 or sys.argv[1] not in TOOLS:
         sys.exit(__doc__)
-    print(clang_tool(sys.argv[1]) or sys.exit(f"{sys.argv[1]} {VERSION} could not be installed"))
+    print(clang_tool(sys.argv[1]) or sys.exit(f"{TOOLS[sys.argv[1]]} could not be installed"))
