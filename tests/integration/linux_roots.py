@@ -103,6 +103,7 @@ class Root:
         if base is not None:
             run("cp", "-a", base, self.path)
         options, prepare = emulation(machine)
+        prepare += '; mount --bind "$0" "$0"'  # rpm needs / to be a mount point.
         for shared in ("/proc", "/dev", tempfile.gettempdir()):
             self.at(shared).mkdir(parents=True, exist_ok=True)
             prepare += f'; mount --rbind {shlex.quote(shared)} "$0"{shlex.quote(shared)}'
