@@ -65,7 +65,7 @@ static struct cluster *open_shared(void)
     struct cluster *cluster = cluster_open(NODES);
     pool = loop_pool_new(1);
     cluster->election_timeout_ms = 1200; // So that a loaded machine causes no election.
-    cluster->heartbeat_ms = 10;
+    cluster->heartbeat_ms = 50; // Notes end if one is not answered before the next heartbeat.
     cluster->seat = loop_seat_new(pool, &cluster->loop);
     for (size_t i = 0; i < NODES; i++) {
         struct side *side = &sides[i];
