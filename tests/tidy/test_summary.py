@@ -42,12 +42,13 @@ class Broken(unittest.TestCase):
     def test_a(self): pass
 '''
 FORGOTTEN = '''
-    mkdir tests/fuzz tests/tidy
+    mkdir tests/fuzz tests/tidy tests/platforms
+    echo 'exit 0' >tests/platforms/debian13.py
     cp test_x.py tests/tidy
     echo 'exit {}' >tests/tidy/lint.py
     echo 'echo "ok    wire"; exit {}' >tests/fuzz/run
     echo 'echo "100% tests passed, 0 tests failed out of 1"' >ctest
-    chmod +x tests/fuzz/run tests/tidy/lint.py ctest
+    chmod +x tests/fuzz/run tests/tidy/lint.py tests/platforms/debian13.py ctest
     PATH=$PWD:$PATH background_begin
     wait
     background_pid=$$
@@ -99,6 +100,6 @@ class Summary(unittest.TestCase):
         self.assertEqual(self.count(LEFT_OUT, "interop/test_x", "compatibility"), [2, 0, 3, 1])
 
     def test_a_background_job_counts_although_bash_has_forgotten_it(self):
-        for lint, fuzz, counts in (0, 0, [7, 0, 0, 0]), (0, 1, [7, 1, 0, 0]), (1, 0, [6, 1, 0, 0]):
+        for lint, fuzz, counts in (0, 0, [8, 0, 0, 0]), (0, 1, [8, 1, 0, 0]), (1, 0, [7, 1, 0, 0]):
             with self.subTest(lint=lint, fuzz=fuzz):
                 self.assertEqual(self.count("", then=FORGOTTEN.format(lint, fuzz)), counts)
