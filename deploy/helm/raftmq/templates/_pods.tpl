@@ -92,6 +92,18 @@ volumeClaimTemplates:
         requests: {storage: {{ quote .size }}}
 {{- end }}
 
+{{/* Takes (list $ STATEFULSET KEY VALUE), and gives the annotations that note a `storage` value.
+     Kubernetes rejects another one too, but only after the hook and all other changes have run. */}}
+{{- define "raftmq.claimNote" -}}
+{{- $note := printf "{size: %s, className: %q}" (last .).size (last .).className -}}
+{{- $running := lookup "apps/v1" "StatefulSet" (first .).Release.Namespace (index . 1) -}}
+{{- $earlier := dig "metadata" "annotations" "raftmq/storage" $note $running -}}
+{{- if ne $earlier $note -}}
+{{- fail (printf "%s must stay %s: enlarge the claims themselves" (index . 2) $earlier) -}}
+{{- end -}}
+{{ dict "raftmq/storage" $note | toJson }}
+{{- end }}
+
 {{/* Takes (list $ COMPONENT). */}}
 {{- define "raftmq.budget" -}}
 apiVersion: policy/v1

@@ -36,6 +36,7 @@ kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{ $labels }}
+  annotations: {{ include "raftmq.claimNote" (list . $name "storage" .Values.storage) }}
 spec:
   serviceName: {{ $name }}
   replicas: {{ int .Values.replicas }}

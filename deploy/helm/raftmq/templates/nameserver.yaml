@@ -19,6 +19,7 @@ kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{ $labels }}
+  annotations: {{ include "raftmq.claimNote" (list . $name "nameserver.storage" .Values.nameserver.storage) }}
 spec:
   serviceName: {{ $name }}
   replicas: {{ int .Values.nameserver.replicas }}
