@@ -1,5 +1,7 @@
 """The Helm chart stops a harmful change before it has touched the cluster."""
 
+import base64
+import secrets
 import unittest
 
 from kubelet import Kubelet
@@ -7,6 +9,11 @@ from release import NAME, Release
 
 # isort: split
 from tier import long_only
+
+
+def last_hook_log(release):
+    return [pod for pod in list(release.kubelet.pods.values())
+            if "-hook-" in pod.name][-1].log.read_text()
 
 
 @long_only
@@ -20,9 +27,27 @@ class Guards(unittest.TestCase):
         self.assertEqual(release.nodes()[4]["state"], "active")
         self.assertEqual(release.plane.get(f"configmaps/{NAME}-state"), state)
 
+    def keys_must_fit(self, release):
+        present = {name: base64.b64decode(text).decode() for name, text in release.keys().items()}
+        old, new = present["cluster.key"], secrets.token_hex(32)
+        for name, key in (("fresh", new), ("too-early", f"{new}\n{old}"),
+                          ("commented", f"# {old}{new}"),
+                          ("copy", f"# ours\r\n{old.strip().upper()}\r\n{new}\r\n")):
+            release.plane.kubectl("create", "secret", "generic", name, *(
+                f"--from-literal={file}={text}"
+                for file, text in (present | {"cluster.key": key}).items()))
+        for name in "fresh", "too-early", "commented":
+            self.assertIn("would split", release.refusal(security={"existingSecret": name}))
+        release.apply(security={"existingSecret": "copy"})
+        pods = release.brokers()
+        self.assertNotEqual(release.plane.attempt("helm", "rollback", NAME, "1").returncode, 0)
+        self.assertIn("which compares the keys", last_hook_log(release))
+        self.assertEqual(release.brokers(), pods)
+
     def test_harmful_changes(self):
         with Kubelet("abcd") as kubelet:
             release = Release(kubelet, replicas=4, nameserver={"replicas": 1},
                               stableAddress={"enabled": False})
             release.apply()
             self.storage_cannot_change(release)
+            self.keys_must_fit(release)

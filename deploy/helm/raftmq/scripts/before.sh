@@ -41,6 +41,12 @@ restart_is_safe() {
     [ -z "$down" ] || [ "$ready" = 0 ] # Without any node, there is no majority to keep.
 }
 
+# A rollback renders no template, so nothing has compared the keys. It may still repair a cluster.
+rollback_changes_keys() {
+    [ "$REVISION" -lt "$(earlier revision 0)" ] && [ "$(earlier keys "$KEYS")" != "$KEYS" ] &&
+        restart_is_safe && [ "$ready" -gt "$last" ]
+}
+
 # The founders' broker.conf is about to list the new groups, and they will then expect to hold them.
 add_groups() {
     astray=$(awk -v known=" $old_groups " '!index(known, " " $1 " ") && $2 != "retired" &&
@@ -73,6 +79,10 @@ old_name=$(earlier clusterName "$CLUSTER_NAME")
 anew="If you have deleted the volumes to begin a new cluster, delete the ConfigMap $NAME-state too."
 [ "$old_name" = "$CLUSTER_NAME" ] ||
     refuse "clusterName must stay $old_name, which the volumes belong to. $anew"
+
+! rollback_changes_keys ||
+    refuse "That revision has the keys of the Secret $KEYS, which could split the running cluster." \
+        "Use helm upgrade, which compares the keys."
 
 if [ "$(earlier podChecksum '')" != "$POD_CHECKSUM" ] && [ "$ALLOW_NODES_DOWN" = false ]; then
     await 20 "all nodes to be ready" restart_is_safe ||

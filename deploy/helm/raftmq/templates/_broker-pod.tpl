@@ -5,6 +5,7 @@ metadata:
   labels: {{ $labels }}
   annotations: {{ merge (dict "raftmq/broker.conf" (include "raftmq.brokerConf" .)
                               "raftmq/profile" (include "raftmq.profile" .)
+                              "raftmq/keys" (include "raftmq.secretName" .)
                               "kubectl.kubernetes.io/default-container" "raftmq")
                         .Values.podAnnotations | toJson }}
 spec:

@@ -46,6 +46,8 @@ spec:
             - {name: BROKER_GROUPS, value: {{ join " " .Values.brokerGroups | quote }}}
             - {name: POD_CHECKSUM, value: {{ include "raftmq.brokerPod" . | sha256sum | quote }}}
             - {name: EXISTING_SECRET, value: {{ quote .Values.security.existingSecret }}}
+            - {name: KEYS, value: {{ include "raftmq.secretName" . | quote }}}
+            - {name: REVISION, value: "{{ .Release.Revision }}"}
             - {name: ACCEPT_WARNINGS, value: "{{ .Values.upgrades.acceptWarnings }}"}
             - {name: ALLOW_NODES_DOWN, value: "{{ .Values.upgrades.allowNodesDown }}"}
           resources:

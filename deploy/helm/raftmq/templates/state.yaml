@@ -9,4 +9,6 @@ data:
   clusterName: {{ quote .Values.clusterName }}
   replicas: "{{ int .Values.replicas }}"
   brokerGroups: {{ join " " .Values.brokerGroups | quote }}
+  keys: {{ include "raftmq.secretName" . | quote }}
+  revision: "{{ .Release.Revision }}"
   podChecksum: {{ include "raftmq.brokerPod" . | sha256sum | quote }}

@@ -28,6 +28,7 @@
   {{- if hasPrefix "raftmq/" . }}{{ fail (printf "podAnnotations: the chart decides %s" .) }}{{ end }}
 {{- end }}
 
+{{- include "raftmq.checkKeyChange" . }}
 {{- if and $v.tls.requireClientCertificate (or (not $v.tls.existingSecret) (ne $v.tls.mode "enforcing")) }}
   {{- fail "tls.requireClientCertificate needs tls.existingSecret and tls.mode=enforcing" }}
 {{- end }}
