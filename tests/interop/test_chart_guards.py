@@ -44,6 +44,13 @@ class Guards(unittest.TestCase):
         self.assertIn("which compares the keys", last_hook_log(release))
         self.assertEqual(release.brokers(), pods)
 
+    def pods_count_without_the_configmap_and_the_record(self, release):
+        release.plane.kubectl("delete", "configmap", f"{NAME}-state")
+        release.kubelet.running()[f"{NAME}-nameserver-0"].crash()
+        self.assertIn("cannot shrink", release.refusal(replicas=3))
+        self.assertEqual(release.plane.get("pods/" + release.brokers()[4].name)["metadata"].get(
+            "deletionTimestamp"), None)
+
     def test_harmful_changes(self):
         with Kubelet("abcd") as kubelet:
             release = Release(kubelet, replicas=4, nameserver={"replicas": 1},
@@ -51,3 +58,4 @@ class Guards(unittest.TestCase):
             release.apply()
             self.storage_cannot_change(release)
             self.keys_must_fit(release)
+            self.pods_count_without_the_configmap_and_the_record(release)

@@ -26,13 +26,18 @@ check_settings() {
         refuse "The $server rejects these values, or a Secret that they name is incomplete."
 }
 
+# responds ORDINAL PATH
+responds() {
+    curl --silent --fail --max-time 3 --noproxy '*' --output /dev/null \
+        "http://$NAME-$1.$DOMAIN:10915/$2"
+}
+
 # A StatefulSet restarts its last pod first, even if another one is down.
 restart_is_safe() {
     ready=0 down=
     last=$((REPLICAS < old_replicas ? REPLICAS - 1 : old_replicas - 1))
     for ordinal in $(seq 0 "$last"); do
-        if curl --silent --fail --max-time 3 --noproxy '*' --output /dev/null \
-            "http://$NAME-$ordinal.$DOMAIN:10915/readyz"; then
+        if responds "$ordinal" readyz; then
             ready=$((ready + 1))
         elif [ "$ordinal" != "$last" ]; then
             down="$down $NAME-$ordinal"
@@ -74,6 +79,10 @@ check_settings broker /etc/raftmq/broker.conf "$@"
 check_settings nameserver /etc/raftmq/namesrv.conf "$@"
 
 old_replicas=$(earlier replicas "$REPLICAS")
+# The ConfigMap may be lost, and knows nothing of kubectl scale.
+while [ "$old_replicas" -lt 64 ] && responds "$old_replicas" healthz; do
+    old_replicas=$((old_replicas + 1))
+done
 old_groups=$(earlier brokerGroups "$BROKER_GROUPS")
 old_name=$(earlier clusterName "$CLUSTER_NAME")
 anew="If you have deleted the volumes to begin a new cluster, delete the ConfigMap $NAME-state too."
