@@ -4,6 +4,7 @@ import base64
 import secrets
 import unittest
 
+from container_tools import ROOT
 from kubelet import Kubelet
 from release import NAME, Release
 
@@ -18,6 +19,12 @@ def last_hook_log(release):
 
 @long_only
 class Guards(unittest.TestCase):
+    def the_plain_manifests_are_in_the_way(self, release):
+        service = (ROOT / "deploy/kubernetes/broker.yaml").read_text().split("\n---\n")[0]
+        release.plane.kubectl("apply", "-f", "-", text=service)
+        self.assertIn("use another namespace", release.refusal())
+        release.plane.kubectl("delete", "-f", "-", text=service)
+
     def storage_cannot_change(self, release):
         state = release.plane.get(f"configmaps/{NAME}-state")
         self.assertIn("storage must stay {size: 100Gi",
@@ -55,6 +62,7 @@ class Guards(unittest.TestCase):
         with Kubelet("abcd") as kubelet:
             release = Release(kubelet, replicas=4, nameserver={"replicas": 1},
                               stableAddress={"enabled": False})
+            self.the_plain_manifests_are_in_the_way(release)
             release.apply()
             self.storage_cannot_change(release)
             self.keys_must_fit(release)

@@ -4,6 +4,11 @@
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,40}$" $name) }}
   {{- fail (printf "the release gives the name %s, which must be a letter and at most 40 of a-z 0-9 -" $name) }}
 {{- end }}
+{{- /* The Services of deploy/kubernetes select by a label that this chart's pods have too. */}}
+{{- $plain := dig "spec" "selector" dict (lookup "v1" "Service" .Release.Namespace "raftmq-client") }}
+{{- if eq (toJson $plain) (dict "app.kubernetes.io/name" "raftmq" | toJson) }}
+  {{- fail "the Service raftmq-client of the plain manifests would send its clients to this release: use another namespace" }}
+{{- end }}
 {{- if gt (int $v.replicationFactor) (int $v.replicas) }}
   {{- fail "replicationFactor cannot exceed replicas" }}
 {{- end }}
