@@ -26,6 +26,18 @@ all_are_up() {
         [ -z "$(awk '$2 == "starting" || ($2 == "active" && $5 == "-")' /tmp/groups)" ]
 }
 
+# A pod on a volume of an earlier cluster is ready, but never joins.
+await_nodes() {
+    set -- "$REPLICAS nodes, and a leader of each broker group" all_are_up
+    ! await 30 "$@" || return 0
+    for id in $(seq "$REPLICAS"); do
+        [ -n "$(state_of "$id")" ] ||
+            echo "$NAME-$((id - 1)) has not joined. If its log says that topology.json is of" \
+                "another cluster, its volume is from an earlier installation: replace it."
+    done
+    await 0 "$@"
+}
+
 is_balanced() {
     raftmq cluster rebalance --replicas "$REPLICATION_FACTOR" --dry-run -o json >/tmp/plan \
         2>/dev/null && grep -Eq '"changes": ?false' /tmp/plan &&
@@ -40,7 +52,7 @@ for id in $(seq "$REPLICAS"); do
 done
 # A rolling restart may be under way, and a plan leaves out the node that is down.
 for round in 1 2 3 4; do
-    await 0 "$REPLICAS nodes, and a leader of each broker group" all_are_up
+    await_nodes
     check_groups "$(recorded_groups)"
     if is_balanced; then
         exec raftmq broker-group list
