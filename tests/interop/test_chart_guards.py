@@ -49,6 +49,8 @@ class Guards(unittest.TestCase):
         pods = release.brokers()
         self.assertNotEqual(release.plane.attempt("helm", "rollback", NAME, "1").returncode, 0)
         self.assertIn("which compares the keys", last_hook_log(release))
+        self.assertIn(f"helm rollback {NAME} 2", last_hook_log(release))
+        release.helm("rollback", NAME, "2", "--wait", "--timeout=10m")
         self.assertEqual(release.brokers(), pods)
 
     def pods_count_without_the_configmap_and_the_record(self, release):

@@ -7,6 +7,17 @@
 # earlier KEY DEFAULT. A missing ConfigMap does not prove that the cluster is new.
 earlier() { cat "/state/$1" 2>/dev/null || echo "$2"; }
 
+is_rollback() { [ "$REVISION" -lt "$(earlier revision 0)" ]; }
+
+# Helm leaves a rollback pending when its hook fails.
+explain_pending() {
+    if [ "$1" != 0 ] && is_rollback; then
+        echo "If Helm now says that another operation is in progress, end it with:" \
+            "helm rollback $RELEASE $(earlier revision 0)" >&2
+    fi
+}
+trap 'explain_pending $?' EXIT
+
 # A server only warns of an unknown key in its file, but rejects it as an option.
 check_settings() {
     server=$1 file=$2
@@ -48,8 +59,8 @@ restart_is_safe() {
 
 # A rollback renders no template, so nothing has compared the keys. It may still repair a cluster.
 rollback_changes_keys() {
-    [ "$REVISION" -lt "$(earlier revision 0)" ] && [ "$(earlier keys "$KEYS")" != "$KEYS" ] &&
-        restart_is_safe && [ "$ready" -gt "$last" ]
+    is_rollback && [ "$(earlier keys "$KEYS")" != "$KEYS" ] && restart_is_safe &&
+        [ "$ready" -gt "$last" ]
 }
 
 # The founders' broker.conf is about to list the new groups, and they will then expect to hold them.

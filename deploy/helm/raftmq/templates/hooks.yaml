@@ -47,6 +47,7 @@ spec:
             - {name: POD_CHECKSUM, value: {{ include "raftmq.brokerPod" . | sha256sum | quote }}}
             - {name: EXISTING_SECRET, value: {{ quote .Values.security.existingSecret }}}
             - {name: KEYS, value: {{ include "raftmq.secretName" . | quote }}}
+            - {name: RELEASE, value: {{ quote .Release.Name }}}
             - {name: REVISION, value: "{{ .Release.Revision }}"}
             - {name: ACCEPT_WARNINGS, value: "{{ .Values.upgrades.acceptWarnings }}"}
             - {name: ALLOW_NODES_DOWN, value: "{{ .Values.upgrades.allowNodesDown }}"}
