@@ -7,6 +7,17 @@
 # earlier KEY DEFAULT. A missing ConfigMap does not prove that the cluster is new.
 earlier() { cat "/state/$1" 2>/dev/null || echo "$2"; }
 
+is_rollback() { [ "$REVISION" -lt "$(earlier revision 0)" ]; }
+
+# Helm leaves a rollback pending when its hook fails.
+explain_pending() {
+    if [ "$1" != 0 ] && is_rollback; then
+        echo "If Helm now says that another operation is in progress, end it with:" \
+            "helm rollback $RELEASE $(earlier revision 0)" >&2
+    fi
+}
+trap 'explain_pending $?' EXIT
+
 # A server only warns of an unknown key in its file, but rejects it as an option.
 check_settings() {
     server=$1 file=$2
@@ -26,19 +37,30 @@ check_settings() {
         refuse "The $server rejects these values, or a Secret that they name is incomplete."
 }
 
+# responds ORDINAL PATH
+responds() {
+    curl --silent --fail --max-time 3 --noproxy '*' --output /dev/null \
+        "http://$NAME-$1.$DOMAIN:10915/$2"
+}
+
 # A StatefulSet restarts its last pod first, even if another one is down.
 restart_is_safe() {
     ready=0 down=
     last=$((REPLICAS < old_replicas ? REPLICAS - 1 : old_replicas - 1))
     for ordinal in $(seq 0 "$last"); do
-        if curl --silent --fail --max-time 3 --noproxy '*' --output /dev/null \
-            "http://$NAME-$ordinal.$DOMAIN:10915/readyz"; then
+        if responds "$ordinal" readyz; then
             ready=$((ready + 1))
         elif [ "$ordinal" != "$last" ]; then
             down="$down $NAME-$ordinal"
         fi
     done
     [ -z "$down" ] || [ "$ready" = 0 ] # Without any node, there is no majority to keep.
+}
+
+# A rollback renders no template, so nothing has compared the keys. It may still repair a cluster.
+rollback_changes_keys() {
+    is_rollback && [ "$(earlier keys "$KEYS")" != "$KEYS" ] && restart_is_safe &&
+        [ "$ready" -gt "$last" ]
 }
 
 # The founders' broker.conf is about to list the new groups, and they will then expect to hold them.
@@ -68,11 +90,19 @@ check_settings broker /etc/raftmq/broker.conf "$@"
 check_settings nameserver /etc/raftmq/namesrv.conf "$@"
 
 old_replicas=$(earlier replicas "$REPLICAS")
+# The ConfigMap may be lost, and knows nothing of kubectl scale.
+while [ "$old_replicas" -lt 64 ] && responds "$old_replicas" healthz; do
+    old_replicas=$((old_replicas + 1))
+done
 old_groups=$(earlier brokerGroups "$BROKER_GROUPS")
 old_name=$(earlier clusterName "$CLUSTER_NAME")
 anew="If you have deleted the volumes to begin a new cluster, delete the ConfigMap $NAME-state too."
 [ "$old_name" = "$CLUSTER_NAME" ] ||
     refuse "clusterName must stay $old_name, which the volumes belong to. $anew"
+
+! rollback_changes_keys ||
+    refuse "That revision has the keys of the Secret $KEYS, which could split the running cluster." \
+        "Use helm upgrade, which compares the keys."
 
 if [ "$(earlier podChecksum '')" != "$POD_CHECKSUM" ] && [ "$ALLOW_NODES_DOWN" = false ]; then
     await 20 "all nodes to be ready" restart_is_safe ||

@@ -4,6 +4,11 @@
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,40}$" $name) }}
   {{- fail (printf "the release gives the name %s, which must be a letter and at most 40 of a-z 0-9 -" $name) }}
 {{- end }}
+{{- /* The Services of deploy/kubernetes select by a label that this chart's pods have too. */}}
+{{- $plain := dig "spec" "selector" dict (lookup "v1" "Service" .Release.Namespace "raftmq-client") }}
+{{- if eq (toJson $plain) (dict "app.kubernetes.io/name" "raftmq" | toJson) }}
+  {{- fail "the Service raftmq-client of the plain manifests would send its clients to this release: use another namespace" }}
+{{- end }}
 {{- if gt (int $v.replicationFactor) (int $v.replicas) }}
   {{- fail "replicationFactor cannot exceed replicas" }}
 {{- end }}
@@ -28,6 +33,7 @@
   {{- if hasPrefix "raftmq/" . }}{{ fail (printf "podAnnotations: the chart decides %s" .) }}{{ end }}
 {{- end }}
 
+{{- include "raftmq.checkKeyChange" . }}
 {{- if and $v.tls.requireClientCertificate (or (not $v.tls.existingSecret) (ne $v.tls.mode "enforcing")) }}
   {{- fail "tls.requireClientCertificate needs tls.existingSecret and tls.mode=enforcing" }}
 {{- end }}
