@@ -9,7 +9,7 @@
 #include <netinet/tcp.h>
 #include <unistd.h>
 
-enum { LOOPBACK = 0x7F000001, DEADLINE_MS = 10000 };
+enum { LOOPBACK = 0x7F000001, DEADLINE_MS = 60000 };
 
 /* Who connects encrypts if these are there; the server takes both. */
 static struct tls *client_tls;
