@@ -111,9 +111,15 @@ static bool put_system_cursor(struct survey *survey, const char *topic, int64_t 
     return known;
 }
 
+static int64_t last_end(const struct buf *cursors)
+{
+    return ((const struct cursor *)(const void *)(cursors->data + cursors->size))[-1].end;
+}
+
 static bool give_up(struct survey *survey, const char *reason)
 {
-    json_object_set_new(survey->troubles, what, json_pack("{s:s}", "reason", reason));
+    json_object_set_new(survey->troubles, what,
+                        json_pack("{s:o}", "reason", json_slice(slice_text(reason))));
     return false;
 }
 
@@ -166,6 +172,48 @@ static bool needs_no_send(const struct message *message)
            properties_find(message->properties, PROPERTY_TIMER_OUT_MS, &value);
 }
 
+static void read_last_markers(struct survey *survey, struct last_markers *markers)
+{
+    struct buf cursors = {0};
+    struct cli_reply reply = {0};
+    struct place place = {0};
+    struct message message;
+    size_t size;
+    bool going = put_system_cursor(survey, TOPIC_HALF_OP, 0, &cursors);
+    while (going && markers->count < LAST_COMMITS && take_newest(survey, &cursors, &place) &&
+           view(survey, place, &reply)) {
+        going = message_decode(reply.command.body, &message, &size) == STATUS_OK;
+        if (going) {
+            last_markers_add(markers, &message);
+        }
+    }
+    cli_reply_close(&reply);
+    buf_close(&cursors);
+}
+
+static void look_for_repeats(struct survey *survey, const struct last_commits *commits)
+{
+    struct last_markers markers = {0};
+    struct cli_reply half = {0};
+    struct buf why = {0};
+    bool read = false;
+    for (size_t i = 0; i < commits->count && json_object_size(survey->troubles) == 0; i++) {
+        const struct last_commit *commit = &commits->at[i];
+        if (commit->immune && !read) {
+            read_last_markers(survey, &markers);
+            read = true;
+        }
+        if (json_object_size(survey->troubles) == 0 && last_commit_needs_look(commit, &markers) &&
+            view(survey, (struct place){commit->half_position, TOPIC_HALF}, &half) &&
+            last_commit_may_repeat(commit, half.command.body, &markers, &why)) {
+            give_up(survey, buf_text(&why));
+        }
+    }
+    cli_reply_close(&half);
+    buf_close(&why);
+    buf_close(&markers.bodies);
+}
+
 bool markers_find(struct survey *survey, struct last_commits *commits)
 {
     struct buf cursors = {0};
@@ -177,7 +225,7 @@ bool markers_find(struct survey *survey, struct last_commits *commits)
     json_object_clear(survey->troubles);
     survey_read(survey, SURVEY_METADATA | SURVEY_QUEUES);
     put_cursors(survey, &cursors);
-    bool going = put_system_cursor(survey, TOPIC_HALF, 0, &cursors);
+    bool going = put_system_cursor(survey, TOPIC_HALF, 0, &cursors) && last_end(&cursors) > 0;
     for (size_t views = 1; going && tail < TAIL_MAX && commits->early_count < LAST_COMMITS &&
                            take_newest(survey, &cursors, &place) && view(survey, place, &reply);
          views++) {
@@ -194,6 +242,7 @@ bool markers_find(struct survey *survey, struct last_commits *commits)
     }
     cli_reply_close(&reply);
     buf_close(&cursors);
+    look_for_repeats(survey, commits);
     return json_object_size(survey->troubles) == 0;
 }
 
@@ -207,11 +256,11 @@ static bool find_marker(struct survey *survey, int64_t half_offset, int64_t *nex
     size_t size;
     bool known = put_system_cursor(survey, TOPIC_HALF_OP, *next, &cursors);
     bool found = false;
-    *next = ((const struct cursor *)(const void *)cursors.data)->end;
+    *next = last_end(&cursors);
     while (known && !found && take_newest(survey, &cursors, &place) &&
            view(survey, place, &reply)) {
         found = message_decode(reply.command.body, &markers, &size) == STATUS_OK &&
-                last_commit_is_marked(&markers, half_offset);
+                last_commit_is_marked(markers.body, half_offset);
     }
     cli_reply_close(&reply);
     buf_close(&cursors);
@@ -241,7 +290,7 @@ bool markers_write(struct survey *survey, const struct last_commits *commits)
     }
     json_object_clear(survey->troubles);
     bool written = put_system_cursor(survey, TOPIC_HALF_OP, 0, &cursors);
-    int64_t next = ((const struct cursor *)(const void *)cursors.data)->end;
+    int64_t next = last_end(&cursors);
     buf_close(&cursors);
     for (size_t i = 0; written && i < commits->count; i++) {
         struct cli_reply half = {0};

@@ -60,7 +60,8 @@ void last_commits_offer(struct last_commits *commits, const struct message *mess
     struct last_commit *place = place_of(commits, message->physical_offset);
     if (place != NULL) {
         *place = (struct last_commit){message->physical_offset, message->prepared_offset,
-                                      fingerprint_of(message, message->topic, message->queue_id)};
+                                      fingerprint_of(message, message->topic, message->queue_id),
+                                      text_of(message, PROPERTY_CHECK_IMMUNITY).size > 0};
     }
 }
 
@@ -103,15 +104,48 @@ bool last_commit_marker_missed(int32_t code)
            code == RESPONSE_NO_PERMISSION;
 }
 
-bool last_commit_is_marked(const struct message *markers, int64_t half_offset)
+bool last_commit_is_marked(struct slice markers, int64_t half_offset)
 {
-    struct slice rest = markers->body;
     struct slice item;
     int64_t offset;
-    while (config_next_item(&rest, ',', &item)) {
+    while (config_next_item(&markers, ',', &item)) {
         if (decimal_parse(item, &offset) && offset == half_offset) {
             return true;
         }
     }
     return false;
+}
+
+void last_markers_add(struct last_markers *markers, const struct message *message)
+{
+    if (markers->count++ == 0 || message->physical_offset < markers->position) {
+        markers->position = message->physical_offset;
+    }
+    buf_put_slice(&markers->bodies, message->body);
+    buf_put_u8(&markers->bodies, ',');
+}
+
+bool last_commit_needs_look(const struct last_commit *commit, const struct last_markers *markers)
+{
+    return commit->immune &&
+           (markers->count < LAST_COMMITS || commit->position > markers->position);
+}
+
+bool last_commit_may_repeat(const struct last_commit *commit, struct slice stored,
+                            const struct last_markers *markers, struct buf *why)
+{
+    enum { KEY_SHOWN_MAX = 64 };
+    struct message half;
+    size_t size;
+    if (message_decode(stored, &half, &size) != STATUS_OK || !is_half_of(&half, commit) ||
+        last_commit_is_marked(buf_slice(&markers->bodies), half.queue_offset)) {
+        return false;
+    }
+    struct slice key = text_of(&half, PROPERTY_UNIQUE_KEY);
+    key.size = key.size < KEY_SHOWN_MAX ? key.size : KEY_SHOWN_MAX;
+    buf_printf(why,
+               "the committed message %.*s has %s, so Apache may check it back before its outcome "
+               "is stored",
+               SLICE_ARGS(key), PROPERTY_CHECK_IMMUNITY);
+    return true;
 }

@@ -66,7 +66,7 @@ class Scripted(socketserver.ThreadingTCPServer):
     def respond(self, code, fields, body):
         self.requests.append((code, fields))
         self.bodies[code] = body
-        if self.log and code in (30, 33, 37, 321):
+        if self.log and code in {30, 33, 37, 321} - set(self.overrides):
             return self.respond_from_log(code, fields)
         if code == 25:
             self.config.update(line.split("=") for line in body.decode().split())
@@ -299,6 +299,18 @@ class Plan(unittest.TestCase):
         self.assertEqual([fields["groupName"] for code, fields in source.requests if code == 207],
                          ["RAFTMQ_CUTOVER_1"])
 
+    def test_unfence_refuses_if_apache_would_check_a_commit_back_despite_the_hold(self):
+        source, immune = self.source, HALF | {"CHECK_IMMUNITY_TIME_IN_SECONDS": "5"}
+        self.fence()
+        source.topics = {"T": TOPIC}
+        source.store(HALVES, b"paid", immune)
+        source.store("T", b"paid", immune, sys_flag=8)
+        self.assertRegex(run("unfence", "--yes", "--source", source.address).stderr,
+                         "(?s)paid has CHECK_IMMUNITY.*--accept-repeats")
+        self.assertEqual(source.config["brokerRole"], "SLAVE")
+        source.store(OPS, b"0,", {"TAGS": "d"})
+        self.assert_unfence_marks_it()
+
     def test_unfence_looks_behind_a_burst_of_commits(self):
         self.overtake_a_commit()
         for _ in range(200):
@@ -328,8 +340,8 @@ class Plan(unittest.TestCase):
 
     def test_unfence_refuses_if_it_cannot_read_the_last_commits(self):
         source = self.source
-        self.fence()
-        source.topics, source.length, source.overrides = {"T": TOPIC}, 2, {321: "nonsense"}
+        self.overtake_a_commit()
+        source.overrides = {321: "nonsense"}
         unfence = ("unfence", "--yes", "--source", source.address)
         self.assertIn("--accept-repeats", run(*unfence, "--force").stderr)
         self.assertEqual(source.config["brokerRole"], "SLAVE")
@@ -344,10 +356,11 @@ class Plan(unittest.TestCase):
         source.config["brokerId"] = "1"  # An election is under way.
         self.assertIn("--accept-repeats", run(*unfence).stderr)
         source.config["brokerId"] = "0"
-        source.topics, source.length, source.overrides = {"T": TOPIC}, 2, {321: "nonsense"}
+        source.store(HALVES, b"open", HALF)
+        source.overrides = {321: "nonsense"}
         self.assertIn("--accept-repeats", run(*unfence).stderr)
         self.assertEqual(replica.config["transactionTimeOut"], "4102444800000")
-        source.length = 0
+        source.overrides = {}
         self.assertEqual(run(*unfence).returncode, 0)
         self.assertEqual(replica.config["transactionTimeOut"], "2345")
 

@@ -10,6 +10,7 @@ void outcomes_close(struct outcomes *outcomes)
     call_reset(&outcomes->view);
     call_reset(&outcomes->end);
     last_commits_close(&outcomes->commits);
+    buf_close(&outcomes->markers.bodies);
     queue_list_close(&outcomes->queues);
     *outcomes = (struct outcomes){0};
 }
@@ -59,7 +60,10 @@ static bool read_queue(struct outcomes *outcomes, struct context *context, struc
 static void list_queues(struct outcomes *outcomes, struct copy *copy, const json_t *attempt)
 {
     int64_t quiet_ms = json_get_i64(attempt, "storedMs", 0) - CLOCK_MARGIN_MS;
-    outcomes->commits.since = json_get_i64(attempt, "position", INT64_MAX);
+    // Without the close, sends went on; or release 0.3 stopped the source, and noted nothing.
+    outcomes->commits.since = json_object_get(attempt, "closed") == NULL
+                                  ? INT64_MAX
+                                  : json_get_i64(attempt, "position", INT64_MAX);
     COPIER_FOREACH(queue, &copy->copier)
     {
         bool grew = queue->swept_ms >= quiet_ms || queue->cursor < queue->swept_end ||
@@ -69,19 +73,10 @@ static void list_queues(struct outcomes *outcomes, struct copy *copy, const json
         }
     }
     outcomes->flow.slots_max = PULLS_MAX;
-    outcomes->listed = true;
 }
 
-bool outcomes_find(struct outcomes *outcomes, struct context *context, struct copy *copy,
-                   const json_t *attempt)
+static bool read_queues(struct outcomes *outcomes, struct context *context, struct copy *copy)
 {
-    if (!outcomes->listed) {
-        if (copy->metadata.rounds.completed == 0 ||
-            !rounds_await(context, &copy->copier.sweeps, &outcomes->ticket)) {
-            return false;
-        }
-        list_queues(outcomes, copy, attempt);
-    }
     while (outcomes->has_entry || queue_list_take(&outcomes->queues, &outcomes->entry)) {
         outcomes->has_entry = !read_queue(outcomes, context, copy);
         if (outcomes->has_entry) {
@@ -105,17 +100,25 @@ static bool settles(struct call *call, struct context *context, struct draft *dr
     return true;
 }
 
+static bool view_half(struct outcomes *outcomes, struct context *context,
+                      const struct last_commit *commit)
+{
+    struct draft draft;
+    draft_init(&draft, REQUEST_VIEW_MESSAGE_BY_ID);
+    draft_text(&draft, "topic", slice_text(TOPIC_HALF));
+    draft_number(&draft, "offset", commit->half_position);
+    return settles(&outcomes->view, context, &draft);
+}
+
 static bool mark(struct outcomes *outcomes, struct context *context,
                  const struct last_commit *commit)
 {
     struct draft draft;
     struct buf scratch = {0};
-    draft_init(&draft, REQUEST_VIEW_MESSAGE_BY_ID);
-    draft_text(&draft, "topic", slice_text(TOPIC_HALF));
-    draft_number(&draft, "offset", commit->half_position);
-    if (!settles(&outcomes->view, context, &draft)) {
+    if (!view_half(outcomes, context, commit)) {
         return false;
     }
+    draft_init(&draft, REQUEST_END_TRANSACTION);
     int64_t half_offset = -1;
     bool done = !last_commit_marker(commit, call_body(&outcomes->view), &draft.command, &scratch,
                                     &half_offset) ||
@@ -143,6 +146,88 @@ static bool read_markers_end(struct outcomes *outcomes, struct context *context,
     return true;
 }
 
+static void keep_markers(void *argument, const struct message *message)
+{
+    struct outcomes *outcomes = argument;
+    last_markers_add(&outcomes->markers, message);
+}
+
+static bool read_last_markers(struct outcomes *outcomes, struct context *context)
+{
+    int64_t end;
+    bool needed = false;
+    for (size_t i = 0; i < outcomes->commits.count; i++) {
+        needed = needed || outcomes->commits.at[i].immune;
+    }
+    if (needed && !outcomes->scan.open) {
+        if (!read_markers_end(outcomes, context, &end)) {
+            return false;
+        }
+        scan_open(&outcomes->scan, &context->master_bulk, &outcomes->flow,
+                  slice_text(TOPIC_HALF_OP), 0, end > LAST_COMMITS ? end - LAST_COMMITS : 0, end);
+    }
+    if (needed &&
+        scan_step(&outcomes->scan, context, PART_CUTOVER, keep_markers, outcomes) == TASK_WORKING) {
+        return false;
+    }
+    scan_close(&outcomes->scan);
+    return true;
+}
+
+/* After a finding it looks again, since the marker may only have been slow. */
+static bool none_may_repeat(struct outcomes *outcomes, struct context *context)
+{
+    for (; outcomes->judged < outcomes->commits.count; outcomes->judged++) {
+        const struct last_commit *commit = &outcomes->commits.at[outcomes->judged];
+        struct buf why = {0};
+        if (!last_commit_needs_look(commit, &outcomes->markers)) {
+            continue;
+        }
+        if (!view_half(outcomes, context, commit)) {
+            return false;
+        }
+        bool repeats =
+            last_commit_may_repeat(commit, call_body(&outcomes->view), &outcomes->markers, &why);
+        call_reset(&outcomes->view);
+        if (repeats) {
+            problem_set(context, PART_CUTOVER,
+                        "%s; `raftmq migrate unfence --accept-repeats` goes on", buf_text(&why));
+            buf_close(&why);
+            buf_close(&outcomes->markers.bodies);
+            outcomes->markers.count = 0;
+            outcomes->finding = FINDING_MARKERS;
+            return false;
+        }
+    }
+    return true;
+}
+
+bool outcomes_find(struct outcomes *outcomes, struct context *context, struct copy *copy,
+                   const json_t *attempt)
+{
+    // The copier lacks a topic that this group rejects, so only `migrate unfence` can search it.
+    if (outcomes->finding == FINDING_TOPICS && !part_rests(context, PART_CUTOVER) &&
+        rounds_await(context, &copy->metadata.rounds, &outcomes->ticket)) {
+        if (copy->metadata.rejected_topics == 0) {
+            outcomes->finding = FINDING_QUEUES;
+        } else {
+            problem_set(context, PART_CUTOVER, "%s", copy->metadata.items.rejection);
+        }
+    }
+    if (outcomes->finding == FINDING_QUEUES &&
+        rounds_await(context, &copy->copier.sweeps, &outcomes->ticket)) {
+        list_queues(outcomes, copy, attempt);
+        outcomes->finding = FINDING_COMMITS;
+    }
+    if (outcomes->finding == FINDING_COMMITS && read_queues(outcomes, context, copy)) {
+        outcomes->finding = FINDING_MARKERS;
+    }
+    if (outcomes->finding == FINDING_MARKERS && read_last_markers(outcomes, context)) {
+        outcomes->finding = FINDING_REPEATS;
+    }
+    return outcomes->finding == FINDING_REPEATS && none_may_repeat(outcomes, context);
+}
+
 static void send_markers(struct outcomes *outcomes, struct context *context)
 {
     for (; outcomes->sent < outcomes->commits.count; outcomes->sent++) {
@@ -159,7 +244,7 @@ static void send_markers(struct outcomes *outcomes, struct context *context)
 static void look_for_marker(void *argument, const struct message *markers)
 {
     struct outcomes *outcomes = argument;
-    if (last_commit_is_marked(markers, outcomes->awaited)) {
+    if (last_commit_is_marked(markers->body, outcomes->awaited)) {
         outcomes->marking = MARKING_DONE;
     }
 }

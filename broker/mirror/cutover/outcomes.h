@@ -7,7 +7,13 @@
 
 /* Zeroed, it is valid. It must not move. */
 struct outcomes {
-    bool listed;
+    enum {
+        FINDING_TOPICS,
+        FINDING_QUEUES,
+        FINDING_COMMITS,
+        FINDING_MARKERS,
+        FINDING_REPEATS
+    } finding;
     uint64_t ticket;
     struct queue_list queues;
     bool has_entry;
@@ -21,6 +27,8 @@ struct outcomes {
     struct call end;
     struct last_commits commits;
     enum { MARKING_BEGINS, MARKING_SENDS, MARKING_READS_BACK, MARKING_DONE } marking;
+    struct last_markers markers;
+    size_t judged;        /* Of the commits. */
     size_t sent;          /* Of the commits. */
     int64_t awaited;      /* The half offset of the last marker that the source took; or -1. */
     int64_t markers_next; /* The next offset to read among its markers. */

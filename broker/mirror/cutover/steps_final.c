@@ -220,19 +220,11 @@ static bool is_too_late(struct cutover *cutover)
     return late;
 }
 
-/* Release 0.3 noted neither of the two. */
-static bool may_have_stopped(const struct cutover *cutover)
-{
-    const json_t *attempt = attempt_notes(cutover);
-    return attempt_has_fenced(cutover) && (json_object_get(attempt, "closed") != NULL ||
-                                           json_object_get(attempt, "position") == NULL);
-}
-
 static enum task restore_apache(struct cutover *cutover)
 {
     struct context *context = cutover->context;
     if (cutover->stage < RESTORE_ALL) {
-        if (may_have_stopped(cutover) && !save_outcomes(cutover) && !is_too_late(cutover)) {
+        if (attempt_has_fenced(cutover) && !save_outcomes(cutover) && !is_too_late(cutover)) {
             return TASK_WORKING;
         }
         call_reset(&cutover->call);

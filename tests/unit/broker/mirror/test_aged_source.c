@@ -422,23 +422,76 @@ static void test_and_repeats_those_that_it_has_dropped(void **state)
 
 static void miss_the_close(struct world *world, const struct command *request, bool to_source)
 {
-    if (to_source && writes(request, "startAcceptSendRequestTimeStamp=4")) {
-        world_commit(world, *(int64_t *)world->argument, HALF);
+    struct batch *batch = world->argument;
+    if (to_source && writes(request, "startAcceptSendRequestTimeStamp=4") && !batch->committed) {
+        for (int i = 0; i < 300; i++) {
+            world_commit(world, batch->position, HALF);
+        }
+        batch->committed = true;
         world->loss = LOSE_REQUEST;
         world->phase = MIRROR_ABORTING;
     }
-    assert_int_not_equal(request->code, REQUEST_END_TRANSACTION);
 }
 
-static void test_a_source_that_was_never_stopped_needs_no_markers(void **state)
+static void test_a_source_that_was_never_closed_gets_only_the_last_markers(void **state)
 {
     struct world *world = *state;
-    int64_t position = world_store(world, TOPIC_HALF, 0, HALF, "half");
-    world->argument = &position;
+    struct batch batch = {.position = world_store(world, TOPIC_HALF, 0, HALF, "half")};
+    world->argument = &batch;
     world->before = miss_the_close;
     cut_over(world);
-    assert_int_equal(world->phase, MIRROR_COPYING);
     assert_string_equal(world_config(world, "transactionTimeOut"), "6000");
+    assert_int_equal(store_queue(&world->source, TOPIC_HALF_OP, 0)->next, 64);
+}
+
+#define IMMUNE HALF ";CHECK_IMMUNITY_TIME_IN_SECONDS=5"
+
+static void commit_an_immune_one(struct world *world, const struct command *request, bool to_source)
+{
+    struct batch *batch = world->argument;
+    if (to_source && writes(request, "brokerRole=SLAVE") && !batch->committed) {
+        world_commit(world, batch->position, IMMUNE);
+        batch->committed = true;
+    }
+    world->phase = world->phase == MIRROR_DRAINING ? MIRROR_ABORTING : world->phase;
+}
+
+static void test_the_fence_stays_if_apache_would_check_a_commit_back_despite_the_hold(void **state)
+{
+    struct world *world = *state;
+    struct batch batch = {.position = world_store(world, TOPIC_HALF, 0, IMMUNE, "half")};
+    world->argument = &batch;
+    world->before = commit_an_immune_one;
+    world_run(world, 1000);
+    world->phase = MIRROR_FENCING;
+    world_run(world, 60000);
+    assert_string_equal(world_config(world, "brokerRole"), "SLAVE");
+    assert_true(reports(world, "problems", "--accept-repeats"));
+
+    world_store(world, TOPIC_HALF_OP, 0, "TAGS=d", "0,"); // It was only slow.
+    world_settle(world);
+    assert_string_equal(world_config(world, "transactionTimeOut"), "6000");
+}
+
+static void add_a_topic_at_the_fence(struct world *world, const struct command *request,
+                                     bool to_source)
+{
+    if (to_source && writes(request, "brokerRole=SLAVE")) {
+        json_object_set_new(world->topics, "Late", json_integer(QUEUES_PER_TOPIC_MAX + 1));
+        world->topic_version++;
+        world->phase = MIRROR_ABORTING;
+    }
+}
+
+static void test_or_if_a_topic_that_raftmq_rejects_may_have_a_commit(void **state)
+{
+    struct world *world = *state;
+    world->before = add_a_topic_at_the_fence;
+    world_run(world, 1000);
+    world->phase = MIRROR_FENCING;
+    world_run(world, 60000);
+    assert_string_equal(world_config(world, "brokerRole"), "SLAVE");
+    assert_true(reports(world, "problems", "migrate unfence"));
 }
 
 static void hide_the_queues(struct world *world, const struct command *request, bool to_source)
@@ -828,7 +881,9 @@ int main(void)
         TEST(test_an_abort_notes_the_commit_that_the_fence_overtook),
         TEST(test_an_abort_waits_for_markers_that_apache_has_only_queued),
         TEST(test_and_repeats_those_that_it_has_dropped),
-        TEST(test_a_source_that_was_never_stopped_needs_no_markers),
+        TEST(test_a_source_that_was_never_closed_gets_only_the_last_markers),
+        TEST(test_the_fence_stays_if_apache_would_check_a_commit_back_despite_the_hold),
+        TEST(test_or_if_a_topic_that_raftmq_rejects_may_have_a_commit),
         TEST(test_an_abort_waits_until_it_can_read_the_last_commits),
         TEST(test_or_until_an_operator_has_lifted_the_fence),
         TEST(test_a_replica_that_missed_the_hold_gets_it_with_the_fence),
