@@ -37,6 +37,7 @@ void items_close(struct items *items)
         drop(items, CONTAINER_OF(node, struct item, node));
     }
     map_close(&items->all);
+    buf_close(&items->rejected_names);
     for (size_t i = 0; i < NAMESERVERS_MAX; i++) {
         peer_close(&items->nameservers[i]);
     }
@@ -48,6 +49,7 @@ void items_begin_round(struct items *items, uint64_t breaks)
     items->round++;
     items->breaks = breaks;
     items->rejected_topics = items->warning_count = 0;
+    buf_clear(&items->rejected_names);
     items->obstacle[0] = items->unequal[0] = '\0';
 }
 
@@ -214,7 +216,11 @@ static void note_rejection(struct items *items, const struct item *item, const s
                 : items_warn)(items, "the %s %.*s was not copied: %s%s", kind_names[item->kind],
                               SLICE_ARGS(item->name), call_why(call, why),
                               denied ? "; run `raftmq migrate set --source` as a super user" : "");
-    } else if (items->rejected_topics++ == 0) {
+        return;
+    }
+    buf_put_slice(&items->rejected_names, item->name);
+    buf_put_u8(&items->rejected_names, 0);
+    if (items->rejected_topics++ == 0) {
         snprintf(items->rejection, sizeof items->rejection, "the topic %.*s cannot be copied: %s",
                  SLICE_ARGS(item->name), call_why(call, why));
     }

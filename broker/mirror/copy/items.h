@@ -42,6 +42,7 @@ struct items {
     struct peer nameservers[NAMESERVERS_MAX];
     /* Of this round. */
     size_t rejected_topics;
+    struct buf rejected_names; /* Theirs, each with a NUL. */
     size_t warning_count;
     char obstacle[PROBLEM_TEXT_SIZE]; /* The first that forbids a switch; empty: none. */
     char unequal[PROBLEM_TEXT_SIZE];  /* One that the round's own writes may remove. */

@@ -27,6 +27,7 @@ void metadata_close(struct metadata *metadata)
 {
     reset_tables(metadata);
     items_close(&metadata->items);
+    buf_close(&metadata->rejected_names);
 }
 
 /* --- Topics, groups, modes ---------------------------------------------------------------- */
@@ -462,6 +463,8 @@ static void end_round(struct metadata *metadata, struct context *context)
     const struct items *items = &metadata->items;
     metadata->state = METADATA_IDLE;
     metadata->rejected_topics = items->rejected_topics;
+    buf_clear(&metadata->rejected_names);
+    buf_put_slice(&metadata->rejected_names, buf_slice(&items->rejected_names));
     metadata->warning_count = items->warning_count;
     memcpy(metadata->warning, items->warning, sizeof metadata->warning);
     memcpy(metadata->obstacle, items->obstacle[0] != '\0' ? items->obstacle : items->unequal,

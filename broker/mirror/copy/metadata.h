@@ -29,7 +29,8 @@ struct metadata {
     struct data_version version; /* Of the source's topics. */
     struct call tables[TABLE_COUNT];
     struct items items;
-    size_t rejected_topics; /* In the last complete round. */
+    size_t rejected_topics;    /* In the last complete round. */
+    struct buf rejected_names; /* Theirs, each with a NUL. */
     /* Of the source's claims, as last read: whether the notes' "claim" is among them, and the
      * lowest other one, or an empty name. */
     bool claimed;

@@ -1,8 +1,16 @@
 #include "broker/mirror/cutover/outcomes.h"
+#include "common/remoting/body_stats.h"
 #include "common/remoting/names.h"
 
 enum { PULLS_MAX = 16, CLOCK_MARGIN_MS = 60000, WINDOW_MAX = 4096 };
 enum { READ_PERIOD_MS = 10, RESEND_MS = 4000 /* Above Apache's usual batch interval. */ };
+
+struct grown_queue {
+    struct name topic;
+    int32_t id;
+    int64_t first;
+    int64_t end;
+};
 
 void outcomes_close(struct outcomes *outcomes)
 {
@@ -11,7 +19,8 @@ void outcomes_close(struct outcomes *outcomes)
     call_reset(&outcomes->end);
     last_commits_close(&outcomes->commits);
     buf_close(&outcomes->markers.bodies);
-    queue_list_close(&outcomes->queues);
+    buf_close(&outcomes->rejected);
+    buf_close(&outcomes->queues);
     *outcomes = (struct outcomes){0};
 }
 
@@ -22,39 +31,44 @@ static void keep_if_late(void *argument, const struct message *message)
     last_commits_offer(&outcomes->commits, message);
 }
 
-/* True when the entry's queue has been read back to before the fence, or is gone. */
-static bool read_queue(struct outcomes *outcomes, struct context *context, struct copy *copy)
+/* True when it has been read back to before the fence, or is gone. */
+static bool read_queue(struct outcomes *outcomes, struct context *context,
+                       const struct grown_queue *queue)
 {
-    const struct copy_queue *queue =
-        copier_find(&copy->copier, name_slice(&outcomes->entry.topic), outcomes->entry.queue_id);
-    if (queue != NULL && outcomes->window == 0) {
-        outcomes->unread_end = queue->swept_end;
+    if (outcomes->window == 0) {
+        outcomes->unread_end = queue->end;
         outcomes->window = LAST_COMMITS;
     }
-    while (queue != NULL) {
+    for (bool more = true; more; scan_close(&outcomes->scan)) {
         if (!outcomes->scan.open) {
             int64_t end = outcomes->unread_end;
-            if (end <= queue->swept_first || outcomes->early_count >= LAST_COMMITS) {
+            if (end <= queue->first || outcomes->early_count >= LAST_COMMITS) {
                 break;
             }
             outcomes->window *= outcomes->window < WINDOW_MAX ? 2 : 1;
             outcomes->unread_end = end > outcomes->window ? end - outcomes->window : 0;
-            scan_open(&outcomes->scan, &context->master_bulk, &outcomes->flow, queue->reader.topic,
-                      outcomes->entry.queue_id, outcomes->unread_end, end);
+            scan_open(&outcomes->scan, &context->master_bulk, &outcomes->flow,
+                      name_slice(&queue->topic), queue->id, outcomes->unread_end, end);
         }
-        if (scan_step(&outcomes->scan, context, PART_CUTOVER, keep_if_late, outcomes) ==
-            TASK_WORKING) {
+        enum task task = scan_step(&outcomes->scan, context, PART_CUTOVER, keep_if_late, outcomes);
+        if (task == TASK_WORKING) {
             return false;
         }
-        if (outcomes->scan.moved) {
-            break;
-        }
-        scan_close(&outcomes->scan);
+        more = task == TASK_DONE && !outcomes->scan.moved;
     }
-    scan_close(&outcomes->scan);
     outcomes->window = 0;
     outcomes->early_count = 0;
     return true;
+}
+
+static void add_queue(struct outcomes *outcomes, struct slice topic, int32_t id, int64_t first,
+                      int64_t end)
+{
+    struct grown_queue queue = {.id = id, .first = first, .end = end};
+    if (first < end && end < INT64_MAX / 2 && topic_group(topic).size == 0 &&
+        name_set(&queue.topic, topic)) {
+        buf_put(&outcomes->queues, &queue, sizeof queue);
+    }
 }
 
 static void list_queues(struct outcomes *outcomes, struct copy *copy, const json_t *attempt)
@@ -66,20 +80,21 @@ static void list_queues(struct outcomes *outcomes, struct copy *copy, const json
                                   : json_get_i64(attempt, "position", INT64_MAX);
     COPIER_FOREACH(queue, &copy->copier)
     {
-        bool grew = queue->swept_ms >= quiet_ms || queue->cursor < queue->swept_end ||
-                    queue->reader.position > outcomes->commits.since;
-        if (grew && topic_group(queue->reader.topic).size == 0) {
-            queue_list_add(&outcomes->queues, queue);
+        if (queue->swept_ms >= quiet_ms || queue->cursor < queue->swept_end ||
+            queue->reader.position > outcomes->commits.since) {
+            add_queue(outcomes, queue->reader.topic, queue->reader.queue_id, queue->swept_first,
+                      queue->swept_end);
         }
     }
     outcomes->flow.slots_max = PULLS_MAX;
 }
 
-static bool read_queues(struct outcomes *outcomes, struct context *context, struct copy *copy)
+static bool read_queues(struct outcomes *outcomes, struct context *context)
 {
-    while (outcomes->has_entry || queue_list_take(&outcomes->queues, &outcomes->entry)) {
-        outcomes->has_entry = !read_queue(outcomes, context, copy);
-        if (outcomes->has_entry) {
+    struct grown_queue queue;
+    for (struct buf *left = &outcomes->queues; left->size > 0; left->size -= sizeof queue) {
+        memcpy(&queue, left->data + left->size - sizeof queue, sizeof queue);
+        if (!read_queue(outcomes, context, &queue)) {
             return false;
         }
     }
@@ -96,6 +111,39 @@ static bool settles(struct call *call, struct context *context, struct draft *dr
     if (call->response == NULL || last_commit_marker_missed(call_code(call))) {
         problem_of_call(context, PART_CUTOVER, call, "confirm the source's last commits");
         return false;
+    }
+    return true;
+}
+
+/* A topic that this group rejects is a usual cause of the abort. */
+static bool list_rejected(struct outcomes *outcomes, struct context *context)
+{
+    while (outcomes->rejected.size > 0) {
+        const struct slice topic = slice_text((const char *)outcomes->rejected.data);
+        struct draft draft;
+        struct body body;
+        struct topic_stats stats;
+        draft_init(&draft, REQUEST_GET_TOPIC_STATS_INFO);
+        draft_text(&draft, "topic", topic);
+        if (!settles(&outcomes->view, context, &draft)) {
+            return false;
+        }
+        if (call_code(&outcomes->view) != RESPONSE_TOPIC_NOT_EXIST) {
+            if (!call_ok(&outcomes->view) ||
+                topic_stats_decode(call_body(&outcomes->view), &body, &stats) != STATUS_OK) {
+                problem_of_call(context, PART_CUTOVER, &outcomes->view,
+                                "read the source's offsets");
+                return false;
+            }
+            for (size_t i = 0; i < stats.count; i++) {
+                const struct topic_stats_entry *entry = &stats.entries[i];
+                add_queue(outcomes, topic, entry->queue.queue_id, entry->offset_min,
+                          entry->offset_max);
+            }
+            body_close(&body);
+        }
+        call_reset(&outcomes->view);
+        buf_consume(&outcomes->rejected, topic.size + 1);
     }
     return true;
 }
@@ -205,21 +253,18 @@ static bool none_may_repeat(struct outcomes *outcomes, struct context *context)
 bool outcomes_find(struct outcomes *outcomes, struct context *context, struct copy *copy,
                    const json_t *attempt)
 {
-    // The copier lacks a topic that this group rejects, so only `migrate unfence` can search it.
-    if (outcomes->finding == FINDING_TOPICS && !part_rests(context, PART_CUTOVER) &&
+    if (outcomes->finding == FINDING_TOPICS &&
         rounds_await(context, &copy->metadata.rounds, &outcomes->ticket)) {
-        if (copy->metadata.rejected_topics == 0) {
-            outcomes->finding = FINDING_QUEUES;
-        } else {
-            problem_set(context, PART_CUTOVER, "%s", copy->metadata.items.rejection);
-        }
+        buf_put_slice(&outcomes->rejected, buf_slice(&copy->metadata.rejected_names));
+        outcomes->finding = FINDING_QUEUES;
     }
     if (outcomes->finding == FINDING_QUEUES &&
         rounds_await(context, &copy->copier.sweeps, &outcomes->ticket)) {
         list_queues(outcomes, copy, attempt);
         outcomes->finding = FINDING_COMMITS;
     }
-    if (outcomes->finding == FINDING_COMMITS && read_queues(outcomes, context, copy)) {
+    if (outcomes->finding == FINDING_COMMITS && list_rejected(outcomes, context) &&
+        read_queues(outcomes, context)) {
         outcomes->finding = FINDING_MARKERS;
     }
     if (outcomes->finding == FINDING_MARKERS && read_last_markers(outcomes, context)) {

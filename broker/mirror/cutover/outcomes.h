@@ -15,12 +15,12 @@ struct outcomes {
         FINDING_REPEATS
     } finding;
     uint64_t ticket;
-    struct queue_list queues;
-    bool has_entry;
-    struct queue_entry entry; /* Taken from the list. */
-    int64_t unread_end;       /* That queue is read backwards, and has been from here on. */
-    int64_t window;           /* Offsets that the last scan took. */
-    size_t early_count;       /* Messages in it that preceded the fence. */
+    struct buf
+        rejected; /* Topics that the copier lacks and that are still to list, each with a NUL. */
+    struct buf queues;  /* Those still to read; the last is under way. */
+    int64_t unread_end; /* That queue is read backwards, and has been from here on. */
+    int64_t window;     /* Offsets that the last scan took. */
+    size_t early_count; /* Messages in it that preceded the fence. */
     struct flow flow;
     struct scan scan;
     struct call view;

@@ -473,25 +473,27 @@ static void test_the_fence_stays_if_apache_would_check_a_commit_back_despite_the
     assert_string_equal(world_config(world, "transactionTimeOut"), "6000");
 }
 
-static void add_a_topic_at_the_fence(struct world *world, const struct command *request,
-                                     bool to_source)
+static void widen_at_the_fence(struct world *world, const struct command *request, bool to_source)
 {
-    if (to_source && writes(request, "brokerRole=SLAVE")) {
-        json_object_set_new(world->topics, "Late", json_integer(QUEUES_PER_TOPIC_MAX + 1));
+    const struct batch *batch = world->argument;
+    if (to_source && writes(request, "brokerRole=SLAVE") && !batch->committed) {
+        json_object_set_new(world->topics, "T", json_integer(QUEUES_PER_TOPIC_MAX + 1));
         world->topic_version++;
         world->phase = MIRROR_ABORTING;
     }
+    commit_at_the_fence(world, request, to_source);
 }
 
-static void test_or_if_a_topic_that_raftmq_rejects_may_have_a_commit(void **state)
+static void test_an_abort_also_searches_a_topic_that_raftmq_rejects(void **state)
 {
     struct world *world = *state;
-    world->before = add_a_topic_at_the_fence;
-    world_run(world, 1000);
-    world->phase = MIRROR_FENCING;
-    world_run(world, 60000);
-    assert_string_equal(world_config(world, "brokerRole"), "SLAVE");
-    assert_true(reports(world, "problems", "migrate unfence"));
+    struct batch batch = {.position = world_store(world, TOPIC_HALF, 0, HALF, "half")};
+    json_object_del(world->topics, "T");
+    world->argument = &batch;
+    world->before = widen_at_the_fence;
+    cut_over(world);
+    assert_true(batch.committed);
+    assert_string_equal(world_config(world, "transactionTimeOut"), "6000");
 }
 
 static void hide_the_queues(struct world *world, const struct command *request, bool to_source)
@@ -883,7 +885,7 @@ int main(void)
         TEST(test_and_repeats_those_that_it_has_dropped),
         TEST(test_a_source_that_was_never_closed_gets_only_the_last_markers),
         TEST(test_the_fence_stays_if_apache_would_check_a_commit_back_despite_the_hold),
-        TEST(test_or_if_a_topic_that_raftmq_rejects_may_have_a_commit),
+        TEST(test_an_abort_also_searches_a_topic_that_raftmq_rejects),
         TEST(test_an_abort_waits_until_it_can_read_the_last_commits),
         TEST(test_or_until_an_operator_has_lifted_the_fence),
         TEST(test_a_replica_that_missed_the_hold_gets_it_with_the_fence),
