@@ -26,6 +26,7 @@ import argparse
 import concurrent.futures
 import json
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -40,6 +41,7 @@ YEAR_SECONDS = 365.25 * 24 * 3600
 CHUNK = 20
 # Chaos of fresh seeds, a third each. As the seeds draw it, it is twice as long.
 CHAOS_MS = (4000, 8000, 12000)
+# Of processor time, since seeds run in the background on what other tests leave.
 TIMEOUT_SECONDS = 900
 # Memory that a seed frees serves the next one. Given back to the system each time, it takes a tenth longer.
 ENVIRONMENT = {**os.environ, "GLIBC_TUNABLES": ":".join([
@@ -113,10 +115,9 @@ LARGE_CLUSTER = ["--operations", "--nodes", 32]
 def run(binary, arguments):
     """One process; its statistics, or None and what it complained of."""
     command = [binary, "--json"] + [str(a) for a in arguments]
-    try:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_SECONDS,
-                              env=ENVIRONMENT, check=False)
-    except subprocess.TimeoutExpired:
+    done = subprocess.run(["prlimit", f"--cpu={TIMEOUT_SECONDS}:", *command], capture_output=True,
+                          text=True, env=ENVIRONMENT, check=False)
+    if done.returncode == -signal.SIGXCPU:
         return None, "violation: time: " + " ".join(command) + " takes for ever"
     if done.returncode != 0:
         words = done.stderr.strip() or f"status {done.returncode}: " + " ".join(command)
