@@ -285,7 +285,8 @@ class Plan(unittest.TestCase):
         source, respond, settings = self.source, self.source.respond_from_log, set()
         self.overtake_a_commit()
         source.store("T", b"forwarded", HALF, sys_flag=8)
-        source.overrides = {201: {"subscriptionGroupTable": {"RAFTMQ_CUTOVER_1": {}, "Billing": {}}}}
+        source.overrides = {
+            201: {"subscriptionGroupTable": {"RAFTMQ_CUTOVER_1": {}, "Billing": {}}}}
 
         def watch(code, fields):
             if code == 37 or fields["topic"] == OPS:
