@@ -131,9 +131,9 @@ class Objects(BackupTest):
         wait_for("the spot check", lambda: "/broker-a/" in archive_of(cluster, "broker-a").get(
             "error", ""))
         self.assertIn("archive failing", cluster.cli("cluster", "status", expect=5))
-        for path in self.archive.root.iterdir():
-            if path.name != ".incoming":
-                shutil.rmtree(path)
+        for path in list(self.archive.root.iterdir()):
+            if path.name != ".incoming":  # In one step, since the leaders go on uploading.
+                shutil.move(path, Path(cluster.directory, f"lost-{path.name}"))
         for group in ("broker-a", METADATA_GROUP):
             wait_for("the loss", lambda group=group: archive_of(cluster, group)["rewinds"] > 0)
         wait_archived(cluster)

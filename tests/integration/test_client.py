@@ -103,8 +103,20 @@ class Client(OneCluster):
 
     def test_order_is_kept_over_members_and_leaders(self):
         self.cluster.create_topic("Steps", queues=QUEUES)
-        count = 1200
-        self.send("Steps", [f"{'once' if n % 97 == 0 else 'step'} {n}" for n in range(count)])
+        count = 0
+
+        def send_steps(more):
+            nonlocal count
+            self.send("Steps", [f"{'once' if n % 97 == 0 else 'step'} {n}"
+                                for n in range(count, count + more)])
+            count += more
+
+        def third_has_a_share():
+            if self.done() > count - 10 * QUEUES:  # The others may have done all before it came.
+                send_steps(QUEUES)
+            return self.members[2].bodies()
+
+        send_steps(1200)
         self.start("orderly", "Walk", "Steps")
         wait_for("the first member to begin", lambda: self.done() > 50)
         self.start("orderly", "Walk", "Steps")
@@ -117,8 +129,8 @@ class Client(OneCluster):
         wait_for("some more under the new leader", lambda: self.done() > before + 200)
         self.start("orderly", "Walk", "Steps")
         self.assertEqual(self.members[0].stop(), 0)
-        wait_for("the third one to get its share", lambda: self.members[2].bodies())
         # Where the word of a member that left was lost with a leader, its locks end by themselves.
+        wait_for("the third one to get its share", third_has_a_share, LEASE_S + 30)
         wait_for("all to be done", lambda: self.done() == count, LEASE_S + 30)
         try:
             wait_for("the offsets", lambda: self.committed("Walk", "Steps") == count, LEASE_S + 30)
