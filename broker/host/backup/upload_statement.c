@@ -5,12 +5,16 @@
 
 bool statement_of_now(const struct uploader *uploader, struct statement *statement)
 {
-    const struct broker *broker = &uploader->host->broker;
+    struct broker *broker = &uploader->host->broker;
     const struct read_index committed = read_index_take(broker);
     enum read_index_state state = read_index_state(broker, &committed);
     uint64_t now_ms = broker_now_ms(broker);
     if (state == READ_INDEX_UNKNOWN || now_ms == 0) {
         return false;
+    }
+    if (broker_leads(broker)) {
+        // Or a clock that stands still could give a later change a time within the statement.
+        log_clock_saw(&broker->log_clock, now_ms);
     }
     *statement = (struct statement){
         .time_ms = now_ms - 1, // This millisecond is not over.
