@@ -204,6 +204,9 @@ static bool offer(struct steward *steward, struct slice text, enum offer_source 
         steward->hint = topology;
         return false;
     case OFFER_FOREIGN:
+        if (topology_succeeds(steward->settings, stored(steward), topology)) {
+            steward->signals->successor_id = id;
+        }
         if (source == OFFER_BY_RECORD) {
             reject_foreign(steward, topology->id);
         }

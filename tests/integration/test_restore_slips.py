@@ -1,5 +1,6 @@
-"""A restore's command is run again, or on one node of a cluster that is only briefly down."""
+"""A restore's command is run again, or on only some nodes of a cluster."""
 
+import contextlib
 import re
 import shlex
 import shutil
@@ -9,6 +10,7 @@ from pathlib import Path
 from archives import DirectoryArchive
 from backups import (
     QUICK,
+    archive_of,
     bodies,
     config,
     destroy,
@@ -19,6 +21,7 @@ from backups import (
     wait_archived,
 )
 from cluster import wait_for
+from remoting import RemotingError
 from secured import SecuredCluster
 from test_record_commands import wait_current
 
@@ -93,6 +96,35 @@ class Slips(unittest.TestCase):
         cluster.wait_ready(60)
         self.assertEqual(bodies(cluster, "T"), [b"old", b"new"])
         self.assertEqual(list(Path(cluster.directory).glob("node-*/raftmq.quarantine")), [])
+
+    def test_a_host_that_was_left_out_leads_a_restored_group(self):
+        cluster = self.cluster
+        cluster.kill(3)
+        for node in 1, 2:
+            self.lose_disk(node)
+        options = self.plan()
+        for node in 1, 2:
+            self.restore(node, options)
+        for node in 1, 2:
+            cluster.start(node)
+        wait_archived(cluster)
+        restored = archive_of(cluster, "broker-c")["clusterId"]
+        cluster.start(3)
+
+        def leads():
+            with contextlib.suppress(RemotingError):  # It resyncs first.
+                cluster.transfer("broker-c", 3)
+            return cluster.leader("broker-c") == 3
+
+        wait_for("node 3 to lead", leads, 60)
+        send(cluster, "T", b"new", group="broker-c")
+        wait_archived(cluster)
+        destroy(cluster)
+        options = self.plan("--from", restored)
+        for node in cluster.nodes:
+            self.restore(node, options)
+        start_nodes(cluster)
+        self.assertEqual(bodies(cluster, "T", group="broker-c"), [b"new"])
 
 
 if __name__ == "__main__":

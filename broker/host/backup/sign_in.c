@@ -174,11 +174,20 @@ static void take_over(struct sign_in *sign_in, uint64_t cluster_id, bool states)
                 NULL);
 }
 
+/* A host that was left out of a restore keeps its old topology, but its replicas resync. */
+static uint64_t cluster_of(const struct group_host *host)
+{
+    uint64_t successor_id = node_board_signals(host->board)->successor_id;
+    bool restored = epoch_of(host->broker.state.term) > host->data.recorded.epoch;
+    return successor_id != 0 && restored ? successor_id : host->broker.topology->id;
+}
+
 bool sign_in_tick(struct uploader *uploader)
 {
     struct sign_in *sign_in = &uploader->sign_in;
     const struct broker *broker = &uploader->host->broker;
-    uint64_t cluster_id = broker->topology == NULL ? sign_in->cluster_id : broker->topology->id;
+    uint64_t cluster_id =
+        broker->topology == NULL ? sign_in->cluster_id : cluster_of(uploader->host);
     bool states = machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
     // A signature never changes, so saying something else in it takes another writer.
     bool current = sign_in->writer_id != 0 && sign_in->term == broker->state.term &&

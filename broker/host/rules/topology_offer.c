@@ -32,6 +32,22 @@ static bool forgets(const struct topology *offered, const struct topology *store
     return forgot;
 }
 
+/* Separately configured groups share nameservers, cluster names and ids, but no Raft address. */
+static bool lists_this_node(const struct settings *settings, const struct topology *topology)
+{
+    const struct topology_node *self = &topology->nodes[settings->node_id];
+    return self->state != NODE_UNUSED &&
+           host_equals(self->raft_host, settings->base.members[0].raft_host);
+}
+
+bool topology_succeeds(const struct settings *settings, const struct topology *stored,
+                       const struct topology *offered)
+{
+    return stored != NULL && offered->id != stored->id &&
+           epoch_of(offered->revision) > epoch_of(stored->revision) &&
+           lists_this_node(settings, offered);
+}
+
 enum offer_verdict topology_offer_judge(const struct settings *settings,
                                         const struct topology *stored,
                                         const struct topology *offered, enum offer_source source)
@@ -53,11 +69,7 @@ enum offer_verdict topology_offer_judge(const struct settings *settings,
                : offered->revision > stored->revision || fuller ? OFFER_TAKE
                                                                 : OFFER_STALE;
     }
-    // Separately configured groups share nameservers, cluster names and ids, but no Raft address.
-    const struct topology_node *self = &offered->nodes[settings->node_id];
-    if (source == OFFER_BY_RECORD ||
-        (self->state != NODE_UNUSED &&
-         host_equals(self->raft_host, settings->base.members[0].raft_host))) {
+    if (source == OFFER_BY_RECORD || lists_this_node(settings, offered)) {
         return OFFER_TAKE;
     }
     return settings->listed_count == 0 ? OFFER_HINT : OFFER_FOREIGN;

@@ -21,4 +21,8 @@ enum offer_verdict topology_offer_judge(const struct settings *settings,
                                         const struct topology *stored,
                                         const struct topology *offered, enum offer_source source);
 
+/* Is `offered` of a cluster that was restored in the place of `stored`, which may be NULL? */
+bool topology_succeeds(const struct settings *settings, const struct topology *stored,
+                       const struct topology *offered);
+
 #endif
