@@ -166,7 +166,8 @@ static void check_columns(enum page_kind kind, struct slice value)
     struct buf again = {0};
     struct buf back = {0};
     if (page_columns_decode(kind, value, &entries)) {
-        ASSERT(entries.size <= value.size * KEY_ENTRY_SIZE);
+        ASSERT(entries.size <=
+               value.size * (kind == PAGE_OF_OUTCOMES ? EXTENDED_OUTCOME_SIZE : KEY_ENTRY_SIZE));
         page_columns_encode(kind, buf_slice(&entries), &again);
         ASSERT(page_columns_decode(kind, buf_slice(&again), &back));
         ASSERT(slice_equals(buf_slice(&back), buf_slice(&entries)));
@@ -193,6 +194,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     check_columns(PAGE_OF_QUEUE, input.rest);
     check_columns(PAGE_OF_KEYS, input.rest);
+    check_columns(PAGE_OF_OUTCOMES, input.rest);
     buf_close(&out);
     return 0;
 }

@@ -1,6 +1,6 @@
-/* The stored form of a page (index_page.h). Its entries differ little in most fields, so each field
- * is a column of differences to its least value, in as few bytes as the largest needs. That takes a
- * third of the space, and less time than to write the rest. Pure.
+/* The stored form of a page (index_page.h) or a row of outcomes. Its entries differ little in most
+ * fields, so each field is a column of differences to its least value, in as few bytes as the
+ * largest needs. That takes a third of the space, and less time than to write the rest. Pure.
  *
  * For each field its width (u8) and least value (le64); then the columns, little-endian; then 7
  * zeros, so that any value can be loaded as 8 bytes. The first column is at least a byte wide, so
@@ -11,7 +11,7 @@
 #include "common/base/buf.h"
 
 /* Whose packed entries (rows.h) a page has. */
-enum page_kind { PAGE_OF_QUEUE, PAGE_OF_KEYS };
+enum page_kind { PAGE_OF_QUEUE, PAGE_OF_KEYS, PAGE_OF_OUTCOMES };
 
 /* Appends the stored form of the entries, of which there is at least one. */
 void page_columns_encode(enum page_kind kind, struct slice entries, struct buf *out);

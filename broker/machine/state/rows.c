@@ -389,6 +389,9 @@ enum {
     NOTE_YIELDED = 16,
 };
 
+_Static_assert(TRANSACTION_ROW_SIZE + EXTENSION_SIZE == EXTENDED_OUTCOME_SIZE,
+               "see page_columns.c");
+
 static void put_extension(const struct transaction_row *row, size_t begin, struct buf *out)
 {
     const struct transaction_notes *notes = &row->notes;
@@ -436,33 +439,33 @@ void transaction_row_encode(const struct transaction_row *row, struct buf *out)
 {
     ASSERT(row->key_count <= TRANSACTION_KEYS_MAX);
     size_t begin = out->size;
-    buf_put_le64(out, row->position);
-    buf_put_le64(out, (uint64_t)row->half_offset);
-    buf_put_le32(out, row->size);
-    buf_put_le32(out, row->crc);
-    buf_put_le32(out, (uint32_t)row->queue_id);
-    buf_put_le64(out, row->topic_id);
-    buf_put_le64(out, row->topic_hash);
-    buf_put_le64(out, row->group_id);
-    buf_put_u8(out, (uint8_t)row->state);
-    buf_put_u8(out, (uint8_t)((row->has_identity ? TRANSACTION_HAS_IDENTITY : 0) |
-                              (row->settled_by_hand ? TRANSACTION_BY_HAND : 0) |
-                              (row->expired_by_age ? TRANSACTION_BY_AGE : 0) |
-                              (row->dropped_by_cut ? TRANSACTION_BY_CUT : 0) |
-                              (row->resent ? TRANSACTION_RESENT : 0) |
-                              (int)row->claim << TRANSACTION_CLAIM_SHIFT |
-                              (row->delay.absolute ? TRANSACTION_DELAY_ABSOLUTE : 0)));
-    buf_put_le16(out, (uint16_t)row->key_count);
-    buf_put_le32(out, row->attempts);
-    buf_put_le32(out, (uint32_t)row->tags_hash);
-    buf_put_le64(out, row->stored_ms);
-    buf_put_le64(out, row->last_check_ms);
-    buf_put_le64(out, row->decided_ms);
-    buf_put_le64(out, row->due_ms);
-    buf_put_le64(out, row->delay.ms);
-    buf_put_le64(out, (uint64_t)row->visible_offset);
-    buf_put(out, row->identity, sizeof row->identity);
-    ASSERT(out->size - begin == TRANSACTION_ROW_SIZE);
+    uint8_t *at = buf_extend(out, TRANSACTION_ROW_SIZE);
+    le64_put(at, row->position);
+    le64_put(at + 8, (uint64_t)row->half_offset);
+    le32_put(at + 16, row->size);
+    le32_put(at + 20, row->crc);
+    le32_put(at + 24, (uint32_t)row->queue_id);
+    le64_put(at + 28, row->topic_id);
+    le64_put(at + 36, row->topic_hash);
+    le64_put(at + 44, row->group_id);
+    at[TRANSACTION_AT_STATE] = (uint8_t)row->state;
+    at[53] = (uint8_t)((row->has_identity ? TRANSACTION_HAS_IDENTITY : 0) |
+                       (row->settled_by_hand ? TRANSACTION_BY_HAND : 0) |
+                       (row->expired_by_age ? TRANSACTION_BY_AGE : 0) |
+                       (row->dropped_by_cut ? TRANSACTION_BY_CUT : 0) |
+                       (row->resent ? TRANSACTION_RESENT : 0) |
+                       (int)row->claim << TRANSACTION_CLAIM_SHIFT |
+                       (row->delay.absolute ? TRANSACTION_DELAY_ABSOLUTE : 0));
+    le16_put(at + 54, (uint16_t)row->key_count);
+    le32_put(at + 56, row->attempts);
+    le32_put(at + 60, (uint32_t)row->tags_hash);
+    le64_put(at + 64, row->stored_ms);
+    le64_put(at + 72, row->last_check_ms);
+    le64_put(at + 80, row->decided_ms);
+    le64_put(at + 88, row->due_ms);
+    le64_put(at + 96, row->delay.ms);
+    le64_put(at + 104, (uint64_t)row->visible_offset);
+    memcpy(at + 112, row->identity, sizeof row->identity);
     put_extension(row, begin, out);
     for (uint32_t i = 0; i < row->key_count; i++) {
         buf_put_le64(out, row->keys[i]);

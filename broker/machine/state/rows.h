@@ -145,8 +145,10 @@ struct delayed_row {
 void delayed_row_encode(const struct delayed_row *row, struct buf *out);
 WARN_UNUSED enum status delayed_row_decode(struct slice value, struct delayed_row *row);
 
-/* A row of outcomes: number of the first (u64), then transaction rows back to back. */
-enum { OUTCOMES_PER_ROW = 256, OUTCOMES_HEADER_SIZE = 8 };
+/* A row of outcomes: number of the first (u64), then transaction rows back to back. If the number
+ * has OUTCOMES_IN_COLUMNS, all have a variant and notes, and are stored as in page_columns.h. */
+enum { OUTCOMES_PER_ROW = 256, OUTCOMES_HEADER_SIZE = 8, EXTENDED_OUTCOME_SIZE = 165 };
+#define OUTCOMES_IN_COLUMNS (UINT64_C(1) << 63)
 
 /* A row of messages that are recognised: number of the first (u64), then entries back to back. */
 enum {

@@ -4,6 +4,7 @@
  * get a row of their own. Outcomes are a numbered sequence, packed many to a row and never
  * rewritten once the row is full: remembering one costs a few bytes, not a row and its deletion. */
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/queues/page_columns.h"
 
 #include <stdlib.h>
 
@@ -58,14 +59,9 @@ enum status transaction_load(struct machine *machine, struct slice key, struct s
     return STATUS_OK;
 }
 
-enum status outcomes_load(struct machine *machine, struct slice key, struct slice value)
+static enum status outcomes_load_from(struct machine *machine, uint64_t row_number, uint64_t number,
+                                      struct slice value)
 {
-    uint64_t row_number;
-    if (!key_id_parse(key, &row_number) || value.size < OUTCOMES_HEADER_SIZE) {
-        return STATUS_CORRUPT;
-    }
-    uint64_t number = le64_get(value.data);
-    value = slice_from(value, OUTCOMES_HEADER_SIZE);
     for (size_t size = 0; value.size > 0; number++, value = slice_from(value, size)) {
         size = outcome_row_size(value);
         if (size > value.size || number / OUTCOMES_PER_ROW != row_number) {
@@ -86,6 +82,28 @@ enum status outcomes_load(struct machine *machine, struct slice key, struct slic
         machine->outcomes_written++;
     }
     return STATUS_OK;
+}
+
+enum status outcomes_load(struct machine *machine, struct slice key, struct slice value)
+{
+    uint64_t row_number;
+    if (!key_id_parse(key, &row_number) || value.size < OUTCOMES_HEADER_SIZE) {
+        return STATUS_CORRUPT;
+    }
+    uint64_t number = le64_get(value.data);
+    value = slice_from(value, OUTCOMES_HEADER_SIZE);
+    if (number < OUTCOMES_IN_COLUMNS) {
+        return outcomes_load_from(machine, row_number, number, value);
+    }
+    struct buf rows = {0};
+    enum status status = STATUS_CORRUPT;
+    if (value.size <= (size_t)2 * OUTCOMES_PER_ROW * EXTENDED_OUTCOME_SIZE &&
+        page_columns_decode(PAGE_OF_OUTCOMES, value, &rows)) {
+        status =
+            outcomes_load_from(machine, row_number, number - OUTCOMES_IN_COLUMNS, buf_slice(&rows));
+    }
+    buf_close(&rows);
+    return status;
 }
 
 enum status outcomes_check(const struct machine *machine)
@@ -193,6 +211,21 @@ static void open_checkpoint(struct machine *machine, struct kv_batch *batch, str
     }
 }
 
+/* Outcomes are most of a checkpoint, and neighbours differ in little but their hashes. */
+static void outcomes_encode(const struct machine *machine, uint64_t first, uint64_t count,
+                            struct slice rows, struct buf *out)
+{
+    enum { COLUMNS_PAY_FROM = 3 };
+    if (machine->feature_level >= FEATURE_LEVEL_4 && count >= COLUMNS_PAY_FROM &&
+        rows.size == count * EXTENDED_OUTCOME_SIZE) {
+        buf_put_le64(out, first | OUTCOMES_IN_COLUMNS);
+        page_columns_encode(PAGE_OF_OUTCOMES, rows, out);
+    } else {
+        buf_put_le64(out, first);
+        buf_put_slice(out, rows);
+    }
+}
+
 /* Write the rows from the first new outcome on; that one's row may be in the store in part. */
 static void outcomes_checkpoint(struct machine *machine, struct kv_batch *batch, struct buf *value)
 {
@@ -213,19 +246,23 @@ static void outcomes_checkpoint(struct machine *machine, struct kv_batch *batch,
     for (uint64_t left = meta->outcome_next - number; left > 0; left--) {
         node = node->prev;
     }
+    struct buf rows = {0};
     while (number < meta->outcome_next) {
         uint64_t row_number = number / OUTCOMES_PER_ROW;
-        buf_clear(value);
-        buf_put_le64(value, number);
+        uint64_t first = number;
+        buf_clear(&rows);
         for (; number < meta->outcome_next && number / OUTCOMES_PER_ROW == row_number; number++) {
             struct transaction_row row;
             row_of(CONTAINER_OF(node, struct transaction, outcome), &row);
-            transaction_row_encode(&row, value);
+            transaction_row_encode(&row, &rows);
             node = node->next;
         }
+        buf_clear(value);
+        outcomes_encode(machine, first, number - first, buf_slice(&rows), value);
         struct key key = key_outcomes(row_number);
         kv_batch_put(batch, key_slice(&key), buf_slice(value));
     }
+    buf_close(&rows);
     machine->outcomes_written = meta->outcome_next;
 }
 

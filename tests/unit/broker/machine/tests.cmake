@@ -14,6 +14,7 @@ raftmq_unit_test(broker/machine/machine LINK raftmq_machine SOURCES ${MACHINE_DR
 raftmq_unit_test(broker/machine/topics LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/offsets LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/keys LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
+raftmq_unit_test(broker/machine/outcome_columns LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/index_pages LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/queue_index LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/cut LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
