@@ -31,6 +31,10 @@ endif()
 option(RAFTMQ_LTO "Optimise raftmq-broker across files (gcc only)" ${RAFTMQ_LTO_DEFAULT})
 if(RAFTMQ_LTO)
   add_link_options(-fno-lto)
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    # gcc copies and clears small structures with `rep` instructions, which are slow to start.
+    add_compile_options(-mstringop-strategy=libcall)
+  endif()
 endif()
 
 # raftmq_library(NAME SOURCES... [LINK targets...]): a static library of one folder.

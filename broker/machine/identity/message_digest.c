@@ -126,14 +126,17 @@ static bool rule_hides(const struct identity_rule *rule, struct slice name)
     return false;
 }
 
+/* Unrolled, the loops become comparisons with constants. */
 static bool counts(const struct identity_rule *rule, struct slice name)
 {
+#pragma GCC unroll 64
     for (size_t i = 0; i < COUNT_OF(in_transit); i++) {
         if (name.size == in_transit[i].size && name.data[0] == (uint8_t)in_transit[i].text[0] &&
             memcmp(name.data, in_transit[i].text, name.size) == 0) {
             return false;
         }
     }
+#pragma GCC unroll 64
     for (size_t i = 0; i < COUNT_OF(tracing); i++) {
         if (name.size > 0 && lower(name.data[0]) == (uint8_t)tracing[i].text[0] &&
             matches(tracing[i], name)) {

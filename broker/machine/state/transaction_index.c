@@ -102,6 +102,9 @@ struct transaction *transaction_index_find_family(const struct transaction_index
             at->variant.rule >= rule_min &&
             (found == NULL || at->variant.rule < found->variant.rule)) {
             found = at;
+            if (found->variant.rule == rule_min) {
+                break;
+            }
         }
     }
     return found;
@@ -138,6 +141,10 @@ void transaction_index_put(struct transaction_index *index, struct transaction *
         resize(index, index->bucket_count == 0 ? BUCKETS_MIN : index->bucket_count * 4);
     }
     struct transaction **bucket = bucket_of(index, hash_of(index, transaction));
+    // The oldest leave first, so they stay in front. A look-up has just fetched this chain.
+    while (index->kind == INDEX_BY_IDENTITY && *bucket != NULL) {
+        bucket = &(*bucket)->next[INDEX_BY_IDENTITY];
+    }
     transaction->next[link_of(index)] = *bucket;
     *bucket = transaction;
     index->count++;
