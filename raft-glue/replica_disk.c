@@ -213,6 +213,13 @@ static void start_idle_work(struct replica_disk *disk, uint64_t now_ms)
     }
 }
 
+void replica_disk_write(struct replica_disk *disk)
+{
+    if (!disk->closing && replica_disk_take(disk->replica, &disk->job)) {
+        start_job(disk);
+    }
+}
+
 void replica_disk_pump(struct replica_disk *disk)
 {
     if (disk->closing) {
@@ -220,9 +227,7 @@ void replica_disk_pump(struct replica_disk *disk)
     }
     uint64_t now_ms = clock_monotonic_ms(disk->clock);
     start_idle_work(disk, now_ms);
-    if (replica_disk_take(disk->replica, &disk->job)) {
-        start_job(disk);
-    }
+    replica_disk_write(disk);
     if (replica_load_take(disk->replica, &disk->load)) {
         start(disk, &disk->load_work, run_load, after_load);
     }

@@ -68,6 +68,8 @@ void replica_disk_scrub(struct replica_disk *disk, const struct log *logger, uin
 
 /* Start whatever there is to do. */
 void replica_disk_pump(struct replica_disk *disk);
+/* Start only the next write, which the replica allows from its start_write port too. */
+void replica_disk_write(struct replica_disk *disk);
 
 /* Monotonic time at which replica_disk_pump() is wanted even if nothing happens. */
 uint64_t replica_disk_due_ms(const struct replica_disk *disk);

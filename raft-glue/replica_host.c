@@ -97,6 +97,15 @@ static void on_timer(uv_timer_t *timer)
     replica_host_pump(host);
 }
 
+static void start_write(void *context)
+{
+    struct replica_host *host = context;
+    // During the very first step there is no disk yet.
+    if (host->disk.replica != NULL && !host->closing) {
+        replica_disk_write(&host->disk);
+    }
+}
+
 static void try_free(struct replica_host *host);
 
 static void on_disk_done(void *context)
@@ -210,7 +219,10 @@ static enum status start_replica(struct replica_host *host, const struct replica
         .log = host->options.log,
         .storage = &host->storage,
         .machine = host->options.machine,
-        .ports = {.context = host, .clock = host->options.clock, .send = replica_host_send},
+        .ports = {.context = host,
+                  .clock = host->options.clock,
+                  .send = replica_host_send,
+                  .start_write = start_write},
     };
     return replica_start(&options, &host->replica, error);
 }

@@ -63,6 +63,16 @@ static bool find_loaded(const struct replica *replica, uint64_t index, struct sl
     return true;
 }
 
+/* A commit notice comes with the next entries. The leader waits for their write, not for apply. */
+static void write_beside(const struct replica *replica, const struct log_entry *entry)
+{
+    enum { LONG_APPLY_SIZE = LIMITS_PICK(32 * 1024, 512) };
+    const struct replica_ports *ports = &replica->options.ports;
+    if (entry->payload_size >= LONG_APPLY_SIZE && ports->start_write != NULL) {
+        ports->start_write(ports->context);
+    }
+}
+
 bool replica_apply(struct replica *replica)
 {
     uint64_t before = replica->applied;
@@ -74,6 +84,7 @@ bool replica_apply(struct replica *replica)
             replica->applied = index;
             continue;
         }
+        write_beside(replica, &entry);
         struct slice payload;
         struct log_record *record = segment_log_cached(replica->log, index);
         if (record != NULL) {

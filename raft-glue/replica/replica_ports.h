@@ -20,6 +20,9 @@ struct replica_ports {
     const struct clock *clock;
     /* Send, in order for each receiver, or lose it. Copies. Does not call back into the replica. */
     void (*send)(void *context, const struct replica_outbound *outbound);
+    /* A large entry is about to be applied, and the disk can work meanwhile. It may call
+     * replica_disk_take(), and nothing else. Optional. */
+    void (*start_write)(void *context);
 };
 
 #endif
