@@ -1,6 +1,7 @@
 /* A log whose last frame was damaged, and cut as if it was torn: whom its replica helps to lead. */
 #include "tests/support/test.h"
 
+#include "raft-glue/state/restored_caution.h"
 #include "tests/unit/raft-glue/replica/replica_fixture.h"
 
 /* A heartbeat of leader 2 in term 2, whose log ends at that entry. */
@@ -196,6 +197,64 @@ static void who_has_a_log_that_ends_where_it_was_written_votes_at_once(void **st
     fixture_close(&f);
 }
 
+/* Member 1 of three, as a restore leaves it: its log ends with entry 2 of term 2. */
+static void open_restored(struct fixture *f)
+{
+    const struct fixture_entry entry = fixture_command(2);
+    const struct term_vote_state mark = {.term = 2, .caution_term = CAUTION_RESTORED + 2};
+    fixture_open(f, 3, 3);
+    fixture_append(f, 2, 2, 1, 1, 1, &entry, 1);
+    fixture_write(f);
+    assert_int_equal(term_vote_store(&f->storage.term_vote, &mark), STATUS_OK);
+    fixture_restart(f);
+}
+
+static void a_restored_majority_begins_without_the_rest(void **state)
+{
+    (void)state;
+    struct fixture f;
+    open_restored(&f);
+    assert_false(replica_awaits(f.replica, 3));
+    assert_true(votes(&f, 2, 3, 2, 2));
+    fixture_restart(&f);
+    assert_false(replica_cautious(f.replica));
+    fixture_close(&f);
+}
+
+static void who_is_restored_into_a_group_that_has_run_hears_every_voter(void **state)
+{
+    (void)state;
+    struct fixture f;
+    open_restored(&f);
+    assert_false(votes(&f, 2, 4, 5, 3));
+    assert_true(replica_awaits(f.replica, 3));
+    fixture_restart(&f);
+    assert_false(votes(&f, 2, 5, 5, 3));
+    assert_true(votes(&f, 3, 6, 9, 3));
+    assert_false(votes(&f, 2, 7, 5, 3));
+    fixture_close(&f);
+}
+
+static void a_restored_replica_is_cautious_until_it_has_the_leaders_whole_log(void **state)
+{
+    (void)state;
+    struct fixture f;
+    const struct fixture_entry entry = fixture_command(3);
+    struct replica_inbound end = {.from = 2, .header.log_end = true};
+    end.header.message.type = RAFT_APPEND_ENTRIES;
+    end.header.message.append_entries =
+        (struct raft_append_entries){.term = 3, .prev_log_index = 4, .prev_log_term = 3};
+    open_restored(&f);
+    replica_receive(f.replica, &end);
+    fixture_append(&f, 2, 3, 2, 2, 2, &entry, 1);
+    fixture_write(&f);
+    assert_true(replica_cautious(f.replica));
+    fixture_append(&f, 2, 3, 3, 3, 3, &entry, 1);
+    fixture_write(&f);
+    assert_false(replica_cautious(f.replica));
+    fixture_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -208,6 +267,9 @@ int main(void)
         cmocka_unit_test(a_candidate_with_an_entry_of_a_later_term_is_backed_at_once),
         cmocka_unit_test(a_membership_change_is_marked_before_it_is_acknowledged),
         cmocka_unit_test(who_has_a_log_that_ends_where_it_was_written_votes_at_once),
+        cmocka_unit_test(a_restored_majority_begins_without_the_rest),
+        cmocka_unit_test(who_is_restored_into_a_group_that_has_run_hears_every_voter),
+        cmocka_unit_test(a_restored_replica_is_cautious_until_it_has_the_leaders_whole_log),
     };
     return cmocka_run_group_tests_name("replica_caution", tests, NULL, NULL);
 }
