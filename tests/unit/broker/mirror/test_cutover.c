@@ -299,6 +299,35 @@ static void test_refuses_a_source_that_another_cut_over_holds(void **state)
     world_free(world);
 }
 
+/* From the claim on, the own group is silent. The source withholds its settings until `*argument`.
+ */
+static void cut_off_after_the_claim(struct world *world, const struct command *request,
+                                    bool to_source)
+{
+    uint64_t *back_ms = world->argument;
+    if (*back_ms == 0 && json_object_size(world->claims) > 0) {
+        *back_ms = world->now_ms + 2500;
+    }
+    if (*back_ms != 0 &&
+        (!to_source || (request->code == REQUEST_GET_BROKER_CONFIG && world->now_ms < *back_ms))) {
+        world->loss = LOSE_REQUEST;
+    }
+}
+
+static void test_an_engine_that_has_lost_its_group_changes_no_setting(void **state)
+{
+    (void)state;
+    uint64_t back_ms = 0;
+    struct world *world = prepared();
+    world->argument = &back_ms;
+    world->before = cut_off_after_the_claim;
+    world->phase = MIRROR_FENCING;
+    world_run(world, 30000);
+    assert_in_range(back_ms, 1, world->now_ms - 10000);
+    assert_int_equal(world->config_writes, 0);
+    world_free(world);
+}
+
 static void test_after_the_switch_only_changed_offsets_follow(void **state)
 {
     (void)state;
@@ -405,6 +434,7 @@ int main(void)
         cmocka_unit_test(test_verifies_a_queue_whose_beginning_the_source_has_dropped),
         cmocka_unit_test(test_refuses_what_it_cannot_carry),
         cmocka_unit_test(test_refuses_a_source_that_another_cut_over_holds),
+        cmocka_unit_test(test_an_engine_that_has_lost_its_group_changes_no_setting),
         cmocka_unit_test(test_after_the_switch_only_changed_offsets_follow),
         cmocka_unit_test(test_a_source_that_returns_after_a_promotion_is_retired),
         cmocka_unit_test(test_a_promotion_ends_any_step_of_a_cut_over_or_an_abort),

@@ -204,6 +204,10 @@ static void a_disk_that_fills_up_takes_one_segment_after_the_other(void **state)
     harness_advance(scene.harness, 3000);
     assert_int_equal(cut_segment(scene.leader), 0);
     scene.leader->storage.disk_available = 1500;
+    scene.leader->storage.others_have_space = true; // Then it hands over instead.
+    harness_advance(scene.harness, 3000);
+    assert_int_equal(cut_segment(scene.leader), 0);
+    scene.leader->storage.others_have_space = false;
     harness_advance(scene.harness, 5000);
     assert_int_equal(cut_segment(scene.leader), 1); // No more before this one has left the disk.
     scene.leader->storage.log_first = SEGMENT_SIZE;
