@@ -17,7 +17,7 @@ struct replica_import {
     uint64_t group;
     uint64_t id;
     uint64_t disk_number;
-    bool repeatable;
+    enum import_caution caution;
     uint64_t term; /* Of the last entry. */
     struct buf membership;
 };
@@ -53,7 +53,7 @@ enum status replica_import_open(const struct replica_import_options *options,
     import->group = replica_group_identity(options->cluster, options->group);
     import->id = options->id;
     import->disk_number = options->disk_number;
-    import->repeatable = options->repeatable;
+    import->caution = options->caution;
     replica_import_set_members(import, options->members, options->member_count);
     const struct segment_log_options log_options = {
         .directory = import->directory,
@@ -269,10 +269,13 @@ enum status replica_import_finish(struct replica_import *import)
         status = replica_identity_store(&import->directory, &identity);
     }
     if (status == STATUS_OK) {
+        const uint64_t cautions[] = {[IMPORT_UNIQUE] = 0,
+                                     [IMPORT_REPEATABLE] = CAUTION_RESTORED + import->term,
+                                     [IMPORT_LATE] = CAUTION_RESTORED};
         const struct term_vote_state state = {
             .term = import->term,
             .empty_origin = true,
-            .caution_term = import->repeatable ? CAUTION_RESTORED + import->term : 0,
+            .caution_term = cautions[import->caution],
         };
         status = term_vote_create(&vote, &import->directory, import->group, import->id, &state);
     }

@@ -9,6 +9,13 @@
 #include "raft-glue/replica_host.h"
 
 /* Borrowed until replica_import_open() returns, and the log until the close. */
+/* May this node have served from an equal import? See restored_caution.h. */
+enum import_caution {
+    IMPORT_UNIQUE,
+    IMPORT_REPEATABLE,
+    IMPORT_LATE, /* Repeatable, and the group has run from it. */
+};
+
 struct replica_import_options {
     const char *directory; /* Exists. An earlier import in it is continued. */
     const struct log *log;
@@ -18,7 +25,7 @@ struct replica_import_options {
     const struct replica_member *members; /* The new voters, ascending by id. */
     size_t member_count;
     uint64_t disk_number; /* Random and not 0 (replica_identity.h). */
-    bool repeatable;      /* This node may have served from an equal import (restored_caution.h). */
+    enum import_caution caution;
 };
 
 struct replica_import;

@@ -56,10 +56,10 @@ static struct tally ask_members(struct survey *survey, const struct group_settin
 }
 
 /* Replicas may have moved since the configuration was written, so fewer can have a leader too. */
-static bool serves(struct survey *survey, const struct group_settings *group, bool *spent)
+static bool serves(struct survey *survey, const struct group_settings *group, bool *late)
 {
     struct tally tally = ask_members(survey, group);
-    *spent &= !tally.elected; // This node comes late, and will catch up.
+    *late = tally.elected;
     return tally.running > group->member_count / 2 ||
            (tally.led &&
             fetch_client_pause(&survey->client,
@@ -82,7 +82,7 @@ static const char *find_configured(struct source *source, struct survey *survey,
     for (size_t i = 0; can_ask && i < replicas->count; i++) {
         const struct group_settings *group = &replicas->replicas[i].group;
         struct planned_group *planned = restore_plan_find(plan, group->name.text);
-        if (planned != NULL && serves(survey, group, &planned->spent) && found == NULL) {
+        if (planned != NULL && serves(survey, group, &planned->late) && found == NULL) {
             found = group->name.text;
         }
     }
@@ -99,7 +99,7 @@ static const char *find_spent(const struct restore_plan *plan, const struct repl
     for (size_t i = 0; i < replicas->count; i++) {
         const char *name = replicas->replicas[i].group.name.text;
         const struct planned_group *planned = restore_plan_find(plan, name);
-        if (planned != NULL && planned->spent) {
+        if (planned != NULL && planned->spent && !planned->late) {
             return name;
         }
     }

@@ -10,6 +10,7 @@ struct planned_group {
     struct restore_point point;
     uint64_t complete_ms; /* See source_complete_ms(). */
     bool spent;           /* A later backup shows that the group has run from this point. */
+    bool late;            /* A running member shows it, so this node can catch up. */
 };
 
 struct restore_plan {

@@ -183,6 +183,7 @@ static enum cli_exit restore_node(struct source *source, const struct restore_pl
                                           .groups = buf_slice(&groups),
                                           .now_ms = clock_wall_ms(clock_system())};
         const struct planned_group *group = restore_plan_find(plan, restore.group->name.text);
+        restore.late = group != NULL && group->late;
         code = group == NULL ? CLI_OK : restore_group(source, &root, &restore, group, rows);
     }
     const struct restored_from mark = {epoch_of(plan->term), source->signatures[0].cluster_id};

@@ -16,7 +16,7 @@ static void set_caution(struct replica *replica, uint64_t term)
     replica->vote_wanted++; // Stored before the next entry is written.
 }
 
-/* 0 unless the caution is that of a restored replica. */
+/* 0 unless the caution is that of a restored replica which may begin its group. */
 static uint64_t restore_term(const struct replica *replica)
 {
     uint64_t term = replica->vote.caution_term;
@@ -27,8 +27,10 @@ static uint64_t restore_term(const struct replica *replica)
 static bool is_founder(struct replica *replica)
 {
     uint64_t term = restore_term(replica);
-    return term != 0 && (raft_state(&replica->raft) == RAFT_LEADER ||
-                         (replica->vote.term == term + 1 && replica->vote.voted_for != 0));
+    if (raft_state(&replica->raft) == RAFT_LEADER) {
+        return replica->vote.caution_term >= CAUTION_RESTORED;
+    }
+    return term != 0 && replica->vote.term == term + 1 && replica->vote.voted_for != 0;
 }
 
 void replica_caution_begin(struct replica *replica)
@@ -110,12 +112,22 @@ static bool forbids(const struct replica *replica, const struct replica_member_s
     return other->stood_ms == 0 || has_more;
 }
 
+/* Nothing shows that the group has run since the restore, and a majority must be able to begin. */
+static bool may_begin(const struct replica *replica)
+{
+    uint64_t term = restore_term(replica);
+    bool may = term != 0 && segment_log_term(replica->log, replica->reported) <= term;
+    for (size_t i = 0; i < replica->member_count; i++) {
+        may &= replica->members[i].last_term <= term;
+    }
+    return may;
+}
+
 bool replica_backs(struct replica *replica, uint64_t last_index, uint64_t last_term)
 {
     // An entry of a later term follows everything that was committed before that term.
     bool cautious = replica_cautious(replica) && last_term <= replica->vote.caution_term;
-    // Nothing shows that the group has run since the restore, and a majority must be able to begin.
-    cautious &= restore_term(replica) == 0 || last_term > restore_term(replica);
+    cautious &= !may_begin(replica) || last_term > restore_term(replica);
     for (size_t i = 0; cautious && i < replica->member_count; i++) {
         if (forbids(replica, &replica->members[i], last_index, last_term)) {
             return false;
@@ -124,20 +136,11 @@ bool replica_backs(struct replica *replica, uint64_t last_index, uint64_t last_t
     return true;
 }
 
-static bool has_seen_later_entry(const struct replica *replica, uint64_t term)
-{
-    bool seen = segment_log_term(replica->log, replica->reported) > term;
-    for (size_t i = 0; i < replica->member_count; i++) {
-        seen |= replica->members[i].last_term > term;
-    }
-    return seen;
-}
-
 bool replica_awaits(const struct replica *replica, uint64_t id)
 {
     enum { SILENT_TIMEOUTS = 4 }; // A voter without a leader stands every two at the latest.
     uint64_t silent_ms = SILENT_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
-    if (restore_term(replica) != 0 && !has_seen_later_entry(replica, restore_term(replica))) {
+    if (may_begin(replica)) {
         return false;
     }
     for (size_t i = 0; replica_cautious(replica) && i < replica->member_count; i++) {

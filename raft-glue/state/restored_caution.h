@@ -5,7 +5,9 @@
 
 #include <stdint.h>
 
-/* Added to the restore's term, it gives a caution_term (term_vote.h) above every term. */
+/* Added to the restore's term, it gives a caution_term (term_vote.h) above every term. Such
+ * replicas elect a first leader among themselves. Alone, it says that the group has begun already.
+ */
 #define CAUTION_RESTORED (UINT64_C(1) << 62)
 
 #endif

@@ -54,7 +54,7 @@ static enum status open_import(struct writing *writing, const struct replica_res
         .members = members,
         .member_count = group->member_count,
         .disk_number = random_next(&random) | 1,
-        .repeatable = true,
+        .caution = restore->late ? IMPORT_LATE : IMPORT_REPEATABLE,
     };
     enum status status = tree_make(path);
     return import_explain(writing->call, status == STATUS_OK

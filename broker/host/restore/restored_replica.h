@@ -12,6 +12,7 @@ struct replica_restore {
     const struct group_settings *group; /* Its members become the voters. */
     const struct log *log;
     bool accept_loss;          /* Of history. Otherwise that is STATUS_NOT_FOUND. */
+    bool late;                 /* Other members have begun from this point. */
     struct pack_losses losses; /* A result. */
     const char *directory;     /* Is created, and must not exist. */
     uint64_t term;             /* Above the point's, and equal on all members. */

@@ -228,6 +228,7 @@ static void who_is_restored_into_a_group_that_has_run_hears_every_voter(void **s
     open_restored(&f);
     assert_false(votes(&f, 2, 4, 5, 3));
     assert_true(replica_awaits(f.replica, 3));
+    assert_false(votes(&f, 3, 4, 2, 2)); // Restored too.
     fixture_restart(&f);
     assert_false(votes(&f, 2, 5, 5, 3));
     assert_true(votes(&f, 3, 6, 9, 3));
