@@ -87,6 +87,34 @@ static enum cli_exit check_not_running(struct source *source)
     return code;
 }
 
+static bool cluster_has_group(const struct source *source, size_t all, uint64_t cluster_id,
+                              const char *group)
+{
+    bool found = false;
+    for (size_t i = source->count; i < all; i++) {
+        const struct signature *other = &source->signatures[i];
+        found |= other->cluster_id == cluster_id && strcmp(other->place.group.text, group) == 0;
+    }
+    return found;
+}
+
+/* A host that was left out of a restore may be the first to sign, with its old id. */
+static enum cli_exit check_misfiled(struct source *source, size_t all, const struct signature *heir)
+{
+    for (size_t i = 0; is_doomed(source, heir->parent) && i < source->count; i++) {
+        const struct signature *own = &source->signatures[i];
+        if (is_doomed(source, own->parent) &&
+            !cluster_has_group(source, all, heir->cluster_id, own->place.group.text)) {
+            return cli_fail(source->cli, CLI_FAILED,
+                            "the backup %s of %s may be that of the restored cluster %s; delete "
+                            "the backups that you mean by their own ids",
+                            id_text(own->place.lineage).text, own->place.group.text,
+                            id_text(heir->cluster_id).text);
+        }
+    }
+    return CLI_OK;
+}
+
 static enum cli_exit check_unused(struct source *source, size_t all, const char *id)
 {
     uint64_t newest_ms;
@@ -100,6 +128,7 @@ static enum cli_exit check_unused(struct source *source, size_t all, const char 
     for (size_t i = source->count; i < all && code == CLI_OK; i++) {
         const struct signature *other = &source->signatures[i];
         code = may_descend(source, other) ? check_descendant(source, other) : CLI_OK;
+        code = code == CLI_OK ? check_misfiled(source, all, other) : code;
     }
     return code;
 }

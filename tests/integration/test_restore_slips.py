@@ -4,6 +4,7 @@ import contextlib
 import re
 import shlex
 import shutil
+import signal
 import unittest
 from pathlib import Path
 
@@ -77,6 +78,28 @@ class Slips(unittest.TestCase):
         self.assertIn("began later", self.restore(1, options[:2]))
         self.restore(1, self.plan(*options[:2]))
 
+    def test_two_late_nodes_do_not_begin_the_group_again(self):
+        cluster = self.cluster
+        destroy(cluster)
+        options = self.plan()
+        for node in cluster.nodes:
+            self.restore(node, options)
+        for node in 1, 2:
+            cluster.start(node)
+        wait_archived(cluster)
+        send(cluster, "T", b"on nodes 1 and 2")
+        self.lose_disk(2)
+        self.restore(2, options)
+        cluster.stop(1)
+        known = len(cluster.log(2))
+        for node in 2, 3:
+            cluster.start(node)
+        wait_for("node 2 to wait for node 1", lambda: re.search(
+            "broker-a: waiting for a node .* member=1", cluster.log(2)[known:]))
+        cluster.start(1)
+        cluster.wait_ready(60)
+        self.assertEqual(bodies(cluster, "T"), [b"old", b"on nodes 1 and 2"])
+
     def test_one_restored_node_does_not_replace_a_majority(self):
         cluster = self.cluster
         self.lose_disk(3)
@@ -119,7 +142,15 @@ class Slips(unittest.TestCase):
         wait_for("node 3 to lead", leads, 60)
         send(cluster, "T", b"new", group="broker-c")
         wait_archived(cluster)
+        cluster.stop(3)
+        for number in range(len(cluster.namesrv.split(";"))):  # Now nobody tells it the id.
+            cluster._end(f"nameserver-{number}", signal.SIGTERM)
+        cluster.start(3)
+        wait_for("node 3 to lead again", leads, 60)
+        wait_archived(cluster)
         destroy(cluster)
+        for number in range(len(cluster.namesrv.split(";"))):
+            cluster.start_nameserver(number)
         options = self.plan("--from", restored)
         for node in cluster.nodes:
             self.restore(node, options)

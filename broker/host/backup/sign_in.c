@@ -123,9 +123,32 @@ bool leave_to_rivals(struct task *task, const struct rivals *rivals)
     return true;
 }
 
+/* A host that was left out of a restore keeps its old topology, but its replicas resync. */
+static bool topology_is_behind(const struct group_host *host)
+{
+    const struct topology *topology = host->broker.topology;
+    uint64_t epoch = epoch_of(host->broker.state.term);
+    return topology != NULL && epoch > host->data.recorded.epoch &&
+           epoch > epoch_of(topology->revision);
+}
+
 static enum status sign(struct task *task, struct archive *archive, struct object_call *call)
 {
     return signature_put(archive, call, &task->uploader->sign_in.signature, task->writer);
+}
+
+/* For a leader that cannot vouch for its cluster's id. */
+static enum status sign_as_before(struct task *task, struct archive *archive,
+                                  struct object_call *call)
+{
+    struct signature before;
+    enum status status = signature_get(archive, call, task->place.lineage, &before);
+    if (status == STATUS_OK && before.cluster_id != 0) {
+        task->uploader->sign_in.signature.cluster_id = before.cluster_id;
+    }
+    bool settled = status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_CORRUPT ||
+                   status == STATUS_DENIED;
+    return settled ? sign(task, archive, call) : status;
 }
 
 static void after_claim(struct task *task)
@@ -158,7 +181,9 @@ static void after_look(struct task *task)
         .seed = replica_host_seed(host->replica),
         .states = sign_in->states,
     };
-    task_submit(task, ARCHIVE_LANE_LOG, sign, after_signing);
+    bool doubts = topology_is_behind(host) && sign_in->cluster_id == host->broker.topology->id &&
+                  !node_board_signals(host->board)->record_reachable;
+    task_submit(task, ARCHIVE_LANE_LOG, doubts ? sign_as_before : sign, after_signing);
 }
 
 static void take_over(struct sign_in *sign_in, uint64_t cluster_id, bool states)
@@ -174,12 +199,10 @@ static void take_over(struct sign_in *sign_in, uint64_t cluster_id, bool states)
                 NULL);
 }
 
-/* A host that was left out of a restore keeps its old topology, but its replicas resync. */
 static uint64_t cluster_of(const struct group_host *host)
 {
     uint64_t successor_id = node_board_signals(host->board)->successor_id;
-    bool restored = epoch_of(host->broker.state.term) > host->data.recorded.epoch;
-    return successor_id != 0 && restored ? successor_id : host->broker.topology->id;
+    return successor_id != 0 && topology_is_behind(host) ? successor_id : host->broker.topology->id;
 }
 
 bool sign_in_tick(struct uploader *uploader)
