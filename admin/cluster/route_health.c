@@ -8,7 +8,8 @@
 
 enum { REGISTER_MS = 3000, POLL_MS = 100, TIMEOUT_MS = 1000 };
 
-/* Leaves those of which it lists only followers; none if it does not respond. */
+/* Leaves those of which it lists only followers; all if it lists no broker at all, and none if it
+ * does not respond. */
 static void keep_unrouted(struct cli *cli, const char *nameserver, json_t *suspects)
 {
     struct command request;
@@ -25,7 +26,9 @@ static void keep_unrouted(struct cli *cli, const char *nameserver, json_t *suspe
             brokers_group(&brokers, json_member_word(group, "group"));
         const struct broker_address *first =
             listed == NULL ? NULL : broker_next_address(listed, NULL);
-        if (row_health(group) != HEALTH_OK || first == NULL || first->id == 0) {
+        // One that lists only other groups may serve another cluster, as in a migration.
+        bool excused = first == NULL ? brokers.info.broker_count > 0 : first->id == 0;
+        if (row_health(group) != HEALTH_OK || excused) {
             json_array_remove(suspects, i - 1);
         }
     }

@@ -42,6 +42,13 @@ class IgnoredLeader(unittest.TestCase):
         wait_for("the route", lambda: cluster.routed_leader("broker-a", 1))
         self.assertNotIn("no route", cluster.cli("cluster", "status", expect=None))
 
+    def test_the_status_is_not_ok_if_a_nameserver_lists_nothing(self):
+        cluster = Cluster(nodes=1, groups=1, nameservers=2)
+        cluster.settings["namesrvAddr"] = cluster.namesrv.split(";")[0]
+        self.enterContext(cluster)
+        wait_for("the health", lambda: "no route" in cluster.cli("cluster", "status", expect=None))
+        cluster.cli("cluster", "status", expect=5)
+
 
 class SlowNameserver(unittest.TestCase):
     def test_it_gets_only_the_newest_of_the_large_registrations_that_it_missed(self):
