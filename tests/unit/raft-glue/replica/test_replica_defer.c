@@ -139,6 +139,7 @@ static void a_deposed_leader_sends_nothing_that_waited(void **state)
     uint64_t term = fixture_term(&f);
     uint64_t committed = last_index(&f);
     assert_int_equal(fixture_propose(&f, 10), STATUS_OK);
+    assert_int_equal(fixture_propose(&f, 10), STATUS_OK); // The successor has no such index.
     const struct fixture_entry other = fixture_command(term + 1);
     fixture_append(&f, 2, term + 1, committed, term, committed, &other, 1);
     fixture_pass(&f, REPLICA_DEFER_MS, true);
