@@ -8,7 +8,6 @@
 #include "raft-glue/log/log_frame.h"
 #include "raft-glue/replica_host.h"
 
-/* Borrowed until replica_import_open() returns, and the log until the close. */
 /* May this node have served from an equal import? See restored_caution.h. */
 enum import_caution {
     IMPORT_UNIQUE,
@@ -16,6 +15,7 @@ enum import_caution {
     IMPORT_LATE, /* Repeatable, and the group has run from it. */
 };
 
+/* Borrowed until replica_import_open() returns, and the log until the close. */
 struct replica_import_options {
     const char *directory; /* Exists. An earlier import in it is continued. */
     const struct log *log;

@@ -93,8 +93,16 @@ bool replica_cautious(const struct replica *replica)
     return replica->vote.caution_term != 0;
 }
 
+static bool is_recent(const struct replica *replica, uint64_t time_ms)
+{
+    enum { SILENT_TIMEOUTS = 4 }; // A voter without a leader stands every two at the latest.
+    uint64_t silent_ms = SILENT_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
+    return time_ms != 0 && replica->now_ms <= time_ms + silent_ms;
+}
+
 void replica_accept_loss(struct replica *replica)
 {
+    replica->loss_accepted_ms = clock_monotonic_ms(replica->options.ports.clock);
     set_caution(replica, 0);
 }
 
@@ -128,8 +136,12 @@ bool replica_backs(struct replica *replica, uint64_t last_index, uint64_t last_t
     // An entry of a later term follows everything that was committed before that term.
     bool cautious = replica_cautious(replica) && last_term <= replica->vote.caution_term;
     cautious &= !may_begin(replica) || last_term > restore_term(replica);
-    for (size_t i = 0; cautious && i < replica->member_count; i++) {
-        if (forbids(replica, &replica->members[i], last_index, last_term)) {
+    // An operator gives up only what the silent voters hold, so one that stands gets its turn.
+    bool accepted = is_recent(replica, replica->loss_accepted_ms);
+    for (size_t i = 0; i < replica->member_count; i++) {
+        const struct replica_member_state *other = &replica->members[i];
+        bool counts = cautious || (accepted && is_recent(replica, other->stood_ms));
+        if (counts && forbids(replica, other, last_index, last_term)) {
             return false;
         }
     }
@@ -138,16 +150,13 @@ bool replica_backs(struct replica *replica, uint64_t last_index, uint64_t last_t
 
 bool replica_awaits(const struct replica *replica, uint64_t id)
 {
-    enum { SILENT_TIMEOUTS = 4 }; // A voter without a leader stands every two at the latest.
-    uint64_t silent_ms = SILENT_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
     if (may_begin(replica)) {
         return false;
     }
     for (size_t i = 0; replica_cautious(replica) && i < replica->member_count; i++) {
         const struct replica_member_state *other = &replica->members[i];
         if (other->voter.id == id) {
-            return replica_state(replica).leader_id == 0 &&
-                   (other->stood_ms == 0 || replica->now_ms > other->stood_ms + silent_ms) &&
+            return replica_state(replica).leader_id == 0 && !is_recent(replica, other->stood_ms) &&
                    forbids(replica, other, replica->reported,
                            segment_log_term(replica->log, replica->reported));
         }

@@ -167,6 +167,7 @@ struct replica {
     uint64_t doubt_deadline_ms; /* Proposals of a lost leadership end then; 0: none. */
     struct replica_transfer transfer;
     struct replica_shortfall shortfall;
+    uint64_t loss_accepted_ms; /* When an operator ended the caution; 0: never. */
     struct replica_caution caution;
 
     bool apply_paused; /* The machine is not ready. */

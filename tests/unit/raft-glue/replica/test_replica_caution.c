@@ -256,6 +256,19 @@ static void a_restored_replica_is_cautious_until_it_has_the_leaders_whole_log(vo
     fixture_close(&f);
 }
 
+static void an_accepted_loss_spares_what_a_running_voter_has(void **state)
+{
+    (void)state;
+    struct fixture f;
+    open_cut(&f);
+    assert_false(votes(&f, 2, 3, 3, 2));
+    replica_accept_loss(f.replica);
+    assert_false(votes(&f, 3, 4, 2, 2));
+    f.now += (uint64_t)5 * FIXTURE_E;
+    assert_true(votes(&f, 3, 5, 2, 2));
+    fixture_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -268,6 +281,7 @@ int main(void)
         cmocka_unit_test(a_candidate_with_an_entry_of_a_later_term_is_backed_at_once),
         cmocka_unit_test(a_membership_change_is_marked_before_it_is_acknowledged),
         cmocka_unit_test(who_has_a_log_that_ends_where_it_was_written_votes_at_once),
+        cmocka_unit_test(an_accepted_loss_spares_what_a_running_voter_has),
         cmocka_unit_test(a_restored_majority_begins_without_the_rest),
         cmocka_unit_test(who_is_restored_into_a_group_that_has_run_hears_every_voter),
         cmocka_unit_test(a_restored_replica_is_cautious_until_it_has_the_leaders_whole_log),
