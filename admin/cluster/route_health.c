@@ -8,16 +8,28 @@
 
 enum { REGISTER_MS = 3000, POLL_MS = 100, TIMEOUT_MS = 1000 };
 
-/* Leaves those of which it lists only followers; all if it lists no broker at all, and none if it
- * does not respond. */
-static void keep_unrouted(struct cli *cli, const char *nameserver, json_t *suspects)
+/* As in a migration, whose commands may be given the nameservers of both. */
+static bool serves_another_cluster(const struct brokers *brokers, const json_t *groups)
+{
+    bool ours = brokers->info.broker_count == 0;
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        ours |=
+            brokers_group(brokers, json_member_word(json_array_get(groups, i), "group")) != NULL;
+    }
+    return !ours;
+}
+
+/* Leaves those of which it lists no leader; none if it does not respond. */
+static void keep_unrouted(struct cli *cli, const char *nameserver, const json_t *groups,
+                          json_t *suspects)
 {
     struct command request;
     struct cli_reply reply = {0};
     struct brokers brokers = {0};
     command_init_request(&request, REQUEST_GET_BROKER_CLUSTER_INFO, 1);
     if (!cli_call(cli, nameserver, &request, &reply) || reply.command.code != RESPONSE_SUCCESS ||
-        cluster_info_decode(reply.command.body, &brokers.body, &brokers.info) != STATUS_OK) {
+        cluster_info_decode(reply.command.body, &brokers.body, &brokers.info) != STATUS_OK ||
+        serves_another_cluster(&brokers, groups)) {
         json_array_clear(suspects);
     }
     for (size_t i = json_array_size(suspects); i > 0; i--) {
@@ -26,9 +38,7 @@ static void keep_unrouted(struct cli *cli, const char *nameserver, json_t *suspe
             brokers_group(&brokers, json_member_word(group, "group"));
         const struct broker_address *first =
             listed == NULL ? NULL : broker_next_address(listed, NULL);
-        // One that lists only other groups may serve another cluster, as in a migration.
-        bool excused = first == NULL ? brokers.info.broker_count > 0 : first->id == 0;
-        if (row_health(group) != HEALTH_OK || excused) {
+        if (row_health(group) != HEALTH_OK || (first != NULL && first->id == 0)) {
             json_array_remove(suspects, i - 1);
         }
     }
@@ -47,10 +57,10 @@ void groups_check_routes(struct cli *cli, json_t *groups)
             break;
         }
         json_t *suspects = json_copy(groups);
-        keep_unrouted(&quiet, nameserver, suspects);
+        keep_unrouted(&quiet, nameserver, groups, suspects);
         for (; json_array_size(suspects) > 0 && patience_ms > 0; patience_ms -= POLL_MS) {
             usleep(POLL_MS * 1000);
-            keep_unrouted(&quiet, nameserver, suspects);
+            keep_unrouted(&quiet, nameserver, groups, suspects);
         }
         for (size_t i = 0; i < json_array_size(suspects); i++) {
             json_t *group = json_array_get(suspects, i);

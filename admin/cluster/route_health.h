@@ -7,8 +7,8 @@
 #include <jansson.h>
 
 /* Gives HEALTH_NO_ROUTE to each healthy group of groups_status() for which any nameserver lists
- * only followers, or no broker at all. Blocks while a new leader may still register, for a few
- * seconds at most, and reports no error. */
+ * no leader, unless it lists only other groups. Blocks while a new leader may still register, for a
+ * few seconds at most, and reports no error. */
 void groups_check_routes(struct cli *cli, json_t *groups);
 
 #endif
