@@ -11,6 +11,10 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#define STRAY_HINT                                                                                 \
+    ". If `raftmq backup list` shows it under the cluster that this one was restored from, add "   \
+    "its id to --from"
+
 void restore_plan_close(struct restore_plan *plan)
 {
     for (size_t i = 0; i < plan->count; i++) {
@@ -108,9 +112,10 @@ static enum cli_exit add_broker_groups(struct source *source, struct restore_pla
         const struct topology_group *group = &topology->groups[i];
         if (group_needs_backup(group) && restore_plan_find(plan, group->name.text) == NULL &&
             !list_has(source->options->skip, group->name.text)) {
-            code = cli_fail(source->cli, CLI_FAILED,
-                            "the cluster had %s, of which there is no backup; --skip leaves it out",
-                            group->name.text);
+            code = cli_fail(
+                source->cli, CLI_FAILED,
+                "the cluster had %s, of which there is no backup; --skip leaves it out" STRAY_HINT,
+                group->name.text);
         }
     }
     return code;
@@ -151,7 +156,7 @@ static enum cli_exit add_groups(struct source *source, struct restore_plan *plan
         !list_has(source->options->skip, METADATA_GROUP)) {
         code = cli_fail(source->cli, CLI_FAILED,
                         "there is no backup of " METADATA_GROUP ", so broker groups may be missing "
-                        "unnoticed; --skip " METADATA_GROUP " restores the others");
+                        "unnoticed; --skip " METADATA_GROUP " restores the others" STRAY_HINT);
     }
     code = code == CLI_OK ? check_skip(source, topology) : code;
     code = code == CLI_OK ? add_broker_groups(source, plan, topology) : code;

@@ -168,12 +168,42 @@ static int compare_groups(const void *a, const void *b)
                   ((const struct signature *)b)->place.group.text);
 }
 
+/* A host that was left out of a restore may have filed its group's backup under the old cluster. An
+ * operator says so by naming it beside the new cluster, which lacks that group. */
+static void refile(const struct source *source, struct signature *stray)
+{
+    uint64_t heir_id = 0;
+    for (size_t i = 0; i < source->count; i++) {
+        const struct signature *other = &source->signatures[i];
+        if (!is_named(source, other->cluster_id)) {
+            continue;
+        }
+        if (same_group(other, stray)) {
+            return;
+        }
+        for (size_t k = 0; k < source->count; k++) {
+            const struct signature *parent = &source->signatures[k];
+            if (parent->place.lineage == other->parent && same_cluster(parent, stray)) {
+                heir_id = other->cluster_id;
+            }
+        }
+    }
+    if (heir_id != 0 && stray->parent != 0) {
+        stray->cluster_id = heir_id;
+    }
+}
+
 enum cli_exit source_choose(struct source *source)
 {
     if (source->options->from != NULL) {
         enum cli_exit code = check_from(source);
         if (code != CLI_OK) {
             return code;
+        }
+        for (size_t i = 0; i < source->count; i++) {
+            if (is_named(source, source->signatures[i].place.lineage)) {
+                refile(source, &source->signatures[i]);
+            }
         }
         keep_if(source, fits_from);
     } else {

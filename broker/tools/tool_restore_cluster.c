@@ -219,6 +219,14 @@ static enum cli_exit carry_out(struct source *source, struct restore_plan *plan)
     if (code == CLI_OK && source->options->point != NULL) {
         code = live_group_check(source, plan, replicas);
     }
+    for (size_t i = 0; i < plan->count && code == CLI_OK; i++) {
+        if (plan->groups[i].late) {
+            cli_fail(source->cli, CLI_OK,
+                     "other nodes already run from this point, and this one will catch up with "
+                     "them; to go back to it, stop all nodes and make a new plan");
+            break;
+        }
+    }
     if (code == CLI_OK && source->options->point == NULL && plan->later_backup != 0) {
         cli_fail(source->cli, CLI_OK,
                  "the backup %s began later, and this plan lacks its messages; compare them with "

@@ -21,15 +21,16 @@ from backups import (
     tool_json,
     wait_archived,
 )
-from cluster import wait_for
+from cluster import METADATA_GROUP, wait_for
 from remoting import RemotingError
 from secured import SecuredCluster
 from test_record_commands import wait_current
+from tier import long_only
 
 
 class Slips(unittest.TestCase):
     def setUp(self):
-        archive = self.enterContext(DirectoryArchive())
+        self.archive = archive = self.enterContext(DirectoryArchive())
         self.cluster = cluster = self.enterContext(
             SecuredCluster(settings={**QUICK, **archive.settings}))
         cluster.wait_ready()
@@ -89,7 +90,7 @@ class Slips(unittest.TestCase):
         wait_archived(cluster)
         send(cluster, "T", b"on nodes 1 and 2")
         self.lose_disk(2)
-        self.restore(2, options)
+        self.assertIn("will catch up", self.restore(2, options))
         cluster.stop(1)
         known = len(cluster.log(2))
         for node in 2, 3:
@@ -120,42 +121,83 @@ class Slips(unittest.TestCase):
         self.assertEqual(bodies(cluster, "T"), [b"old", b"new"])
         self.assertEqual(list(Path(cluster.directory).glob("node-*/raftmq.quarantine")), [])
 
-    def test_a_host_that_was_left_out_leads_a_restored_group(self):
-        cluster = self.cluster
-        cluster.kill(3)
+    def restore_without_node_3(self):
+        self.cluster.kill(3)
         for node in 1, 2:
             self.lose_disk(node)
         options = self.plan()
         for node in 1, 2:
             self.restore(node, options)
+
+    def let_node_3_lead(self):
+        def leads():
+            with contextlib.suppress(RemotingError):  # It resyncs first.
+                self.cluster.transfer("broker-c", 3)
+            return self.cluster.leader("broker-c") == 3
+
+        self.cluster.start(3)
+        wait_for("node 3 to lead", leads, 60)
+
+    @contextlib.contextmanager
+    def without_nameservers(self):
+        """Then nobody tells node 3 the new cluster's id."""
+        numbers = range(len(self.cluster.nameserver_ports))
+        for number in numbers:
+            self.cluster._end(f"nameserver-{number}", signal.SIGTERM)
+        yield
+        for number in numbers:
+            self.cluster.start_nameserver(number)
+
+    def assert_restores_new_message(self, source):
+        options = self.plan("--from", source)
+        for node in self.cluster.nodes:
+            self.restore(node, options)
+        start_nodes(self.cluster)
+        self.assertEqual(bodies(self.cluster, "T", group="broker-c"), [b"new"])
+
+    def test_a_host_that_was_left_out_leads_a_restored_group(self):
+        cluster = self.cluster
+        self.restore_without_node_3()
         for node in 1, 2:
             cluster.start(node)
         wait_archived(cluster)
         restored = archive_of(cluster, "broker-c")["clusterId"]
-        cluster.start(3)
-
-        def leads():
-            with contextlib.suppress(RemotingError):  # It resyncs first.
-                cluster.transfer("broker-c", 3)
-            return cluster.leader("broker-c") == 3
-
-        wait_for("node 3 to lead", leads, 60)
+        self.let_node_3_lead()
+        wait_for("the id", lambda: archive_of(cluster, "broker-c").get("clusterId") == restored)
         send(cluster, "T", b"new", group="broker-c")
-        wait_archived(cluster)
         cluster.stop(3)
-        for number in range(len(cluster.namesrv.split(";"))):  # Now nobody tells it the id.
-            cluster._end(f"nameserver-{number}", signal.SIGTERM)
-        cluster.start(3)
-        wait_for("node 3 to lead again", leads, 60)
-        wait_archived(cluster)
-        destroy(cluster)
-        for number in range(len(cluster.namesrv.split(";"))):
-            cluster.start_nameserver(number)
-        options = self.plan("--from", restored)
-        for node in cluster.nodes:
-            self.restore(node, options)
-        start_nodes(cluster)
-        self.assertEqual(bodies(cluster, "T", group="broker-c"), [b"new"])
+        with self.without_nameservers():
+            self.let_node_3_lead()
+            wait_archived(cluster)
+            destroy(cluster)
+        self.assert_restores_new_message(restored)
+
+    @long_only
+    def test_a_host_that_was_left_out_is_the_first_to_sign(self):
+        cluster = self.cluster
+        old = archive_of(cluster, "broker-c")["clusterId"]
+        self.restore_without_node_3()
+        place = Path(self.archive.settings["archiveUrl"].removeprefix("file://"))
+        away = place.rename(f"{place}.away")
+        place.touch()
+        with self.without_nameservers():
+            for node in 1, 2:
+                cluster.start(node)
+            for group in *cluster.group_names, METADATA_GROUP:
+                cluster.wait_leader(group)
+            self.let_node_3_lead()
+            send(cluster, "T", b"new", group="broker-c")
+            place.unlink()
+            away.rename(place)
+            wait_archived(cluster)
+            restored = archive_of(cluster, "broker-a")["clusterId"]
+            stray = archive_of(cluster, "broker-c")["backup"]
+            destroy(cluster)
+        self.assertIn("add its id to --from", self.restore(1, ["--from", restored], expect=1))
+        wait_for("the guard", lambda: "may be that of the restored cluster" in tool(
+            cluster, "backup", "delete", old, "-c", config(cluster), "--offline",
+            "--yes-lose-data", expect=1).stderr, 60)
+        self.assert_restores_new_message(f"{restored},{stray}")
 
 
 if __name__ == "__main__":
