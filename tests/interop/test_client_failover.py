@@ -30,6 +30,8 @@ class Audit(unittest.TestCase):
 
 @long_only
 class Faults(unittest.TestCase):
+    maxDiff = None
+
     def test_with_the_agent_no_client_notices(self):
         outcome = run("agent", FAULTS, int(os.environ.get("RAFTMQ_FAULTS", "20")))
         self.assertEqual(outcome.found(), {})
