@@ -188,7 +188,7 @@ void ledger_drop_twin(struct ledger_group *group, struct ledger_half *half)
     ledger_counts()->twins++;
 }
 
-/* The cases of docs/guarantees.md that the simulator can reach. */
+/* The cases of docs/guarantees.md and docs/older-levels.md that the simulator can reach. */
 static bool is_documented(const struct ledger_half *half, const struct ledger_half *first,
                           size_t first_place)
 {
@@ -199,7 +199,10 @@ static bool is_documented(const struct ledger_half *half, const struct ledger_ha
     bool clock_ahead = half->born_ms > first->committed_ms;
     bool senders_claim = half->contested || half->variant.rule != first->variant.rule;
     bool replayed = half->claiming ? senders_claim && first->topic_gone : half->replayed;
-    return half->unprotected || first->unprotected || replayed ||
+    // A racer's checker commits before the acknowledgement, which only level 4 withstands.
+    bool premature =
+        half->kind == LEDGER_RACE && half->graceless && half->late_ms > 0 && !half->claiming;
+    return half->unprotected || first->unprotected || replayed || premature ||
            (out_of_memory && held_up && clock_ahead);
 }
 
