@@ -182,7 +182,7 @@ static void after_look(struct task *task)
         .states = sign_in->states,
     };
     bool doubts = topology_is_behind(host) && sign_in->cluster_id == host->broker.topology->id &&
-                  !node_board_signals(host->board)->record_reachable;
+                  !host->signals->record_reachable;
     task_submit(task, ARCHIVE_LANE_LOG, doubts ? sign_as_before : sign, after_signing);
 }
 
@@ -201,7 +201,7 @@ static void take_over(struct sign_in *sign_in, uint64_t cluster_id, bool states)
 
 static uint64_t cluster_of(const struct group_host *host)
 {
-    uint64_t successor_id = node_board_signals(host->board)->successor_id;
+    uint64_t successor_id = host->signals->successor_id;
     return successor_id != 0 && topology_is_behind(host) ? successor_id : host->broker.topology->id;
 }
 
