@@ -130,6 +130,7 @@ static size_t count_of(struct slice value, size_t header_size)
         entry_size += value.data[at];
     }
     size_t size = value.size - header_size - PADDING_SIZE;
+    ASSERT(entry_size > 0);
     return size % entry_size == 0 ? size / entry_size : 0;
 }
 
