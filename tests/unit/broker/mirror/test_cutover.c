@@ -299,18 +299,16 @@ static void test_refuses_a_source_that_another_cut_over_holds(void **state)
     world_free(world);
 }
 
-/* From the fence's note on, the own group is silent. The source withholds its settings until
- * `*argument`.
- */
-static void cut_off_after_the_note(struct world *world, const struct command *request,
-                                   bool to_source)
+/* The node freezes while it reads the settings that it is about to change, and loses its group. */
+static void freeze_after_the_note(struct world *world, const struct command *request,
+                                  bool to_source)
 {
     uint64_t *back_ms = world->argument;
-    if (*back_ms == 0 && world->fence_note.size > 0) {
-        *back_ms = world->now_ms + 2500;
+    if (*back_ms == 0 && world->fence_note.size > 0 && request->code == REQUEST_GET_BROKER_CONFIG) {
+        world->now_ms += 2500;
+        *back_ms = world->now_ms;
     }
-    if (*back_ms != 0 &&
-        (!to_source || (request->code == REQUEST_GET_BROKER_CONFIG && world->now_ms < *back_ms))) {
+    if (*back_ms != 0 && !to_source) {
         world->loss = LOSE_REQUEST;
     }
 }
@@ -321,7 +319,7 @@ static void test_an_engine_that_has_lost_its_group_changes_no_setting(void **sta
     uint64_t back_ms = 0;
     struct world *world = prepared();
     world->argument = &back_ms;
-    world->before = cut_off_after_the_note;
+    world->before = freeze_after_the_note;
     world->phase = MIRROR_FENCING;
     world_run(world, 30000);
     assert_in_range(back_ms, 1, world->now_ms - 10000);
