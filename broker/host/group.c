@@ -29,7 +29,6 @@ struct group_host *group_host_start(const struct group_start *start)
     host->group = &host->own_group;
     host->board = start->board;
     host->signals = node_board_signals(start->board);
-    host->signals = node_board_signals(start->board);
     host->machinery = start->machinery;
     host->thread.optional = start->optional;
     host->access.files = start->acl_files;

@@ -58,8 +58,7 @@ struct group_host {
     const struct group_settings *group; /* Points to the next field. */
     struct group_settings own_group;    /* Its members and sizes follow the view. */
     struct node_board *board;
-    const struct node_signals *signals; /* The board's. */
-    struct node_signals *signals;       /* The board's. */
+    struct node_signals *signals; /* The board's. */
     struct machinery *machinery;
     struct node_view *view; /* Held by the loop's thread. */
     struct record_obstacle obstacle;
