@@ -117,6 +117,7 @@ void broker_channel_close(struct broker *broker, struct channel *channel)
     uint64_t id = channel->id;
     channel->transport = NULL;
     quota_on_channel_closed(channel);
+    proposer_on_channel_closed(&broker->proposer, channel);
     client_calls_drop(&broker->client_calls, channel);
     pulls_drop_channel(&broker->consume->pulls, channel);
     pops_drop_channel(&broker->consume->pops, channel);

@@ -58,6 +58,9 @@ struct overdraft {
     size_t bytes;
 };
 
+/* Stands for the batch of an operation that was relayed: only the leader knows when it ends. */
+#define BATCH_RELAYED UINT64_MAX
+
 struct channel {
     struct map_node node; /* In channels.by_id. */
     uint64_t id;
@@ -80,6 +83,7 @@ struct channel {
     struct account *account;    /* Of the user for whose quota it counts; NULL: for none. */
     enum send_path send_path;
     struct overdraft overdraft;
+    uint64_t last_batch; /* The number of the proposer's last batch with an operation of it. */
     enum channel_place place;
     uint64_t failed_logins;
     size_t promised;        /* Bytes of responses that are being prepared; see response_room.h. */

@@ -239,7 +239,8 @@ enum status process_unregister(struct broker *broker, struct request *request)
     } else {
         leave_in_heartbeat(channel, producer, consumer);
     }
-    return STATUS_OK;
+    // A client that shuts down waits for this response, but not for its one-way commits.
+    return channel->via == NULL ? proposer_respond_last(&broker->proposer, request) : STATUS_OK;
 }
 
 enum status process_consumer_list(struct broker *broker, struct request *request)

@@ -21,6 +21,7 @@ static void batch_recycle(struct proposer *proposer, struct batch *batch);
 static void batch_end(struct proposer *proposer, struct batch *batch, enum status why);
 static bool batch_propose(struct proposer *proposer, struct batch *batch);
 static bool batch_forward(struct proposer *proposer, struct batch *batch);
+static bool can_reach_leader(const struct proposer *proposer);
 static void end_all(struct proposer *proposer, struct list *batches, enum status why);
 
 void proposer_init(struct proposer *proposer, struct broker *broker)
@@ -138,6 +139,9 @@ void proposer_add(struct proposer *proposer, const struct waiter *waiter)
     added->of_leader |= waiter->forwarded_in_term;
     batch->of_leader_count += added->of_leader;
     batch->awaited |= !waiter->rides;
+    if (proposer->requester != NULL && proposer->requester->last_batch < batch->number) {
+        proposer->requester->last_batch = batch->number;
+    }
     if (batch_number_last(proposer, batch, type)) {
         *batch_add_waiter(batch) = (struct waiter){.numbered = NUMBERED_IS_SERIAL};
     }
@@ -181,11 +185,13 @@ static void repeat(struct proposer *proposer, struct batch *batch)
     ready_put_back(proposer, batch);
 }
 
-/* Ends the leader's own operations in a ready batch. The clients' keep their order. */
-static void drop_decisions(struct proposer *proposer, struct batch *batch)
+/* Ends the `count` dropped operations of a ready batch. The others keep their order. */
+static void drop_marked(struct proposer *proposer, struct batch *batch, uint32_t count,
+                        enum status why)
 {
     struct batch *dropped = mem_zalloc(sizeof *dropped);
-    dropped->waiter_capacity = batch->of_leader_count;
+    dropped->waiter_capacity = count;
+    dropped->in_doubt = batch->in_doubt;
     dropped->waiters = mem_alloc(dropped->waiter_capacity * sizeof *dropped->waiters);
     dropped->entry = batch->entry;
     batch->entry = (struct buf){0};
@@ -193,18 +199,29 @@ static void drop_decisions(struct proposer *proposer, struct batch *batch)
     size_t at = 0;
     for (uint32_t i = 0; i < batch->waiter_count; i++) {
         const struct waiter waiter = batch->waiters[i];
-        if (waiter.of_leader) {
+        if (waiter.dropped) {
             dropped->waiters[dropped->waiter_count++] = waiter;
         } else {
             batch->waiters[entry_count(&batch->entry)] = waiter;
         }
-        at = entry_copy_after(&dropped->entry, at, waiter.of_leader ? NULL : &batch->entry);
+        at = entry_copy_after(&dropped->entry, at, waiter.dropped ? NULL : &batch->entry);
     }
     batch->waiter_count = entry_count(&batch->entry);
-    batch->of_leader_count = 0;
     proposer->ready_size -= batch->counted - batch->entry.size;
     batch->counted = batch->entry.size;
-    batch_end(proposer, dropped, STATUS_NOT_LEADER);
+    ASSERT(dropped->waiter_count == count);
+    batch_end(proposer, dropped, why);
+}
+
+/* Ends the leader's own operations in a ready batch. */
+static void drop_decisions(struct proposer *proposer, struct batch *batch)
+{
+    uint32_t count = batch->of_leader_count;
+    for (uint32_t i = 0; i < batch->waiter_count; i++) {
+        batch->waiters[i].dropped = batch->waiters[i].of_leader;
+    }
+    batch->of_leader_count = 0;
+    drop_marked(proposer, batch, count, STATUS_NOT_LEADER);
 }
 
 static bool is_at_former_leader(const struct proposer *proposer, const struct batch *batch)
@@ -232,6 +249,45 @@ bool proposer_only_riders(const struct proposer *proposer)
            !CONTAINER_OF(first, struct batch, link)->awaited;
 }
 
+static bool has_batch_through(const struct list *batches, uint64_t number)
+{
+    LIST_FOREACH(at, batches)
+    {
+        if (CONTAINER_OF(at, struct batch, link)->number <= number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum status proposer_respond_last(struct proposer *proposer, const struct request *request)
+{
+    uint64_t last = request->channel->last_batch;
+    if (last != BATCH_RELAYED && !has_batch_through(&proposer->ready, last) &&
+        !has_batch_through(&proposer->proposed, last) &&
+        !has_batch_through(&proposer->forwarded, last)) {
+        return STATUS_OK;
+    }
+    // Operations end in their order, and this one does not wait for company.
+    struct buf *entry;
+    enum status status = proposer_begin(proposer, 64, &entry);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    request->channel->last_batch = 0;
+    entry_put_tick(entry);
+    proposer_add(proposer, &(struct waiter){.done = reply_with_status, .to = request->to});
+    return STATUS_PENDING;
+}
+
+void proposer_on_channel_closed(struct proposer *proposer, const struct channel *channel)
+{
+    if (proposer_only_riders(proposer)) {
+        struct batch *batch = CONTAINER_OF(proposer->ready.next, struct batch, link);
+        batch->awaited = batch->number == channel->last_batch;
+    }
+}
+
 void proposer_turn(struct proposer *proposer)
 {
     while (!list_empty(&proposer->ready)) {
@@ -246,6 +302,16 @@ void proposer_turn(struct proposer *proposer)
             continue;
         }
         struct broker *broker = proposer->broker;
+        if (!broker_leads(broker) && !can_reach_leader(proposer)) {
+            proposer->late_sends.held_through = proposer->opened;
+            return; // proposer_tick() bounds the wait.
+        }
+        bool own_term = batch->term != 0 && batch->term == term_led(proposer);
+        uint32_t late = own_term ? 0 : late_sends_mark(broker, batch);
+        if (late > 0) {
+            drop_marked(proposer, batch, late, STATUS_NO_LEADER);
+            continue;
+        }
         bool gone =
             broker_leads(broker) ? batch_propose(proposer, batch) : batch_forward(proposer, batch);
         if (!gone) {
@@ -325,14 +391,22 @@ static bool awaits_proof(const struct proposer *proposer)
     return batch_is_repeatable(CONTAINER_OF(proposer->forwarded.prev, struct batch, link));
 }
 
+static bool can_reach_leader(const struct proposer *proposer)
+{
+    const struct broker *broker = proposer->broker;
+    return broker->state.leader_id != 0 &&
+           broker->ports->leader_out(broker->ports->context) != NULL &&
+           !was_just_refused(proposer) && !awaits_former_leader(proposer);
+}
+
 static bool batch_forward(struct proposer *proposer, struct batch *batch)
 {
     struct broker *broker = proposer->broker;
     const struct broker_ports *ports = broker->ports;
-    struct buf *out = broker->state.leader_id == 0 ? NULL : ports->leader_out(ports->context);
+    struct buf *out = ports->leader_out(ports->context);
     if (out == NULL || proposer->forwarded_size >= PROPOSER_FORWARDED_MAX ||
-        was_just_refused(proposer) || awaits_proof(proposer) || awaits_former_leader(proposer)) {
-        return false; // Waits for a leader, or for answers; proposer_tick() bounds how long.
+        awaits_proof(proposer)) {
+        return false; // Waits for answers; proposer_tick() bounds how long.
     }
     batch->opaque = proposer->next_opaque;
     proposer->next_opaque = proposer->next_opaque == INT32_MAX ? 1 : proposer->next_opaque + 1;
@@ -356,6 +430,7 @@ void proposer_tick(struct proposer *proposer)
 {
     struct broker *broker = proposer->broker;
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
+    late_sends_tick(broker);
     proposer_follow(proposer);
     LIST_FOREACH(at, &proposer->ready)
     {

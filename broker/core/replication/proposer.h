@@ -9,6 +9,7 @@
 #define BROKER_CORE_REPLICATION_PROPOSER_H
 
 #include "broker/core/channel/request.h"
+#include "broker/core/replication/late_sends.h"
 #include "broker/machine/machine.h"
 
 struct broker;
@@ -39,6 +40,7 @@ struct waiter {
     bool rides;             /* No client awaits a response, so it may wait for the next entry. */
     bool of_leader;         /* private: the operation ends with its term (operation_authors.h). */
     bool forwarded_in_term; /* The same, because its follower repeats it to the next leader. */
+    bool dropped;           /* private: it is about to be taken out of its batch. */
     enum numbered numbered; /* private */
 };
 
@@ -85,6 +87,7 @@ struct proposer {
     uint64_t silent_connection; /* The last one on which a batch was not answered in time. */
     uint64_t proven_term;       /* Its leader has taken a batch of ours, and refused none since. */
     struct numbering numbering;
+    struct late_sends late_sends;
 };
 
 void proposer_init(struct proposer *proposer, struct broker *broker);
@@ -101,6 +104,13 @@ void proposer_add(struct proposer *proposer, const struct waiter *waiter);
 
 /* Whether all that is ready may wait for further operations. */
 bool proposer_only_riders(const struct proposer *proposer);
+
+/* If operations of the request's channel are still under way, respond to the request once they have
+ * ended, and return STATUS_PENDING. Otherwise STATUS_OK, or an error of proposer_begin(). */
+enum status proposer_respond_last(struct proposer *proposer, const struct request *request);
+/* The channel is closing, so no further operation of it will come for its last ones to ride with.
+ */
+void proposer_on_channel_closed(struct proposer *proposer, const struct channel *channel);
 
 /* Hand on what can be. */
 void proposer_turn(struct proposer *proposer);

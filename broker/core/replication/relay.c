@@ -248,7 +248,12 @@ static void send(struct relay *relay, struct relayed *relayed, const struct comm
     broker->ports->leader_flush(broker->ports->context);
     buf_close(&host);
 
-    channel_of(relay, relayed)->relayed = true;
+    struct channel *client = channel_of(relay, relayed);
+    if (client != NULL) {
+        client->relayed = true;
+    } else {
+        relay_channel_closed(relay, relayed->to.channel_id);
+    }
     broker->counters.forwarded++;
     if (command_is_oneway(request)) {
         relayed->opaque = 0;
@@ -265,7 +270,8 @@ static void send(struct relay *relay, struct relayed *relayed, const struct comm
 
 static void send_held(struct relay *relay, struct relayed *relayed)
 {
-    if (channel_of(relay, relayed) == NULL) {
+    // A one-way request counts without its client, who never waited for it.
+    if (channel_of(relay, relayed) == NULL && (relayed->copy_only || !relayed->to.oneway)) {
         relayed_free(relay, relayed); // Nobody waits, and the leader would never forget the client.
         return;
     }
