@@ -48,9 +48,10 @@ void heartbeat_all(struct raftmq_client *client)
     buf_close(&body);
 }
 
-void heartbeat_leave(struct raftmq_client *client, struct slice producer_group,
-                     struct slice consumer_group)
+size_t heartbeat_leave(struct raftmq_client *client, struct slice producer_group,
+                       struct slice consumer_group, rpc_cb *cb, void *context)
 {
+    size_t calls = 0;
     struct host *hosts = mem_alloc(HOSTS_MAX * sizeof *hosts);
     size_t count = brokers(client, true, hosts, HOSTS_MAX);
     for (size_t i = 0; i < count; i++) {
@@ -63,9 +64,15 @@ void heartbeat_leave(struct raftmq_client *client, struct slice producer_group,
         if (consumer_group.size > 0) {
             command_add(&request, "consumerGroup", consumer_group);
         }
-        connections_send(&client->connections, hosts[i], &request);
+        if (cb != NULL && connections_sent_oneway(&client->connections, hosts[i])) {
+            calls += connections_call(&client->connections, hosts[i], &request,
+                                      HEARTBEAT_TIMEOUT_MS, cb, context) == STATUS_PENDING;
+        } else {
+            connections_send(&client->connections, hosts[i], &request);
+        }
     }
     free(hosts);
+    return calls;
 }
 
 void heartbeat_on_alarm(struct alarm *alarm)

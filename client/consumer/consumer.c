@@ -442,6 +442,6 @@ static void finish_close(struct raftmq_consumer *consumer)
         queue_drop(queue);
     }
     list_remove(&consumer->in_client);
-    heartbeat_leave(consumer->client, (struct slice){0}, name_slice(&consumer->group));
+    heartbeat_leave(consumer->client, (struct slice){0}, name_slice(&consumer->group), NULL, NULL);
     uv_sem_post(consumer->closed); // The waiting thread frees it.
 }

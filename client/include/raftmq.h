@@ -201,7 +201,7 @@ RAFTMQ_API enum raftmq_status raftmq_producer_new(struct raftmq_client *client, 
 
 /* Close and free. Waits: sends of it that are under way end with RAFTMQ_CLOSED, running checks are
  * waited for. An execute() that runs is not, and may call this; its outcome is sent all the same.
- * NULL is harmless. */
+ * It also waits up to 3 s until brokers have logged the outcomes sent before. NULL is harmless. */
 RAFTMQ_API void raftmq_producer_close(struct raftmq_producer *producer);
 
 /* How the broker stored it. All but SENT come from Apache RocketMQ only: stored, but not as safely

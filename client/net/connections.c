@@ -11,6 +11,7 @@ struct connection {
     struct host host;
     struct connections *connections;
     struct remote *remote;
+    bool sent_oneway;
 };
 
 static struct connection *take(struct connections *connections, struct host host);
@@ -92,11 +93,19 @@ enum status connections_send(struct connections *connections, struct host host,
     enum status status =
         connection == NULL ? STATUS_LIMIT : remote_send(connection->remote, request);
     request->field_count = field_count;
-    if (status != STATUS_OK) {
+    if (status == STATUS_OK) {
+        connection->sent_oneway = true;
+    } else {
         log_debug(&connections->client->log, "oneway request not sent", "code=%d error=%s",
                   request->code, status_name(status));
     }
     return status;
+}
+
+bool connections_sent_oneway(const struct connections *connections, struct host host)
+{
+    struct map_node *node = map_find(&connections->by_host, slice_of(&host, sizeof host));
+    return node != NULL && CONTAINER_OF(node, struct connection, node)->sent_oneway;
 }
 
 static struct connection *take(struct connections *connections, struct host host)

@@ -33,4 +33,7 @@ WARN_UNUSED enum status connections_call(struct connections *connections, struct
 enum status connections_send(struct connections *connections, struct host host,
                              struct command *request);
 
+/* Has a oneway request gone to that server? */
+bool connections_sent_oneway(const struct connections *connections, struct host host);
+
 #endif

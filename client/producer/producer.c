@@ -79,6 +79,16 @@ void raftmq_producer_close(struct raftmq_producer *producer)
     free(producer);
 }
 
+/* If the broker has not logged a decision, it checks back. */
+static void on_left(void *context, enum status status, const struct command *response)
+{
+    struct raftmq_producer *producer = context;
+    (void)status;
+    (void)response;
+    producer->leaving--;
+    producer_finish_if_idle(producer);
+}
+
 static void close_producer(void *argument)
 {
     struct raftmq_producer *producer = argument;
@@ -93,7 +103,8 @@ static void close_producer(void *argument)
     }
     requests_cancel(producer);
     list_remove(&producer->in_client);
-    heartbeat_leave(producer->client, name_slice(&producer->group), (struct slice){0});
+    producer->leaving = heartbeat_leave(producer->client, name_slice(&producer->group),
+                                        (struct slice){0}, on_left, producer);
 }
 
 static void finish_close(void *argument)
@@ -105,7 +116,8 @@ static void finish_close(void *argument)
 
 void producer_finish_if_idle(struct raftmq_producer *producer)
 {
-    if (producer->closing && producer->checks_running == 0 && list_empty(&producer->sends)) {
+    if (producer->closing && producer->checks_running == 0 && producer->leaving == 0 &&
+        list_empty(&producer->sends)) {
         uv_sem_post(producer->closed); // The waiting thread frees it.
     }
 }

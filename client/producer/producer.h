@@ -14,6 +14,7 @@ struct raftmq_producer {
     struct list sends;     /* struct send */
     struct list requests;  /* struct request_call, see request.c */
     size_t checks_running; /* Jobs that may call `check`. */
+    size_t leaving;        /* Brokers that are yet to confirm that it has left. */
     struct numbering numbering;
     bool closing;
     uv_sem_t *closed; /* Posted when closing and nothing runs any more. */

@@ -406,6 +406,9 @@ bool fake_consumer_on_command(struct fake_broker *fake, int broker, struct conn 
     case REQUEST_UNREGISTER_CLIENT:
         atomic_fetch_add(&fake->unregisters, 1);
         buf_clear(&fake->members); // Those that stay are back with their next heartbeat.
+        if (!command_is_oneway(command)) {
+            loop_peer_answer(conn, command, 0, (struct slice){0});
+        }
         return true;
     case REQUEST_GET_CONSUMER_LIST_BY_GROUP:
         on_curious(fake, broker, conn, command);

@@ -31,6 +31,19 @@ static void transactions_end_as_the_local_half_decided(void **state)
     assert_int_equal(atomic_load(&fixture->fake.checks_answered), 0);
 }
 
+/* A broker responds to UNREGISTER_CLIENT once it has logged the one-way commits before it. */
+static void closing_waits_until_the_broker_has_the_outcomes(void **state)
+{
+    struct fixture *fixture = *state;
+    for (int i = 0; i < 100; i++) {
+        assert_int_equal(send_transaction(fixture, RAFTMQ_TRANSACTION_COMMIT, NULL), RAFTMQ_OK);
+    }
+    raftmq_producer_close(fixture->producer);
+    fixture->producer = NULL;
+    assert_int_equal(atomic_load(&fixture->fake.commits), 100);
+    assert_true(atomic_load(&fixture->fake.unregisters) > 0);
+}
+
 static enum raftmq_transaction execute_and_close(void *context,
                                                  const struct raftmq_send_result *result)
 {
@@ -82,6 +95,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(transactions_end_as_the_local_half_decided),
+        TEST(closing_waits_until_the_broker_has_the_outcomes),
         TEST(a_producer_may_be_closed_while_a_transaction_is_executed),
         TEST(an_undecided_transaction_is_asked_about_and_answered),
         TEST(a_half_message_stored_less_safely_is_rolled_back_unexecuted),
