@@ -1,6 +1,7 @@
 #include "tests/support/broker_harness.h"
 
 #include "broker/machine/feature.h"
+#include "common/base/config.h"
 #include "common/remoting/signature.h"
 #include "tests/support/test.h"
 
@@ -506,6 +507,13 @@ void harness_commit(struct harness *harness)
         harness_turn(harness);
         harness_exchange(harness);
     } while (harness->committed < harness->entry_count);
+}
+
+void harness_configure(struct harness *harness, const char *line)
+{
+    for (size_t i = 0; i < harness->replica_count; i++) {
+        ASSERT(config_set(harness->replicas[i].settings.config, line) == STATUS_OK);
+    }
 }
 
 void harness_advance(struct harness *harness, uint64_t ms)

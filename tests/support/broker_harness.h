@@ -109,6 +109,9 @@ static inline struct harness_replica *harness_leader(struct harness *harness)
     return &harness->replicas[0];
 }
 
+/* As if every replica's file had this line. It does not change the members of struct settings. */
+void harness_configure(struct harness *harness, const char *line);
+
 /* Commit and apply everything proposed, on all replicas, until nothing is left to do. */
 void harness_commit(struct harness *harness);
 /* Only hand what is open to the replica; nothing is committed. */

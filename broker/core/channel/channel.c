@@ -222,7 +222,6 @@ static struct client_group *group_get(struct channels *channels, const struct ho
     }
     group->kind = kind;
     list_init(&group->members);
-    group->turn = &group->members;
     map_put(map, &group->node, name_slice(&group->name));
     return group;
 }
@@ -281,9 +280,6 @@ static void membership_end(struct channels *channels, struct membership *members
                            channels_changed_cb *changed, void *context)
 {
     struct client_group *group = membership->group;
-    if (group->turn == &membership->in_group) {
-        group->turn = membership->in_group.prev;
-    }
     list_remove(&membership->in_group);
     list_remove(&membership->in_channel);
     holder_return(membership->channel->holder, SHARE_MEMBERSHIPS, 1);
@@ -534,30 +530,6 @@ struct channel *client_group_find(const struct client_group *group, struct slice
         }
     }
     return found;
-}
-
-struct channel *client_group_pick(struct client_group *group, const struct channels *channels,
-                                  struct slice preferred_client)
-{
-    struct channel *best = NULL;
-    int best_rank = 0;
-    struct list *at = group->turn;
-    for (size_t i = 0; i < group->member_count; i++) {
-        at = at->next == &group->members ? group->members.next : at->next;
-        struct membership *membership = CONTAINER_OF(at, struct membership, in_group);
-        if (!channel_writable(channels, membership->channel)) {
-            continue;
-        }
-        bool preferred = preferred_client.size > 0 &&
-                         slice_equals(preferred_client, name_slice(&membership->client_id));
-        int rank = 1 + (membership->channel->via == NULL ? 1 : 0) + (preferred ? 2 : 0);
-        if (rank > best_rank) {
-            best_rank = rank;
-            best = membership->channel;
-            group->turn = at;
-        }
-    }
-    return best;
 }
 
 struct buf *channel_out(const struct channels *channels, struct channel *channel)

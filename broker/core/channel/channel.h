@@ -145,7 +145,6 @@ struct client_group {
     enum member_kind kind;
     struct list members;
     size_t member_count;
-    struct list *turn; /* Round robin: the member after which to go on. */
     /* Consumers only. */
     int32_t consume_type;
     int32_t message_model;
@@ -233,11 +232,6 @@ bool client_group_subscribe(struct channels *channels, struct client_group *grou
 struct subscription *client_group_subscription(const struct client_group *group,
                                                struct slice topic);
 
-/* The next member that can be asked something, round robin: own connections before remote ones,
- * the client that is named before the others. NULL if none is writable. */
-struct channel *client_group_pick(struct client_group *group, const struct channels *channels,
-                                  struct slice preferred_client);
-
 /* Its clients, to be freed by the caller. A client has a connection to each replica, of which the
  * leader hears: it is listed once. Two of one id that are both connected here are two clients,
  * which share it by mistake. */
@@ -246,7 +240,7 @@ struct membership **client_group_clients(const struct client_group *group, size_
 /* The connection of a client; NULL. Accepts NULL. */
 struct channel *client_group_find(const struct client_group *group, struct slice client_id);
 
-/* Would client_group_pick() find anybody? */
+/* Is any member writable? */
 bool client_group_reachable(const struct client_group *group, const struct channels *channels);
 
 /* Can something unasked be sent to this client now? */

@@ -75,7 +75,8 @@
         "Reject transactional messages.")                                                          \
     LIVE(TRANSACTION_TIMEOUT, 3, ONCE, uint64_t, transaction_timeout_ms,                           \
         "transactionTimeOut", CONFIG_MS, "6000", 100, HOUR_MS,                                     \
-        "Age of an undecided transaction at its first check.")                                     \
+        "Age of an undecided transaction at its first check. Unless it is set, that check waits "  \
+        "one more transactionCheckInterval for a sender that is connected and silent.")            \
     LIVE(CHECK_INTERVAL, 3, ONCE, uint64_t, transaction_check_interval_ms,                         \
         "transactionCheckInterval", CONFIG_MS, "30000", 100, HOUR_MS,                              \
         "Interval between checks of one transaction.")                                             \

@@ -25,8 +25,8 @@
 #include "broker/core/quota/quotas.h"
 #include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
+#include "broker/core/txn/txn_service.h"
 #include "broker/machine/feature.h"
-#include "common/base/decimal.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/send_header.h"
@@ -329,6 +329,7 @@ static enum status check_transaction(struct broker *broker, struct request *requ
         return request_fail(request, STATUS_MESSAGE_ILLEGAL,
                             "a half message needs its producer group in property PGROUP");
     }
+    half_senders_note(&broker->txn->senders, request->channel, value, header->topic);
     return STATUS_OK;
 }
 
@@ -410,15 +411,9 @@ static int32_t stored_sys_flag(const struct send_header *header)
  * Relative, so that no clock but the leader's is looked at. */
 static uint64_t first_check_ms(const struct broker *broker, struct slice properties)
 {
-    enum { IMMUNITY_MAX_S = 365 * 24 * 3600 };
-    uint64_t wait = live_transaction_timeout_ms(&broker->live);
-    struct slice value;
-    int64_t seconds;
-    if (properties_find(properties, PROPERTY_CHECK_IMMUNITY, &value) &&
-        decimal_parse(value, &seconds) && seconds >= 0 && seconds <= IMMUNITY_MAX_S) {
-        wait = (uint64_t)seconds * 1000;
-    }
-    return wait;
+    uint64_t immunity_ms = 0;
+    return half_immunity_ms(properties, &immunity_ms) ? immunity_ms
+                                                      : live_transaction_timeout_ms(&broker->live);
 }
 
 static void put_topic(struct broker *broker, const struct send *send, struct buf *entry)

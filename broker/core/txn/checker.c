@@ -1,6 +1,5 @@
 #include "broker/core/txn/checker.h"
 
-#include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/read/reader.h"
 #include "broker/core/txn/txn_service.h"
@@ -26,6 +25,7 @@ static_assert((int)ROUND_MAX <= (int)CHECKED_MAX, "one operation records a whole
 struct check {
     struct check_round *round;
     uint64_t position;
+    bool passed_on; /* From a producer whose rollback did not count; it is no new attempt. */
 };
 
 /* A round: due halves are read, handed out, and then logged in one operation. */
@@ -107,52 +107,12 @@ void checker_tick(struct checker *checker)
     }
 }
 
-/* Anyone may join a producer group, but a check shows the message and invites a decision. */
-static bool may_ask(const struct broker *broker, const struct channel *channel, struct slice topic)
-{
-    return channel_writable(&broker->channels, channel) &&
-           access_allows_topic(broker, &channel->principal, REQUEST_END_TRANSACTION, ACL_PUB,
-                               topic);
-}
-
-/* The next such member in turn; NULL. */
-static struct membership *next_publisher(const struct broker *broker,
-                                         const struct client_group *group, struct slice topic)
-{
-    struct list *at = group->turn;
-    for (size_t i = 0; i < group->member_count; i++) {
-        at = at->next == &group->members ? group->members.next : at->next;
-        struct membership *member = CONTAINER_OF(at, struct membership, in_group);
-        if (may_ask(broker, member->channel, topic)) {
-            return member;
-        }
-    }
-    return NULL;
-}
-
 static bool lacks_publisher(const struct broker *broker, const struct transaction *transaction)
 {
     if (!broker->settings->security.authentication || transaction->topic == NULL) {
         return false;
     }
-    const struct client_group *group =
-        channels_group(&broker->channels, MEMBER_PRODUCER, name_slice(&transaction->group->name));
-    return group == NULL ||
-           next_publisher(broker, group, name_slice(&transaction->topic->name)) == NULL;
-}
-
-static struct channel *pick_in_turn(struct broker *broker, struct client_group *group,
-                                    struct slice topic)
-{
-    if (!broker->settings->security.authentication) {
-        return client_group_pick(group, &broker->channels, slice_of(NULL, 0));
-    }
-    struct membership *member = next_publisher(broker, group, topic);
-    if (member == NULL) {
-        return NULL;
-    }
-    group->turn = &member->in_group;
-    return member->channel;
+    return !respondents_exist(broker, transaction, name_slice(&transaction->topic->name));
 }
 
 /* With access control, the halves of a topic that nobody may be asked about stay due. Each class
@@ -180,8 +140,8 @@ static bool is_of_class(void *context, const struct transaction *sample)
 }
 
 /* The due halves of each class below `end`, at most max of all together. */
-static uint32_t find_due(const struct broker *broker, const struct producer_group *group,
-                         enum topic_class end, uint32_t max, const struct transaction **due)
+static uint32_t find_scheduled(const struct broker *broker, const struct producer_group *group,
+                               enum topic_class end, uint32_t max, const struct transaction **due)
 {
     uint64_t now = broker_now_ms(broker);
     if (!broker->settings->security.authentication) {
@@ -197,10 +157,29 @@ static uint32_t find_due(const struct broker *broker, const struct producer_grou
     return count;
 }
 
+/* The same without those whose check is put off, so that they cannot crowd out the others. */
+static uint32_t find_due(const struct broker *broker, const struct producer_group *group,
+                         enum topic_class end, uint32_t max, const struct transaction **due)
+{
+    const struct check_delays *delays = &broker->txn->check_delays;
+    const struct transaction *scheduled[ROUND_MAX + CHECK_DELAYS_MAX];
+    ASSERT(max <= ROUND_MAX && delays->delayed.count <= CHECK_DELAYS_MAX);
+    uint32_t found =
+        find_scheduled(broker, group, end, max + (uint32_t)delays->delayed.count, scheduled);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < found && count < max; i++) {
+        if (!check_is_delayed(delays, scheduled[i])) {
+            due[count++] = scheduled[i];
+        }
+    }
+    return count;
+}
+
 static bool is_exhausted(const struct broker *broker, const struct transaction *transaction)
 {
     return transaction->attempts >= live_transaction_check_max(&broker->live) &&
-           !transaction_awaits_confirmation(transaction);
+           !transaction_awaits_confirmation(transaction) &&
+           !respondents_await_latecomers(broker, transaction);
 }
 
 /* Only groups that have somebody who reads: those that do not would take all places. */
@@ -218,8 +197,21 @@ static void gather_group(struct check_round *round, const struct producer_group 
     uint32_t count = find_due(broker, group, TOPICS_PARKED, ROUND_MAX - round->count, due);
     for (uint32_t i = 0; i < count; i++) {
         if (!is_exhausted(broker, due[i]) && read_has_room(&round->bytes, due[i]->size)) {
-            round->checks[round->count++] = (struct check){round, due[i]->position};
+            round->checks[round->count++] = (struct check){round, due[i]->position, false};
             checker->last_group_id = group->id;
+        }
+    }
+}
+
+/* Half of a round at most, so that new checks go on. */
+static void gather_passed_on(struct check_round *round)
+{
+    struct broker *broker = round->checker->broker;
+    const struct transaction *passed[ROUND_MAX / 2];
+    uint32_t count = respondents_find_passed(broker, ROUND_MAX / 2, passed);
+    for (uint32_t i = 0; i < count; i++) {
+        if (read_has_room(&round->bytes, passed[i]->size)) {
+            round->checks[round->count++] = (struct check){round, passed[i]->position, true};
         }
     }
 }
@@ -229,6 +221,7 @@ static void gather(struct checker *checker, struct check_round *round)
 {
     const struct map *groups = machine_producer_groups(checker->broker->machine);
     const uint64_t last = checker->last_group_id;
+    gather_passed_on(round);
     for (int behind = 1; behind >= 0; behind--) {
         MAP_FOREACH(node, groups)
         {
@@ -297,30 +290,6 @@ static void give_up_exhausted(struct checker *checker)
     }
 }
 
-/* At first the client that sent the half: UNIQ_KEY begins with its address and process, but a
- * client id does not; the born host is what both sides know. If it has not answered, others may. */
-static struct channel *pick(struct broker *broker, const struct message *half,
-                            const struct transaction *transaction)
-{
-    struct client_group *group =
-        channels_group(&broker->channels, MEMBER_PRODUCER, name_slice(&transaction->group->name));
-    if (group == NULL) {
-        return NULL;
-    }
-    if (transaction->attempts > 0) {
-        return pick_in_turn(broker, group, half->topic);
-    }
-    LIST_FOREACH(at, &group->members)
-    {
-        struct channel *channel = CONTAINER_OF(at, struct membership, in_group)->channel;
-        if (channel->host.address == half->born_host.address &&
-            channel->host.port == half->born_host.port && may_ask(broker, channel, half->topic)) {
-            return channel;
-        }
-    }
-    return pick_in_turn(broker, group, half->topic);
-}
-
 static void put_with_check_times(struct message half, uint32_t times, struct buf *out)
 {
     struct buf properties = {0};
@@ -337,7 +306,7 @@ static void put_with_check_times(struct message half, uint32_t times, struct buf
 
 /* CHECK_TRANSACTION_STATE: the half with its real topic, under the offsets given when it was sent.
  */
-static bool hand_out(struct checker *checker, const struct transaction *transaction,
+static bool hand_out(struct checker *checker, const struct transaction *transaction, bool passed_on,
                      const uint8_t *data, size_t size)
 {
     struct broker *broker = checker->broker;
@@ -346,7 +315,11 @@ static bool hand_out(struct checker *checker, const struct transaction *transact
     if (message_decode(slice_of(data, size), &half, &used) != STATUS_OK) {
         return false;
     }
-    struct channel *channel = pick(broker, &half, transaction);
+    if (!passed_on && check_delay_begin(broker, transaction, &half)) {
+        return false;
+    }
+    struct channel *channel = passed_on ? respondents_pick_next(broker, transaction, &half)
+                                        : respondents_pick(broker, transaction, &half);
     if (channel == NULL) {
         return false;
     }
@@ -373,7 +346,7 @@ static bool hand_out(struct checker *checker, const struct transaction *transact
     command_add(&request, "offsetMsgId", slice_of(id, sizeof id));
     command_add(&request, "bname", name_slice(&broker->group->name));
     struct buf body = {0};
-    put_with_check_times(half, transaction->attempts + 1, &body);
+    put_with_check_times(half, transaction->attempts + !passed_on, &body);
     request.body = buf_slice(&body);
     bool sent = channel_send_request(&broker->channels, channel, &request);
     buf_close(&body);
@@ -391,8 +364,10 @@ static void on_half_read(struct broker *broker, void *context, enum status statu
             ? NULL
             : machine_transaction_find(broker->machine, check->position);
     if (status == STATUS_OK && transaction != NULL && transaction->state == TRANSACTION_PENDING &&
-        hand_out(round->checker, transaction, data, size)) {
-        round->handed.half_positions[round->handed.count++] = check->position;
+        hand_out(round->checker, transaction, check->passed_on, data, size)) {
+        if (!check->passed_on) {
+            round->handed.half_positions[round->handed.count++] = check->position;
+        }
         broker->counters.checks_sent++;
     }
     if (--round->reading == 0) {
@@ -486,7 +461,12 @@ const char *checker_reason(const struct checker *checker, const struct transacti
     if (lacks_publisher(broker, transaction)) {
         return "parked: no connected producer of its group may publish to its topic";
     }
-    if (transaction->due.due > broker_now_ms(broker)) {
+    if (transaction->attempts > 0 && respondents_are_unrelated(broker, transaction)) {
+        return "asked: the connected producers of its group send only to other topics, so their "
+               "rollback does not count";
+    }
+    if (transaction->due.due > broker_now_ms(broker) ||
+        check_is_delayed(&broker->txn->check_delays, transaction)) {
         return transaction->attempts == 0 ? "waiting for its producer's decision"
                                           : "asked, waiting for the response or the next check";
     }

@@ -1,13 +1,15 @@
 /* END_TRANSACTION (37): a producer's decision on a half message.
  *
  * Only apply decides. UNKNOWN is no decision: nothing is logged and, as in RocketMQ, nothing is
- * answered. Source: EndTransactionProcessor, EndTransactionRequestHeader. */
+ * answered. Nor is a check-back's rollback logged unless it counts (respondents.h).
+ * Source: EndTransactionProcessor, EndTransactionRequestHeader. */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/config/dev_faults.h"
 #include "broker/core/read/foreign_positions.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/txn/processors.h"
+#include "broker/core/txn/txn_service.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/feature.h"
 
@@ -61,14 +63,53 @@ static enum status authorize(struct broker *broker, struct request *request, uin
                                      ACL_PUB, name_slice(&half->topic->name));
 }
 
+static bool is_denial(const struct operation_end *end)
+{
+    return end->from_check && end->decision == DECISION_ROLLBACK;
+}
+
+/* The undecided transaction that an END names correctly; NULL. */
+static const struct transaction *find_open(const struct broker *broker,
+                                           const struct operation_end *end)
+{
+    const struct transaction *half = machine_transaction_find(broker->machine, end->half_position);
+    bool open = half != NULL && half->claim == CLAIM_NONE &&
+                (half->state == TRANSACTION_PENDING || half->state == TRANSACTION_EXPIRED);
+    return open && half->half_offset == end->half_offset &&
+                   slice_equals(name_slice(&half->group->name), end->producer_group)
+               ? half
+               : NULL;
+}
+
+/* The sender's "unknown" tells the leader that a check need not wait for the sender. */
+static void take_unknown(struct broker *broker, const struct request *request,
+                         const struct operation_end *end)
+{
+    if (broker_leads(broker)) {
+        const struct transaction *half = find_open(broker, end);
+        if (half != NULL) {
+            check_delays_note_unknown(&broker->txn->check_delays, half);
+        }
+    } else if (request->channel->via == NULL) {
+        struct command oneway = *request->command;
+        oneway.flag |= COMMAND_FLAG_ONEWAY;
+        const struct request copy = {
+            .command = &oneway, .channel = request->channel, .to = request->to};
+        (void)relay_request(broker->relay, &copy, RELAY_COPY); // If it is lost, the check is later.
+    }
+}
+
 /* A follower acknowledges a forwarded half message before it has applied it. If it lags further, it
- * does not even know that the position is one of a mirror's source. */
+ * does not even know that the position is one of a mirror's source. And only the leader knows whose
+ * rollback counts. */
 static enum status translate(struct broker *broker, struct request *request,
                              struct operation_end *end)
 {
     bool foreign = end_is_foreign(broker, end);
     if (!broker_leads(broker) &&
-        (foreign || machine_transaction_find(broker->machine, end->half_position) == NULL)) {
+        (foreign || is_denial(end) ||
+         machine_transaction_find(broker->machine, end->half_position) == NULL)) {
+        request->channel->last_batch = BATCH_RELAYED;
         return request->channel->via == NULL ? relay_request(broker->relay, request, RELAY_REQUEST)
                                              : STATUS_NOT_LEADER;
     }
@@ -86,7 +127,11 @@ enum status process_end_transaction(struct broker *broker, struct request *reque
                             "END_TRANSACTION needs producerGroup, tranStateTableOffset, "
                             "commitLogOffset and commitOrRollback");
     }
+    end.half_position = (uint64_t)position;
     if (decision == DECISION_UNKNOWN) {
+        if (!end.from_check) {
+            take_unknown(broker, request, &end);
+        }
         return STATUS_PENDING;
     }
     if ((decision != DECISION_COMMIT && decision != DECISION_ROLLBACK) || position < 0) {
@@ -95,7 +140,6 @@ enum status process_end_transaction(struct broker *broker, struct request *reque
                             "and %" PRId64,
                             decision, position);
     }
-    end.half_position = (uint64_t)position;
     end.decision = (enum decision)decision;
     status = translate(broker, request, &end);
     status = status == STATUS_OK ? authorize(broker, request, end.half_position) : status;
@@ -107,8 +151,12 @@ enum status process_end_transaction(struct broker *broker, struct request *reque
                                end.half_offset)) {
         return STATUS_OK;
     }
-    if (end.decision == DECISION_ROLLBACK && end.from_check &&
-        machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+    const struct transaction *denied = is_denial(&end) ? find_open(broker, &end) : NULL;
+    if (denied != NULL && denied->topic != NULL &&
+        !respondents_take_denial(broker, request->channel, denied)) {
+        return STATUS_OK;
+    }
+    if (is_denial(&end) && machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
         end.grace_ms = live_transaction_rollback_grace_ms(&broker->live);
     }
 

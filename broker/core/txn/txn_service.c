@@ -5,6 +5,8 @@
 #include "broker/core/txn/reviewer.h"
 #include "broker/core/txn/twin_holders.h"
 
+enum { SWEEP_TICKS = 1000 / BROKER_TICK_MS };
+
 static void on_open(struct broker *broker)
 {
     struct txn_state *state = broker->txn = mem_zalloc(sizeof *state);
@@ -36,11 +38,22 @@ static void on_tick(struct broker *broker)
     twin_holders_tick(state->twin_holders);
     publication_tick(state->publication);
     commit_searches_tick(broker);
+    if (broker->counters.ticks % SWEEP_TICKS == 0) {
+        half_senders_sweep(&state->senders, &broker->channels);
+        respondents_sweep(broker);
+    }
 }
 
 static void on_publish(struct broker *broker)
 {
+    check_delays_tick(broker);
     checker_tick(&broker->txn->checker);
+}
+
+static void on_role_changed(struct broker *broker)
+{
+    respondents_reset(broker);
+    check_delays_reset(&broker->txn->check_delays);
 }
 
 static void on_stop(struct broker *broker)
@@ -53,6 +66,8 @@ static void on_close(struct broker *broker)
 {
     struct txn_state *state = broker->txn;
     settle_waits_close(broker);
+    on_role_changed(broker);
+    half_senders_close(&state->senders);
     reviewer_free(state->reviewer);
     state->reviewer = NULL;
     twin_holders_free(state->twin_holders);
@@ -61,5 +76,5 @@ static void on_close(struct broker *broker)
     state->publication = NULL;
 }
 
-const struct service txn_service = {on_open, on_turn, on_flush, on_tick, on_publish,
-                                    NULL,    NULL,    on_stop,  on_close};
+const struct service txn_service = {on_open,         on_turn,         on_flush, on_tick, on_publish,
+                                    on_role_changed, on_role_changed, on_stop,  on_close};

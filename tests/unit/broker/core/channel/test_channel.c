@@ -40,7 +40,7 @@ static void count_change(void *context, struct client_group *consumers)
     ++*(int *)context;
 }
 
-static void members_are_asked_in_turn_own_connections_first(void **state)
+static void a_group_is_reachable_through_any_writable_member(void **state)
 {
     (void)state;
     struct channels channels;
@@ -56,16 +56,9 @@ static void members_are_asked_in_turn_own_connections_first(void **state)
     own[1] = channels_open(&channels, &congested[1], host);
     join(&channels, own[0], "a", 1);
     struct client_group *group = join(&channels, own[1], "b", 1);
-    struct slice any = {0};
-    assert_ptr_equal(client_group_pick(group, &channels, any), own[0]);
-    assert_ptr_equal(client_group_pick(group, &channels, any), own[1]);
-    assert_ptr_equal(client_group_pick(group, &channels, any), own[0]);
-    assert_ptr_equal(client_group_pick(group, &channels, slice_text("a")), own[0]);
-    assert_ptr_equal(client_group_pick(group, &channels, slice_text("remote")), remote);
     congested[0] = congested[1] = true;
-    assert_ptr_equal(client_group_pick(group, &channels, any), remote);
+    assert_true(client_group_reachable(group, &channels));
     congested[3] = true;
-    assert_null(client_group_pick(group, &channels, any));
     assert_false(client_group_reachable(group, &channels));
     congested[1] = false;
     assert_true(client_group_reachable(group, &channels));
@@ -241,7 +234,7 @@ static void memberships_have_a_bound_together_and_find_room_later(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(members_are_asked_in_turn_own_connections_first),
+        cmocka_unit_test(a_group_is_reachable_through_any_writable_member),
         cmocka_unit_test(who_is_silent_for_too_long_is_forgotten),
         cmocka_unit_test(a_subscription_is_replaced_by_newer_ones_only),
         cmocka_unit_test(a_group_may_replace_all_its_subscriptions_at_once),

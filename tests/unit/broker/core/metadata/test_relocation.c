@@ -16,6 +16,7 @@ static int set_up(void **state)
 {
     (void)state;
     harness = harness_new(2);
+    harness_configure(harness, "transactionTimeOut=6000");
     leader = harness_leader(harness);
     leader->settings.log_size_max = 2 * (uint64_t)SEGMENT_SIZE;
     client = harness_connect(leader, 5000);

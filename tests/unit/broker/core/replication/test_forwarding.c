@@ -7,6 +7,7 @@ static void a_follower_takes_halves_and_decisions_and_relays_checks(void **state
 {
     (void)state;
     struct harness *harness = harness_new(3);
+    harness_configure(harness, "transactionTimeOut=6000");
     struct harness_replica *follower = &harness->replicas[1];
     struct message message;
     struct half checked;

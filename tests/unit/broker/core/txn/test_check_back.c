@@ -6,10 +6,18 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+/* With an explicit timeout; test_respondents.c has the default's wait for a silent sender. */
+static struct harness *new_group(size_t replicas)
+{
+    struct harness *harness = harness_new(replicas);
+    harness_configure(harness, "transactionTimeOut=6000");
+    return harness;
+}
+
 static void an_undecided_half_is_asked_about_until_it_is_decided(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(1);
+    struct harness *harness = new_group(1);
     struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
     struct message message;
     connect_producer(pipe);
@@ -39,7 +47,7 @@ static void an_undecided_half_is_asked_about_until_it_is_decided(void **state)
 static void immunity_delays_the_first_check(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(1);
+    struct harness *harness = new_group(1);
     struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
     struct half checked;
     connect_producer(pipe);
@@ -56,7 +64,7 @@ static void immunity_delays_the_first_check(void **state)
 static void immunity_that_is_no_time_is_the_usual_one(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(1);
+    struct harness *harness = new_group(1);
     struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
     const char *const values[] = {"-1", "-5", "x", "+7", ""};
     for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
@@ -77,7 +85,7 @@ static void immunity_that_is_no_time_is_the_usual_one(void **state)
 static void a_producers_clock_decides_nothing(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(1);
+    struct harness *harness = new_group(1);
     struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
     struct half checked;
     connect_producer(pipe);
@@ -103,7 +111,7 @@ static void a_producers_clock_decides_nothing(void **state)
 static void without_a_producer_no_attempt_is_used_up(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(1);
+    struct harness *harness = new_group(1);
     struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
     struct half half = make_half(pipe, "U1");
     struct half checked;
@@ -123,7 +131,7 @@ static void without_a_producer_no_attempt_is_used_up(void **state)
 static void a_check_that_cannot_be_handed_out_does_not_count(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(1);
+    struct harness *harness = new_group(1);
     struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
     connect_producer(pipe);
     struct half half = make_half(pipe, "U1");
@@ -189,7 +197,7 @@ static void expect_given_up(struct harness_pipe *pipe, const struct half *half)
 static void after_the_last_check_it_expires_visibly_and_can_be_settled(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(1);
+    struct harness *harness = new_group(1);
     struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
     struct machine *machine = harness_leader(harness)->machine;
     struct message message;
@@ -230,7 +238,7 @@ static void after_the_last_check_it_expires_visibly_and_can_be_settled(void **st
 static void a_half_that_is_too_old_is_given_up_though_nobody_could_be_asked(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(1);
+    struct harness *harness = new_group(1);
     struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
     harness_leader(harness)->settings.transaction_age_max_ms = 60000;
     struct half half = make_half(pipe, "U1"); // Its producer is gone.
@@ -267,7 +275,7 @@ static void recheck(struct harness_pipe *pipe, const struct half *half)
 static void the_age_of_a_half_that_is_checked_anew_begins_anew(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(3);
+    struct harness *harness = new_group(3);
     struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
     for (size_t i = 0; i < harness->replica_count; i++) {
         harness->replicas[i].settings.transaction_age_max_ms = 60000;
@@ -309,7 +317,7 @@ static void the_age_of_a_half_that_is_checked_anew_begins_anew(void **state)
 static void no_expiry_follows_a_recheck_that_is_on_its_way(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(1);
+    struct harness *harness = new_group(1);
     struct harness_replica *leader = harness_leader(harness);
     struct harness_pipe *pipe = harness_connect(leader, 5000);
     leader->settings.transaction_age_max_ms = 60000;
@@ -333,7 +341,7 @@ static void no_expiry_follows_a_recheck_that_is_on_its_way(void **state)
 static void one_that_is_checked_anew_does_not_keep_others_from_growing_old(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(1);
+    struct harness *harness = new_group(1);
     struct harness_replica *leader = harness_leader(harness);
     struct harness_pipe *pipe = harness_connect(leader, 5000);
     leader->settings.transaction_age_max_ms = 60000;
@@ -356,7 +364,7 @@ static void one_that_is_checked_anew_does_not_keep_others_from_growing_old(void 
 static void a_check_that_is_due_at_a_failover_is_asked_by_the_next_leader(void **state)
 {
     (void)state;
-    struct harness *harness = harness_new(3);
+    struct harness *harness = new_group(3);
     struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
     connect_producer(pipe);
     struct half half = make_half(pipe, "U1");

@@ -13,6 +13,7 @@ static int set_up(void **state)
 {
     (void)state;
     harness = harness_new(1);
+    harness_configure(harness, "transactionTimeOut=6000");
     return 0;
 }
 

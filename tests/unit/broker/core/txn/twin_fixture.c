@@ -89,6 +89,7 @@ static void commit_entry(const struct side *side)
 static void side_open(struct side *side, uint32_t level)
 {
     side->harness = harness_new(1);
+    harness_configure(side->harness, "transactionTimeOut=6000");
     side->pipe = harness_connect(harness_leader(side->harness), 5000);
     entry_put_feature_level(entry_of(side), level);
     commit_entry(side);

@@ -1,0 +1,376 @@
+#include "broker/core/txn/respondents.h"
+
+#include "broker/core/access/access.h"
+#include "broker/core/broker.h"
+#include "broker/core/txn/txn_service.h"
+#include "broker/machine/feature.h"
+#include "common/remoting/codes.h"
+
+#include <stdlib.h>
+
+/* Beyond these limits a rollback does not count, so the transaction is checked again. */
+enum { POLLS_MAX = 8192, DENIERS_MAX = 64 };
+
+enum poll_state {
+    POLL_TO_PASS_ON, /* The next producer is yet to be asked. */
+    POLL_ASKED,      /* Nothing is left to do until a producer answers. */
+    POLL_UNANIMOUS,  /* See respondents_await_latecomers(). */
+};
+
+/* The rollbacks that have answered one check, and that do not count yet. */
+struct poll {
+    struct map_node node;
+    uint64_t position;
+    enum poll_state state;
+    uint32_t denier_count;
+    uint64_t deniers[DENIERS_MAX]; /* Channel ids. */
+};
+
+/* A transaction, and the producers that could be asked about it. */
+struct inquiry {
+    const struct broker *broker;
+    const struct client_group *producers; /* NULL if none is connected. */
+    struct slice group;
+    struct slice topic;
+    const struct poll *poll;      /* Its deniers are left out; or NULL. */
+    const struct channel *sender; /* Or NULL. */
+};
+
+static struct poll *poll_find(const struct broker *broker, uint64_t position)
+{
+    struct map_node *node =
+        map_find(&broker->txn->respondents.polls, slice_of(&position, sizeof position));
+    return node == NULL ? NULL : CONTAINER_OF(node, struct poll, node);
+}
+
+/* NULL if there are too many. */
+static struct poll *poll_get(struct broker *broker, uint64_t position)
+{
+    struct map *polls = &broker->txn->respondents.polls;
+    struct poll *poll = poll_find(broker, position);
+    if (poll == NULL && polls->count < POLLS_MAX) {
+        poll = mem_zalloc(sizeof *poll);
+        poll->position = position;
+        map_put(polls, &poll->node, slice_of(&poll->position, sizeof poll->position));
+    }
+    return poll;
+}
+
+/* Accepts NULL. */
+static void poll_free(struct broker *broker, struct poll *poll)
+{
+    if (poll != NULL) {
+        map_remove(&broker->txn->respondents.polls, &poll->node);
+        free(poll);
+    }
+}
+
+static bool has_denied(const struct poll *poll, const struct channel *client)
+{
+    for (uint32_t i = 0; poll != NULL && i < poll->denier_count; i++) {
+        if (poll->deniers[i] == client->id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void respondents_reset(struct broker *broker)
+{
+    struct respondents *respondents = &broker->txn->respondents;
+    MAP_FOREACH(node, &respondents->polls)
+    {
+        poll_free(broker, CONTAINER_OF(node, struct poll, node));
+    }
+    map_close(&respondents->polls);
+    respondents->led_since_ms = broker_now_ms(broker);
+}
+
+void respondents_sweep(struct broker *broker)
+{
+    MAP_FOREACH(node, &broker->txn->respondents.polls)
+    {
+        struct poll *poll = CONTAINER_OF(node, struct poll, node);
+        const struct transaction *half = machine_transaction_find(broker->machine, poll->position);
+        if (half == NULL || half->state != TRANSACTION_PENDING) {
+            poll_free(broker, poll);
+        }
+    }
+}
+
+/* --- Ranks -------------------------------------------------------------------------------- */
+
+static struct inquiry inquiry_of(const struct broker *broker, const struct transaction *transaction,
+                                 struct slice topic)
+{
+    struct slice group = name_slice(&transaction->group->name);
+    return (struct inquiry){.broker = broker,
+                            .producers = channels_group(&broker->channels, MEMBER_PRODUCER, group),
+                            .group = group,
+                            .topic = topic};
+}
+
+/* The first member if `member` is NULL, and NULL after the last. */
+static const struct membership *member_after(const struct inquiry *inquiry,
+                                             const struct membership *member)
+{
+    if (inquiry->producers == NULL) {
+        return NULL;
+    }
+    const struct list *head = &inquiry->producers->members;
+    struct list *next = member == NULL ? head->next : member->in_group.next;
+    return next == head ? NULL : CONTAINER_OF(next, struct membership, in_group);
+}
+
+/* A client that also consumes has a connection to each replica. The one to the leader has seen its
+ * sends, and so stands for all of them. */
+static const struct channel *client_of(const struct inquiry *inquiry,
+                                       const struct membership *member)
+{
+    const struct channel *own = member->channel;
+    const struct channel *direct =
+        own->via == NULL
+            ? NULL
+            : channels_find_client(&inquiry->broker->channels, name_slice(&member->client_id));
+    return direct != NULL && direct->via == NULL && direct->host.address == own->host.address
+               ? direct
+               : own;
+}
+
+static enum rank rank_of_channel(const struct inquiry *inquiry, const struct channel *channel)
+{
+    return half_senders_rank(&inquiry->broker->txn->senders, channel, inquiry->group,
+                             inquiry->topic);
+}
+
+static enum rank rank_of(const struct inquiry *inquiry, const struct membership *member)
+{
+    if (member->channel == inquiry->sender) {
+        return RANK_SENDER;
+    }
+    enum rank own = rank_of_channel(inquiry, member->channel);
+    return own == RANK_UNKNOWN ? rank_of_channel(inquiry, client_of(inquiry, member)) : own;
+}
+
+/* Anyone may join a producer group, but a check shows the message and invites a decision. */
+static bool may_decide(const struct inquiry *inquiry, const struct membership *member)
+{
+    return access_allows_topic(inquiry->broker, &member->channel->principal,
+                               REQUEST_END_TRANSACTION, ACL_PUB, inquiry->topic);
+}
+
+static bool may_ask(const struct inquiry *inquiry, const struct membership *member)
+{
+    const struct channels *channels = &inquiry->broker->channels;
+    const struct channel *client = client_of(inquiry, member);
+    bool has_shorter_way = client != member->channel && channel_writable(channels, client);
+    return !has_shorter_way && channel_writable(channels, member->channel) &&
+           !has_denied(inquiry->poll, client) && may_decide(inquiry, member);
+}
+
+/* --- Whom to ask -------------------------------------------------------------------------- */
+
+bool respondents_exist(const struct broker *broker, const struct transaction *transaction,
+                       struct slice topic)
+{
+    const struct inquiry inquiry = inquiry_of(broker, transaction, topic);
+    for (const struct membership *member = NULL;
+         (member = member_after(&inquiry, member)) != NULL;) {
+        if (may_ask(&inquiry, member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A message does not name its client, but it has the address and port of its connection. */
+struct channel *respondents_sender(const struct broker *broker,
+                                   const struct transaction *transaction,
+                                   const struct message *half)
+{
+    const struct inquiry inquiry = inquiry_of(broker, transaction, half->topic);
+    for (const struct membership *member = NULL;
+         (member = member_after(&inquiry, member)) != NULL;) {
+        const struct host *host = &member->channel->host;
+        if (host->address == half->born_host.address && host->port == half->born_host.port) {
+            return member->channel;
+        }
+    }
+    // A client may send for half a minute before its first heartbeat.
+    return half_senders_find(&broker->txn->senders, &broker->channels, half->born_host);
+}
+
+/* Successive turns go through the ranks that have members, and through the members of each. Those
+ * of other topics have a turn only if no sender of this topic has. `spread` shares the load. */
+static struct channel *pick(const struct inquiry *inquiry, uint32_t turn, uint64_t spread)
+{
+    size_t counts[RANKS] = {0};
+    for (const struct membership *member = NULL;
+         (member = member_after(inquiry, member)) != NULL;) {
+        counts[rank_of(inquiry, member)] += may_ask(inquiry, member);
+    }
+    if (counts[RANK_SENDER] + counts[RANK_SAME_TOPIC] > 0) {
+        counts[RANK_OTHER_TOPICS] = 0;
+    }
+    enum rank present[RANKS];
+    uint32_t present_count = 0;
+    for (enum rank rank = RANK_SENDER; rank < RANKS; rank++) {
+        if (counts[rank] > 0) {
+            present[present_count++] = rank;
+        }
+    }
+    if (present_count == 0) {
+        return NULL;
+    }
+    enum rank rank = present[turn % present_count];
+    size_t place = (spread + turn / present_count) % counts[rank];
+    struct channel *chosen = NULL;
+    for (const struct membership *member = NULL;
+         (member = member_after(inquiry, member)) != NULL;) {
+        if (chosen == NULL && rank_of(inquiry, member) == rank && may_ask(inquiry, member) &&
+            place-- == 0) {
+            chosen = member->channel;
+        }
+    }
+    ASSERT(chosen != NULL);
+    return chosen;
+}
+
+struct channel *respondents_pick(struct broker *broker, const struct transaction *transaction,
+                                 const struct message *half)
+{
+    struct inquiry inquiry = inquiry_of(broker, transaction, half->topic);
+    inquiry.sender = respondents_sender(broker, transaction, half);
+    if (inquiry.sender != NULL) { // Its sends may have gone through a follower.
+        half_senders_note(&broker->txn->senders, inquiry.sender, inquiry.group, inquiry.topic);
+    }
+    poll_free(broker, poll_find(broker, transaction->position));
+    uint64_t spread = (uint64_t)transaction->half_offset;
+    // The check that can make a rollback final goes to the best rank again.
+    return transaction_awaits_confirmation(transaction)
+               ? pick(&inquiry, 0, spread + transaction->attempts)
+               : pick(&inquiry, transaction->attempts, spread);
+}
+
+struct channel *respondents_pick_next(struct broker *broker, const struct transaction *transaction,
+                                      const struct message *half)
+{
+    struct poll *poll = poll_find(broker, transaction->position);
+    if (poll == NULL || poll->state != POLL_TO_PASS_ON) {
+        return NULL;
+    }
+    poll->state = POLL_ASKED;
+    struct inquiry inquiry = inquiry_of(broker, transaction, half->topic);
+    inquiry.poll = poll;
+    inquiry.sender = respondents_sender(broker, transaction, half);
+    return pick(&inquiry, 0, (uint64_t)transaction->half_offset + transaction->attempts);
+}
+
+uint32_t respondents_find_passed(const struct broker *broker, uint32_t max,
+                                 const struct transaction **passed)
+{
+    uint32_t count = 0;
+    MAP_FOREACH(node, &broker->txn->respondents.polls)
+    {
+        const struct poll *poll = CONTAINER_OF(node, struct poll, node);
+        const struct transaction *half =
+            count < max && poll->state == POLL_TO_PASS_ON
+                ? machine_transaction_find(broker->machine, poll->position)
+                : NULL;
+        if (half != NULL && half->state == TRANSACTION_PENDING && half->claim == CLAIM_NONE) {
+            passed[count++] = half;
+        }
+    }
+    return count;
+}
+
+/* --- Whose rollback counts ---------------------------------------------------------------- */
+
+/* The connected producers that may decide a transaction, also those that do not read just now. */
+struct census {
+    size_t ranks[RANKS];
+    size_t unheard;                /* They have not denied it. */
+    const struct channel *speaker; /* The channel that stands for the one that denies it now, */
+    enum rank speaker_rank;        /* and its rank. */
+};
+
+/* `speaker` may be NULL. */
+static struct census take_census(const struct inquiry *inquiry, const struct channel *speaker)
+{
+    struct census census = {.speaker = speaker, .speaker_rank = RANK_UNKNOWN};
+    if (speaker != NULL) {
+        census.speaker_rank = rank_of_channel(inquiry, speaker);
+    }
+    for (const struct membership *member = NULL;
+         (member = member_after(inquiry, member)) != NULL;) {
+        if (member->channel == speaker) {
+            census.speaker = client_of(inquiry, member);
+            census.speaker_rank = rank_of(inquiry, member);
+        }
+    }
+    for (const struct membership *member = NULL;
+         (member = member_after(inquiry, member)) != NULL;) {
+        const struct channel *client = client_of(inquiry, member);
+        if (may_decide(inquiry, member)) {
+            census.ranks[rank_of(inquiry, member)]++;
+            census.unheard += client != census.speaker && !has_denied(inquiry->poll, client);
+        }
+    }
+    return census;
+}
+
+/* After a failover an idle producer needs up to a minute to find the new leader, and another
+ * service may get there first. An early first rollback need not wait for it: a commit by check-back
+ * still overrides that. */
+static bool is_too_soon(const struct broker *broker, const struct transaction *transaction)
+{
+    uint64_t grace_ms = machine_feature_level(broker->machine) < FEATURE_LEVEL_4
+                            ? 0
+                            : live_transaction_rollback_grace_ms(&broker->live);
+    bool binds = transaction->notes.provisional_ms != 0 ||
+                 broker_now_ms(broker) >= transaction->stored_ms + grace_ms;
+    return binds && transaction->stored_ms < broker->txn->respondents.led_since_ms &&
+           clock_monotonic_ms(broker->ports->clock) - broker->led_since_ms < grace_ms;
+}
+
+bool respondents_take_denial(struct broker *broker, const struct channel *speaker,
+                             const struct transaction *transaction)
+{
+    ASSERT(broker_leads(broker) && transaction->topic != NULL);
+    struct inquiry inquiry = inquiry_of(broker, transaction, name_slice(&transaction->topic->name));
+    inquiry.poll = poll_find(broker, transaction->position);
+    const struct census census = take_census(&inquiry, speaker);
+    bool related = census.speaker_rank == RANK_UNKNOWN || census.ranks[RANK_UNKNOWN] > 0;
+    bool unanimous = census.unheard == 0 && census.ranks[RANK_SAME_TOPIC] == 0 && related;
+    if (census.speaker_rank == RANK_SAME_TOPIC ||
+        (unanimous && !is_too_soon(broker, transaction))) {
+        poll_free(broker, poll_find(broker, transaction->position));
+        return true;
+    }
+    struct poll *poll = poll_get(broker, transaction->position);
+    if (poll != NULL && poll->denier_count < DENIERS_MAX && !has_denied(poll, census.speaker)) {
+        poll->deniers[poll->denier_count++] = census.speaker->id;
+        poll->state = unanimous            ? POLL_UNANIMOUS
+                      : census.unheard > 0 ? POLL_TO_PASS_ON
+                                           : POLL_ASKED;
+    }
+    return false;
+}
+
+bool respondents_await_latecomers(const struct broker *broker,
+                                  const struct transaction *transaction)
+{
+    const struct poll *poll = poll_find(broker, transaction->position);
+    return poll != NULL && poll->state == POLL_UNANIMOUS;
+}
+
+bool respondents_are_unrelated(const struct broker *broker, const struct transaction *transaction)
+{
+    if (transaction->topic == NULL) {
+        return false;
+    }
+    const struct inquiry inquiry =
+        inquiry_of(broker, transaction, name_slice(&transaction->topic->name));
+    const struct census census = take_census(&inquiry, NULL);
+    return census.unheard > 0 && census.ranks[RANK_OTHER_TOPICS] == census.unheard;
+}

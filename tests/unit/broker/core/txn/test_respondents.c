@@ -1,0 +1,480 @@
+/* Whom the leader asks about a transaction, when, and whose rollback counts. The producer group P
+ * is shared: payments send to the topic T, and orders to the topic O. All settings are defaults. */
+#include "tests/support/broker_expect.h"
+#include "tests/support/halves.h"
+
+#include "broker/core/txn/txn_service.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { PRODUCERS_MAX = 80, PAYMENTS = 24, STEP_MS = 100, HEARTBEAT_MS = 30000 };
+enum { MINUTE_MS = 60000 };
+
+#define COMMIT "8"
+#define ROLLBACK "12"
+#define UNKNOWN "0"
+
+struct producer {
+    struct harness_pipe *pipe; /* NULL: it has died. */
+    const char *answer;        /* To every check; NULL: none. */
+    unsigned client;
+    unsigned checks;
+};
+
+static struct harness *harness;
+static struct producer producers[PRODUCERS_MAX];
+static unsigned producer_count;
+static unsigned half_count;
+
+static int setup(void **state)
+{
+    (void)state;
+    harness = harness_new(3);
+    harness_raise_level(harness);
+    harness_link(&harness->replicas[1]);
+    producer_count = 0;
+    return 0;
+}
+
+static void die(struct producer *producer)
+{
+    if (producer->pipe != NULL) {
+        harness_disconnect(producer->pipe);
+        harness_exchange(harness);
+        producer->pipe = NULL;
+    }
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < producer_count; i++) {
+        die(&producers[i]);
+    }
+    harness_free(harness);
+    return 0;
+}
+
+static void beat(const struct producer *producer)
+{
+    char body[128];
+    snprintf(body, sizeof body,
+             "{\"clientID\":\"10.0.0.9@%u\",\"producerDataSet\":[{\"groupName\":\"P\"}]}",
+             producer->client);
+    harness_send(producer->pipe, 34, 9, COMMAND_FLAG_ONEWAY, slice_text(body), NULL);
+    harness_exchange(harness);
+}
+
+static struct producer *connect_to(size_t replica, const char *answer)
+{
+    struct producer *producer = &producers[producer_count++];
+    *producer = (struct producer){
+        .pipe = harness_connect(&harness->replicas[replica], 5000 + producer_count),
+        .answer = answer,
+        .client = producer_count,
+    };
+    return producer;
+}
+
+static struct producer *start_at(size_t replica, const char *answer)
+{
+    struct producer *producer = connect_to(replica, answer);
+    beat(producer);
+    return producer;
+}
+
+static struct producer *start(const char *answer)
+{
+    return start_at(0, answer);
+}
+
+static void end(const struct producer *producer, const struct half *half, const char *decision,
+                const char *from_check)
+{
+    harness_send(producer->pipe, 37, 2, COMMAND_FLAG_ONEWAY, NO_BODY, "producerGroup", "P",
+                 "tranStateTableOffset", half->offset, "commitLogOffset", half->position,
+                 "commitOrRollback", decision, "fromTransactionCheck", from_check, NULL);
+    harness_commit(harness);
+}
+
+static struct half open_in(const struct producer *producer, const char *topic, const char *more)
+{
+    char properties[128];
+    snprintf(properties, sizeof properties,
+             "UNIQ_KEY\001U%u\002TRAN_MSG\001true\002PGROUP\001P\002%s", ++half_count, more);
+    harness_send(producer->pipe, 310, 1, 0, slice_text("pay"), "a", "P", "b", topic, "c", "TBW102",
+                 "d", "4", "e", "2", "f", "4", "g", "1700000000001", "h", "0", "i", properties,
+                 NULL);
+    harness_commit(harness);
+    return receive_half(producer->pipe);
+}
+
+/* A producer that has finished one transaction in that topic. */
+static struct producer *start_sender_of(const char *topic, const char *answer)
+{
+    struct producer *producer = start(answer);
+    const struct half half = open_in(producer, topic, "");
+    end(producer, &half, ROLLBACK, "false");
+    return producer;
+}
+
+/* One payment whose sender dies before it can report the outcome. */
+static struct half orphan(void)
+{
+    struct producer *sender = start(NULL);
+    const struct half half = open_in(sender, "T", "");
+    die(sender);
+    return half;
+}
+
+static void run(uint64_t ms)
+{
+    for (uint64_t passed = 0; passed < ms; passed += STEP_MS) {
+        harness_advance(harness, STEP_MS);
+        for (struct producer *at = producers; at < producers + producer_count; at++) {
+            struct half half;
+            while (at->pipe != NULL && receive_check(at->pipe, &half)) {
+                at->checks++;
+                if (at->answer != NULL) {
+                    end(at, &half, at->answer, "true");
+                }
+            }
+            if (at->pipe != NULL && passed % HEARTBEAT_MS == 0) {
+                beat(at);
+            }
+        }
+    }
+}
+
+static const struct transaction *find(const struct half *half)
+{
+    return machine_transaction_find(harness_leader(harness)->machine,
+                                    strtoull(half->position, NULL, 10));
+}
+
+/* A commit by check-back stays pending until the other broker groups have granted its claim. */
+static bool is_committed(const struct half *half)
+{
+    return find(half)->state == TRANSACTION_COMMITTED || find(half)->claim == CLAIM_OPEN;
+}
+
+/* The same replica leads again, as one that knows nothing of the former leader's clients. */
+static void fail_over(void)
+{
+    for (unsigned i = 0; i < producer_count; i++) {
+        die(&producers[i]);
+    }
+    struct broker *leader = &harness_leader(harness)->broker;
+    const struct replica_state leading = leader->state;
+    broker_on_state(leader,
+                    &(struct replica_state){.role = REPLICA_FOLLOWER, .term = leading.term});
+    broker_on_state(leader, &leading);
+    harness_commit(harness);
+}
+
+/* --- Whom --------------------------------------------------------------------------------- */
+
+static void another_instance_of_the_service_is_asked_and_no_other_service(void **state)
+{
+    (void)state;
+    struct half halves[PAYMENTS];
+    const struct producer *orders = start_sender_of("O", ROLLBACK);
+    struct producer *sender = start(NULL);
+    start_sender_of("T", COMMIT);
+    for (unsigned i = 0; i < PAYMENTS; i++) {
+        halves[i] = open_in(sender, "T", "");
+    }
+    die(sender);
+    run(6500);
+    for (unsigned i = 0; i < PAYMENTS; i++) {
+        assert_true(is_committed(&halves[i]));
+    }
+    assert_int_equal(orders->checks, 0);
+}
+
+static void no_other_rollback_counts_while_a_sender_of_the_topic_is_connected(void **state)
+{
+    (void)state;
+    const struct producer *idle = start(ROLLBACK);
+    const struct producer *orders = start_sender_of("O", ROLLBACK);
+    struct producer *payments = start_sender_of("T", UNKNOWN); // Its database is down.
+    const struct half half = orphan();
+    run(4 * MINUTE_MS);
+    end(orders, &half, ROLLBACK, "true");
+    assert_true(idle->checks > 1); // It could have been a restarted instance.
+    assert_int_equal(find(&half)->state, TRANSACTION_PENDING);
+    assert_int_equal(find(&half)->notes.provisional_ms, 0);
+    payments->answer = COMMIT;
+    run(MINUTE_MS);
+    assert_true(is_committed(&half));
+}
+
+static void the_rollback_of_a_sender_of_the_topic_needs_nobody_else(void **state)
+{
+    (void)state;
+    const struct producer *idle = start(NULL);
+    const struct producer *payments = start_sender_of("T", ROLLBACK);
+    const struct half half = orphan();
+    run(73000);
+    assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
+    assert_int_equal(payments->checks, 2);
+    assert_int_equal(idle->checks, 0);
+}
+
+static void a_restarted_producer_is_asked_before_those_of_other_topics(void **state)
+{
+    (void)state;
+    const struct producer *orders = start_sender_of("O", ROLLBACK);
+    start(COMMIT);
+    const struct half half = orphan();
+    run(6500);
+    assert_true(is_committed(&half));
+    assert_int_equal(orders->checks, 0);
+}
+
+static void a_producer_that_restarts_late_still_commits(void **state)
+{
+    (void)state;
+    const struct producer *orders = start_sender_of("O", ROLLBACK);
+    const struct half half = orphan();
+    run(5 * MINUTE_MS);
+    assert_true(orders->checks > 2);
+    const char *reason = checker_reason(&harness_leader(harness)->broker.txn->checker, find(&half));
+    assert_non_null(strstr(reason, "other topics"));
+    start(COMMIT);
+    run(31000);
+    assert_true(is_committed(&half));
+}
+
+static void what_only_producers_of_other_topics_deny_is_left_to_an_operator(void **state)
+{
+    (void)state;
+    start_sender_of("O", ROLLBACK);
+    const struct half half = orphan();
+    run(8 * MINUTE_MS);
+    assert_int_equal(find(&half)->state, TRANSACTION_EXPIRED);
+}
+
+static void a_producer_of_other_topics_may_commit(void **state)
+{
+    (void)state;
+    start_sender_of("O", COMMIT); // One service with two topics.
+    const struct half half = orphan();
+    run(6500);
+    assert_true(is_committed(&half));
+}
+
+static void after_a_failover_a_denial_passes_the_check_on(void **state)
+{
+    (void)state;
+    struct half halves[PAYMENTS];
+    struct producer *sender = start(NULL);
+    for (unsigned i = 0; i < PAYMENTS; i++) {
+        halves[i] = open_in(sender, "T", "");
+    }
+    fail_over();
+    start(ROLLBACK);
+    start_at(1, ROLLBACK);
+    start(COMMIT);
+    start(ROLLBACK);
+    run(7000);
+    for (unsigned i = 0; i < PAYMENTS; i++) {
+        assert_true(is_committed(&halves[i]));
+        assert_int_equal(find(&halves[i])->attempts, 1);
+    }
+}
+
+static void a_rollback_counts_once_every_producer_has_said_so(void **state)
+{
+    (void)state;
+    const struct producer *const all[] = {start(ROLLBACK), start_at(1, ROLLBACK),
+                                          start_sender_of("O", ROLLBACK)};
+    const struct half half = orphan();
+    run(74000);
+    assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(all[i]->checks, 2);
+    }
+}
+
+static void a_producer_that_does_not_answer_has_not_denied(void **state)
+{
+    (void)state;
+    start(ROLLBACK);
+    struct producer *slow = start(NULL);
+    const struct half half = orphan();
+    run(4 * MINUTE_MS);
+    assert_int_equal(find(&half)->notes.provisional_ms, 0);
+    slow->answer = COMMIT;
+    run(31000);
+    assert_true(is_committed(&half));
+}
+
+static void a_new_leader_gives_producers_time_to_find_it(void **state)
+{
+    (void)state;
+    start(ROLLBACK);
+    const struct half half = orphan();
+    run(70000);
+    assert_true(find(&half)->notes.provisional_ms > 0);
+    fail_over();
+    start(ROLLBACK);
+    run(58000); // A stock client refreshes its route, and then waits for its next heartbeat.
+    start(COMMIT);
+    run(40000);
+    assert_true(is_committed(&half));
+}
+
+static void that_wait_does_not_turn_a_rollback_into_an_expiry(void **state)
+{
+    (void)state;
+    harness_leader(harness)->settings.transaction_check_max = 2;
+    start(ROLLBACK);
+    const struct half half = orphan();
+    run(70000);
+    fail_over();
+    start(ROLLBACK);
+    run(2 * MINUTE_MS);
+    assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
+}
+
+static void a_client_keeps_its_rank_on_its_connections_to_followers(void **state)
+{
+    (void)state;
+    const struct producer *orders = start_sender_of("O", ROLLBACK);
+    struct producer *again = connect_to(1, ROLLBACK);
+    again->client = orders->client;
+    beat(again);
+    const struct half half = orphan();
+    run(3 * MINUTE_MS);
+    assert_int_equal(find(&half)->state, TRANSACTION_PENDING);
+}
+
+static void among_very_many_producers_nobody_is_passed_over(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < PRODUCERS_MAX - 2; i++) {
+        start(ROLLBACK);
+    }
+    start(UNKNOWN);
+    const struct half half = orphan();
+    run(3 * MINUTE_MS);
+    assert_int_equal(find(&half)->notes.provisional_ms, 0);
+}
+
+/* --- When --------------------------------------------------------------------------------- */
+
+static void a_slow_local_transaction_is_not_asked_about(void **state)
+{
+    (void)state;
+    const struct producer *sibling = start_sender_of("T", COMMIT);
+    // The last one has not sent its first heartbeat yet.
+    const struct producer *const senders[] = {start(COMMIT), start_at(1, COMMIT),
+                                              connect_to(0, COMMIT)};
+    for (size_t i = 0; i < 3; i++) {
+        const struct half half = open_in(senders[i], "T", "");
+        harness_advance(harness, 35000);
+        assert_int_equal(find(&half)->attempts, 0);
+        assert_string_equal(
+            checker_reason(&harness_leader(harness)->broker.txn->checker, find(&half)),
+            "waiting for its producer's decision");
+        end(senders[i], &half, ROLLBACK, "false");
+        assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
+        beat(sibling);
+    }
+}
+
+static void a_silent_sender_is_asked_one_interval_later(void **state)
+{
+    (void)state;
+    const struct producer *sender = start(COMMIT);
+    const struct half half = open_in(sender, "T", "");
+    run(35500);
+    assert_int_equal(sender->checks, 0);
+    run(1000);
+    assert_true(is_committed(&half));
+}
+
+static void unknown_and_an_immunity_keep_their_time(void **state)
+{
+    (void)state;
+    const struct producer *near = start(COMMIT);
+    const struct producer *far = start_at(1, COMMIT);
+    const struct half halves[] = {open_in(near, "T", ""), open_in(far, "T", ""),
+                                  open_in(near, "T", "CHECK_IMMUNITY_TIME_IN_SECONDS\0016\002")};
+    end(near, &halves[0], UNKNOWN, "false");
+    end(far, &halves[1], UNKNOWN, "false");
+    run(5500);
+    assert_int_equal(near->checks + far->checks, 0);
+    run(1000);
+    assert_int_equal(near->checks + far->checks, 3);
+}
+
+static void an_explicit_timeout_keeps_its_time(void **state)
+{
+    (void)state;
+    harness_configure(harness, "transactionTimeOut=6000");
+    const struct half half = open_in(start(COMMIT), "T", "");
+    run(6500);
+    assert_true(is_committed(&half));
+}
+
+static void the_wait_ends_when_the_sender_speaks_or_leaves(void **state)
+{
+    (void)state;
+    start_sender_of("T", COMMIT);
+    struct producer *speaker = start(COMMIT);
+    struct producer *leaver = start(COMMIT);
+    const struct half halves[] = {open_in(speaker, "T", ""), open_in(leaver, "T", "")};
+    run(8000);
+    end(speaker, &halves[0], UNKNOWN, "false");
+    run(200);
+    assert_true(is_committed(&halves[0]));
+    assert_false(is_committed(&halves[1]));
+    die(leaver);
+    run(200);
+    assert_true(is_committed(&halves[1]));
+}
+
+static void many_slow_transactions_do_not_hold_up_the_check_of_another(void **state)
+{
+    (void)state;
+    const struct producer *sender = start(COMMIT);
+    for (unsigned i = 0; i < 600; i++) {
+        open_in(sender, "T", "");
+    }
+    const struct half half = orphan();
+    run(6500);
+    assert_true(is_committed(&half));
+    assert_int_equal(sender->checks, 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(another_instance_of_the_service_is_asked_and_no_other_service),
+        TEST(no_other_rollback_counts_while_a_sender_of_the_topic_is_connected),
+        TEST(the_rollback_of_a_sender_of_the_topic_needs_nobody_else),
+        TEST(a_restarted_producer_is_asked_before_those_of_other_topics),
+        TEST(a_producer_that_restarts_late_still_commits),
+        TEST(what_only_producers_of_other_topics_deny_is_left_to_an_operator),
+        TEST(a_producer_of_other_topics_may_commit),
+        TEST(after_a_failover_a_denial_passes_the_check_on),
+        TEST(a_rollback_counts_once_every_producer_has_said_so),
+        TEST(a_producer_that_does_not_answer_has_not_denied),
+        TEST(a_new_leader_gives_producers_time_to_find_it),
+        TEST(that_wait_does_not_turn_a_rollback_into_an_expiry),
+        TEST(a_client_keeps_its_rank_on_its_connections_to_followers),
+        TEST(among_very_many_producers_nobody_is_passed_over),
+        TEST(a_slow_local_transaction_is_not_asked_about),
+        TEST(a_silent_sender_is_asked_one_interval_later),
+        TEST(unknown_and_an_immunity_keep_their_time),
+        TEST(an_explicit_timeout_keeps_its_time),
+        TEST(the_wait_ends_when_the_sender_speaks_or_leaves),
+        TEST(many_slow_transactions_do_not_hold_up_the_check_of_another),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
