@@ -105,7 +105,8 @@ LEAST_OF_MIXED = list(dict.fromkeys(
     LEAST_OF_ARCHIVES + LEAST_OF_HISTORY +
     ["messages read from LMQs", "messages with a priority", "groups upgraded",
      "idempotency keys repeated", "excused: no grace",
-     "seeds with --level-1", "seeds with --level-2", "seeds with --level-3"]))
+     "seeds with --level-1", "seeds with --level-2", "seeds with --level-3",
+     "seeds with --level-4"]))
 # At most four in a hundred mixed seeds have one of these, so it takes 3,000 to be sure.
 RARE_IN_MIXED = {
     "moves reverted", "groups retired", "replicas moved", "operations canceled", "groups added",

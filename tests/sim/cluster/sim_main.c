@@ -13,7 +13,7 @@
  *               [--lmqs]               some messages also go to LMQs
  *               [--priorities]         some have a priority
  *               [--idempotent]         others go to an idempotent topic
- *               [--level-N]            held at feature level 1, 2 or 3, for a while or for good
+ *               [--level-N]            held at feature level 1 to 4, for a while or for good
  *               [--light]              less load
  *               [--mixed]              the seed draws more of these features, and a short chaos
  *               [--trace]              print all that happens
