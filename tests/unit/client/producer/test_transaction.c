@@ -35,12 +35,12 @@ static void transactions_end_as_the_local_half_decided(void **state)
 static void closing_waits_until_the_broker_has_the_outcomes(void **state)
 {
     struct fixture *fixture = *state;
-    for (int i = 0; i < 100; i++) {
+    for (int i = 0; i < FAKE_HALVES_MAX; i++) {
         assert_int_equal(send_transaction(fixture, RAFTMQ_TRANSACTION_COMMIT, NULL), RAFTMQ_OK);
     }
     raftmq_producer_close(fixture->producer);
     fixture->producer = NULL;
-    assert_int_equal(atomic_load(&fixture->fake.commits), 100);
+    assert_int_equal(atomic_load(&fixture->fake.commits), FAKE_HALVES_MAX);
     assert_true(atomic_load(&fixture->fake.unregisters) > 0);
 }
 
