@@ -1,4 +1,6 @@
 find_program(PYTHON3 python3 REQUIRED)
-add_test(NAME model/transactions COMMAND ${PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/check.py
-                                         ${CMAKE_CURRENT_LIST_DIR}/transactions.pml)
-set_tests_properties(model/transactions PROPERTIES LABELS source SKIP_RETURN_CODE 77)
+foreach(model transactions shared_group late_sends)
+  add_test(NAME model/${model} COMMAND ${PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/check.py
+                                       ${CMAKE_CURRENT_LIST_DIR}/${model}.pml)
+  set_tests_properties(model/${model} PROPERTIES LABELS source SKIP_RETURN_CODE 77)
+endforeach()
