@@ -16,6 +16,7 @@ struct transfer {
     uint8_t state;
     bool arrived;
     bool slow;
+    bool given_up;
     uint32_t denials;
 };
 
@@ -101,6 +102,19 @@ bool bank_check(uint64_t id)
 uint32_t bank_denials(uint64_t id)
 {
     return find(id)->denials;
+}
+
+void bank_give_up(uint64_t id)
+{
+    find(id)->given_up = true;
+}
+
+void bank_stored(uint64_t id)
+{
+    if (id < bank.count && find(id)->given_up) {
+        sim_violation("late send", "transfer %" PRIu64 " was stored after its sender gave it up",
+                      id);
+    }
 }
 
 void bank_arrived(uint64_t id, const char *who)

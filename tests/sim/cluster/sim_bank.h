@@ -29,6 +29,10 @@ void bank_run_slowly(uint64_t id);
 bool bank_check(uint64_t id);
 /* How often a checker has denied a transfer that was still running. */
 uint32_t bank_denials(uint64_t id);
+/* Its sender gave its half message up at a frozen node, which must not store it any more. */
+void bank_give_up(uint64_t id);
+/* A log has a half message of it. A violation if that was given up. */
+void bank_stored(uint64_t id);
 /* Its message arrived, perhaps again. A violation unless it was debited. */
 void bank_arrived(uint64_t id, const char *who);
 

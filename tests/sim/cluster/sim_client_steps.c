@@ -5,6 +5,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/message.h"
 #include "tests/sim/cluster/sim_bank.h"
+#include "tests/sim/cluster/sim_careless.h"
 #include "tests/sim/cluster/sim_client.h"
 #include "tests/sim/cluster/sim_forward.h"
 #include "tests/sim/cluster/sim_history.h"
@@ -375,6 +376,9 @@ void sim_client_transfer(struct sim_client *client)
     struct attempt attempt = {.client = client, .id = bank_begin()};
     (void)send_half(&attempt, sim_twins_topic(client), LEDGER_BANK);
     sim_twins_operate(client);
+    if (client->plan->careless) {
+        sim_careless_send_late(client);
+    }
     if (sim_one_in(SIM_LOAD, 10)) {
         sim_forward_transfers(client);
         sim_settle_contradictions(client, 4);
@@ -385,8 +389,11 @@ enum raftmq_transaction sim_client_check_bank(void *context, const struct raftmq
 {
     struct sim_client *client = context;
     uint64_t id = 0;
-    if (ledger_tag_read(slice_of(message->body, message->body_size), &id) != LEDGER_BANK ||
-        id >= bank_count()) {
+    enum ledger_kind kind = ledger_tag_read(slice_of(message->body, message->body_size), &id);
+    if (kind == LEDGER_RACE && client->plan->careless) {
+        return RAFTMQ_TRANSACTION_ROLLBACK;
+    }
+    if (kind != LEDGER_BANK || id >= bank_count()) {
         sim_violation("check-back", "%s is asked about what it never sent", client->host->name);
     }
     client->counts->checks_answered++;
@@ -400,8 +407,12 @@ enum raftmq_transaction sim_client_check_bank(void *context, const struct raftmq
 enum raftmq_transaction sim_client_check_race(void *context, const struct raftmq_received *message)
 {
     struct sim_client *client = context;
-    (void)message;
     client->counts->checks_answered++;
+    if (ledger_tag_read(slice_of(message->body, message->body_size), &(uint64_t){0}) ==
+        LEDGER_BANK) {
+        sim_careless_deny(client, message);
+        return RAFTMQ_TRANSACTION_ROLLBACK;
+    }
     if (!sim_hushed() && sim_one_in(SIM_LOAD, 3)) {
         return RAFTMQ_TRANSACTION_UNKNOWN;
     }
@@ -445,7 +456,7 @@ static void send_wrong(struct sim_client *client, const struct attempt *attempt)
 {
     bool foreign = sim_one_in(SIM_LOAD, 2);
     int32_t code = send_end(client, attempt, sim_one_in(SIM_LOAD, 2), foreign ? 0 : 1,
-                            foreign ? "BANK" : "RACE");
+                            foreign ? "PLAIN" : sim_race_group(client->plan));
     if (code == 0) {
         sim_violation("one outcome",
                       "%s decided the half at %" PRIu64 " of %s wrongly, and was let",
@@ -468,7 +479,7 @@ void sim_client_race(struct sim_client *client)
             sim_sleep(sim_draw(SIM_LOAD, 3 * SIM_SECOND)); // As if delayed on its way.
         }
         bool commit = sim_one_in(SIM_LOAD, 2);
-        if (send_end(client, &attempt, commit, 0, "RACE") == 0) {
+        if (send_end(client, &attempt, commit, 0, sim_race_group(client->plan)) == 0) {
             ledger_decided(group_named(attempt.broker), attempt.position,
                            commit ? LEDGER_COMMITTED : LEDGER_ROLLED_BACK);
         }

@@ -2,6 +2,7 @@
 
 #include "common/remoting/codes.h"
 #include "tests/sim/cluster/sim_agent.h"
+#include "tests/sim/cluster/sim_careless.h"
 #include "tests/sim/cluster/sim_client.h"
 #include "tests/sim/cluster/sim_lite.h"
 #include "tests/sim/cluster/sim_nodes.h"
@@ -119,6 +120,10 @@ static void thread_main(void *argument)
         sim_sleep(1 + sim_draw(SIM_LOAD, 2 * client->plan->think_us));
     }
     client->busy--;
+    while (client->kind == SIM_CLIENT_BANK && !client->stopping) {
+        sim_careless_resolve(client);
+        sim_sleep(GREET_AGAIN_US);
+    }
 }
 
 static void open_all(struct sim_client *client)
@@ -150,7 +155,7 @@ static void open_all(struct sim_client *client)
     if (client->kind >= SIM_CLIENT_POPPER) {
         return;
     }
-    static const char *const groups[] = {"PLAIN", "BANK", "RACE"};
+    const char *const groups[] = {"PLAIN", "BANK", sim_race_group(client->plan)};
     raftmq_check_cb *check =
         client->kind == SIM_CLIENT_BANK ? sim_client_check_bank : sim_client_check_race;
     if (raftmq_producer_new(client->raftmq, groups[client->kind], check, client, &client->producer,

@@ -16,7 +16,10 @@ struct sim_client_counts {
     uint64_t ends_answered;
     uint64_t checks_answered;
     uint64_t received;
-    uint64_t ranked; /* Messages that were stored by their priority. */
+    uint64_t ranked;          /* Messages that were stored by their priority. */
+    uint64_t foreign_denials; /* These three are of sim_careless.h. */
+    uint64_t late_sends;
+    uint64_t freezes_prolonged;
     uint64_t deaths;
 };
 

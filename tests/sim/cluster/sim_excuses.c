@@ -59,6 +59,9 @@ static bool is_deleted(const struct suspect *suspect, bool only_unread)
 
 static enum sim_excuse excuse_of_denial(const struct ledger_half *half)
 {
+    if (half->foreign.alone) {
+        return SIM_EXCUSE_STRANGER;
+    }
     if (half->provisional_ms == 0) {
         return SIM_EXCUSE_NO_GRACE;
     }
@@ -164,6 +167,11 @@ static bool explains_no_grace(const struct suspect *suspect)
     return (half->graceless || half->unprotected) && bank_denials(half->transfer) >= 1;
 }
 
+static bool explains_stranger(const struct suspect *suspect)
+{
+    return suspect->plan->careless;
+}
+
 static const struct {
     const char *name;
     bool (*is_explained)(const struct suspect *suspect);
@@ -187,6 +195,7 @@ static const struct {
     [SIM_EXCUSE_NO_GRACE] =
         {"no grace", explains_no_grace,
          "a feature level below 4, and a denial while its local transaction ran"},
+    [SIM_EXCUSE_STRANGER] = {"stranger", explains_stranger, "a shared producer group"},
 };
 
 const char *sim_excuse_name(enum sim_excuse excuse)

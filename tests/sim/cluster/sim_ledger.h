@@ -86,6 +86,12 @@ struct ledger_half {
     bool dropped;      /* It had expired, and retention rolled it back. */
     bool yielded;
     bool sent_anew;
+    struct {
+        bool denied;      /* Another service's checker has denied it. At its first denial, */
+        uint64_t term;    /* the leader of this term */
+        uint64_t witness; /* knew the bank on this channel; 0: it did not. */
+        bool alone;       /* That had ceased to hold when a check-back's rollback was logged. */
+    } foreign;
     enum { LEDGER_UNLISTED, LEDGER_LISTED, LEDGER_CLOSED } listing;
 };
 

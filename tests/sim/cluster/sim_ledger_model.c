@@ -5,6 +5,8 @@
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "tests/sim/cluster/sim_bank.h"
+#include "tests/sim/cluster/sim_careless.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_idempotent.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
@@ -223,6 +225,9 @@ struct ledger_half *ledger_half_add(struct ledger_group *group, const struct led
     half->queue_id = message->queue_id;
     half->body_crc = crc32c(0, message->body.data, message->body.size);
     ledger_half_stored(group, half);
+    if (half->kind == LEDGER_BANK) {
+        bank_stored(half->transfer);
+    }
     map_put(&group->halves, &half->by_position, slice_of(&half->position, sizeof half->position));
     list_append(&group->order, &half->in_order);
     group->pending++;
@@ -287,6 +292,9 @@ static void apply_end(struct ledger_group *group, const struct operation_end *en
         return; // It was said before the client began.
     }
     bool commits = end->decision == DECISION_COMMIT;
+    if (!commits && end->from_check) {
+        sim_careless_judge(group, half);
+    }
     if (commits && end->from_check && half->denied_late && !half->claiming &&
         (half->state == LEDGER_PENDING || half->state == LEDGER_EXPIRED)) {
         decide(group, half, DECISION_ROLLBACK, position);

@@ -12,6 +12,7 @@
  *               [--archive]            the nodes have an archive, in a store with faults
  *               [--lmqs]               some messages also go to LMQs
  *               [--priorities]         some have a priority
+ *               [--careless]           services share a producer group, and give sends up
  *               [--idempotent]         others go to an idempotent topic
  *               [--level-N]            held at feature level 1 to 4, for a while or for good
  *               [--light]              less load
@@ -170,6 +171,8 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("lite topics expired", r->ledger.lite_expired)                                               \
     X("messages sent to LMQs", r->lmqs.dispatched)                                                 \
     X("messages read from LMQs", r->lmqs.read)                                                     \
+    X("denials by another service", r->clients.foreign_denials)                                    \
+    X("sends given up at frozen nodes", r->clients.late_sends)                                     \
     X("messages with a priority", r->clients.ranked)                                               \
     X("groups upgraded", r->upgrades)                                                              \
     X("messages popped", r->ledger.popped)                                                         \

@@ -226,7 +226,9 @@ static enum status load(struct settings *settings, const struct node *node, size
     // Separate settings share one directory here, and reports do not follow a slow time scale.
     SET("metadataPortOffset=%d", plan->by_route || plan->scale > 1 ? 0 : -1);
     SET("defaultTopicQueueNums=%u", plan->queues);
-    SET("transactionTimeOut=%u", plan->transaction_timeout_ms);
+    if (!plan->default_timeout) {
+        SET("transactionTimeOut=%u", plan->transaction_timeout_ms);
+    }
     SET("transactionCheckInterval=%u", plan->check_interval_ms);
     SET("transactionCheckMax=%u", plan->check_max);
     SET("transactionRollbackGrace=%u", sim_plan_grace_ms(plan));

@@ -273,6 +273,17 @@ void sim_plan_draw_priorities(struct sim_plan *plan)
     }
 }
 
+void sim_plan_draw_careless(struct sim_plan *plan)
+{
+    plan->careless = true;
+    plan->race_clients = 1;
+    plan->weights[SIM_FAULT_PAUSE_NODE] *= 4;
+    plan->default_timeout = likely(25);
+    if (plan->default_timeout) {
+        plan->transaction_timeout_ms = 6000;
+    }
+}
+
 void sim_plan_draw_level(struct sim_plan *plan, uint32_t level)
 {
     plan->level = level;

@@ -63,18 +63,20 @@ struct sim_plan {
     uint32_t nodes;  /* Those that the groups begin with. */
     uint32_t spares; /* Nodes that can be added. */
     uint32_t groups;
-    bool operations;     /* An operator changes the cluster, and the spares join by themselves. */
-    bool mirror;         /* The first group mirrors a source, and there are no other clients. */
-    bool lineages;       /* Disks and hosts come and go, and there are no other clients. */
-    bool names;          /* With `lineages`: the history is that of sim_names.h. */
-    bool archive;        /* The nodes have one, in the store of sim_objects.h. */
-    bool history;        /* Topics change their retention, and are purged. */
-    bool agents;         /* Most clients have one. */
-    bool lmqs;           /* Some plain messages also go to LMQs. */
-    bool priorities;     /* Some have a priority. */
-    bool idempotent;     /* Others go to an idempotent topic. */
-    uint32_t level;      /* featureLevelMax; 0: none. */
-    uint64_t upgrade_us; /* A node that starts after this time does not set it; 0: all do. */
+    bool operations;      /* An operator changes the cluster, and the spares join by themselves. */
+    bool mirror;          /* The first group mirrors a source, and there are no other clients. */
+    bool lineages;        /* Disks and hosts come and go, and there are no other clients. */
+    bool names;           /* With `lineages`: the history is that of sim_names.h. */
+    bool archive;         /* The nodes have one, in the store of sim_objects.h. */
+    bool history;         /* Topics change their retention, and are purged. */
+    bool agents;          /* Most clients have one. */
+    bool lmqs;            /* Some plain messages also go to LMQs. */
+    bool careless;        /* See sim_careless.h. */
+    bool default_timeout; /* Nodes do not set transactionTimeOut. */
+    bool priorities;      /* Some have a priority. */
+    bool idempotent;      /* Others go to an idempotent topic. */
+    uint32_t level;       /* featureLevelMax; 0: none. */
+    uint64_t upgrade_us;  /* A node that starts after this time does not set it; 0: all do. */
     uint32_t racks;
     uint64_t operate_every_us; /* On average. */
     uint32_t nameservers;
@@ -146,6 +148,7 @@ void sim_plan_lighten(struct sim_plan *plan);
 /* Add LMQs, priorities or a held-back feature level to a drawn plan. */
 void sim_plan_draw_lmqs(struct sim_plan *plan);
 void sim_plan_draw_priorities(struct sim_plan *plan);
+void sim_plan_draw_careless(struct sim_plan *plan);
 void sim_plan_draw_level(struct sim_plan *plan, uint32_t level);
 /* transactionRollbackGrace */
 uint32_t sim_plan_grace_ms(const struct sim_plan *plan);

@@ -247,6 +247,9 @@ static void draw_plan(struct sim_plan *plan, const struct sim_run_options *optio
     if (features & SIM_WITH(PRIORITIES)) {
         sim_plan_draw_priorities(plan);
     }
+    if (features & SIM_WITH(CARELESS)) {
+        sim_plan_draw_careless(plan);
+    }
     for (uint32_t level = 1; level <= 4; level++) {
         if (features & SIM_WITH(LEVEL_1) << (level - 1)) {
             sim_plan_draw_level(plan, level);
