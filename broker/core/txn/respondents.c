@@ -303,7 +303,7 @@ static struct census take_census(const struct inquiry *inquiry, const struct cha
     }
     for (const struct membership *member = NULL;
          (member = member_after(inquiry, member)) != NULL;) {
-        if (member->channel == speaker) {
+        if (speaker != NULL && member->channel == speaker) {
             census.speaker = client_of(inquiry, member);
             census.speaker_rank = rank_of(inquiry, member);
         }
