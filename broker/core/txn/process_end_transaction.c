@@ -149,6 +149,9 @@ enum status process_end_transaction(struct broker *broker, struct request *reque
     if (end.decision == DECISION_COMMIT && !end.from_check &&
         dev_fault_drops_commit(&broker->settings->dev_faults, broker->log, end.producer_group,
                                end.half_offset)) {
+        if (broker_leads(broker)) { // A developer should not have to wait longer for the check.
+            take_unknown(broker, request, &end);
+        }
         return STATUS_OK;
     }
     const struct transaction *denied = is_denial(&end) ? find_open(broker, &end) : NULL;
