@@ -1,10 +1,13 @@
 #include "nameserver/nameserver.h"
 
 #include "common/net/tls_config.h"
+#include "common/remoting/codes.h"
 #include "nameserver/nameserver_internal.h"
 #include "nameserver/settings.h"
 
 #include <stdlib.h>
+
+enum { SWEEP_MS = 250 };
 
 static void on_pending(struct listener *listener);
 static void on_command(struct conn *conn, const struct command *command, struct slice frame);
@@ -68,7 +71,10 @@ enum status nameserver_new(const struct nameserver_options *options, struct name
     nameserver->routes = route_table_new();
     uint64_t scan_ms = (uint64_t)config_integer(options->settings, "scanNotActiveBrokerInterval");
     nameserver->scanner.data = nameserver;
-    nameserver->handles_open = 2;
+    nameserver->sweeper.data = nameserver;
+    nameserver->started_ms = clock_monotonic_ms(options->clock);
+    nameserver->handles_open = 3;
+    uv_timer_init(options->loop, &nameserver->sweeper);
     uv_timer_init(options->loop, &nameserver->scanner);
     uv_timer_start(&nameserver->scanner, on_scan, scan_ms, scan_ms);
     log_info(options->log, "nameserver listens", "port=%u version=%s", nameserver->listener.port,
@@ -165,7 +171,9 @@ static void on_pending(struct listener *listener)
 
 static void on_command(struct conn *conn, const struct command *command, struct slice frame)
 {
-    nameserver_serve(conn_context(conn), command, frame);
+    struct connection *connection = conn_context(conn);
+    connection->use = command->code == REQUEST_GET_ROUTEINFO_BY_TOPIC ? connection->use : USE_OTHER;
+    nameserver_serve(connection, command, frame);
 }
 
 static void on_close(struct conn *conn, enum status why)
@@ -186,11 +194,44 @@ static void on_close(struct conn *conn, enum status why)
     finish_if_closed(nameserver);
 }
 
+/* Sends stock clients on to their next nameserver. Each is answered first, since the others may
+ * know no more. Silent connections go too: Java 5 reconnects ahead of its next query, and would
+ * stay. */
+static void on_sweep(uv_timer_t *timer)
+{
+    struct nameserver *nameserver = timer->data;
+    bool knows_leader = route_table_knows_leader(nameserver->routes);
+    LIST_FOREACH(at, &nameserver->connections)
+    {
+        struct connection *connection = CONTAINER_OF(at, struct connection, in_nameserver);
+        if (connection->use == USE_ROUTES_NOTICED && !knows_leader) {
+            conn_close(connection->conn, STATUS_OK);
+        } else if (connection->use != USE_OTHER) {
+            connection->use = knows_leader ? USE_ROUTES : USE_ROUTES_NOTICED;
+        }
+    }
+    if (knows_leader) {
+        log_info(nameserver->options.log, "a leader is known, keeping clients", "");
+        nameserver->sweeping = false;
+        uv_timer_stop(timer);
+    }
+}
+
 static void on_scan(uv_timer_t *timer)
 {
     struct nameserver *nameserver = timer->data;
     size_t before = route_table_broker_count(nameserver->routes);
-    route_table_expire(nameserver->routes, clock_monotonic_ms(nameserver->options.clock));
+    uint64_t now = clock_monotonic_ms(nameserver->options.clock);
+    route_table_expire(nameserver->routes, now);
+    if (!nameserver->sweeping && !route_table_knows_leader(nameserver->routes) &&
+        now - nameserver->started_ms >= LEADERLESS_MS) {
+        log_warn(nameserver->options.log,
+                 "no leader is known, sending clients to other nameservers",
+                 "brokers=%zu; check the network, and namesrvAddr on the nodes",
+                 route_table_broker_count(nameserver->routes));
+        nameserver->sweeping = true;
+        uv_timer_start(&nameserver->sweeper, on_sweep, SWEEP_MS, SWEEP_MS);
+    }
     if (route_table_broker_count(nameserver->routes) != before) {
         log_warn(nameserver->options.log, "broker gone: its registration lapsed", "brokers=%zu",
                  route_table_broker_count(nameserver->routes));
@@ -212,6 +253,7 @@ void nameserver_close(struct nameserver *nameserver, void (*closed)(void *contex
         uv_close((uv_handle_t *)&nameserver->external.tcp, on_handle_closed);
     }
     uv_close((uv_handle_t *)&nameserver->scanner, on_handle_closed);
+    uv_close((uv_handle_t *)&nameserver->sweeper, on_handle_closed);
     LIST_FOREACH(at, &nameserver->connections)
     {
         conn_close(CONTAINER_OF(at, struct connection, in_nameserver)->conn, STATUS_OK);

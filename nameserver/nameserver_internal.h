@@ -10,7 +10,15 @@
 #include "nameserver/nameserver.h"
 #include "nameserver/route_table.h"
 
+/* A stock client asks only for routes, and stays with its nameserver while its connection lasts. */
+enum connection_use {
+    USE_ROUTES,
+    USE_ROUTES_NOTICED, /* The next sweep closes it, if no leader is known by then. */
+    USE_OTHER,
+};
+
 struct connection {
+    enum connection_use use;
     struct list in_nameserver;
     struct nameserver *nameserver;
     struct conn *conn;
@@ -37,6 +45,9 @@ struct nameserver {
     struct listener listener;
     struct listener external; /* Port 0: not open. */
     uv_timer_t scanner;
+    uv_timer_t sweeper; /* Runs while no leader is known. */
+    bool sweeping;
+    uint64_t started_ms;
     struct route_table *routes;
     struct kv_config *kv;
     struct list connections; /* struct connection */

@@ -50,6 +50,12 @@ enum nameserver_access nameserver_access_of(int32_t code)
     return ACCESS_OPEN; // To learn that it is not supported.
 }
 
+static bool asks_about_routes(int32_t code)
+{
+    return nameserver_access_of(code) == ACCESS_OPEN && code != REQUEST_GET_KV_CONFIG &&
+           code != REQUEST_GET_KVLIST_BY_NAMESPACE;
+}
+
 void nameserver_answer(struct nameserver *nameserver, const struct command *command,
                        uint64_t connection_id, enum route_view view, struct command *response)
 {
@@ -77,6 +83,11 @@ void nameserver_answer(struct nameserver *nameserver, const struct command *comm
         response->field_count = 0;
         response_set_status(response, status, response->remark);
         buf_clear(&nameserver->body);
+    }
+    if (!route_table_knows_leader(nameserver->routes) && asks_about_routes(command->code) &&
+        (status == STATUS_OK || status == STATUS_TOPIC_UNKNOWN)) {
+        bool empty = route_table_broker_count(nameserver->routes) == 0;
+        command_add(response, FIELD_DOUBT, slice_text(empty ? DOUBT_EMPTY : DOUBT_LEADERLESS));
     }
     response->body = buf_slice(&nameserver->body);
 }

@@ -49,6 +49,7 @@ enum status nameserver_register_broker(struct request *request)
     }
     command_find(command, FIELD_STABLE_ADDRESS, &registration.stable_address);
     command_find(command, FIELD_EXTERNAL_ADDRESS, &registration.external_address);
+    registration.cut_off = command_find(command, FIELD_CUT_OFF, &(struct slice){0});
     registration.lease_ms = lease_ms > 0 ? (uint64_t)lease_ms : 0;
     registration.drop_absent =
         config_boolean(nameserver->options.settings, "deleteTopicWithBrokerRegistration");

@@ -45,8 +45,13 @@ enum status nameserver_cluster_info(struct request *request)
 {
     struct slice direct;
     bool as_registered = command_find(request->command, FIELD_DIRECT, &direct);
-    route_table_clusters(request->nameserver->routes, as_registered ? VIEW_DIRECT : request->view,
-                         &request->nameserver->body);
+    enum route_view view = as_registered ? VIEW_DIRECT : request->view;
+    if (command_find(request->command, FIELD_SERVING, &(struct slice){0})) {
+        command_add(request->response, FIELD_SERVING, slice_text("true"));
+        route_table_serving(request->nameserver->routes, view, &request->nameserver->body);
+    } else {
+        route_table_clusters(request->nameserver->routes, view, &request->nameserver->body);
+    }
     return STATUS_OK;
 }
 

@@ -5,9 +5,12 @@
 
 enum { SYS_FLAG_UNIT = 1, SYS_FLAG_UNIT_SUB = 2 };
 
+enum listing { LIST_REGISTERED, LIST_SERVING };
+
 static struct broker_data broker_data_of(const struct broker *broker, enum route_view view,
-                                         struct arena *arena);
-static void encode_route(const struct topic *topic, struct slice order_config, struct buf *out);
+                                         enum listing listing, struct arena *arena);
+static void encode_route(const struct route_table *table, const struct topic *topic,
+                         struct slice order_config, struct buf *out);
 static bool topic_passes(const struct topic *topic, enum topic_filter filter, struct slice cluster);
 
 static struct slice shown_address(const struct address *address, enum route_view view)
@@ -20,15 +23,54 @@ static struct slice shown_address(const struct address *address, enum route_view
                                                                                : &address->text);
 }
 
-/* Producers drop the queues of a group without a master, which moves every ordering key. So during
- * an election a follower stands in, if it forwards writes: a raftmq replica, known by registering
- * its client address as its HA address. */
-static void name_acting_master(const struct broker *broker, struct broker_data *data)
+static bool serves(const struct address *address)
+{
+    return address->id == 0 || (route_address_forwards(address) && !address->cut_off);
+}
+
+/* Producers drop the queues of a group without a master, which moves every ordering key. So a
+ * follower that forwards writes stands in, if possible one that hears a leader. NULL: none does.
+ *
+ * If all are cut off, and nobody with a leader has registered since, this nameserver is cut off
+ * with them. Clients may well reach the replica that it has lost. */
+static const struct address *acting_master(const struct route_table *table,
+                                           const struct broker *broker)
 {
     const struct address *first = CONTAINER_OF(broker->addresses.next, struct address, in_broker);
-    if (slice_equals(name_slice(&first->ha_address), name_slice(&first->text))) {
-        data->addresses[0].id = 0;
+    if (!route_address_forwards(first)) {
+        return NULL;
     }
+    LIST_FOREACH(at, &broker->addresses)
+    {
+        if (serves(CONTAINER_OF(at, struct address, in_broker))) {
+            return CONTAINER_OF(at, struct address, in_broker);
+        }
+    }
+    // The replicas of one host do not all notice at once.
+    bool alone = table->contact_ms < first->cut_off_ms + LEADERLESS_MS;
+    return alone && broker->lapsed != NULL ? broker->lapsed : first;
+}
+
+/* `data` has room for one more address. */
+static void name_acting_master(const struct route_table *table, const struct broker *broker,
+                               enum route_view view, struct broker_data *data)
+{
+    const struct address *acting = acting_master(table, broker);
+    if (acting == NULL || data->addresses[0].id == 0) {
+        return;
+    }
+    if (view == VIEW_STABLE && acting->stable.size > 0) {
+        data->addresses[0].id = 0; // The load balancer, which is shown first, chooses.
+        return;
+    }
+    struct slice text = shown_address(acting, view);
+    size_t place = 0;
+    while (place < data->address_count && !slice_equals(data->addresses[place].address, text)) {
+        place++;
+    }
+    data->address_count += place == data->address_count;
+    memmove(data->addresses + 1, data->addresses, place * sizeof *data->addresses);
+    data->addresses[0] = (struct broker_address){0, text};
 }
 
 static bool is_served(const struct topic *topic)
@@ -55,14 +97,15 @@ bool route_table_route(struct route_table *table, enum route_view view, struct s
         buf_clear(&topic->order_config);
         buf_put_slice(&topic->order_config, order_config);
         topic->view = view;
-        encode_route(topic, order_config, &topic->encoded);
+        encode_route(table, topic, order_config, &topic->encoded);
         topic->generation = table->generation;
     }
     *encoded = buf_slice(&topic->encoded);
     return true;
 }
 
-static void encode_route(const struct topic *topic, struct slice order_config, struct buf *out)
+static void encode_route(const struct route_table *table, const struct topic *topic,
+                         struct slice order_config, struct buf *out)
 {
     struct arena arena = {0};
     struct topic_route route = {.order_config = order_config};
@@ -78,8 +121,9 @@ static void encode_route(const struct topic *topic, struct slice order_config, s
         const struct entry *entry = CONTAINER_OF(at, struct entry, in_topic);
         if (entry->broker->address_count > 0) {
             route.brokers[route.broker_count++] =
-                broker_data_of(entry->broker, topic->view, &arena);
-            name_acting_master(entry->broker, &route.brokers[route.broker_count - 1]);
+                broker_data_of(entry->broker, topic->view, LIST_REGISTERED, &arena);
+            name_acting_master(table, entry->broker, topic->view,
+                               &route.brokers[route.broker_count - 1]);
             route.queues[route.queue_count++] = entry->queues;
         }
     }
@@ -88,17 +132,20 @@ static void encode_route(const struct topic *topic, struct slice order_config, s
 }
 
 static struct broker_data broker_data_of(const struct broker *broker, enum route_view view,
-                                         struct arena *arena)
+                                         enum listing listing, struct arena *arena)
 {
     struct broker_data data = {
         .cluster = name_slice(&broker->cluster),
         .name = name_slice(&broker->name),
-        .addresses = arena_array(arena, broker->address_count, sizeof *data.addresses),
+        .addresses = arena_array(arena, broker->address_count + 1, sizeof *data.addresses),
     };
     LIST_FOREACH(at, &broker->addresses)
     {
         const struct address *address = CONTAINER_OF(at, struct address, in_broker);
         struct slice text = shown_address(address, view);
+        if (listing == LIST_SERVING && !serves(address)) {
+            continue;
+        }
         if (data.address_count > 0 && slice_equals(text, data.addresses[0].address)) {
             data.addresses[0].id = 0; // A load balancer, which also serves during an election.
         } else {
@@ -108,7 +155,8 @@ static struct broker_data broker_data_of(const struct broker *broker, enum route
     return data;
 }
 
-void route_table_clusters(const struct route_table *table, enum route_view view, struct buf *out)
+static void encode_clusters(const struct route_table *table, enum route_view view,
+                            enum listing listing, struct buf *out)
 {
     struct arena arena = {0};
     struct cluster_info info = {
@@ -118,11 +166,21 @@ void route_table_clusters(const struct route_table *table, enum route_view view,
     {
         const struct broker *broker = CONTAINER_OF(node, struct broker, node);
         if (broker->address_count > 0) {
-            info.brokers[info.broker_count++] = broker_data_of(broker, view, &arena);
+            info.brokers[info.broker_count++] = broker_data_of(broker, view, listing, &arena);
         }
     }
     cluster_info_encode(&info, out);
     arena_close(&arena);
+}
+
+void route_table_clusters(const struct route_table *table, enum route_view view, struct buf *out)
+{
+    encode_clusters(table, view, LIST_REGISTERED, out);
+}
+
+void route_table_serving(const struct route_table *table, enum route_view view, struct buf *out)
+{
+    encode_clusters(table, view, LIST_SERVING, out);
 }
 
 void route_table_members(const struct route_table *table, enum route_view view,
@@ -134,7 +192,7 @@ void route_table_members(const struct route_table *table, enum route_view view,
         !slice_equals(name_slice(&broker->cluster), cluster)) {
         member_group_encode(NULL, out);
     } else {
-        struct broker_data data = broker_data_of(broker, view, &arena);
+        struct broker_data data = broker_data_of(broker, view, LIST_REGISTERED, &arena);
         member_group_encode(&data, out);
     }
     arena_close(&arena);

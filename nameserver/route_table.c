@@ -78,6 +78,37 @@ static void set_alias(struct route_table *table, struct name *alias, struct slic
     }
 }
 
+static void set_lapsed(struct broker *broker, const struct address *address)
+{
+    free(broker->lapsed);
+    broker->lapsed = NULL;
+    if (address != NULL) {
+        broker->lapsed = mem_alloc(sizeof *address);
+        *broker->lapsed = *address;
+    }
+}
+
+static void note_contact(struct route_table *table, struct address *address, bool cut_off,
+                         uint64_t now_ms)
+{
+    struct broker *broker = address->broker;
+    // Acting masters depend on both, and a route is encoded again at most once for each.
+    table->generation += address->cut_off != cut_off || (!cut_off && table->contact_doubted);
+    table->contact_doubted = cut_off;
+    address->cut_off_ms = address->cut_off ? address->cut_off_ms : now_ms;
+    address->cut_off = cut_off;
+    table->contact_ms = cut_off ? table->contact_ms : now_ms;
+    if (address->id == 0) {
+        table->knows_leader = true;
+        table->led_ms = now_ms;
+    }
+    if (broker->lapsed != NULL &&
+        (address->id == 0 ||
+         slice_equals(name_slice(&broker->lapsed->text), name_slice(&address->text)))) {
+        set_lapsed(broker, NULL);
+    }
+}
+
 enum status route_table_register(struct route_table *table, const struct registration *registration,
                                  uint64_t now_ms)
 {
@@ -107,6 +138,7 @@ enum status route_table_register(struct route_table *table, const struct registr
     if (!name_set(&address->ha_address, registration->ha_address)) {
         (void)name_set(&address->ha_address, (struct slice){0});
     }
+    note_contact(table, address, registration->cut_off && registration->id != 0, now_ms);
     if (registration->id == 0) {
         broker->term = registration->topics.version.state;
         broker->lineage = registration->lineage;
@@ -433,6 +465,7 @@ static void free_broker(struct route_table *table, struct broker *broker)
 {
     drop_entries(table, broker); // They point at it.
     map_remove(&table->brokers, &broker->node);
+    free(broker->lapsed);
     free(broker);
 }
 
@@ -487,13 +520,20 @@ void route_table_expire(struct route_table *table, uint64_t now_ms)
     MAP_FOREACH(node, &table->addresses)
     {
         struct address *address = CONTAINER_OF(node, struct address, node);
-        if (address->expires_ms <= now_ms) {
-            lose_address(table, address);
+        if (address->expires_ms > now_ms) {
+            continue;
         }
+        const struct address *lapsed = address->broker->lapsed;
+        if (route_address_forwards(address) && !address->cut_off &&
+            (lapsed == NULL || lapsed->id != 0)) {
+            set_lapsed(address->broker, address);
+        }
+        lose_address(table, address);
     }
     MAP_FOREACH(node, &table->brokers)
     {
         struct broker *broker = CONTAINER_OF(node, struct broker, node);
+        table->led_ms = has_master(broker) ? now_ms : table->led_ms;
         if (has_master(broker) || now_ms - broker->accepted_ms < BROKER_MEMORY_MS) {
             continue;
         }
@@ -502,6 +542,12 @@ void route_table_expire(struct route_table *table, uint64_t now_ms)
             free_broker(table, broker);
         }
     }
+    table->knows_leader = table->knows_leader && now_ms - table->led_ms < LEADERLESS_MS;
+}
+
+bool route_table_knows_leader(const struct route_table *table)
+{
+    return table->knows_leader;
 }
 
 bool route_table_version(const struct route_table *table, struct slice address,

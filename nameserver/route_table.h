@@ -23,6 +23,7 @@ enum {
     LEASE_DEFAULT_MS = 120 * 1000,
     LEASE_MAX_MS = 3600 * 1000,
     BROKER_MEMORY_MS = 600 * 1000,
+    LEADERLESS_MS = 5000, /* Longer than an election. */
 };
 
 struct route_table;
@@ -55,6 +56,7 @@ struct registration {
     bool changes_only;
     int64_t since;
     bool deleted; /* And others were deleted. */
+    bool cut_off; /* A follower that hears no leader. */
 };
 
 /* Register a broker's address, or renew its lease. Copies.
@@ -120,6 +122,13 @@ bool route_table_route(struct route_table *table, enum route_view view, struct s
 
 /* Appended: the encoded ClusterInfo. */
 void route_table_clusters(const struct route_table *table, enum route_view view, struct buf *out);
+
+/* The same, with only masters and the followers that pass requests on to one. */
+void route_table_serving(const struct route_table *table, enum route_view view, struct buf *out);
+
+/* False if no broker has had a master for LEADERLESS_MS, as of the last route_table_expire(), or
+ * ever. */
+bool route_table_knows_leader(const struct route_table *table);
 
 /* Appended: the encoded member group of a broker, {} if there is none of that name and cluster. */
 void route_table_members(const struct route_table *table, enum route_view view,

@@ -14,6 +14,10 @@ struct route_table {
     struct map topics;    /* By name. */
     size_t entry_count;   /* Of all topics. */
     uint64_t generation;
+    bool knows_leader;
+    uint64_t led_ms;      /* When a broker was last seen to have a master. */
+    uint64_t contact_ms;  /* Of the last registration that was not cut off, */
+    bool contact_doubted; /* and whether one that was has come since. */
 };
 
 struct broker {
@@ -27,6 +31,9 @@ struct broker {
     int64_t lineage;      /* Of that registration. */
     bool pruned;          /* An operator has deleted an entry since its last whole registration. */
     uint64_t accepted_ms; /* Of the last accepted registration of a master. */
+    /* Owned, and in no list: its master whose lease lapsed, or else such a follower. NULL once a
+     * master has registered again. */
+    struct address *lapsed;
 };
 
 struct address {
@@ -43,6 +50,8 @@ struct address {
     uint64_t lease_ms;
     uint64_t expires_ms;
     uint64_t owner;
+    bool cut_off;
+    uint64_t cut_off_ms; /* When it first said so. */
 };
 
 struct topic {
@@ -63,6 +72,12 @@ struct entry {
     struct queue_data queues; /* .broker borrows from the broker. */
     bool kept;                /* Mark while a registration drops what it does not name. */
 };
+
+/* A raftmq replica, known by registering its client address as its HA address. */
+static inline bool route_address_forwards(const struct address *address)
+{
+    return slice_equals(name_slice(&address->ha_address), name_slice(&address->text));
+}
 
 struct broker *route_find_broker(const struct route_table *table, struct slice name);
 struct address *route_find_address(const struct route_table *table, struct slice address);

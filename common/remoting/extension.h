@@ -84,5 +84,14 @@ enum { WITHDRAW_GRACE_MAX_S = 86400 };
 #define FIELD_FAULT "fault"
 /* In REQUEST_GET_BROKER_CLUSTER_INFO: the addresses as registered, on either port. */
 #define FIELD_DIRECT "raftmqDirect"
+/* In the same request: only masters, and followers that pass requests on to one. A nameserver that
+ * complies repeats the field in its response. */
+#define FIELD_SERVING "raftmqServing"
+/* In a follower's registration: it has heard of no leader for longer than an election takes. */
+#define FIELD_CUT_OFF "raftmqCutOff"
+/* In a nameserver's response about routes: another may know better, for one of these reasons. */
+#define FIELD_DOUBT "raftmqDoubt"
+#define DOUBT_EMPTY "empty"
+#define DOUBT_LEADERLESS "leaderless"
 
 #endif

@@ -571,6 +571,51 @@ static void terms_compare_only_within_a_lineage(void **state)
     route_table_free(table);
 }
 
+static void register_follower(struct route_table *table, const char *broker, const char *address,
+                              int64_t id, bool cut_off, uint64_t now_ms)
+{
+    struct registration registration = of(broker, address, id, 1);
+    registration.ha_address = registration.address;
+    registration.cut_off = cut_off;
+    registration.lease_ms = 40000;
+    assert_int_equal(route_table_register(table, &registration, now_ms), STATUS_OK);
+}
+
+static bool routes_to(struct route_table *table, const char *addresses)
+{
+    struct slice encoded;
+    assert_true(route_table_route(table, VIEW_DIRECT, S("T"), (struct slice){0}, &encoded));
+    return contains(encoded, addresses);
+}
+
+static void a_follower_that_is_cut_off_is_the_last_to_stand_in(void **state)
+{
+    (void)state;
+    struct route_table *table = route_table_new();
+    struct buf serving = {0};
+    assert_false(route_table_knows_leader(table));
+    register_follower(table, "a", "h1:1", 0, false, 0);
+    register_follower(table, "a", "h2:1", 2, false, 0);
+    register_follower(table, "a", "h1:1", 1, false, 500);
+    assert_true(routes_to(table, "{\"0\":\"h1:1\",\"2\":\"h2:1\"}"));
+    register_follower(table, "a", "h1:1", 1, true, 1500);
+    assert_true(routes_to(table, "{\"0\":\"h2:1\",\"1\":\"h1:1\"}"));
+    route_table_serving(table, VIEW_DIRECT, &serving);
+    assert_true(contains(buf_slice(&serving), "{\"2\":\"h2:1\"}"));
+    route_table_expire(table, LEADERLESS_MS - 1);
+    assert_true(route_table_knows_leader(table));
+
+    register_follower(table, "a", "h1:1", 1, true, 30000);
+    route_table_expire(table, 40000);
+    assert_false(route_table_knows_leader(table));
+    assert_true(routes_to(table, "{\"0\":\"h2:1\",\"1\":\"h1:1\"}"));
+    // Another group is well, so this one has lost its majority, and the survivor rejects quickly.
+    register_follower(table, "b", "h3:2", 3, false, 41000);
+    assert_true(routes_to(table, "{\"0\":\"h1:1\"}"));
+    buf_close(&serving);
+    route_table_free(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -579,6 +624,7 @@ int main(void)
         cmocka_unit_test(a_route_that_was_deleted_by_hand_returns_with_all_topics),
         cmocka_unit_test(the_largest_cluster_fits),
         cmocka_unit_test(followers_bring_no_topics),
+        cmocka_unit_test(a_follower_that_is_cut_off_is_the_last_to_stand_in),
         cmocka_unit_test(a_newer_term_takes_over_at_once_and_the_deposed_is_refused),
         cmocka_unit_test(a_deposed_leader_cannot_win_a_lapsed_route_back),
         cmocka_unit_test(a_broker_name_is_forgotten_at_last),
