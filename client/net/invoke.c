@@ -9,8 +9,7 @@ struct call {
     struct task task;
     struct raftmq_client *client;
     bool to_nameserver;
-    uint32_t first; /* Of the nameservers that are asked in turn, */
-    uint32_t tried; /* and how many were before this one. */
+    struct nameserver_round round;
     struct host host;
     struct command *request;
     uint64_t timeout_ms;
@@ -85,26 +84,21 @@ static enum status run_and_wait(struct call *call)
     return call->status;
 }
 
-static uint32_t nameserver_of(const struct call *call)
-{
-    return (call->first + call->tried) % call->client->routes.nameserver_count;
-}
-
 static void run_call(struct task *task)
 {
     struct call *call = CONTAINER_OF(task, struct call, task);
     struct raftmq_client *client = call->client;
     enum status status;
     if (call->to_nameserver) {
-        call->first = call->tried == 0 ? client->routes.nameserver : call->first;
-        status = routes_call_nameserver(&client->routes, nameserver_of(call), call->request,
-                                        call->timeout_ms, on_end, call);
+        status = nameserver_round_call(&client->routes, &call->round, call->request,
+                                       call->timeout_ms, on_end, call);
     } else {
         status = connections_call(&client->connections, call->host, call->request, call->timeout_ms,
                                   on_end, call);
     }
     if (status != STATUS_PENDING) {
-        on_end(call, status, NULL);
+        call->status = status;
+        uv_sem_post(&call->done);
     }
 }
 
@@ -112,11 +106,15 @@ static void run_call(struct task *task)
 static void on_end(void *context, enum status status, const struct command *response)
 {
     struct call *call = context;
+    if (call->to_nameserver && status != STATUS_CANCELED &&
+        !nameserver_round_ends(&call->client->routes, &call->round,
+                               status == STATUS_OK ? response : NULL)) {
+        run_call(&call->task);
+        return;
+    }
     call->status = status;
     if (status == STATUS_OK) {
         reply_keep(call->reply, response);
-    } else if (call->to_nameserver) {
-        routes_nameserver_failed(&call->client->routes, nameserver_of(call));
     }
     uv_sem_post(&call->done);
 }
@@ -143,7 +141,6 @@ enum raftmq_status invoke_nameserver(struct raftmq_client *client, struct comman
                                      uint64_t timeout_ms, struct reply *reply,
                                      struct raftmq_error *error)
 {
-    enum status status = STATUS_CONNECT_FAILED;
     struct call call = {
         .client = client,
         .to_nameserver = true,
@@ -151,10 +148,7 @@ enum raftmq_status invoke_nameserver(struct raftmq_client *client, struct comman
         .timeout_ms = client_timeout_ms(client, timeout_ms),
         .reply = reply,
     };
-    for (; call.tried < client->routes.nameserver_count && status != STATUS_OK; call.tried++) {
-        status = run_and_wait(&call);
-    }
-    return error_of_status(error, status);
+    return error_of_status(error, run_and_wait(&call));
 }
 
 static bool among(int32_t code, const int32_t *codes)

@@ -17,7 +17,7 @@ enum raftmq_status invoke_host(struct raftmq_client *client, struct host host,
                                struct command *request, uint64_t timeout_ms, struct reply *reply,
                                struct raftmq_error *error);
 
-/* Call the nameservers, one after the other until one answers. */
+/* Call the nameservers, one after the other until a response counts (nameserver_round.h). */
 enum raftmq_status invoke_nameserver(struct raftmq_client *client, struct command *request,
                                      uint64_t timeout_ms, struct reply *reply,
                                      struct raftmq_error *error);

@@ -109,8 +109,7 @@ static void fetch(struct known_route *route)
 {
     if (!route->fetching) {
         route->fetching = true;
-        route->first = route->routes->nameserver;
-        route->tried = 0;
+        route->round = (struct nameserver_round){0};
         ask(route);
     }
 }
@@ -118,32 +117,26 @@ static void fetch(struct known_route *route)
 /* Ask the next nameserver; when each was tried once, the round is over. */
 static void ask(struct known_route *route)
 {
-    struct routes *routes = route->routes;
-    enum status status = STATUS_CONNECT_FAILED;
-    while (route->tried < routes->nameserver_count) {
-        struct command request;
-        route->asked = (route->first + route->tried++) % routes->nameserver_count;
-        command_init_request(&request, REQUEST_GET_ROUTEINFO_BY_TOPIC, 0);
-        command_add(&request, "topic", name_slice(&route->topic));
-        command_add(&request, "acceptStandardJsonOnly", slice_text("true"));
-        status = routes_call_nameserver(routes, route->asked, &request, NAMESERVER_TIMEOUT_MS,
-                                        on_answer, route);
-        if (status == STATUS_PENDING) {
-            return;
-        }
-        routes_nameserver_failed(routes, route->asked);
+    struct command request;
+    command_init_request(&request, REQUEST_GET_ROUTEINFO_BY_TOPIC, 0);
+    command_add(&request, "topic", name_slice(&route->topic));
+    command_add(&request, "acceptStandardJsonOnly", slice_text("true"));
+    enum status status = nameserver_round_call(route->routes, &route->round, &request,
+                                               NAMESERVER_TIMEOUT_MS, on_answer, route);
+    if (status != STATUS_PENDING) {
+        finish(route, status);
     }
-    finish(route, status);
 }
 
 static void on_answer(void *context, enum status status, const struct command *response)
 {
     struct known_route *route = context;
-    if (status == STATUS_CANCELED) {
-        finish(route, status);
-    } else if (status != STATUS_OK) {
-        routes_nameserver_failed(route->routes, route->asked);
+    if (status != STATUS_CANCELED &&
+        !nameserver_round_ends(route->routes, &route->round,
+                               status == STATUS_OK ? response : NULL)) {
         ask(route);
+    } else if (status != STATUS_OK) {
+        finish(route, status);
     } else if (response->code == RESPONSE_SUCCESS) {
         finish(route, learn(route, response->body));
     } else {
@@ -268,18 +261,4 @@ bool routes_host(const struct routes *routes, struct slice broker, int64_t id, s
         }
     }
     return false;
-}
-
-enum status routes_call_nameserver(struct routes *routes, uint32_t place, struct command *request,
-                                   uint64_t timeout_ms, rpc_cb *cb, void *context)
-{
-    return connections_call(&routes->client->connections, routes->nameservers[place], request,
-                            timeout_ms, cb, context);
-}
-
-void routes_nameserver_failed(struct routes *routes, uint32_t place)
-{
-    if (routes->nameserver == place) {
-        routes->nameserver = (place + 1) % routes->nameserver_count;
-    }
 }

@@ -4,6 +4,7 @@
 #ifndef CLIENT_NET_ROUTES_H
 #define CLIENT_NET_ROUTES_H
 
+#include "client/net/nameserver_round.h"
 #include "client/runtime/alarms.h"
 #include "common/base/check.h"
 #include "common/base/map.h"
@@ -23,9 +24,7 @@ struct known_route {
     struct topic_route route; /* Borrows from body. */
     bool known;               /* A nameserver has given it. */
     bool fetching;
-    uint32_t first;      /* Of the nameservers asked in this round, */
-    uint32_t tried;      /* how many there were, */
-    uint32_t asked;      /* and the last. */
+    struct nameserver_round round;
     uint32_t turn;       /* Publish queues take turns. */
     uint64_t fetched_ms; /* Loop time of the last round's end. */
     struct list waiters; /* struct route_waiter */
@@ -48,7 +47,8 @@ struct routes {
     struct alarm poll;
     struct host nameservers[16];
     uint32_t nameserver_count;
-    uint32_t nameserver; /* The one that calls begin with: none since has found it failing. */
+    uint32_t nameserver;     /* The one that calls begin with: none since has found it failing. */
+    uint64_t shunned_ms[16]; /* Loop time until which each is asked only if none has responded. */
     bool closing;
 };
 
@@ -77,14 +77,5 @@ void routes_refresh(struct routes *routes, struct slice topic);
 
 /* The address with that id of a broker; false if not known. */
 bool routes_host(const struct routes *routes, struct slice broker, int64_t id, struct host *host);
-
-/* Call a nameserver, by its place. Whoever has to find one that answers begins with
- * routes->nameserver, and goes on through all of them. */
-WARN_UNUSED enum status routes_call_nameserver(struct routes *routes, uint32_t place,
-                                               struct command *request, uint64_t timeout_ms,
-                                               rpc_cb *cb, void *context);
-
-/* That one failed: later calls begin with the next, unless they begin with another already. */
-void routes_nameserver_failed(struct routes *routes, uint32_t place);
 
 #endif
