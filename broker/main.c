@@ -42,7 +42,7 @@ static const char usage[] =
     "\n"
     "Environment variables such as RAFTMQ_NODE_ID override the file; options override both.\n"
     "SIGTERM and SIGINT hand over leadership and stop the node. SIGHUP reloads the log level,\n"
-    "the retention settings and the certificates.\n"
+    "namesrvAddr, the retention settings and the certificates.\n"
     "\n"
     "Exit status: 0 stopped, 1 failed to start, 2 usage error, 70 fatal error (a disk, log or\n"
     "store failed, or an address could not be bound during the first start).\n";

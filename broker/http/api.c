@@ -3,6 +3,7 @@
 #include "admin/cluster/brokers.h"
 #include "admin/cluster/configured_tls.h"
 #include "admin/format/output.h"
+#include "broker/core/config/settings_nameservers.h"
 #include "broker/http/endpoints.h"
 #include "broker/http/guard.h"
 #include "common/base/clock.h"
@@ -34,6 +35,7 @@ struct exchange {
     struct buf attempt; /* Its source in api->logins; empty unless it brought a password. */
     struct api_turn turn;
     struct cli cli;
+    char nameservers[NAMESERVERS_MAX * HOST_TEXT_SIZE];
     char messages[MESSAGES_SIZE + 1]; /* What the command wrote for a person. */
 };
 
@@ -41,12 +43,6 @@ void api_init(struct api *api, const struct settings *settings, const struct log
 {
     api->settings = settings;
     api->log = log;
-    api->nameservers = (struct buf){0};
-    for (size_t i = 0; i < settings->nameserver_count; i++) {
-        buf_put_text(&api->nameservers, i == 0 ? "" : ";");
-        host_format(settings->nameservers[i], &api->nameservers);
-    }
-    buf_put_u8(&api->nameservers, 0);
     snprintf(api->cookie, sizeof api->cookie, "raftmq_session_%u", (unsigned)settings->node_id);
     api_turns_init(&api->turns);
     sessions_init(&api->sessions);
@@ -59,7 +55,6 @@ void api_close(struct api *api)
     sessions_close(&api->sessions);
     pthread_mutex_destroy(&api->logins_lock);
     api_turns_close(&api->turns);
-    buf_close(&api->nameservers);
 }
 
 /* --- Parameters and results --------------------------------------------------------------- */
@@ -164,13 +159,26 @@ static bool take_turn(struct exchange *exchange)
                      exchange->turn.searches ? " with other searches" : "");
 }
 
+static const char *list_nameservers(struct exchange *exchange)
+{
+    const struct nameserver_list list = settings_nameservers(exchange->api->settings);
+    char text[HOST_TEXT_SIZE];
+    size_t size = 0;
+    exchange->nameservers[0] = '\0';
+    for (size_t i = 0; i < list.count; i++) {
+        size += (size_t)snprintf(exchange->nameservers + size, sizeof exchange->nameservers - size,
+                                 "%s%s", i == 0 ? "" : ";", host_text(list.hosts[i], text));
+    }
+    return exchange->nameservers;
+}
+
 /* Each request gets a client of its own, so users never share a connection. */
 static bool connect_cluster(struct exchange *exchange, uint32_t timeout_ms)
 {
     struct api *api = exchange->api;
     const struct cli_tls tls = configured_tls(api->settings->config);
     const struct raftmq_client_options options = {
-        .nameservers = (const char *)api->nameservers.data,
+        .nameservers = list_nameservers(exchange),
         .timeout_ms = timeout_ms,
         .worker_threads = 1,
         .tls = tls.on,

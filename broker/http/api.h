@@ -16,7 +16,6 @@
 struct api {
     const struct settings *settings;
     const struct log *log;
-    struct buf nameservers;
     char cookie[32]; /* Its name. Browsers share cookies between the ports of a host. */
     struct api_turns turns;
     struct sessions sessions;

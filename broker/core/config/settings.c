@@ -3,6 +3,7 @@
 #include "broker/core/config/memory_budget.h"
 #include "broker/core/config/settings_addresses.h"
 #include "broker/core/config/settings_archive.h"
+#include "broker/core/config/settings_nameservers.h"
 #include "broker/core/config/settings_record.h"
 #include "broker/core/config/settings_rocketmq.h"
 #include "broker/core/config/settings_security.h"
@@ -184,9 +185,10 @@ void settings_reload(struct settings *settings, const struct settings *fresh)
 #define KEY_NAME(id, level, reload, name, ...) IF_##reload(" " name)
 #define NAME(id, level, reload, type, member, ...) KEY_NAME(id, level, reload, __VA_ARGS__)
 #define COPY(id, level, reload, type, member, ...) IF_##reload(settings->member = fresh->member;)
-    static const char names[] =
-        SETTINGS_TABLE(SETTINGS_IGNORE, SETTINGS_IGNORE, SETTINGS_IGNORE, NAME, KEY_NAME);
-    config_reload(settings->config, fresh->config, names + 1);
+    static const char names[] = "namesrvAddr" SETTINGS_TABLE(SETTINGS_IGNORE, SETTINGS_IGNORE,
+                                                             SETTINGS_IGNORE, NAME, KEY_NAME);
+    size_t skipped = settings_reload_nameservers(settings, fresh) ? 0 : sizeof "namesrvAddr";
+    config_reload(settings->config, fresh->config, names + skipped);
     SETTINGS_TABLE(SETTINGS_IGNORE, SETTINGS_IGNORE, SETTINGS_IGNORE, COPY, SETTINGS_IGNORE)
     settings->log_level = fresh->log_level;
     settings->retention_ms = fresh->retention_ms;

@@ -100,8 +100,10 @@ struct settings {
     uint64_t memory_size;         /* and the host's bytes of memory; 0: not known. */
     int32_t route_withheld;       /* The bits that routePermission lacks. */
     size_t nameserver_count;
-    size_t foreign_nameserver_count; /* They follow the others. */
-    struct host nameservers[NAMESERVERS_MAX];
+    size_t foreign_nameserver_count;          /* They follow the others. */
+    struct host nameservers[NAMESERVERS_MAX]; /* At the start; see settings_nameservers.h. */
+    _Atomic size_t reloaded_count;            /* Private to that module, as the next is. */
+    struct host reloaded_nameservers[NAMESERVERS_MAX];
     /* The configured replicas of this node. The topology may add others and end these. */
     size_t group_count;
     struct group_settings groups[GROUPS_PER_NODE_MAX];
@@ -157,8 +159,8 @@ WARN_UNUSED enum status settings_read(struct settings *settings,
                                       const struct settings_sources *sources,
                                       const struct log *log);
 
-/* Adopt the log level and the retention settings of `fresh`, and warn of every other difference.
- * Main thread, while the groups run. */
+/* Adopt the log level, namesrvAddr and the retention settings of `fresh`, and warn of every other
+ * difference. Main thread, while the groups run. */
 void settings_reload(struct settings *settings, const struct settings *fresh);
 
 void settings_close(struct settings *settings);

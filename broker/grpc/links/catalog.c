@@ -1,5 +1,8 @@
 #include "broker/grpc/links/catalog.h"
+
+#include "broker/core/config/settings_nameservers.h"
 #include "common/remoting/body_route.h"
+#include "common/remoting/extension.h"
 
 #include <stdlib.h>
 
@@ -57,6 +60,13 @@ static struct host reachable(struct host bound)
     return wildcard ? (struct host){.address = LOOPBACK, .port = bound.port} : bound;
 }
 
+static void follow_nameservers(struct catalog *catalog)
+{
+    const struct nameserver_list list = settings_nameservers(catalog->settings);
+    catalog->nameservers.addresses.count = list.count;
+    memcpy(catalog->nameservers.addresses.hosts, list.hosts, sizeof list.hosts);
+}
+
 void catalog_init(struct catalog *catalog, const struct gateway_ports *ports,
                   const struct settings *settings)
 {
@@ -64,8 +74,7 @@ void catalog_init(struct catalog *catalog, const struct gateway_ports *ports,
     catalog->settings = settings;
     struct target *nameservers = &catalog->nameservers;
     nameservers->link = (struct link){.ports = ports, .addresses = &nameservers->addresses};
-    nameservers->addresses.count = settings->nameserver_count;
-    memcpy(nameservers->addresses.hosts, settings->nameservers, sizeof settings->nameservers);
+    follow_nameservers(catalog);
     for (size_t i = 0; i < settings->group_count; i++) {
         const struct group_settings *group = &settings->groups[i];
         struct target *target = add(catalog, &group->name);
@@ -223,7 +232,9 @@ static void on_cluster_info(void *context, enum status status, const struct comm
         catalog->asked = true;
         catalog->ready = catalog->count > 0;
     }
-    if (status == STATUS_TIMED_OUT) {
+    bool doubtful = status == STATUS_OK && catalog->nameservers.addresses.count > 1 &&
+                    command_find(response, FIELD_DOUBT, &(struct slice){0});
+    if (status == STATUS_TIMED_OUT || doubtful) {
         link_on_lost(&catalog->nameservers.link);
     }
     catalog->refresh_ms =
@@ -235,6 +246,7 @@ void catalog_refresh(struct catalog *catalog)
     struct draft draft;
     if (clock_monotonic_ms(catalog->ports->clock) >= catalog->refresh_ms) {
         catalog->refresh_ms = UINT64_MAX;
+        follow_nameservers(catalog);
         draft_init(&draft, REQUEST_GET_BROKER_CLUSTER_INFO);
         link_request(&catalog->nameservers.link, &draft, REFRESH_TIMEOUT_MS, on_cluster_info,
                      catalog);

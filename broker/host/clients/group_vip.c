@@ -1,5 +1,6 @@
 /* The VIP port, two below the client port. Java clients up to 4.4, RocketMQ Dashboard and
  * rocketmq-jms use it by default. It serves the same requests as the client port. */
+#include "broker/core/config/settings_nameservers.h"
 #include "broker/core/config/settings_record.h"
 #include "broker/host/group_internal.h"
 
@@ -39,8 +40,9 @@ static bool is_configured(const struct settings *settings, const struct node_vie
                           uint32_t port)
 {
     bool found = settings->metadata_offset != 0 && is_reserved(settings, view->topology, port);
-    for (size_t i = 0; i < settings->nameserver_count; i++) {
-        found |= settings->nameservers[i].port == port;
+    const struct nameserver_list nameservers = settings_nameservers(settings);
+    for (size_t i = 0; i < nameservers.count; i++) {
+        found |= nameservers.hosts[i].port == port;
     }
     for (size_t i = 0; i < view->plan.count; i++) {
         found |= has_port(&view->plan.replicas[i].group, 0, port);

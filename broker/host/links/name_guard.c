@@ -250,10 +250,8 @@ bool name_guard_admits(struct name_guard *guard, size_t index)
     uint64_t now = clock_monotonic_ms(guard->broker->ports->clock);
     // Clients choose among the nameservers, so the name must be free at all that respond.
     // Those of a mirror's source do not hold up the configured ones.
-    const struct settings *settings = guard->broker->settings;
-    size_t configured = settings->nameserver_count + settings->foreign_nameserver_count;
     bool held_up = false;
-    for (size_t i = 0; i < (index < configured ? configured : NAME_CHECKS_MAX); i++) {
+    for (size_t i = 0; i < (index < NAMESERVERS_MAX ? NAMESERVERS_MAX : NAME_CHECKS_MAX); i++) {
         const struct name_check *check = &guard->checks[i];
         held_up = held_up || check->state == NAME_LISTED || check->state == NAME_TAKEN;
         held_up = held_up || (check->state == NAME_UNKNOWN && !check->tried && now < check->due_ms);

@@ -12,7 +12,7 @@
 #include "broker/host/links/source_route.h"
 #include "common/net/rpc.h"
 
-/* The configured nameservers, and then those of a mirror's source. */
+/* Places for the configured nameservers, and then for those of a mirror's source. */
 enum { NAME_CHECKS_MAX = NAMESERVERS_MAX + MIRROR_NAMESERVERS_MAX };
 
 enum name_state {

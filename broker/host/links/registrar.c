@@ -1,6 +1,7 @@
 #include "broker/host/links/registrar.h"
 
 #include "broker/core/access/access.h"
+#include "broker/core/config/settings_nameservers.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/topic_tables.h"
 #include "broker/core/replication/record_link.h"
@@ -18,6 +19,7 @@
 enum {
     RETRY_MS = 500,
     CONTESTED_PERIOD_MS = 1000,
+    CUT_OFF_TIMEOUTS = 5, /* Election timeouts without a leader; an election takes fewer. */
     REGISTRATION_LEASE_PERIODS = 4, /* A nameserver forgets us after so many missed ones. */
     ASK_TIMEOUT_MS = 1000,
     ASKED_MAX = 10000,
@@ -39,9 +41,12 @@ struct told {
     uint64_t change; /* The number of the first route change that it lacks. */
 };
 
-/* One nameserver. */
+enum link_kind { LINK_UNUSED, LINK_OWN, LINK_FOREIGN };
+
+/* One nameserver. It keeps its place while others come and go. */
 struct link {
     struct registrar *registrar;
+    enum link_kind kind;
     struct host host;
     struct tls *tls; /* NULL: not encrypted. */
     struct conn *conn;
@@ -74,7 +79,8 @@ struct registrar {
     uv_loop_t *loop;
     struct broker *broker;
     struct link links[NAME_CHECKS_MAX];
-    size_t link_count; /* The last ones are the source's. */
+    size_t link_count; /* Those from NAMESERVERS_MAX on are the source's. */
+    struct tls *tls;   /* For namesrvAddr. */
     struct source_route source;
     struct tls *key_tls; /* With the cluster key; NULL: the node has none. */
     bool soon;
@@ -88,7 +94,9 @@ struct registrar {
     struct rpc *rpc;
     struct name_guard guard;
     size_t ask_turn;
-    bool was_leader; /* What the nameservers were told last. */
+    bool was_leader;     /* What the nameservers were told last. */
+    uint64_t contact_ms; /* When this replica last led, or heard a leader. */
+    bool cut_off;
     bool closing;
     size_t open_count;
     void (*on_closed)(void *context);
@@ -117,6 +125,70 @@ static void admit_links(void *context)
     }
 }
 
+static struct link unused_link(struct registrar *registrar)
+{
+    return (struct link){.registrar = registrar, .unreachable = true, .leaving = true};
+}
+
+/* Does nothing while every place is taken, as by links that are closing. */
+static void add_link(struct registrar *registrar, enum link_kind kind, struct host host,
+                     struct tls *tls)
+{
+    for (size_t i = 0; i < NAMESERVERS_MAX; i++) {
+        if (registrar->links[i].kind == LINK_UNUSED) {
+            registrar->links[i] =
+                (struct link){.registrar = registrar, .kind = kind, .host = host, .tls = tls};
+            return;
+        }
+    }
+}
+
+/* The source's links leave out the configured nameservers. */
+static void note_list_change(struct registrar *registrar, struct host host)
+{
+    if (registrar->broker->machine != NULL && source_route_has(registrar->broker, host)) {
+        source_route_outdate(&registrar->source);
+    }
+}
+
+static void add_own_links(struct registrar *registrar)
+{
+    const struct nameserver_list own = settings_nameservers(registrar->broker->settings);
+    for (size_t n = 0; n < own.count; n++) {
+        bool linked = false;
+        for (size_t i = 0; i < NAMESERVERS_MAX; i++) {
+            const struct link *link = &registrar->links[i];
+            linked |= link->kind == LINK_OWN && host_equals(link->host, own.hosts[n]);
+        }
+        if (!linked) {
+            add_link(registrar, LINK_OWN, own.hosts[n], registrar->tls);
+            note_list_change(registrar, own.hosts[n]);
+        }
+    }
+}
+
+/* A nameserver forgets us when the connection closes, so those that remain listed keep theirs. */
+static void follow_reload(struct registrar *registrar)
+{
+    const struct nameserver_list own = settings_nameservers(registrar->broker->settings);
+    for (size_t i = 0; i < NAMESERVERS_MAX; i++) {
+        struct link *link = &registrar->links[i];
+        if (link->kind != LINK_OWN || (!link->leaving && nameserver_list_has(&own, link->host))) {
+            continue;
+        }
+        link->admitted = false;
+        link->unreachable = link->leaving = true;
+        if (link->conn != NULL) {
+            conn_close(link->conn, STATUS_OK);
+        } else {
+            note_list_change(registrar, link->host);
+            name_guard_forget(&registrar->guard, i);
+            *link = unused_link(registrar);
+        }
+    }
+    add_own_links(registrar);
+}
+
 struct registrar *registrar_new(uv_loop_t *loop, struct broker *broker, struct tls *tls,
                                 struct tls *foreign_tls)
 {
@@ -125,6 +197,7 @@ struct registrar *registrar_new(uv_loop_t *loop, struct broker *broker, struct t
     registrar->broker = broker;
     registrar->key_tls = broker->settings->security.key_required ? tls : NULL;
     registrar->soon = true;
+    registrar->contact_ms = clock_monotonic_ms(broker->ports->clock);
     registrar->permission = live_route_permission(&broker->live);
     registrar->rpc = rpc_new(loop, CALLS_MAX);
     registrar->guard = (struct name_guard){.loop = loop,
@@ -133,13 +206,19 @@ struct registrar *registrar_new(uv_loop_t *loop, struct broker *broker, struct t
                                            .on_change = admit_links,
                                            .context = registrar};
     name_guard_init(&registrar->guard);
-    size_t own = broker->settings->nameserver_count;
-    registrar->link_count =
-        broker->group->metadata ? 0 : own + broker->settings->foreign_nameserver_count;
-    for (size_t i = 0; i < registrar->link_count; i++) {
-        registrar->links[i].registrar = registrar;
-        registrar->links[i].host = broker->settings->nameservers[i];
-        registrar->links[i].tls = i < own ? tls : foreign_tls;
+    if (broker->group->metadata) {
+        return registrar;
+    }
+    const struct settings *settings = broker->settings;
+    registrar->tls = tls;
+    registrar->link_count = NAMESERVERS_MAX;
+    for (size_t i = 0; i < NAMESERVERS_MAX; i++) {
+        registrar->links[i] = unused_link(registrar);
+    }
+    add_own_links(registrar);
+    for (size_t i = 0; i < settings->foreign_nameserver_count; i++) {
+        add_link(registrar, LINK_FOREIGN, settings->nameservers[settings->nameserver_count + i],
+                 foreign_tls);
     }
     return registrar;
 }
@@ -224,8 +303,7 @@ static struct link *link_to_ask(struct registrar *registrar, bool foreign)
     for (size_t i = 0; i < registrar->link_count; i++) {
         size_t index = registrar->ask_turn++ % registrar->link_count;
         struct link *link = &registrar->links[index];
-        if (link->conn != NULL && !link->unreachable &&
-            foreign == (index >= registrar->broker->settings->nameserver_count)) {
+        if (link->conn != NULL && !link->unreachable && foreign == (link->kind == LINK_FOREIGN)) {
             return link;
         }
     }
@@ -281,10 +359,25 @@ static void follow_source(struct registrar *registrar)
     for (size_t i = first; i < first + MIRROR_NAMESERVERS_MAX; i++) {
         name_guard_forget(&registrar->guard, i);
         registrar->links[i] = (struct link){.registrar = registrar,
+                                            .kind = LINK_FOREIGN,
                                             .host = registrar->source.hosts[i - first],
                                             .tls = registrar->source.tls};
     }
     registrar->soon = true;
+}
+
+/* Nameservers send no clients to a follower that is cut off. */
+static void follow_contact(struct registrar *registrar, uint64_t now)
+{
+    const struct broker *broker = registrar->broker;
+    const struct member_ports *members = &broker->ports->members;
+    if (broker_leads(broker) || members->hears_leader(members->context)) {
+        registrar->contact_ms = now;
+    }
+    bool cut_off = now - registrar->contact_ms >
+                   CUT_OFF_TIMEOUTS * (uint64_t)broker->group->election_timeout_ms;
+    registrar->soon |= cut_off != registrar->cut_off;
+    registrar->cut_off = cut_off;
 }
 
 void registrar_tick(struct registrar *registrar)
@@ -296,9 +389,16 @@ void registrar_tick(struct registrar *registrar)
            now >= registrar->rest_ms + CONTESTED_PERIOD_MS &&
            now - registrar->registered_ms >= CONTESTED_PERIOD_MS;
     bool away = false;
+    if (!broker->group->metadata) {
+        follow_contact(registrar, now);
+        follow_reload(registrar);
+    }
     follow_source(registrar);
     admit_links(registrar);
     for (size_t i = 0; i < registrar->link_count; i++) {
+        if (registrar->links[i].leaving) {
+            continue;
+        }
         if (registrar->links[i].conn != NULL) {
             name_guard_poll(&registrar->guard, i, registrar->links[i].conn);
         }
@@ -421,6 +521,9 @@ static void registration_open(struct registrar *registrar, struct topic_tables *
     command_add_i64(request, "heartbeatTimeoutMillis",
                     (int64_t)broker->settings->register_period_ms * REGISTRATION_LEASE_PERIODS,
                     &out->texts);
+    if (registrar->cut_off && !broker_leads(broker)) {
+        command_add(request, FIELD_CUT_OFF, slice_text("true"));
+    }
     command_add(request, "enableActingMaster", slice_text("false"));
     command_add(request, "compressed", slice_text("false"));
     command_add(request, "bodyCrc32", slice_text("0"));
@@ -564,6 +667,9 @@ static void register_at(struct registrar *registrar, bool everywhere)
     struct registration whole = {0};
     for (size_t i = 0; i < registrar->link_count; i++) {
         struct link *link = &registrar->links[i];
+        if (link->leaving) {
+            continue;
+        }
         bool connected = link->conn != NULL;
         struct conn *conn = connect_link(link, now);
         if (registrar->bare && source_route_has(broker, link->host)) {

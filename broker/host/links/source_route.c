@@ -1,5 +1,6 @@
 #include "broker/host/links/source_route.h"
 
+#include "broker/core/config/settings_nameservers.h"
 #include "common/base/config.h"
 #include "common/base/config_syntax.h"
 #include "common/net/tls.h"
@@ -20,12 +21,13 @@ bool source_route_is_current(const struct source_route *route, const struct brok
 
 static bool is_configured(const struct settings *settings, struct host host)
 {
-    for (size_t i = 0; i < settings->nameserver_count + settings->foreign_nameserver_count; i++) {
-        if (host_equals(settings->nameservers[i], host)) {
+    const struct nameserver_list own = settings_nameservers(settings);
+    for (size_t i = 0; i < settings->foreign_nameserver_count; i++) {
+        if (host_equals(settings->nameservers[settings->nameserver_count + i], host)) {
             return true;
         }
     }
-    return false;
+    return nameserver_list_has(&own, host);
 }
 
 static bool open_tls(struct source_route *route, const struct broker *broker, struct slice trust)
@@ -66,6 +68,13 @@ void source_route_load(struct source_route *route, const struct broker *broker, 
         }
     }
     body_close(&body);
+}
+
+void source_route_outdate(struct source_route *route)
+{
+    if (route->source.size > 0) {
+        buf_put_u8(&route->source, 0); // Not emptied, which would be current after the finish.
+    }
 }
 
 void source_route_close(struct source_route *route)

@@ -27,6 +27,8 @@ bool source_route_is_current(const struct source_route *route, const struct brok
  * borrowed, unless that is NULL. A failure is logged, and leaves it without nameservers. */
 void source_route_load(struct source_route *route, const struct broker *broker,
                        struct tls *key_tls);
+/* namesrvAddr has gained or lost one of them, so it must be loaded again. */
+void source_route_outdate(struct source_route *route);
 void source_route_close(struct source_route *route);
 
 /* Is this an address of the source, whose route the group may take? */

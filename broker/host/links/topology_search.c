@@ -1,5 +1,6 @@
 #include "broker/host/links/topology_search.h"
 
+#include "broker/core/config/settings_nameservers.h"
 #include "common/remoting/body_route.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -74,8 +75,8 @@ void topology_search_step(struct topology_search *search)
         return;
     }
     struct command request;
-    struct host nameserver =
-        settings->nameservers[search->nameserver_turn++ % settings->nameserver_count];
+    const struct nameserver_list list = settings_nameservers(settings);
+    struct host nameserver = list.hosts[search->nameserver_turn++ % list.count];
     command_init_request(&request, REQUEST_GET_BROKER_CLUSTER_INFO, 0);
     search->waiting = true;
     peer_calls_ask(search->to_nameservers, nameserver, &request, on_cluster_info, search);
