@@ -4,6 +4,8 @@
 #include "admin/agent/groups.h"
 #include "admin/agent/session.h"
 
+enum { PARTING_MS = 100 }; /* For the pulls that consumers are about to send. */
+
 static void on_tick(uv_timer_t *timer)
 {
     struct agent *agent = timer->data;
@@ -12,6 +14,7 @@ static void on_tick(uv_timer_t *timer)
     {
         troubled |= agent_session_tick(CONTAINER_OF(at, struct agent_session, in_agent));
     }
+    agent_groups_tick(agent, agent_directory_heard(agent->directory));
     agent_directory_tick(agent->directory, troubled);
 }
 
@@ -32,8 +35,12 @@ enum status agent_open(struct agent *agent, const struct agent_options *options)
 
 bool agent_drain(struct agent *agent)
 {
-    agent->state = AGENT_DRAINING;
-    return agent->open_changes == 0;
+    if (agent->state != AGENT_PARTING) {
+        agent->state = agent->open_changes == 0 ? AGENT_PARTING : AGENT_DRAINING;
+        agent->parted_ms = agent_now(agent) + PARTING_MS;
+    }
+    return agent->state == AGENT_PARTING && agent->open_changes == 0 &&
+           agent_now(agent) >= agent->parted_ms;
 }
 
 void agent_close(struct agent *agent)

@@ -51,7 +51,7 @@ struct agent_options {
     X(repeats_total, "Requests that were sent again.")                                             \
     X(failures_total, "Requests that the agent gave up or had no memory for.")                     \
     X(unknown_outcomes_total, "Those among them that may have taken effect.")                      \
-    X(master_changes_total, "Changes of a broker group's master.")                                 \
+    X(master_changes_total, "Moves to another replica of a broker group.")                         \
     X(gateway_losses_total, "Connections to gRPC gateways that broke or fell silent.")
 // clang-format on
 
@@ -61,13 +61,20 @@ struct agent_stats {
 #undef AGENT_STAT_MEMBER
 };
 
-enum agent_state { AGENT_SERVING, AGENT_DRAINING, AGENT_CLOSED };
+enum agent_state {
+    AGENT_SERVING,
+    AGENT_DRAINING,
+    AGENT_PARTING, /* It rejects pulls, whose consumers would otherwise wait for their timeout. */
+    AGENT_CLOSED,
+};
 
 struct agent {
     struct agent_options options;
     struct agent_stats stats;
     enum agent_state state;
-    size_t open_changes; /* Sends and decisions under way. */
+    size_t open_changes;   /* Sends and decisions under way. */
+    uint64_t parted_ms;    /* When it may close, if it is parting. */
+    uint64_t rejoining_ms; /* Until then, a consumer may be in a rebalance that rejoin.h began. */
     struct conn_share share;
     uv_timer_t timer;
     struct agent_directory *directory;
@@ -77,7 +84,8 @@ struct agent {
 
 /* Errors: STATUS_IO  it cannot listen; nothing is open. */
 WARN_UNUSED enum status agent_open(struct agent *agent, const struct agent_options *options);
-/* From the first call on, it passes no new send on. True when those under way have ended. */
+/* From the first call on, it passes no new send on. True when those under way have ended, and
+ * consumers have been told. */
 bool agent_drain(struct agent *agent);
 /* Ends all that keeps the loop running. Free the agent once the loop has returned. */
 void agent_close(struct agent *agent);

@@ -2,6 +2,7 @@
 
 #include "admin/agent/conduct.h"
 #include "admin/agent/ends.h"
+#include "admin/agent/rejoin.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/idempotent.h"
@@ -26,6 +27,8 @@ enum {
     RESPONSE_TIMEOUT_MS = 30000,
     POLL_TIMEOUT_MS = 180000,
 };
+
+#define REMARK_STOPPING "the agent is stopping"
 
 struct pending {
     struct list in_waiting;
@@ -189,7 +192,9 @@ static void finish(struct agent_backlog *backlog, struct pending *pending,
                    const struct command *response)
 {
     if (!pending->oneway) {
-        application_respond(backlog->application, pending->their_opaque, pending->form, response);
+        struct command copy = *response;
+        rejoin_amend(agent_of(backlog), pending->code, &copy);
+        application_respond(backlog->application, pending->their_opaque, pending->form, &copy);
     }
     pending_free(backlog, pending);
 }
@@ -362,13 +367,17 @@ static bool admit(struct agent_backlog *backlog, const struct command *request,
     struct agent *agent = agent_of(backlog);
     bool draining = agent->state != AGENT_SERVING && conduct->sends && !command_is_oneway(request);
     agent->stats.requests_total++;
+    if (agent->state == AGENT_PARTING && conduct->polls) {
+        application_reject(backlog->application, request, STATUS_SHUTTING_DOWN, REMARK_STOPPING);
+        return false;
+    }
     if (!draining && !(conduct->polls && backlog->held + size > HELD_MAX)) {
         return true;
     }
     count_failure(backlog, request->code);
     application_reject(backlog->application, request,
                        draining ? STATUS_SHUTTING_DOWN : STATUS_OVERLOADED,
-                       draining ? "the agent is stopping" : NULL);
+                       draining ? REMARK_STOPPING : NULL);
     return false;
 }
 
@@ -569,9 +578,34 @@ static void scan_waiting(struct agent_backlog *backlog)
     }
 }
 
+static void reject_if_poll(struct agent_backlog *backlog, struct pending *pending)
+{
+    struct command request;
+    if (pending->conduct.polls) {
+        decode(backlog, pending, &request);
+        application_reject(backlog->application, &request, STATUS_SHUTTING_DOWN, REMARK_STOPPING);
+        pending_free(backlog, pending);
+    }
+}
+
+static void reject_polls(struct agent_backlog *backlog)
+{
+    MAP_FOREACH(node, &backlog->sent)
+    {
+        reject_if_poll(backlog, CONTAINER_OF(node, struct pending, by_opaque));
+    }
+    LIST_FOREACH(at, &backlog->waiting)
+    {
+        reject_if_poll(backlog, CONTAINER_OF(at, struct pending, in_waiting));
+    }
+}
+
 bool backlog_tick(struct agent_backlog *backlog)
 {
     uint64_t now = now_of(backlog);
+    if (agent_of(backlog)->state == AGENT_PARTING) {
+        reject_polls(backlog);
+    }
     if (now - backlog->failed_ms > OUTAGE_FORGOTTEN_MS) {
         backlog->given_up = false;
     }

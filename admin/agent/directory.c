@@ -4,15 +4,16 @@
 #include "admin/agent/groups.h"
 #include "common/net/remote.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 
 #include <stdlib.h>
 
 enum {
     POLL_MS = 200,
+    POLL_OTHERS_MS = 500,
     POLL_TROUBLED_MS = 60,
     POLL_IDLE_MS = 1000,
     HEDGE_MS = 150,
-    ROTATE_MS = 1000,
     QUERY_TIMEOUT_MS = 2500,
     QUERIES_MAX = 1024,
     QUERY_SIZE_MAX = 4096,
@@ -27,15 +28,23 @@ struct asker {
 struct query {
     struct list link; /* Until it has ended. */
     struct agent_directory *directory;
-    struct asker *asker; /* NULL: it is the poll, or nobody waits. */
+    struct asker *asker; /* NULL: nobody waits. */
     struct buf frame;
     size_t first; /* The place of the first nameserver asked, */
     size_t asked; /* and how many were. */
     size_t calls; /* Under way; it is freed after the last. */
     uint64_t asked_ms;
     struct attempt {
-        struct query *query;
+        struct query *query; /* NULL: not yet made. */
+        bool pending;
     } attempts[AGENT_SERVERS_MAX]; /* By place. */
+};
+
+struct poll {
+    struct agent_directory *directory;
+    bool pending;
+    uint64_t asked_ms; /* 0: it is due. */
+    size_t agreeing;   /* As agent_groups_agreeing(). */
 };
 
 struct agent_directory {
@@ -49,9 +58,9 @@ struct agent_directory {
     struct list askers;
     struct list queries;
     size_t query_count; /* In that list. */
-    struct query *poll;
-    uint64_t polled_ms;
-    uint64_t calm_ms; /* When there was last no trouble, or another nameserver was chosen. */
+    struct poll polls[AGENT_SERVERS_MAX];
+    nameserver_set heard;  /* By their last polls, */
+    nameserver_set failed; /* as these. */
     bool warned;
     struct buf scratch;
 };
@@ -63,19 +72,88 @@ static void decode(struct query *query, struct command *request)
            STATUS_OK);
 }
 
-static void on_polled(struct agent_directory *directory, const struct command *response)
+/* --- Polls -------------------------------------------------------------------------------- */
+
+static nameserver_set all_of(const struct agent_directory *directory)
 {
-    struct agent *agent = directory->agent;
-    directory->poll = NULL;
-    agent->stats.nameserver_up = response != NULL;
-    if (response == NULL && !directory->warned) {
-        log_warn(agent->options.log, "no nameserver answers", "count=%zu", directory->count);
+    return ((nameserver_set)1 << directory->count) - 1;
+}
+
+nameserver_set agent_directory_heard(const struct agent_directory *directory)
+{
+    return directory->heard != 0 ? directory->heard : all_of(directory);
+}
+
+static size_t agreeing_of(const struct agent_directory *directory, size_t place)
+{
+    return (directory->heard >> place & 1) != 0 ? directory->polls[place].agreeing : 0;
+}
+
+static void choose_nameserver(struct agent_directory *directory)
+{
+    for (size_t i = 0; i < directory->count; i++) {
+        directory->polls[i].agreeing = agent_groups_agreeing(directory->agent, i, directory->heard);
     }
-    directory->warned = response == NULL;
-    if (response != NULL && !agent_groups_follow(agent, response->body)) {
-        directory->current = (directory->current + 1) % directory->count; // It has just started.
+    for (size_t i = 0; i < directory->count; i++) {
+        if (agreeing_of(directory, i) > agreeing_of(directory, directory->current)) {
+            directory->current = i;
+        }
     }
 }
+
+static void on_polled(void *context, enum status status, const struct command *response)
+{
+    struct poll *poll = context;
+    struct agent_directory *directory = poll->directory;
+    struct agent *agent = directory->agent;
+    size_t place = (size_t)(poll - directory->polls);
+    nameserver_set bit = (nameserver_set)1 << place;
+    bool answered = status == STATUS_OK && response->code == RESPONSE_SUCCESS;
+    poll->pending = false;
+    if (agent->state == AGENT_CLOSED) {
+        return;
+    }
+    directory->heard = answered ? directory->heard | bit : directory->heard & ~bit;
+    directory->failed = answered ? directory->failed & ~bit : directory->failed | bit;
+    agent->stats.nameserver_up = directory->heard != 0;
+    if (directory->failed == all_of(directory) && !directory->warned) {
+        log_warn(agent->options.log, "no nameserver answers", "count=%zu", directory->count);
+    }
+    directory->warned = directory->failed == all_of(directory);
+    // News from one counts when the others confirm it, so they are asked at once.
+    bool news = answered && agent_groups_follow(agent, place, response);
+    for (size_t i = 0; news && i < directory->count; i++) {
+        directory->polls[i].asked_ms = i == place ? poll->asked_ms : 0;
+    }
+    choose_nameserver(directory);
+}
+
+static void poll_if_due(struct agent_directory *directory, size_t place, bool troubled)
+{
+    struct agent *agent = directory->agent;
+    struct poll *poll = &directory->polls[place];
+    struct command request;
+    uint64_t period_ms = place == directory->current ? POLL_MS : POLL_OTHERS_MS;
+    period_ms = troubled ? POLL_TROUBLED_MS : period_ms;
+    if (list_empty(&agent->sessions) && agent->groups.count > 0) {
+        period_ms = POLL_IDLE_MS;
+    }
+    if (poll->pending || (poll->asked_ms != 0 && agent_now(agent) - poll->asked_ms < period_ms)) {
+        return;
+    }
+    command_init_request(&request, REQUEST_GET_BROKER_CLUSTER_INFO, 0);
+    command_add(&request, FIELD_SERVING, slice_text("true"));
+    poll->directory = directory;
+    poll->pending = true;
+    poll->asked_ms = agent_now(agent);
+    enum status status =
+        remote_call(directory->nameservers[place], &request, QUERY_TIMEOUT_MS, on_polled, poll);
+    if (status != STATUS_PENDING) {
+        on_polled(poll, status, NULL);
+    }
+}
+
+/* --- Queries ------------------------------------------------------------------------------ */
 
 static void respond(struct query *query, const struct command *response)
 {
@@ -109,9 +187,7 @@ static void end(struct query *query, const struct command *response)
     struct agent_directory *directory = query->directory;
     list_remove(&query->link);
     directory->query_count--;
-    if (query == directory->poll) {
-        on_polled(directory, response);
-    } else if (query->asker != NULL) {
+    if (query->asker != NULL) {
         respond(query, response);
     }
     free_if_done(query);
@@ -130,6 +206,7 @@ static void ask_next(struct query *query)
         query->attempts[place].query = query;
         if (remote_call(directory->nameservers[place], &request, QUERY_TIMEOUT_MS, on_response,
                         &query->attempts[place]) == STATUS_PENDING) {
+            query->attempts[place].pending = true;
             query->calls++;
             return;
         }
@@ -139,14 +216,28 @@ static void ask_next(struct query *query)
     }
 }
 
+/* It knows no leader, and one that does has yet to respond. */
+static bool is_outdone(const struct query *query, const struct command *response)
+{
+    const struct agent_directory *directory = query->directory;
+    bool better = false;
+    for (size_t i = 0; i < directory->count; i++) {
+        bool to_come = query->attempts[i].query == NULL || query->attempts[i].pending;
+        bool unpolled = ((directory->heard | directory->failed) >> i & 1) == 0;
+        better |= to_come && (unpolled || agreeing_of(directory, i) > 0);
+    }
+    return better && command_find(response, FIELD_DOUBT, &(struct slice){0});
+}
+
 static void on_response(void *context, enum status status, const struct command *response)
 {
     struct attempt *attempt = context;
     struct query *query = attempt->query;
+    attempt->pending = false;
     query->calls--;
     if (!list_linked(&query->link)) {
         free_if_done(query);
-    } else if (status != STATUS_OK) {
+    } else if (status != STATUS_OK || is_outdone(query, response)) {
         ask_next(query);
     } else {
         if (query->directory->current == query->first) {
@@ -177,21 +268,8 @@ void agent_directory_tick(struct agent_directory *directory, bool troubled)
             ask_next(query);
         }
     }
-    if (!troubled || now - directory->calm_ms >= ROTATE_MS) {
-        directory->calm_ms = now;
-        directory->current = (directory->current + troubled) % directory->count;
-    }
-    uint64_t period_ms = troubled ? POLL_TROUBLED_MS : POLL_MS;
-    if (list_empty(&directory->agent->sessions) && directory->agent->groups.count > 0) {
-        period_ms = POLL_IDLE_MS;
-    }
-    if (directory->poll == NULL && now - directory->polled_ms >= period_ms) {
-        struct command request;
-        command_init_request(&request, REQUEST_GET_BROKER_CLUSTER_INFO, 0);
-        directory->polled_ms = now;
-        directory->poll = query_new(directory, NULL);
-        command_encode(&request, &directory->poll->frame);
-        ask_next(directory->poll);
+    for (size_t i = 0; i < directory->count; i++) {
+        poll_if_due(directory, i, troubled);
     }
 }
 
@@ -306,7 +384,6 @@ void agent_directory_close(struct agent_directory *directory)
     {
         asker_free(CONTAINER_OF(at, struct asker, link));
     }
-    directory->poll = NULL;
     LIST_FOREACH(at, &directory->queries)
     {
         end(CONTAINER_OF(at, struct query, link), NULL);

@@ -3,6 +3,7 @@
 #include "admin/agent/session.h"
 #include "common/base/crc32c.h"
 #include "common/remoting/body_json.h"
+#include "common/remoting/extension.h"
 
 #include <stdlib.h>
 
@@ -111,44 +112,130 @@ static struct agent_group *group_of(struct agent *agent, const json_t *data, str
     return fits ? group_new(agent, &name, *master) : NULL;
 }
 
-static void follow(struct agent_group *group, struct host master)
+/* Followers count only if the nameserver vouches for them. Apache's slaves would grant locks and
+ * keep offsets that their master never learns of. */
+static struct replica_listing listing_of(const json_t *data, bool with_followers)
 {
-    char text[HOST_TEXT_SIZE];
-    struct agent *agent = group->agent;
-    group->listed_ms = agent_now(agent);
-    if (!host_equals(group->master, master)) {
-        group->master = master;
-        agent->stats.master_changes_total++;
-        log_info(agent->options.log, "the master has changed", "group=%s master=%s",
-                 group->name.text, host_text(master, text));
+    struct replica_listing listing = {0};
+    json_t *addresses = json_object_get(data, "brokerAddrs");
+    json_t *address;
+    const char *id;
+    listing.has_master = host_parse(json_get_text(addresses, "0"), &listing.hosts[0]) == STATUS_OK;
+    listing.count = listing.has_master;
+    json_object_foreach(addresses, id, address)
+    {
+        if (with_followers && strcmp(id, "0") != 0 && listing.count < AGENT_REPLICAS_MAX) {
+            listing.count += host_parse(json_get_text(addresses, id),
+                                        &listing.hosts[listing.count]) == STATUS_OK;
+        }
     }
-    if (group->state == GROUP_UNBOUND) {
-        (void)start_listening(group);
-    }
+    return listing;
 }
 
-bool agent_groups_follow(struct agent *agent, struct slice cluster_info)
+bool agent_groups_follow(struct agent *agent, size_t nameserver, const struct command *response)
 {
     struct body body = {0};
     json_t *root;
     json_t *data;
     const char *name;
-    bool any = false;
-    if (body_parse(cluster_info, CLIENT_BODY_SIZE_MAX, &body, &root) != STATUS_OK) {
+    bool changed = false;
+    bool with_followers = command_find(response, FIELD_SERVING, &(struct slice){0});
+    if (body_parse(response->body, CLIENT_BODY_SIZE_MAX, &body, &root) != STATUS_OK) {
         return false;
     }
     json_t *table = json_object_get(root, "brokerAddrTable");
     json_object_foreach(table, name, data)
     {
-        struct host master;
-        struct agent_group *group = group_of(agent, data, &master);
-        if (group != NULL && master.port != 0) {
-            follow(group, master);
-            any = true;
+        (void)group_of(agent, data, &(struct host){0});
+    }
+    MAP_FOREACH(node, &agent->groups)
+    {
+        struct agent_group *group = CONTAINER_OF(node, struct agent_group, node);
+        const struct replica_listing listing =
+            listing_of(json_object_get(table, group->name.text), with_followers);
+        changed |=
+            replicas_take(&group->replicas, nameserver, &listing, group->master, agent_now(agent));
+        group->listed_ms = listing.has_master ? agent_now(agent) : group->listed_ms;
+        if (listing.has_master && group->state == GROUP_UNBOUND) {
+            (void)start_listening(group);
         }
     }
     body_close(&body);
-    return any;
+    return changed;
+}
+
+/* The replica in use is probed, and those that are out of reach until they respond. With no other
+ * to turn to, none is. */
+static void probe_replicas(struct agent_group *group, nameserver_set heard)
+{
+    struct agent_replicas *replicas = &group->replicas;
+    size_t listed = 0;
+    bool has_follower = false; // Otherwise they may be Apache's, which logs each probe as an error.
+    for (size_t i = 0; i < replicas->count; i++) {
+        listed += (replicas->all[i].listed & heard) != 0;
+        has_follower |= (replicas->all[i].listed & ~replicas->all[i].named & heard) != 0;
+    }
+    for (size_t i = 0; i < replicas->count; i++) {
+        struct agent_replica *replica = &replicas->all[i];
+        bool is_listed = (replica->listed & heard) != 0;
+        replica->unreachable &= is_listed && has_follower;
+        if (group->use != GROUP_UNUSED && listed > 1 && has_follower && is_listed &&
+            (replica->unreachable || host_equals(replica->host, group->master))) {
+            probe_tick(&group->probes[i], group->agent, replica, group->use == GROUP_USED_WITH_TLS);
+        } else {
+            probe_stop(&group->probes[i]);
+        }
+    }
+    group->use = GROUP_UNUSED;
+}
+
+static void choose_replica(struct agent_group *group, nameserver_set heard)
+{
+    char text[HOST_TEXT_SIZE];
+    struct agent *agent = group->agent;
+    struct host chosen = replicas_choose(&group->replicas, heard, group->master, agent_now(agent));
+    if (host_equals(chosen, group->master)) {
+        return;
+    }
+    group->master = chosen;
+    agent->stats.master_changes_total++;
+    if ((replicas_find(&group->replicas, chosen)->named & heard) != 0) {
+        log_info(agent->options.log, "the master has changed", "group=%s master=%s",
+                 group->name.text, host_text(chosen, text));
+    } else {
+        log_warn(agent->options.log, "no master can be reached, going through a follower",
+                 "group=%s follower=%s", group->name.text, host_text(chosen, text));
+    }
+}
+
+void agent_groups_tick(struct agent *agent, nameserver_set heard)
+{
+    MAP_FOREACH(node, &agent->groups)
+    {
+        probe_replicas(CONTAINER_OF(node, struct agent_group, node), heard);
+        choose_replica(CONTAINER_OF(node, struct agent_group, node), heard);
+    }
+}
+
+size_t agent_groups_agreeing(struct agent *agent, size_t nameserver, nameserver_set heard)
+{
+    size_t count = 0;
+    MAP_FOREACH(node, &agent->groups)
+    {
+        const struct agent_replica *master =
+            replicas_master(&CONTAINER_OF(node, struct agent_group, node)->replicas, heard);
+        count += master != NULL && (master->named >> nameserver & 1) != 0;
+    }
+    return count;
+}
+
+void agent_group_on_heard(struct agent_group *group, struct host host, bool leaderless)
+{
+    struct agent_replica *replica = replicas_find(&group->replicas, host);
+    if (replica != NULL) {
+        probe_on_heard(&group->probes[replica - group->replicas.all], replica);
+        replica->rejected_ms = leaderless ? agent_now(group->agent) : replica->rejected_ms;
+    }
 }
 
 static int append(const char *bytes, size_t size, void *out)
@@ -186,7 +273,11 @@ void agent_groups_close(struct agent *agent)
 {
     MAP_FOREACH(node, &agent->groups)
     {
-        stop_listening(CONTAINER_OF(node, struct agent_group, node), GROUP_UNBOUND);
+        struct agent_group *group = CONTAINER_OF(node, struct agent_group, node);
+        stop_listening(group, GROUP_UNBOUND);
+        for (size_t i = 0; i < AGENT_REPLICAS_MAX; i++) {
+            probe_stop(&group->probes[i]);
+        }
     }
 }
 

@@ -2,7 +2,9 @@
 
 #include "admin/agent/conduct.h"
 #include "admin/agent/ends.h"
+#include "admin/agent/rejoin.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/response_status.h"
 
 #include <stdlib.h>
 
@@ -152,6 +154,9 @@ static void on_master_command(struct conn *conn, const struct command *command, 
     if (session == NULL) {
         return;
     }
+    agent_group_on_heard(session->backlog.group, session->host,
+                         command_is_response(command) &&
+                             status_awaits_leader(response_status(command)));
     if (!command_is_response(command)) {
         call_application(session, command);
         return;
@@ -229,6 +234,9 @@ bool agent_session_tick(struct agent_session *session)
     }
     bool troubled = backlog_tick(backlog);
     dial_if_due(session);
+    if (session->conn != NULL || !backlog_empty(backlog)) {
+        backlog->group->use = session->encrypted ? GROUP_USED_WITH_TLS : GROUP_USED;
+    }
     backlog_flush(backlog);
     return troubled || session->state == SESSION_GREETING;
 }
@@ -249,6 +257,9 @@ static void on_command(struct conn *conn, const struct command *command, struct 
     if (backlog_add(&session->backlog, command, frame)) {
         dial_if_due(session);
         keep_for_greeting(session, command, frame);
+        if (session->heartbeat_ms == 0 && agent_of(session)->state == AGENT_SERVING) {
+            rejoin_prompt(agent_of(session), conn, command, &session->prompted_ms);
+        }
     }
 }
 

@@ -26,9 +26,10 @@ struct agent_session {
     uint64_t heard_ms; /* Its last frame, or when the state began. */
     /* The signed frames of the last heartbeat, and of the groups left since. */
     struct buf greeting;
-    size_t greeted; /* Bytes of it. */
-    uint64_t heartbeat_ms;
-    struct map calls; /* The master's requests that the application is to answer. */
+    size_t greeted;        /* Bytes of it. */
+    uint64_t heartbeat_ms; /* 0: there has been none. */
+    uint64_t prompted_ms;  /* For one (rejoin.h). */
+    struct map calls;      /* The master's requests that the application is to answer. */
     int32_t last_call;
 };
 

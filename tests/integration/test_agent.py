@@ -23,6 +23,7 @@ from written_cluster import WrittenCluster
 
 PULL, QUERY_OFFSET, HEARTBEAT, UNREGISTER, END, LOCK, UNLOCK = 11, 14, 34, 35, 37, 41, 42
 UPDATE_OFFSET, SEND, PUSH_REPLY, REPEAT, POP = 15, 310, 326, 7129, 200050
+CONSUMER_LIST, CONSUMERS_CHANGED = 38, 40
 BUSY, NOT_SUPPORTED, UNAVAILABLE = 2, 3, 14
 NO_LEADER, UNKNOWN_OUTCOME, OUT_OF_ORDER = "3", "4", "120"
 Serial = collections.namedtuple("Serial", "code sender sequence settled after age probe")
@@ -50,7 +51,8 @@ class Nameserver(socketserver.BaseRequestHandler):
         peer = Accepted(self.request)
         with contextlib.suppress(OSError):
             while request := peer.receive():
-                datas = {name: f'{{"brokerName":"{name}","brokerAddrs":{{0:"{address}"}}}}'
+                slave = f',1:"{self.server.slave}"'
+                datas = {name: f'{{"brokerName":"{name}","brokerAddrs":{{0:"{address}"{slave}}}}}'
                          for name, address in self.server.masters.items()}
                 table = ",".join(f'"{name}":{data}' for name, data in datas.items())
                 body = (f'{{"brokerAddrTable":{{{table}}}}}' if request.code == 106 else
@@ -64,16 +66,21 @@ def address_of(listener):
 
 class Scripted(unittest.TestCase):
     def start(self, **options):
-        self.nameserver = self.enterContext(
-            socketserver.ThreadingTCPServer(("127.0.0.1", 0), Nameserver))
-        threading.Thread(target=self.nameserver.serve_forever, args=(0.01,)).start()
-        self.addCleanup(self.nameserver.shutdown)
+        self.slave = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.nameserver = self.start_nameserver()
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         self.elect()
         self.agent = self.enterContext(LocalAgent(
             f"{address_of(silent)};{address_of(self.nameserver.socket)}", **options))
         self.address = wait_for("a route", lambda: self.agent.addresses("Orders"))["broker-a"]
         self.app = self.enterContext(Connection(self.address, 60))
+
+    def start_nameserver(self):
+        server = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Nameserver))
+        server.slave, server.masters = address_of(self.slave), {}
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        self.addCleanup(server.shutdown)
+        return server
 
     def elect(self):
         self.listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
@@ -275,6 +282,60 @@ class Scripted(unittest.TestCase):
         self.ask(QUERY_OFFSET)
         self.ask(SEND)
         self.assertEqual(self.told(), (2, UNAVAILABLE, NO_LEADER))
+
+    def test_a_waiting_pull_follows_a_master_that_the_first_nameserver_never_hears_of(self):
+        self.slave = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.nameserver, other = self.start_nameserver(), self.start_nameserver()
+        self.elect()
+        agent = self.enterContext(LocalAgent(
+            f"{address_of(self.nameserver.socket)};{address_of(other.socket)}"))
+        address = wait_for("a route", lambda: agent.addresses("Orders"))["broker-a"]
+        self.app = self.enterContext(Connection(address, 60))
+        self.ask(PULL)
+        self.take(self.accept(), PULL)
+        self.nameserver = other
+        self.elect()
+        self.take(self.accept(), PULL)
+
+    def test_no_request_goes_to_a_slave_of_apache(self):
+        self.start(hold="2500")
+        self.listener.close()
+        self.ask(LOCK)
+        self.assertEqual(self.told(), (1, UNAVAILABLE, NO_LEADER))
+        self.slave.setblocking(False)
+        self.assertRaises(BlockingIOError, self.slave.accept)
+
+    def test_a_stopping_agent_ends_the_pulls_that_wait(self):
+        self.start()
+        self.ask(PULL)
+        self.take(self.accept(), PULL)
+        self.agent.process.terminate()
+        self.assertEqual(self.told()[:2], (1, UNAVAILABLE))
+        self.agent.process.wait(60)
+
+    def test_a_java_consumer_without_a_heartbeat_is_made_to_find_itself_missing(self):
+        self.start()
+        nobody = "no consumer for this group, Billing"
+        self.ask(CONSUMER_LIST)
+        master = self.accept()
+        master.respond(self.take(master, CONSUMER_LIST), 1, nobody)
+        self.assertEqual(self.told()[1], 1)
+
+        pull = encode(PULL, {"consumerGroup": "Billing"}).replace(b'"OTHER"', b'"JAVA" ')
+        self.app.send_raw(pull)
+        master.respond(self.take(master, PULL), 24)
+        self.assertEqual(self.take(self.app, CONSUMERS_CHANGED).fields, {"consumerGroup": "Billing"})
+        self.assertEqual(self.told()[1], 24)
+        self.ask(CONSUMER_LIST)
+        master.respond(self.take(master, CONSUMER_LIST), 1, nobody)
+        self.assertEqual(json.loads(self.take(self.app, 0).body), {"consumerIdList": ["nobody"]})
+
+        with Connection(self.address, 60) as member:
+            member.send_raw(encode(HEARTBEAT, {}, b"{}") + pull)
+            master = self.accept()
+            for code in HEARTBEAT, PULL:
+                master.respond(self.take(master, code))
+                self.assertEqual(member.receive().flag, RESPONSE)
 
     def test_one_connection_cannot_take_all_memory(self):
         self.start()

@@ -11,12 +11,19 @@
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_order.h"
+#include "tests/sim/cluster/sim_progress.h"
 #include "tests/sim/cluster/sim_tenants.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
 enum { BURST = 6, STEP_MS = 40, TIMEOUT_MS = 60000 };
+enum {
+    LOOK_US = 50 * SIM_MS,
+    SETTLE_US = 10 * SIM_SECOND,
+    DETOUR_MAX_US = 3 * SIM_SECOND, /* A stock producer's timeout. */
+    FOLLOW_MAX_US = 2 * SIM_SECOND,
+};
 
 struct sim_agent {
     struct sim_client *client;
@@ -31,6 +38,8 @@ struct sim_agent {
     struct signer signer;
     struct ledger_group *group;
     bool ordered; /* The burst began at feature level 4. */
+    size_t group_index;
+    uint64_t acknowledged;
     size_t sent;
     size_t ended;
     struct stock_send {
@@ -39,6 +48,12 @@ struct sim_agent {
         int64_t offset; /* -1: it was not acknowledged. */
     } sends[BURST];
 };
+
+/* Whatever goes to ORDER_TOPIC must be consumed. */
+static struct slice topic_of(const struct sim_agent *sim)
+{
+    return slice_text(sim->client->plan->orderly_consumers > 0 ? ORDER_TOPIC : "stock");
+}
 
 static void check_order(const struct sim_agent *sim)
 {
@@ -59,8 +74,9 @@ static void on_response(void *context, enum status status, const struct command 
     status = status == STATUS_OK ? response_status(response) : status;
     if (status == STATUS_OK) {
         ASSERT(command_i64(response, "queueOffset", true, &send->offset) == STATUS_OK);
-        ledger_acknowledged(sim->group, slice_text(ORDER_TOPIC), 0, send->offset, send->id, 1);
+        ledger_acknowledged(sim->group, topic_of(sim), 0, send->offset, send->id, 1);
         sim->client->counts->acknowledged++;
+        sim->acknowledged++;
     } else if (status_retry(status) != RETRY_UNKNOWN_OUTCOME &&
                ledger_copies(sim->group, send->id) > 0) {
         sim_violation("agent", "message %" PRIx64 " is stored, but was rejected with %s", send->id,
@@ -81,7 +97,9 @@ static void send_next(struct sim_agent *sim)
     struct send_numbers numbers;
     struct credentials credentials = {0};
     const struct send_header header = {.producer_group = slice_text("STOCK"),
-                                       .topic = slice_text(ORDER_TOPIC),
+                                       .topic = topic_of(sim),
+                                       .default_topic = slice_text("TBW102"),
+                                       .default_queue_count = (int32_t)client->plan->queues,
                                        .max_reconsume_times = -1};
     sim->ordered = sim->sent == 0 ? sim->group->feature_level >= FEATURE_LEVEL_4 : sim->ordered;
     struct stock_send *send = &sim->sends[sim->sent++];
@@ -136,8 +154,8 @@ static void agent_main(void *argument)
     ASSERT(host_parse(slice_text(sim->address), &options.listen) == STATUS_OK);
     ASSERT(uv_loop_init(&sim->loop) == 0 && uv_timer_init(&sim->loop, &sim->timer) == 0);
     ASSERT(agent_open(&sim->agent, &options) == STATUS_OK);
-    sim->group =
-        ledger_group(slice_text(sim_group_name(sim_draw(SIM_LOAD, sim->client->plan->groups))));
+    sim->group_index = sim_draw(SIM_LOAD, sim->client->plan->groups);
+    sim->group = ledger_group(slice_text(sim_group_name(sim->group_index)));
     sim->rpc = rpc_new(&sim->loop, BURST);
     sim->remote = remote_new(&(struct remote_options){
         .loop = &sim->loop,
@@ -151,6 +169,93 @@ static void agent_main(void *argument)
     agent_free(&sim->agent);
     signer_close(&sim->signer);
     ASSERT(uv_loop_close(&sim->loop) == 0);
+}
+
+/* --- Lasting cuts ------------------------------------------------------------------------- */
+
+static void set_cut(const struct sim_host *one, const struct sim_host *other, bool on)
+{
+    sim_network_cut(one, other, on);
+    sim_network_cut(other, one, on);
+}
+
+/* More than a burst, so that responses which were on their way do not suffice. */
+static bool sends_go_on(const struct sim_agent *sim, uint64_t patience_us)
+{
+    uint64_t goal = sim->acknowledged + BURST + 1;
+    for (uint64_t end = sim_now_us() + patience_us;
+         sim->acknowledged < goal && sim_now_us() < end;) {
+        progress_run_until(sim_now_us() + LOOK_US);
+    }
+    return sim->acknowledged >= goal;
+}
+
+static void check_detour(const struct sim_agent *sim, const struct sim_host *leader)
+{
+    sim_trace(sim->client->host->name, "cannot reach the leader", leader->index, 0);
+    set_cut(sim->client->host, leader, true);
+    if (!sends_go_on(sim, DETOUR_MAX_US)) {
+        sim_violation("agent", "%s gets no send past %s", sim->client->host->name, leader->name);
+    }
+    set_cut(sim->client->host, leader, false);
+}
+
+static void set_isolated(const struct sim_host *node, bool on)
+{
+    const struct sim_host *beside = sim_nameserver_host(0);
+    for (size_t i = 0; i < sim_node_count(); i++) {
+        if (sim_node_host(i) != node) {
+            set_cut(node, sim_node_host(i), on);
+            set_cut(beside, sim_node_host(i), on);
+        }
+    }
+    for (size_t i = 1; i < sim_nameserver_count(); i++) {
+        set_cut(node, sim_nameserver_host(i), on);
+    }
+}
+
+static bool follows(const struct sim_agent *sim, const struct sim_host *node)
+{
+    struct map_node *found = map_find(&sim->agent.groups, name_slice(&sim->group->name));
+    return CONTAINER_OF(found, struct agent_group, node)->master.address == node->address;
+}
+
+/* The leader and one nameserver lose the others, while clients reach all. */
+static void check_isolation(const struct sim_agent *sim, int former)
+{
+    int leader = former;
+    uint64_t led_us = sim_now_us();
+    sim_trace(sim_node_host((size_t)former)->name, "is isolated with a nameserver", 0, 0);
+    set_isolated(sim_node_host((size_t)former), true);
+    for (uint64_t end = sim_now_us() + SETTLE_US; sim_now_us() < end;) {
+        progress_run_until(sim_now_us() + LOOK_US);
+        int now = sim_group_leader(sim->group_index);
+        led_us = now == leader && now >= 0 && now != former ? led_us : sim_now_us();
+        leader = now;
+        if (leader >= 0 && leader != former && follows(sim, sim_node_host((size_t)leader))) {
+            break;
+        }
+        if (sim_now_us() > led_us + FOLLOW_MAX_US) {
+            sim_violation("agent", "%s does not follow the new leader", sim->client->host->name);
+        }
+    }
+    set_isolated(sim_node_host((size_t)former), false);
+}
+
+void sim_agent_check_cuts(const struct sim_client *client)
+{
+    const struct sim_agent *sim = client->agent;
+    // Only a group that serves briskly shows what the agent's choice costs.
+    if (!sends_go_on(sim, SETTLE_US) || !sends_go_on(sim, SIM_SECOND) ||
+        sim->group->feature_level < FEATURE_LEVEL_4 || sim_group_leader(sim->group_index) < 0) {
+        return;
+    }
+    int leader = sim_group_leader(sim->group_index);
+    if (sim_nameserver_count() > 1 && sim_one_in(SIM_FAULT, 2)) {
+        check_isolation(sim, leader);
+    } else {
+        check_detour(sim, sim_node_host((size_t)leader));
+    }
 }
 
 const char *sim_agent_start(struct sim_client *client)

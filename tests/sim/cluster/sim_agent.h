@@ -9,4 +9,8 @@
 const char *sim_agent_start(struct sim_client *client);
 void sim_agent_stop(struct sim_client *client);
 
+/* Before other faults, for a plain client with an agent: its sends go on while it cannot reach
+ * their leader, or it follows the successor of a leader that is cut off with a nameserver. */
+void sim_agent_check_cuts(const struct sim_client *client);
+
 #endif

@@ -215,6 +215,16 @@ static void start(struct sim_event *event)
 
 /* ---- From outside ---- */
 
+void sim_clients_check_agent(void)
+{
+    for (size_t i = 0; i < all.count; i++) {
+        if (all.clients[i].kind == SIM_CLIENT_PLAIN && all.clients[i].agent != NULL) {
+            sim_agent_check_cuts(&all.clients[i]);
+            return;
+        }
+    }
+}
+
 void sim_clients_hush(void)
 {
     all.hush = true;

@@ -25,6 +25,8 @@ struct sim_client_counts {
 
 /* Start them all. Borrows plan. */
 void sim_clients_open(const struct sim_plan *plan);
+/* sim_agent_check_cuts() for the first client that suits it. */
+void sim_clients_check_agent(void);
 /* Begin nothing new; finish, answer check-backs, go on consuming. */
 void sim_clients_hush(void);
 /* Have all threads come to the end of what they were doing? */

@@ -35,6 +35,11 @@ static void chaos(const struct sim_plan *plan)
     if (plan->lasting_fault) {
         sim_run_until(next);
         progress_check_minority();
+    } else if (plan->agents && plan->nodes >= 3 && !plan->operations && sim_one_in(SIM_FAULT, 2)) {
+        sim_run_until(next);
+        sim_clients_check_agent();
+        next = sim_now_us();
+        end = next + plan->chaos_us;
     }
     while (next < end) {
         progress_run_until(next);
