@@ -172,7 +172,8 @@ static enum channel_place reserved_place(const struct broker *broker, const stru
  * rarely, and a revocation undoes it. */
 static bool is_served_while_behind(const struct processor *processor)
 {
-    return processor->resource == ON_NODE || processor->place == PLACE_BOTH ||
+    bool sends = request_has_trait(processor->code, REQ_SENDS); // Passed on by another group.
+    return (processor->resource == ON_NODE && !sends) || processor->place == PLACE_BOTH ||
            (processor->place == PLACE_HERE &&
             (processor->resource == ON_CLUSTER || processor->resource == ON_QUESTION));
 }
