@@ -34,6 +34,7 @@ LAYERS = [
                              "common/http/"], ["microhttpd.h"]),
     ("broker/grpc/service.", ["common/", "broker/"], ["uv.h"]),
     ("broker/grpc/", BASE + ["common/remoting/", "broker/grpc/", "broker/core/config/settings.h",
+                             "broker/core/config/settings_nameservers.h",
                              "broker/core/produce/recall_handle.h"],
      ["openssl"]),
     ("broker/mirror/service.", ["common/", "broker/"], ["uv.h"]),

@@ -201,6 +201,7 @@ void settings_close(struct settings *settings)
         config_free(settings->config);
         settings->config = NULL;
     }
+    settings_free_nameservers(settings);
     free(settings->listed);
     settings->listed = NULL;
     settings->listed_count = 0;

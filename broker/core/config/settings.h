@@ -102,8 +102,7 @@ struct settings {
     size_t nameserver_count;
     size_t foreign_nameserver_count;          /* They follow the others. */
     struct host nameservers[NAMESERVERS_MAX]; /* At the start; see settings_nameservers.h. */
-    _Atomic size_t reloaded_count;            /* Private to that module, as the next is. */
-    struct host reloaded_nameservers[NAMESERVERS_MAX];
+    struct reloaded_nameservers *_Atomic reloaded_nameservers; /* Owned; may be NULL. */
     /* The configured replicas of this node. The topology may add others and end these. */
     size_t group_count;
     struct group_settings groups[GROUPS_PER_NODE_MAX];

@@ -1,19 +1,21 @@
 #include "broker/core/config/settings_nameservers.h"
 
-#include <pthread.h>
+#include <stdlib.h>
 
-static pthread_mutex_t reload_lock = PTHREAD_MUTEX_INITIALIZER;
+/* Never changed or freed while other threads run, so they read it without a lock. */
+struct reloaded_nameservers {
+    struct nameserver_list list;
+    struct reloaded_nameservers *former;
+};
 
 struct nameserver_list settings_nameservers(const struct settings *settings)
 {
+    const struct reloaded_nameservers *reloaded = settings->reloaded_nameservers;
+    if (reloaded != NULL) {
+        return reloaded->list;
+    }
     struct nameserver_list list = {.count = settings->nameserver_count};
     memcpy(list.hosts, settings->nameservers, list.count * sizeof *list.hosts);
-    if (settings->reloaded_count > 0) { // It never returns to 0.
-        pthread_mutex_lock(&reload_lock);
-        list.count = settings->reloaded_count;
-        memcpy(list.hosts, settings->reloaded_nameservers, sizeof list.hosts);
-        pthread_mutex_unlock(&reload_lock);
-    }
     return list;
 }
 
@@ -36,11 +38,24 @@ bool settings_reload_nameservers(struct settings *settings, const struct setting
         possible &=
             !nameserver_list_has(&list, settings->nameservers[settings->nameserver_count + i]);
     }
-    if (possible) {
-        pthread_mutex_lock(&reload_lock);
-        memcpy(settings->reloaded_nameservers, list.hosts, sizeof list.hosts);
-        settings->reloaded_count = list.count;
-        pthread_mutex_unlock(&reload_lock);
+    const struct nameserver_list before = settings_nameservers(settings);
+    bool same = before.count == list.count;
+    for (size_t i = 0; same && i < list.count; i++) {
+        same = host_equals(before.hosts[i], list.hosts[i]);
+    }
+    if (possible && !same) {
+        struct reloaded_nameservers *reloaded = mem_alloc(sizeof *reloaded);
+        *reloaded = (struct reloaded_nameservers){list, settings->reloaded_nameservers};
+        settings->reloaded_nameservers = reloaded;
     }
     return possible;
+}
+
+void settings_free_nameservers(struct settings *settings)
+{
+    while (settings->reloaded_nameservers != NULL) {
+        struct reloaded_nameservers *last = settings->reloaded_nameservers;
+        settings->reloaded_nameservers = last->former;
+        free(last);
+    }
 }

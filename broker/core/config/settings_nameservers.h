@@ -15,5 +15,7 @@ bool nameserver_list_has(const struct nameserver_list *list, struct host host);
 
 /* Adopts the addresses of `fresh`. False if they need a restart. Main thread. */
 bool settings_reload_nameservers(struct settings *settings, const struct settings *fresh);
+/* For settings_close(). */
+void settings_free_nameservers(struct settings *settings);
 
 #endif
