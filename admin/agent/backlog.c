@@ -459,12 +459,12 @@ static void on_final(struct agent_backlog *backlog, struct pending *pending,
     }
 }
 
-void backlog_on_response(struct agent_backlog *backlog, const struct command *response)
+bool backlog_on_response(struct agent_backlog *backlog, const struct command *response)
 {
     struct map_node *node =
         map_find(&backlog->sent, slice_of(&response->opaque, sizeof response->opaque));
     if (node == NULL) {
-        return;
+        return false;
     }
     struct pending *pending = CONTAINER_OF(node, struct pending, by_opaque);
     enum verdict verdict = verdict_of_response(pending->code, response);
@@ -478,14 +478,14 @@ void backlog_on_response(struct agent_backlog *backlog, const struct command *re
     if (verdict == VERDICT_FINAL ||
         (verdict == VERDICT_SERIAL_TAKEN && !ticket_is_open(&pending->ticket))) {
         on_final(backlog, pending, response);
-        return;
+        return false;
     }
     // It waits for another broker group, and this one's other requests must not wait with it.
     if (verdict == VERDICT_UNKNOWN && passed_on) {
         lane_leave(backlog, pending);
         backlog->pause_ms = now < backlog->pause_ms ? backlog->pause_ms : now + PAUSE_MS;
         on_unknown_outcome(backlog, pending);
-        return;
+        return false;
     }
     be_careful(pending, now + CAREFUL_MS);
     if (verdict == VERDICT_NO_MASTER || verdict == VERDICT_UNKNOWN) {
@@ -507,6 +507,7 @@ void backlog_on_response(struct agent_backlog *backlog, const struct command *re
     } else {
         put_back(backlog, pending);
     }
+    return verdict == VERDICT_NO_MASTER && !passed_on;
 }
 
 void backlog_on_master_lost(struct agent_backlog *backlog, bool heard)

@@ -48,7 +48,8 @@ static inline bool backlog_empty(const struct agent_backlog *backlog)
 bool backlog_add(struct agent_backlog *backlog, const struct command *request, struct slice frame);
 /* Sends what may leave now. */
 void backlog_flush(struct agent_backlog *backlog);
-void backlog_on_response(struct agent_backlog *backlog, const struct command *response);
+/* True if it says that the replica has no master, or is fenced. */
+bool backlog_on_response(struct agent_backlog *backlog, const struct command *response);
 /* `heard`: the master may have read what was sent. */
 void backlog_on_master_lost(struct agent_backlog *backlog, bool heard);
 void backlog_on_application_lost(struct agent_backlog *backlog);

@@ -149,7 +149,7 @@ static void poll_if_due(struct agent_directory *directory, size_t place, bool tr
     enum status status =
         remote_call(directory->nameservers[place], &request, QUERY_TIMEOUT_MS, on_polled, poll);
     if (status != STATUS_PENDING) {
-        on_polled(poll, status, NULL);
+        on_polled(poll, STATUS_CONNECT_FAILED, NULL);
     }
 }
 

@@ -229,12 +229,19 @@ size_t agent_groups_agreeing(struct agent *agent, size_t nameserver, nameserver_
     return count;
 }
 
-void agent_group_on_heard(struct agent_group *group, struct host host, bool leaderless)
+void agent_group_on_heard(struct agent_group *group, struct host host)
 {
     struct agent_replica *replica = replicas_find(&group->replicas, host);
     if (replica != NULL) {
         probe_on_heard(&group->probes[replica - group->replicas.all], replica);
-        replica->rejected_ms = leaderless ? agent_now(group->agent) : replica->rejected_ms;
+    }
+}
+
+void agent_group_on_rejected(struct agent_group *group, struct host host)
+{
+    struct agent_replica *replica = replicas_find(&group->replicas, host);
+    if (replica != NULL) {
+        replica->rejected_ms = agent_now(group->agent);
     }
 }
 

@@ -45,8 +45,9 @@ bool agent_groups_follow(struct agent *agent, size_t nameserver, const struct co
 void agent_groups_tick(struct agent *agent, nameserver_set heard);
 /* Of how many groups this nameserver names the master that most of those heard name. */
 size_t agent_groups_agreeing(struct agent *agent, size_t nameserver, nameserver_set heard);
-/* A frame has come from a replica. `leaderless`: it says that the replica has no leader. */
-void agent_group_on_heard(struct agent_group *group, struct host host, bool leaderless);
+/* A frame has come from a replica; it has rejected a request for want of a master. */
+void agent_group_on_heard(struct agent_group *group, struct host host);
+void agent_group_on_rejected(struct agent_group *group, struct host host);
 /* Appends a TopicRouteData with the agent's addresses. False if it cannot be read. */
 bool agent_groups_rewrite_route(struct agent *agent, struct slice route, struct buf *out);
 

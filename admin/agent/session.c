@@ -4,7 +4,6 @@
 #include "admin/agent/ends.h"
 #include "admin/agent/rejoin.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/response_status.h"
 
 #include <stdlib.h>
 
@@ -154,19 +153,20 @@ static void on_master_command(struct conn *conn, const struct command *command, 
     if (session == NULL) {
         return;
     }
-    agent_group_on_heard(session->backlog.group, session->host,
-                         command_is_response(command) &&
-                             status_awaits_leader(response_status(command)));
+    agent_group_on_heard(session->backlog.group, session->host);
     if (!command_is_response(command)) {
         call_application(session, command);
         return;
     }
     session->heard_ms = agent_now(agent_of(session));
     if (session->state != SESSION_GREETING) {
-        backlog_on_response(&session->backlog, command);
+        if (backlog_on_response(&session->backlog, command)) {
+            agent_group_on_rejected(session->backlog.group, session->host);
+        }
     } else if (verdict_of_response(REQUEST_HEART_BEAT, command) == VERDICT_FINAL) {
         greet(session);
     } else {
+        agent_group_on_rejected(session->backlog.group, session->host);
         hang_up(session, false);
     }
     backlog_flush(&session->backlog);

@@ -15,7 +15,8 @@ from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / name) for name in ("integration", "interop")]
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / name)
+                for name in ("integration", "interop")]
 
 from agent import Agent, java
 from cluster import wait_for

@@ -137,7 +137,7 @@ class MovedNameserver(Site):
             self.app.cli("topic", "describe", "Orders")
             self.app.cli("message", "send", "Orders", "paid")
 
-        for node, broker in zip(self.nodes, self.brokers):
+        for node, broker in zip(self.nodes, self.brokers, strict=True):
             with Path(self.network.directory, node.name, "broker.conf").open("a") as file:
                 file.write(f"namesrvAddr={self.network.namesrv}\n")
             broker.send_signal(signal.SIGHUP)
