@@ -101,6 +101,8 @@ const char *findings_health_remedy(enum health health)
         {HEALTH_ARCHIVE_FAILING, "`raftmq backup status` shows the archive's error."},
         {HEALTH_BACKUP_BEHIND, "Check `raftmq backup status`, the archive's speed, and "
                                "archiveBytesPerSecond."},
+        {HEALTH_UNDER_REPLICATED, "Add a node if need be, and run `raftmq cluster rebalance`. To "
+                                  "keep fewer replicas, give it --replicas."},
         {HEALTH_NAME_TAKEN,
          "Rename the broker group, or stop the other broker and restart the nodes, "
          "or set takeOverRouteFrom."},

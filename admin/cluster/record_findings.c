@@ -1,6 +1,7 @@
 #include "admin/cluster/record_findings.h"
 
 #include "admin/cluster/findings.h"
+#include "admin/cluster/intent_findings.h"
 #include "admin/cluster/operations.h"
 #include "admin/cluster/tolerance.h"
 #include "admin/format/output.h"
@@ -237,6 +238,7 @@ static void describe_groups(const struct record *record, const char *health, jso
             json_t *summary = json_pack("{s:s, s:s}", "state", group_state_name(known->state),
                                         "metadataHealth", health);
             judge_drift(record, group, summary, findings);
+            intent_findings(record->topology, group, findings);
             json_object_set_new(group, "record", summary);
         }
     }
@@ -261,10 +263,32 @@ bool record_findings(const struct cli *cli, json_t *groups, json_t *findings)
             const char *health = judge_record(&quiet, &record, findings);
             degraded |= health_parse(health) == HEALTH_NO_LEADER ||
                         health_parse(health) == HEALTH_REPLICA_DOWN;
+            intent_findings_of_metadata(record.topology, findings);
             describe_groups(&record, health, groups, findings);
         }
         record_close(&record);
     }
     json_decref(seen);
     return degraded;
+}
+
+void record_intent_findings(const struct cli *cli, json_t *groups, json_t *findings)
+{
+    struct cli quiet = cli_quiet(cli);
+    struct record record = {0};
+    size_t i;
+    json_t *group;
+    json_array_foreach(groups, i, group)
+    {
+        struct slice name = slice_text(json_member_word(group, "group"));
+        if (record.topology == NULL || topology_group_named(record.topology, name) == NULL) {
+            record_close(&record);
+            if (!open_through(&quiet, group, &record)) {
+                continue;
+            }
+            (void)record_read(&quiet, &record, 0); // The node's copy may be a second old.
+        }
+        intent_findings(record.topology, group, findings);
+    }
+    record_close(&record);
 }

@@ -8,11 +8,14 @@
 
 /* `groups` is a result of groups_status(). Each one that a record has gets the member "record":
  * {state, metadataHealth} and, if the metadata group responded, {sync, pendingChanges,
- * rejectedChanges}.
+ * rejectedChanges}. It is also judged by intent_findings().
  *
  * Appends to `findings` (findings.h); nothing for a cluster without a record. Those that need no
  * attention have the check "record". True if a metadata group lacks its leader or a voter. Reports
  * no failure. */
 bool record_findings(const struct cli *cli, json_t *groups, json_t *findings);
+
+/* Only intent_findings(), for each group that a record has. Reports no failure. */
+void record_intent_findings(const struct cli *cli, json_t *groups, json_t *findings);
 
 #endif

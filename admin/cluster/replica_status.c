@@ -389,6 +389,11 @@ static json_t *leader_of(const json_t *rows)
     return leader;
 }
 
+const json_t *group_leader_row(const json_t *group)
+{
+    return leader_of(json_object_get(group, "replicas"));
+}
+
 /* Does the leader count the replica at this address among the members? */
 static bool leader_counts(const json_t *leader, const char *address)
 {

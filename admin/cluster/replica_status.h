@@ -38,6 +38,9 @@ enum cli_exit groups_check_access(struct cli *cli, const json_t *groups, enum cl
 /* One replica's row for each node that responded, in a new array by id. */
 json_t *nodes_of_groups(const json_t *groups);
 
+/* The leader's row in a group_status(), borrowed; NULL if there is none. */
+const json_t *group_leader_row(const json_t *group);
+
 /* Of a group or a replica; HEALTH_OTHER for NULL. */
 enum health row_health(const json_t *row);
 

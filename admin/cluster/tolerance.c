@@ -30,6 +30,26 @@ static bool is_voter(const json_t *member)
                               strcmp(json_member_word(member, "membership"), "voter") == 0);
 }
 
+struct node_set replica_voters(const json_t *row)
+{
+    struct node_set voters = {0};
+    size_t i;
+    const json_t *member;
+    json_array_foreach(members_of(row), i, member)
+    {
+        json_int_t id = json_member_number(member, "id");
+        if (id >= 1 && id <= NODE_ID_MAX && is_voter(member)) {
+            node_set_put(&voters, (uint64_t)id, true);
+        }
+    }
+    return voters;
+}
+
+bool replica_declines(const json_t *row, const json_t *leader)
+{
+    return json_is_true(json_object_get(view_of(leader, row), "draining"));
+}
+
 /* A connection outlasts its network by seconds, but a follower gives up its leader at once. */
 static bool reaches(const json_t *from, const json_t *to, const json_t *leader)
 {

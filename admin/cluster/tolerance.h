@@ -3,12 +3,18 @@
 #ifndef ADMIN_CLUSTER_TOLERANCE_H
 #define ADMIN_CLUSTER_TOLERANCE_H
 
+#include "common/remoting/topology.h"
+
 #include <jansson.h>
 #include <stdbool.h>
 
 /* Longer than a link needs to come back after a restart, a drain or an election. */
 enum { RELINK_MS = 1200, RELINK_POLL_MS = 100 };
 
+/* The voters as this replica knows them; none for NULL. */
+struct node_set replica_voters(const json_t *row);
+/* Whether the leader knows it as drained, or as declining leadership for another reason. */
+bool replica_declines(const json_t *row, const json_t *leader);
 /* Whether it is a voter with links to and from the leader. */
 bool replica_follows(const json_t *row, const json_t *leader);
 /* Whether a voter that responds is cut off from the leader, or from a voter that is not. */

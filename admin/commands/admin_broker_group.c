@@ -42,6 +42,12 @@ static json_t *group_row(const struct cli *cli, const struct record *record,
                   group->number, "state", group_state_name(group->state), "nodes",
                   cli->json ? json_incref(nodes) : joined(nodes), "racks",
                   cli->json ? json_incref(racks) : joined(racks), "preferredLeader", group->leader);
+    if (group->intended != 0 && group->state != GROUP_RETIRED) {
+        json_object_set_new(row, "intendedReplicas", json_integer(group->intended));
+    }
+    if (group->pinned != 0) {
+        json_object_set_new(row, "pinnedLeader", json_integer(group->pinned));
+    }
     json_object_update_missing(row, record_group_status(record, group->name.text));
     json_object_del(row, "name");
     if (json_member_number(row, "leaderId") == 0) {

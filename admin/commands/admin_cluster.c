@@ -272,17 +272,19 @@ static enum cli_exit show(struct cli *cli, const struct status_options *options,
         json_decref(groups);
         return CLI_DEGRADED;
     }
+    json_t *findings = json_array();
+    if (options->broker == NULL && options->node == NULL) {
+        code = record_findings(cli, groups, findings) ? CLI_DEGRADED : code;
+        code = record_obstacle_findings(groups, findings) ? CLI_DEGRADED : code;
+    } else {
+        record_intent_findings(cli, groups, findings);
+    }
     size_t i;
     json_t *group;
     json_array_foreach(groups, i, group)
     {
         add_counters(group);
         code = json_is_true(json_object_get(group, "healthy")) ? code : CLI_DEGRADED;
-    }
-    json_t *findings = json_array();
-    if (options->broker == NULL && options->node == NULL) {
-        code = record_findings(cli, groups, findings) ? CLI_DEGRADED : code;
-        code = record_obstacle_findings(groups, findings) ? CLI_DEGRADED : code;
     }
     if (clear && !cli->json) {
         fprintf(cli->out, "\033[H\033[2J");

@@ -222,10 +222,10 @@ static bool examine(struct doctor *doctor, json_t *groups)
     for (size_t i = 0; (address = raftmq_client_nameserver(cli->client, i)) != NULL; i++) {
         check_nameserver(doctor, address, json_array_size(groups));
     }
+    record_findings(cli, groups, doctor->findings);
     for (size_t i = 0; i < json_array_size(groups); i++) {
         check_group(doctor, json_array_get(groups, i));
     }
-    record_findings(cli, groups, doctor->findings);
     record_obstacle_findings(groups, doctor->findings);
     findings_compare(doctor->findings, "version", doctor->versions, "Finish the rolling upgrade.");
     findings_compare(doctor->findings, "settings", doctor->settings,

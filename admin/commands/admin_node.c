@@ -3,6 +3,7 @@
 #include "admin/cluster/fan_out.h"
 #include "admin/cluster/member_change.h"
 #include "admin/cluster/operations.h"
+#include "admin/cluster/record_findings.h"
 #include "admin/cluster/record_nodes.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
@@ -247,6 +248,27 @@ static enum cli_exit await_record(struct cli *cli, const struct broker_data *gro
     return CLI_OK;
 }
 
+static enum cli_exit warn_of_shortfall(struct cli *cli, const struct broker_data *group,
+                                       void *context)
+{
+    (void)context;
+    json_t *groups = json_pack("[o]", group_status(cli, group));
+    json_t *findings = json_array();
+    record_intent_findings(cli, groups, findings);
+    size_t i;
+    const json_t *finding;
+    json_array_foreach(findings, i, finding)
+    {
+        if (json_object_get(finding, "remedy") != NULL) {
+            output_line(cli->out, "warning: %s: %s", json_member_word(finding, "subject"),
+                        json_member_word(finding, "detail"));
+        }
+    }
+    json_decref(findings);
+    json_decref(groups);
+    return CLI_OK;
+}
+
 /* The last step removes a node. */
 static enum cli_exit preview_group(struct cli *cli, const struct broker_data *group, void *context)
 {
@@ -307,6 +329,9 @@ static enum cli_exit run_change(struct cli *cli, const struct node_options *opti
     }
     if (code == CLI_OK && steps[count - 1] == STEP_REMOVE) {
         code = metadata_wait_without(cli, ids[count - 1], options->broker, change.deadline_ms);
+    }
+    if (code == CLI_OK && steps[count - 1] == STEP_REMOVE && !cli->json) {
+        for_groups(cli, options, warn_of_shortfall, NULL);
     }
     if (code == CLI_OK && cli->json) {
         return run_list(cli, options, NULL);

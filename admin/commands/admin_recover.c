@@ -189,15 +189,16 @@ static void print_plan(struct cli *cli, const char *group, json_t *rows, const j
         fprintf(cli->out, "Afterwards, " FORK_NOTICE ".\n");
     }
     print_ahead(cli, rows, chosen);
-    fprintf(cli->out, "%s",
-            strcmp(group, METADATA_GROUP) == 0
-                ? "The other nodes must not serve with the data of this group that they have. "
-                  "Empty its\n"
-                  "directory there before they start. The group then adds members by itself.\n"
-                : "The other nodes must not serve with the data of this group that they have. When "
-                  "all\n"
-                  "groups have a leader again, empty its directory there, start them, and use\n"
-                  "'raftmq node add'.\n");
+    fprintf(
+        cli->out, "%s",
+        strcmp(group, METADATA_GROUP) == 0
+            ? "The other nodes must not serve with the data of this group that they have. "
+              "Empty its\n"
+              "directory there before they start. The group then adds members by itself.\n"
+            : "The other nodes must not serve with the data of this group that they have. When "
+              "all\n"
+              "groups have a leader again, empty its directory there, start them, and use\n"
+              "'raftmq cluster rebalance', or 'raftmq node add' in a cluster without a record.\n");
     if (json_array_size(pending) > 0) {
         fprintf(cli->out,
                 "\nThese transactions are open here. A lost node may have been told their outcome, "

@@ -41,7 +41,8 @@ static bool may_wait(const struct restart *restart)
     return clock_monotonic_ms(clock_system()) < restart->deadline_ms;
 }
 
-/* As `cluster status` judges, except that a restart may be the remedy for the archive. */
+/* As `cluster status` judges, except that a restart may be the remedy for the archive, and that
+ * missing replicas do not return by waiting. */
 static bool is_healthy(struct restart *restart)
 {
     struct brokers brokers;

@@ -38,8 +38,10 @@ struct group_sample {
     uint64_t disk_total;
     uint64_t log_bytes;
     uint64_t feature_level;
+    uint64_t missing_replicas;
     uint64_t log_time_ahead_ms;
     bool leads;
+    bool pinned;
     bool has_leader;
     bool disk_full;
     bool disk_hangs;

@@ -33,7 +33,8 @@
     X(SILENT, "no replica answers", "no replica responds", false)                                  \
     X(ARCHIVE_FAILING, "archive failing", NULL, false)                                             \
     X(BACKUP_BEHIND, "backup behind", NULL, false)                                                 \
-    X(NO_ROUTE, "no route", NULL, false)
+    X(NO_ROUTE, "no route", NULL, false)                                                           \
+    X(UNDER_REPLICATED, "under-replicated", NULL, false)
 
 enum health {
     HEALTH_OTHER, /* A word with a node's id in it, or one of a later release. */

@@ -20,7 +20,7 @@
         " cannot be read")                                                                         \
     SERVED(TRANSFER, 7101, LEADER, ACL_UPDATE, CLUSTER, NOTHING, REQ_IN_RECORD, process_transfer,  \
         "`target` (0: the best)",                                                                  \
-        "Responds once the target leads")                                                          \
+        "Responds once the target leads. It records no pin")                                       \
     SERVED(MEMBER, 7102, LEADER, ACL_UPDATE, CLUSTER, NOTHING, REQ_IN_RECORD, process_member,      \
         "`memberId`, `action` (add, promote, remove)",                                             \
         "Proposes the change; SYSTEM_BUSY means retry")                                            \

@@ -130,6 +130,17 @@ struct host topology_address(const struct topology *topology, int32_t number, st
     return node;
 }
 
+bool topology_member_leaves(const struct topology *topology, int32_t number, uint64_t id)
+{
+    for (size_t i = 0; topology != NULL && i < topology->move_count; i++) {
+        const struct topology_move *move = &topology->moves[i];
+        if (move->group == number && move->phase >= MOVE_HANDING) {
+            return id == (move->phase == MOVE_REVERTING ? move->to : move->from);
+        }
+    }
+    return false;
+}
+
 bool group_state_is_listed(enum group_state state)
 {
     return state == GROUP_ACTIVE || state == GROUP_CLOSING || state == GROUP_DRAINING;

@@ -77,6 +77,9 @@ struct topology_group {
     struct node_set freed;  /* Nodes whose departure has ended. It permits no second deletion. */
     uint8_t leader;         /* The preferred one; 0: none. */
     struct lineage lineage; /* As last adopted; zero: none was reported. */
+    /* What the operator asked for, from feature level 5 on. Read it through group_intent.h. */
+    uint8_t intended; /* Voters; 0: not recorded. */
+    uint8_t pinned;   /* The leader; 0: none. */
 };
 
 enum operation_kind {
@@ -169,6 +172,10 @@ struct host topology_address(const struct topology *topology, int32_t number, st
 
 /* Does any other node hold a replica? */
 bool topology_has_others(const struct topology *topology, uint64_t node);
+
+/* Is a move taking this member out of the group? It would only hand leadership back. The topology
+ * may be NULL. */
+bool topology_member_leaves(const struct topology *topology, int32_t number, uint64_t id);
 
 /* Whether clients should find the group in routes. */
 bool group_state_is_listed(enum group_state state);

@@ -89,6 +89,12 @@ static void put_group(struct json_writer *json, const struct topology_group *gro
         put_set(json, "freed", &group->freed);
     }
     json_member_int(json, "preferredLeader", group->leader);
+    if (group->intended != 0) {
+        json_member_int(json, "intendedReplicas", group->intended);
+    }
+    if (group->pinned != 0) {
+        json_member_int(json, "pinnedLeader", group->pinned);
+    }
     if (group->lineage.change != 0 || group->lineage.epoch != 0) {
         char id[24];
         snprintf(id, sizeof id, "%" PRIu64, group->lineage.id);
@@ -284,6 +290,10 @@ static void get_group(struct reader *reader, const json_t *object)
     get_set(reader, json_object_get(object, "left"), &group->left);
     get_set(reader, json_object_get(object, "freed"), &group->freed);
     group->leader = known_node(reader, json_get_i64(object, "preferredLeader", -1));
+    group->pinned = known_node(reader, json_get_i64(object, "pinnedLeader", 0));
+    if (json_object_get(object, "intendedReplicas") != NULL) {
+        group->intended = (uint8_t)get_number(reader, object, "intendedReplicas", 1, MEMBERS_MAX);
+    }
     if (json_object_get(object, "lineage") != NULL) {
         group->lineage.id = get_count(reader, object, "lineage");
         group->lineage.epoch =

@@ -74,7 +74,7 @@ class Chaos:
 
     def move_leader(self):
         group = self.chance.choice(self.groups)
-        self.demo.cli("leader", "transfer", group)
+        self.demo.cli("leader", "transfer", group, "--temporary")
         self.tell("leader moved", f"moved the leadership of {group}")
 
     def drain_node(self):

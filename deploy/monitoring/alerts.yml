@@ -30,6 +30,13 @@ groups:
         annotations:
           summary: "The leader of {{ $labels.node_id }} cannot reach node {{ $labels.follower }}."
 
+      - alert: RaftmqReplicasMissing
+        expr: max by (cluster, node_id) (raftmq_replicas_missing) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node_id }} has fewer replicas than intended. Run raftmq cluster rebalance."
+
       - alert: RaftmqReplicaLagging
         expr: max by (cluster, node_id, follower) (raftmq_replica_lag_entries) > 10000
         for: 5m

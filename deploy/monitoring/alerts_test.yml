@@ -223,6 +223,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'raftmq_replicas_missing{cluster="c",node_id="broker-a",member="1"}'
+        values: 0x9 1x30
+    alert_rule_test:
+      - {alertname: RaftmqReplicasMissing, eval_time: 14m, exp_alerts: []}
+      - alertname: RaftmqReplicasMissing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: "c", node_id: "broker-a"}
+            exp_annotations:
+              summary: "broker-a has fewer replicas than intended. Run raftmq cluster rebalance."
+
+  - interval: 1m
+    input_series:
       - series: 'raftmq_name_taken{cluster="c",node_id="broker-a",member="1"}'
         values: 0x9 1x30
     alert_rule_test:

@@ -107,6 +107,7 @@ class Cli(OneCluster):
         before = {row["group"]: row["leader"] for row in self.json("leader", "show")}
         self.assertEqual(len(set(before.values())), 3)
         self.run_cli("leader", "transfer", "broker-c")
+        self.run_cli("leader", "transfer", "broker-c", "--undo")
         self.cluster.wait_ready()  # The balancer brings it back.
 
     def test_transactions(self):

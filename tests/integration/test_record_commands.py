@@ -101,7 +101,7 @@ class RecordCommands(unittest.TestCase):
             cluster.cli(*recover, METADATA_GROUP)
             wait_for("the record to follow", lambda: [
                 row["nodes"] for row in listed(cluster).values()] == [[1], [1]])
-            cluster.cli("cluster", "status")
+            self.assertIn("1 of 3 replicas", cluster.cli("cluster", "status", expect=5))
             if LONG:
                 self.bring_back(cluster)
 
@@ -228,6 +228,7 @@ class RecordCommands(unittest.TestCase):
             self.assertEqual(listed(cluster)["broker-b"]["state"], "active")
             cluster.cli_when_well("node", "remove", "3")
             self.assertEqual(listed(cluster)[METADATA_GROUP]["nodes"], [1, 2])
+            cluster.cli("cluster", "rebalance", "--replicas", "2")
             cluster.stop(3)
             cluster.cli("cluster", "status")
 

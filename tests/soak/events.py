@@ -49,7 +49,8 @@ class Events:
     def lead(self, group: str, node: int) -> None:
         self.say(f"  node {node} is to lead {group}")
         if self.site.groups()[group].get("leaderId") != node:
-            self.site.cli_when_well("leader", "transfer", group, "--member", str(node))
+            self.site.cli_when_well("leader", "transfer", group, "--member", str(node),
+                                    "--temporary")
 
     def kill(self) -> None:
         node = self.leading_victim()

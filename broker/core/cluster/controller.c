@@ -127,6 +127,7 @@ enum status controller_refresh(struct controller *controller)
         controller->sightings.began_ms = now; // This process stood still.
     }
     sightings_advance(&controller->sightings, now);
+    controller->sightings.level = machine_feature_level(broker->machine);
     load(controller);
     return STATUS_OK;
 }

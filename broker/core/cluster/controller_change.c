@@ -20,6 +20,7 @@ static const char *const actions[] = {
     [CHANGE_JOIN] = "join",           [CHANGE_DECOMMISSION] = "decommission",
     [CHANGE_ADD_GROUP] = "add-group", [CHANGE_RETIRE_GROUP] = "retire-group",
     [CHANGE_MOVE] = "move",           [CHANGE_REBALANCE] = "rebalance",
+    [CHANGE_PIN] = "pin-leader",      [CHANGE_UNPIN] = "unpin-leader",
     [CHANGE_CANCEL] = "cancel",
 };
 
@@ -90,8 +91,8 @@ static bool read_change(struct request *request, struct change *change)
     }
     if (action > CHANGE_CANCEL) {
         request_fail(request, STATUS_INVALID_ARGUMENT,
-                     "action must be join, decommission, add-group, retire-group, move, rebalance "
-                     "or cancel");
+                     "action must be join, decommission, add-group, retire-group, move, rebalance, "
+                     "pin-leader, unpin-leader or cancel");
         return false;
     }
     *change = (struct change){.action = (enum change_action)action,
@@ -260,7 +261,9 @@ enum status controller_change(struct controller *controller, struct request *req
     if (!read_change(request, &change)) {
         return STATUS_INVALID_ARGUMENT;
     }
-    if (controller->proposing || !controller_rules(controller) || !has_heard_enough(controller) ||
+    bool places = change.action != CHANGE_PIN && change.action != CHANGE_UNPIN;
+    if (controller->proposing || !controller_rules(controller) ||
+        (places && !has_heard_enough(controller)) ||
         driver_has_members_to_adopt(controller->topology, &controller->sightings)) {
         return request_fail(request, STATUS_BUSY, "the cluster record is being updated; try again");
     }

@@ -155,6 +155,7 @@ enum status controller_status(struct controller *controller, struct request *req
     json_raw(&json, machine_item_find(controller->broker->machine, item_key_slice(&key))->value);
     json_member_int(&json, "leaderId", (int64_t)controller->broker->self->id);
     json_member_bool(&json, "settled", sightings_settled(&controller->sightings));
+    json_member_int(&json, "featureLevel", controller->sightings.level);
     put_nodes(&json, controller);
     json_key(&json, "groups");
     json_begin(&json, '[');

@@ -350,6 +350,7 @@ bool driver_step(struct topology *topology, struct sightings *sightings, uint64_
         }
     }
     driver_revoke_departures(&driving);
+    driver_keep_intents(&driving);
     if (driving.changed) {
         topology->revision++;
         placement_balance_leaders(topology);

@@ -32,6 +32,13 @@ void driver_end_departures(struct driving *driving);
 /* Last in a step: a node that is a member again has none. */
 void driver_revoke_departures(struct driving *driving);
 
+/* driver_intent.c */
+/* Records replica counts that are not known yet, and ends pins to nodes that have left. */
+void driver_keep_intents(struct driving *driving);
+/* For a move that this report shows to be complete. The operation may be NULL. */
+void driver_note_resize(struct topology_group *group, const struct topology_operation *operation,
+                        const struct topology_move *move, const struct group_report *report);
+
 /* driver_moves.c */
 void driver_advance_moves(struct driving *driving);
 /* The group's move that has begun; NULL if there is none. */

@@ -165,7 +165,11 @@ static enum outcome copy(struct moving *moving)
     if (report->changing || !node_set_has(&report->voters, moving->move->to)) {
         return wait_for_node(moving, moving->move->to, "copy");
     }
-    return moving->move->from == 0 ? ENDED : enter(moving, MOVE_HANDING);
+    if (moving->move->from != 0) {
+        return enter(moving, MOVE_HANDING);
+    }
+    driver_note_resize(moving->group, moving->operation, moving->move, report);
+    return ENDED;
 }
 
 /* Clients keep the address of a former leader until they refresh their routes. */
@@ -211,6 +215,9 @@ static enum outcome release(struct moving *moving, unsigned id)
     node_set_put(&moving->group->placed, id, false);
     node_set_put(&moving->group->left, id, true);
     driver_depart(moving->driving, moving->group, id, report);
+    if (moving->move->phase == MOVE_REMOVING) {
+        driver_note_resize(moving->group, moving->operation, moving->move, report);
+    }
     return ENDED;
 }
 

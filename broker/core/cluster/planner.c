@@ -70,6 +70,10 @@ bool plan_move(struct planning *planning, struct topology_group *group, unsigned
                   "%s would be on fewer racks, with two replicas on rack %s.", group->name.text,
                   topology->nodes[to].rack);
     }
+    if (from != 0 && from == group->pinned) {
+        plan_note(planning, NOTE_STEP, "The pin of %s's leadership to node %u ends.",
+                  group->name.text, from);
+    }
     topology->moves[topology->move_count++] =
         (struct topology_move){.operation = planning->operation->id,
                                .group = group->number,
@@ -531,13 +535,21 @@ static void plan_all_moves(struct planning *planning)
     if (follows_running(planning, KIND_REBALANCE, 0) || !begin(planning, KIND_REBALANCE, 0)) {
         return;
     }
-    plan_rebalance(planning);
+    bool resized = plan_rebalance(planning);
     planning->operation->force = planning->plan->warnings > 0;
-    if (planning->operation->moves_total == 0) {
+    if (planning->operation->moves_total == 0 && !resized && planning->plan->blockers == 0) {
         planning->plan->operation = 0;
         planning->plan->changed = false;
         plan_note(planning, NOTE_STEP,
                   "The replicas are balanced, and leaders follow by themselves.");
+    }
+    for (size_t i = 1; i < planning->topology->group_count; i++) {
+        const struct topology_group *group = &planning->projected->groups[i];
+        if (node_set_has(&group->replicas, group->pinned)) {
+            plan_note(planning, NOTE_STEP,
+                      "%s stays pinned to node %u until `raftmq leader transfer %s --undo`.",
+                      group->name.text, group->pinned, group->name.text);
+        }
     }
 }
 
@@ -569,9 +581,14 @@ void plan_change(struct topology *topology, const struct sightings *sightings,
                  const struct change *change, struct plan *plan)
 {
     static void (*const planners[])(struct planning * planning) = {
-        [CHANGE_JOIN] = plan_join,           [CHANGE_DECOMMISSION] = plan_decommission,
-        [CHANGE_ADD_GROUP] = plan_add_group, [CHANGE_RETIRE_GROUP] = plan_retire_group,
-        [CHANGE_MOVE] = plan_one_move,       [CHANGE_REBALANCE] = plan_all_moves,
+        [CHANGE_JOIN] = plan_join,
+        [CHANGE_DECOMMISSION] = plan_decommission,
+        [CHANGE_ADD_GROUP] = plan_add_group,
+        [CHANGE_RETIRE_GROUP] = plan_retire_group,
+        [CHANGE_MOVE] = plan_one_move,
+        [CHANGE_REBALANCE] = plan_all_moves,
+        [CHANGE_PIN] = plan_pin,
+        [CHANGE_UNPIN] = plan_unpin,
         [CHANGE_CANCEL] = plan_cancel,
     };
     ASSERT(change->node <= NODE_ID_MAX && change->to <= NODE_ID_MAX);

@@ -19,16 +19,18 @@ enum change_action {
     CHANGE_RETIRE_GROUP,
     CHANGE_MOVE,
     CHANGE_REBALANCE,
+    CHANGE_PIN,
+    CHANGE_UNPIN,
     CHANGE_CANCEL,
 };
 
 struct change {
     enum change_action action;
     struct slice group;
-    unsigned node; /* To join (0: any free id), to decommission, or a move's source. */
+    unsigned node; /* To join (0: any free id), to decommission, to pin to, or a move's source. */
     unsigned to;
     struct node_set nodes; /* Of a new group; empty: the planner chooses. */
-    unsigned replicas;     /* 0: the usual number, or for a rebalance as they are. */
+    unsigned replicas;     /* 0: the usual number, or for a rebalance the intended one. */
     uint32_t operation;
     struct topology_node joiner;
     uint32_t grace_ms;

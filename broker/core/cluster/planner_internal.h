@@ -19,7 +19,12 @@ void plan_note(struct planning *planning, enum note_kind kind, const char *forma
  * tolerance. False if there is no room for it. */
 bool plan_move(struct planning *planning, struct topology_group *group, unsigned from, unsigned to);
 
-/* planner_rebalance.c: appends moves. */
-void plan_rebalance(struct planning *planning);
+/* planner_rebalance.c: appends moves. True if it changed a group's intended count. */
+bool plan_rebalance(struct planning *planning);
+
+/* planner_pins.c */
+void plan_pin(struct planning *planning);
+/* Of all groups, if the change names none. */
+void plan_unpin(struct planning *planning);
 
 #endif

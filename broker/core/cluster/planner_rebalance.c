@@ -1,6 +1,9 @@
 /* A rebalance: first the replica counts, then the racks, then the load. */
 #include "broker/core/cluster/placement.h"
 #include "broker/core/cluster/planner_internal.h"
+#include "common/remoting/group_intent.h"
+
+#include <stdio.h>
 
 static bool is_movable(const struct planning *planning, const struct topology_group *group)
 {
@@ -9,7 +12,7 @@ static bool is_movable(const struct planning *planning, const struct topology_gr
 }
 
 /* The replica that the group misses least: one that is down, shares a rack, or is on a busy node.
- */
+ * A pinned leader is the last. */
 static unsigned most_expendable(const struct planning *planning, const struct topology_group *group)
 {
     const struct topology *projected = planning->projected;
@@ -19,8 +22,8 @@ static unsigned most_expendable(const struct planning *planning, const struct to
     {
         bool down = !node_set_has(&planning->sightings->up, id);
         bool shares = placement_keeps_racks(projected, &group->replicas, id, 0);
-        unsigned score =
-            (2 * (unsigned)down + shares) * TOPOLOGY_GROUPS_MAX + placement_load(projected, id);
+        unsigned rank = id == group->pinned ? 0 : 1 + 2 * (unsigned)down + shares;
+        unsigned score = rank * TOPOLOGY_GROUPS_MAX + placement_load(projected, id);
         if (score >= best_score) {
             best = id;
             best_score = score;
@@ -45,6 +48,60 @@ static bool set_count(struct planning *planning, struct topology_group *group, u
         room = to != 0 && plan_move(planning, group, 0, to);
     }
     return room;
+}
+
+/* The moves take the intended count the rest of the way, so that a canceled rebalance leaves the
+ * count that it has reached. True if it changes now. */
+static bool aim_at(struct planning *planning, const struct topology_group *projected,
+                   unsigned wanted)
+{
+    struct topology_group *group = topology_group_numbered(planning->topology, projected->number);
+    unsigned count = node_set_count(&projected->replicas);
+    unsigned low = count < wanted ? count : wanted;
+    unsigned high = count < wanted ? wanted : count;
+    unsigned before = group->intended;
+    if (before == 0 || (before >= low && before <= high)) {
+        return false;
+    }
+    group->intended = (uint8_t)(before < low ? low : high);
+    plan_note(planning, NOTE_STEP, "The intended replica count of %s goes from %u to %u.",
+              group->name.text, before, wanted);
+    return true;
+}
+
+/* A standby that was added by hand waits for an operator, and so is no future voter. */
+static struct node_set future_voters(const struct planning *planning,
+                                     const struct topology_group *group)
+{
+    struct node_set voters = group->replicas;
+    NODE_SET_FOREACH(id, &sightings_group_up(planning->sightings, group)->report.standbys)
+    {
+        if (!node_set_has(&group->placed, id)) {
+            node_set_put(&voters, id, false);
+        }
+    }
+    return voters;
+}
+
+/* Adds the replicas that the group lacks, as far as nodes qualify, and removes none. */
+static bool restore_count(struct planning *planning, struct topology_group *group)
+{
+    struct node_set voters = future_voters(planning, group);
+    struct intent_gap gap = intent_compare(planning->projected, group, &voters);
+    for (; gap.missing > 0; gap.missing--) {
+        unsigned to =
+            placement_choose(planning->projected, &planning->sightings->up, &group->replicas);
+        if (to == 0) {
+            snprintf(planning->operation->failure, FAILURE_SIZE,
+                     "%s is left with %u of %u replicas, because too few nodes are up",
+                     group->name.text, gap.intended - gap.missing, gap.intended);
+            return true;
+        }
+        if (!plan_move(planning, group, 0, to)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static bool spread_over_racks(struct planning *planning, struct topology_group *group)
@@ -79,7 +136,7 @@ static void consider(const struct planning *planning, struct topology_group *gro
     {
         NODE_SET_FOREACH(to, &planning->sightings->up)
         {
-            if (load[from] < load[to] + 2) {
+            if (load[from] < load[to] + 2 || from == group->pinned) {
                 continue;
             }
             unsigned gain = 2 * (load[from] - load[to]) + (from != group->leader);
@@ -119,16 +176,20 @@ static void even_out(struct planning *planning)
     }
 }
 
-void plan_rebalance(struct planning *planning)
+bool plan_rebalance(struct planning *planning)
 {
     struct topology *projected = planning->projected;
+    const struct topology_operation *operation = planning->operation;
     unsigned wanted = planning->change->replicas;
     bool room = true;
+    bool resized = false;
     for (size_t i = 0; room && i < projected->group_count; i++) {
         struct topology_group *group = &projected->groups[i];
         if (is_movable(planning, group)) {
-            room = (wanted == 0 || set_count(planning, group, wanted)) &&
-                   spread_over_racks(planning, group);
+            resized |= wanted != 0 && aim_at(planning, group, wanted);
+            room =
+                wanted == 0 ? restore_count(planning, group) : set_count(planning, group, wanted);
+            room = room && spread_over_racks(planning, group);
         } else if (group->number != METADATA_NUMBER && group->state == GROUP_ACTIVE) {
             plan_note(planning, NOTE_STEP, "%s stays where it is, because it has no leader.",
                       group->name.text);
@@ -137,4 +198,10 @@ void plan_rebalance(struct planning *planning)
     if (room) {
         even_out(planning);
     }
+    // The moves that are possible still happen, and the operation then ends as failed.
+    if (operation->failure[0] != '\0') {
+        plan_note(planning, operation->moves_total == 0 ? NOTE_BLOCKER : NOTE_STEP,
+                  "%s. Add a node, or choose a lower count with --replicas.", operation->failure);
+    }
+    return resized;
 }

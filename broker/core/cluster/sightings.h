@@ -48,6 +48,7 @@ struct group_sighting {
 struct sightings {
     uint64_t began_ms;
     uint64_t now_ms;
+    uint32_t level; /* The metadata group's feature level. */
     struct node_sighting nodes[NODE_ID_MAX + 1];
     size_t group_count;
     struct group_sighting *groups[TOPOLOGY_GROUPS_MAX];

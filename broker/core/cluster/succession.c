@@ -92,6 +92,8 @@ static void take_members(struct topology *topology, struct topology_group *group
 {
     group->lineage = row->lineage;
     group->replicas = row->replicas;
+    group->intended = row->intended != 0 ? row->intended : group->intended;
+    group->pinned = node_set_has(&row->replicas, row->pinned) ? row->pinned : 0;
     NODE_SET_FOREACH(id, &group->placed)
     {
         node_set_put(&group->placed, id, node_set_has(&row->replicas, id));

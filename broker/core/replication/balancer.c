@@ -1,10 +1,12 @@
 #include "broker/core/replication/balancer.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/replication/record_link.h"
+#include "common/remoting/group_intent.h"
 
 #include <inttypes.h>
 
-enum { DRAIN_RETRY_MS = 500 };
+enum { DRAIN_RETRY_MS = 500, PINNED_DELAY_MS = 1000 };
 
 static void on_transferred(void *context, enum status status);
 
@@ -20,12 +22,25 @@ static void hand_over(struct balancer *balancer, uint64_t target)
     ports->transfer(ports->context, target, on_transferred, balancer);
 }
 
+/* 0: never. The setting can turn balancing off, but not an operator's pin. */
+static uint64_t delay_ms(const struct broker *broker)
+{
+    const struct member_ports *members = &broker->ports->members;
+    const struct topology_group *own = record_own_group(broker);
+    struct member_sets sets = {0};
+    if (broker->settings->balance_delay_ms != 0 || own == NULL) {
+        return broker->settings->balance_delay_ms;
+    }
+    members->view(members->context, &sets);
+    return intent_compare(broker->topology, own, &sets.voters).pinned ? PINNED_DELAY_MS : 0;
+}
+
 /* Is there a better leader than we, that could take over at once? */
 static bool better_leader(const struct broker *broker, uint64_t *id)
 {
     const struct member_ports *members = &broker->ports->members;
     *id = members->preferred(members->context);
-    return broker->settings->balance_delay_ms != 0 && *id != 0 && *id != broker->self->id &&
+    return *id != 0 && *id != broker->self->id && delay_ms(broker) != 0 &&
            members->ready(members->context, *id);
 }
 
@@ -51,7 +66,7 @@ void balancer_tick(struct balancer *balancer)
     if (balancer->ready_since_ms == 0) {
         balancer->ready_since_ms = now;
     }
-    if (now - balancer->ready_since_ms >= broker->settings->balance_delay_ms) {
+    if (now - balancer->ready_since_ms >= delay_ms(broker)) {
         log_info(broker->log, "handing leadership back to the preferred member", "member=%" PRIu64,
                  preferred);
         hand_over(balancer, preferred);

@@ -235,7 +235,7 @@ uint64_t group_ready_member(const struct group_host *host)
     for (size_t i = 0; i < view.member_count; i++) {
         const struct replica_member_view *member = &view.members[i];
         if (member->id != host->settings->node_id && is_ready(host, member) &&
-            !group_member_leaves(host->broker.topology, host->group->number, member->id)) {
+            !topology_member_leaves(host->broker.topology, host->group->number, member->id)) {
             return member->id;
         }
     }

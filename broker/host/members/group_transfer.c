@@ -1,4 +1,5 @@
 /* Leader transfers, with the reason that the election history shows. */
+#include "broker/core/replication/record_link.h"
 #include "broker/host/group_internal.h"
 
 static enum election_reason why_transfer(const struct group_host *host)
@@ -21,7 +22,9 @@ static enum election_reason why_transfer(const struct group_host *host)
     if (host->fitness.unfit || host->recovery != RECOVERY_NONE) {
         return ELECTION_RECOVERY;
     }
-    return host->broker.balancer.transferring ? ELECTION_REBALANCE : ELECTION_OPERATOR;
+    const struct topology_group *own = record_own_group(&host->broker);
+    bool pinned = own != NULL && own->pinned != 0;
+    return host->broker.balancer.transferring && !pinned ? ELECTION_REBALANCE : ELECTION_OPERATOR;
 }
 
 void group_propose_now(struct group_host *host)

@@ -2,6 +2,7 @@
 
 #include "broker/host/backup/uploader.h"
 #include "broker/host/group_internal.h"
+#include "broker/host/rules/group_preferred.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/pops.h"
@@ -132,6 +133,9 @@ static void publish_sample(struct group_host *host, uint64_t now)
     sample->view.repaired.frames += host->data.repaired.frames;
     sample->log_bytes = sample->view.log_end_position - sample->view.log_first_position;
     sample->unready = why_unready(host, &sample->view);
+    struct intent_gap gap = group_intent_gap(&sample->view, broker->topology, host->group);
+    sample->missing_replicas = gap.missing;
+    sample->pinned = gap.pinned;
     const struct timeline_counts totals = {sample->machine.messages, broker->counters.messages_out,
                                            sample->commit_latency, sample->leads};
     timeline_note(&host->monitor.meters.timeline, clock_wall_ms(broker->ports->clock), &totals);
@@ -189,6 +193,8 @@ void group_monitor_describe(const struct group_host *host, const struct replica_
 {
     elections_describe(&host->membership.elections, json);
     json_member_bool(json, "drained", host->membership.drained);
+    json_member_int(json, "intendedLeader",
+                    (int64_t)group_preferred_leader(view, host->broker.topology, host->group));
     json_member_int(json, "messagesOut", (int64_t)host->broker.counters.messages_out);
     json_key(json, "latencyBoundsUs");
     json_begin(json, '[');

@@ -12,29 +12,29 @@ uint64_t group_preferred_member(const struct replica_view *view, uint32_t number
     return count == 0 ? 0 : voters[number % count];
 }
 
+struct intent_gap group_intent_gap(const struct replica_view *view, const struct topology *topology,
+                                   const struct group_settings *group)
+{
+    struct node_set voters = {0};
+    for (size_t i = 0; i < view->member_count; i++) {
+        if (view->members[i].role == REPLICA_MEMBER_VOTER && view->members[i].id <= NODE_ID_MAX) {
+            node_set_put(&voters, view->members[i].id, true);
+        }
+    }
+    return intent_compare(
+        topology,
+        topology == NULL ? NULL : topology_group_named(topology, name_slice(&group->name)),
+        &voters);
+}
+
 uint64_t group_preferred_leader(const struct replica_view *view, const struct topology *topology,
                                 const struct group_settings *group)
 {
-    const struct topology_group *recorded =
-        topology == NULL ? NULL : topology_group_named(topology, name_slice(&group->name));
-    for (size_t i = 0; recorded != NULL && i < view->member_count; i++) {
-        if (view->members[i].id == recorded->leader &&
-            view->members[i].role == REPLICA_MEMBER_VOTER) {
-            return recorded->leader;
-        }
+    unsigned leader = group_intent_gap(view, topology, group).leader;
+    if (leader != 0 || group->metadata) {
+        return leader;
     }
-    return group->metadata ? 0 : group_preferred_member(view, (uint32_t)group->number);
-}
-
-bool group_member_leaves(const struct topology *topology, int32_t number, uint64_t id)
-{
-    for (size_t i = 0; topology != NULL && i < topology->move_count; i++) {
-        const struct topology_move *move = &topology->moves[i];
-        if (move->group == number && move->phase >= MOVE_HANDING) {
-            return id == (move->phase == MOVE_REVERTING ? move->to : move->from);
-        }
-    }
-    return false;
+    return group_preferred_member(view, (uint32_t)group->number);
 }
 
 bool group_member_ready(const struct replica_member_view *member, uint64_t committed,

@@ -3,6 +3,7 @@
 #define BROKER_HOST_RULES_GROUP_PREFERRED_H
 
 #include "broker/core/config/settings.h"
+#include "common/remoting/group_intent.h"
 #include "raft-glue/replica_host.h"
 
 /* Group number n (its place in `groups`, from 0) prefers the n-th of its voters, by id and round
@@ -11,7 +12,11 @@
  * other for ever. 0: there is no voter. */
 uint64_t group_preferred_member(const struct replica_view *view, uint32_t number);
 
-/* The leader that the topology (or NULL) names, if that is a voter; else the rule above. The
+/* intent_compare() for the voters of this view. The topology may be NULL. */
+struct intent_gap group_intent_gap(const struct replica_view *view, const struct topology *topology,
+                                   const struct group_settings *group);
+
+/* The leader that the topology (or NULL) names, if that is a voter; else the first rule. The
  * metadata group has no such default, since moving its leader gains nothing. */
 uint64_t group_preferred_leader(const struct replica_view *view, const struct topology *topology,
                                 const struct group_settings *group);
@@ -20,9 +25,5 @@ uint64_t group_preferred_leader(const struct replica_view *view, const struct to
  * committed a moment ago? Under load it never has all; a transfer waits for what is on its way. */
 bool group_member_ready(const struct replica_member_view *member, uint64_t committed,
                         uint32_t election_timeout_ms);
-
-/* Is a move taking this member out of the group? It would only hand leadership back. The topology
- * may be NULL. */
-bool group_member_leaves(const struct topology *topology, int32_t number, uint64_t id);
 
 #endif

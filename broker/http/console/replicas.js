@@ -42,6 +42,7 @@ function replicaCell(group, node) {
   const role = member.membership === "standby" ? "standby" : replica.role ?? "";
   return twoLines(
     h("div", "row", badge(term(role), replica === leaderOf(group) ? "accent" : ""),
+      group.pinnedLeader === node && badge(t`Pinned`, ""),
       replica.health !== "ok" && badge(healthText(replica.health), "warn")),
     replica.address + (replica.health === "behind" ? ` · ${t`${count(replica.lag)} entries`}` : ""));
 }
@@ -53,14 +54,26 @@ function transferButton(group) {
     membership === "voter" && id !== leader?.memberId && replicaOn(group, id));
   return leader && targets.length > 0 && actionButton(t`Transfer`, {
     title: t`Transfer leadership of ${group.group}`,
-    effect: t`Requests wait briefly and go to the new leader. Unless leaderBalanceDelayMs is 0,
-      leadership soon returns to the preferred node; drain that node to keep it away.`,
-    fields: () => [field(t`New leader`,
-      select("member", t`New leader`, targets.map(({ id }) => [String(id), t`Node ${id}`])))],
-    run: ({ member }) => post("leader/transfer", { broker: group.group, member })
+    effect: t`Requests wait briefly and go to the new leader. A pinned leader stays until you unpin
+      it, also after a restart. After a temporary transfer, leadership soon returns.`,
+    fields: () => [
+      field(t`New leader`,
+        select("member", t`New leader`, targets.map(({ id }) => [String(id), t`Node ${id}`]))),
+      field(t`Kind of transfer`,
+        select("temporary", t`Kind of transfer`, [["false", t`Pinned`], ["true", t`Temporary`]])),
+    ],
+    run: ({ member, temporary }) => post("leader/transfer", { broker: group.group, member, temporary })
       .then(() => t`Leadership of ${group.group} moved to node ${member}.`),
   });
 }
+
+/** @param {BrokerGroup} group */
+const unpinButton = (group) => group.pinnedLeader !== undefined && actionButton(t`Unpin`, {
+  title: t`Unpin the leader of ${group.group}`,
+  effect: t`Leadership returns to the preferred node.`,
+  run: () => post("leader/transfer", { broker: group.group, undo: "true" })
+    .then(() => t`The leader of ${group.group} is no longer pinned.`),
+});
 
 /** @param {BrokerGroup[]} groups */
 export function replicaTable(groups) {
@@ -70,6 +83,6 @@ export function replicaTable(groups) {
       : badge(healthText(group.health), group.leader ? "warn" : "bad")],
     ...nodesOf(groups).map(/** @returns {Column<BrokerGroup>} */
       (node) => [t`Node ${node}`, (group) => replicaCell(group, node)]),
-    ["", transferButton, "number"],
+    ["", (group) => h("div", "row", transferButton(group), unpinButton(group)), "number"],
   ]);
 }

@@ -51,6 +51,7 @@ interface Replica {
 interface BrokerGroup {
   group: string; health: string; healthy: boolean; replicas: Replica[];
   leader?: string; term?: number; pending?: number; expired?: number; contradicted?: number;
+  pinnedLeader?: number;
 }
 
 interface Transaction {

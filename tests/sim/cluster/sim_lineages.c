@@ -5,6 +5,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "raft-glue/replica_host.h"
+#include "tests/sim/cluster/sim_levels.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_story.h"
 #include "tests/sim/os/sim_thread.h"
@@ -53,7 +54,9 @@ static void operate(void)
 {
     char number[8];
     bool removes = node_set_count(&story.removed) > 0 && sim_one_in(SIM_LOAD, 2);
-    snprintf(number, sizeof number, "%u", removes ? story_any_of(&story.removed) : REPLICAS);
+    // The record knows how many replicas a group had before a loss.
+    unsigned replicas = story.counts.recoveries > 0 && !sim_levels_held() ? 0 : REPLICAS;
+    snprintf(number, sizeof number, "%u", removes ? story_any_of(&story.removed) : replicas);
     const struct raftmq_property fields[] = {{"action", removes ? "decommission" : "rebalance"},
                                              {removes ? "node" : "replicas", number},
                                              {"graceMs", "0"},
@@ -115,6 +118,8 @@ static bool is_sound(unsigned id, size_t group)
     {
         sound &= topology->nodes[gone].state == NODE_REMOVED;
     }
+    sound &= group == SIM_METADATA || sim_levels_held() ||
+             recorded->intended == node_set_count(&story.members);
     return sound && recorded->lineage.id != 0 && node_set_equals(&voters, &story.members) &&
            node_set_equals(&recorded->replicas, &story.members);
 }

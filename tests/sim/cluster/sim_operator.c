@@ -210,6 +210,15 @@ static void rebalance(void)
     change(&order);
 }
 
+static void pin(void)
+{
+    size_t group = any_group();
+    struct order order = order_of(sim_one_in(SIM_LOAD, 3) ? "unpin-leader" : "pin-leader");
+    put(&order, "group", sim_group_name(group));
+    put_number(&order, "node", sim_record_some_replica(group) + 1);
+    change(&order);
+}
+
 static void ask_cancel(uint32_t id)
 {
     struct order order = order_of("cancel");
@@ -313,10 +322,10 @@ static void give_up_retirement(void)
 
 static void take_step(void)
 {
-    static void (*const steps[])(void) = {join,         join,          move,          move,
-                                          move,         move,          decommission,  decommission,
-                                          rebalance,    rebalance,     cancel,        add_group,
-                                          retire_group, spread_topics, withdraw_topic};
+    static void (*const steps[])(void) = {join,         join,          move,           move,
+                                          move,         move,          decommission,   decommission,
+                                          rebalance,    rebalance,     cancel,         add_group,
+                                          retire_group, spread_topics, withdraw_topic, pin};
     op.hushed = op.hush;
     if (sim_record_topology() == NULL) {
         return;

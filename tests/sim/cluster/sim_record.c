@@ -6,6 +6,7 @@
 #include "broker/machine/items.h"
 #include "raft-glue/replica_host.h"
 #include "tests/sim/cluster/sim_ledger.h"
+#include "tests/sim/cluster/sim_levels.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/os/sim_memory.h"
 #include "tests/sim/sim_disk.h"
@@ -322,6 +323,25 @@ static bool replica_agrees(const struct topology_group *entry, size_t group, siz
     return true;
 }
 
+/* Not by intent_compare(), which is under test. */
+static bool is_as_intended(const struct topology_group *entry, size_t group)
+{
+    unsigned count = node_set_count(&entry->replicas);
+    bool recorded = entry->intended != 0 || sim_levels_held();
+    if (entry->state == GROUP_RETIRED || group == SIM_METADATA) {
+        return true;
+    }
+    if (!recorded || (entry->intended != 0 && count != entry->intended)) {
+        return differs("%s has %u replicas, not the intended %u", entry->name.text, count,
+                       entry->intended);
+    }
+    if (entry->pinned != 0 && sim_group_leader(group) + 1 != entry->pinned) {
+        return differs("%s is pinned to node %u, which does not lead", entry->name.text,
+                       entry->pinned);
+    }
+    return true;
+}
+
 static bool group_agrees(const struct topology_group *entry)
 {
     size_t group = entry->number == METADATA_NUMBER ? SIM_METADATA : (size_t)entry->number;
@@ -338,7 +358,7 @@ static bool group_agrees(const struct topology_group *entry)
     if (passing != NULL && passing->write_queue_count == 0) {
         return differs("%s has not finished a withdrawal", entry->name.text);
     }
-    bool agrees = true;
+    bool agrees = is_as_intended(entry, group);
     for (size_t node = 0; agrees && node < sim_node_count(); node++) {
         agrees = replica_agrees(entry, group, node);
     }

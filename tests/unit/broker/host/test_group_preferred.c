@@ -104,15 +104,15 @@ static void a_member_leaves_from_the_hand_over_on(void **state)
     static struct topology topology = {.move_count = 1};
     topology.moves[0] =
         (struct topology_move){.group = 2, .from = 1, .to = 4, .phase = MOVE_COPYING};
-    assert_false(group_member_leaves(NULL, 2, 1));
-    assert_false(group_member_leaves(&topology, 2, 1));
+    assert_false(topology_member_leaves(NULL, 2, 1));
+    assert_false(topology_member_leaves(&topology, 2, 1));
     topology.moves[0].phase = MOVE_HANDING;
-    assert_true(group_member_leaves(&topology, 2, 1));
-    assert_false(group_member_leaves(&topology, 2, 4));
-    assert_false(group_member_leaves(&topology, 3, 1));
+    assert_true(topology_member_leaves(&topology, 2, 1));
+    assert_false(topology_member_leaves(&topology, 2, 4));
+    assert_false(topology_member_leaves(&topology, 3, 1));
     topology.moves[0].phase = MOVE_REVERTING;
-    assert_false(group_member_leaves(&topology, 2, 1));
-    assert_true(group_member_leaves(&topology, 2, 4));
+    assert_false(topology_member_leaves(&topology, 2, 1));
+    assert_true(topology_member_leaves(&topology, 2, 4));
 }
 
 int main(void)

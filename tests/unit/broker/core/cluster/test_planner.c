@@ -1,6 +1,8 @@
 #include "broker/core/cluster/driver_internal.h"
 #include "broker/core/cluster/placement.h"
 #include "broker/core/cluster/planner.h"
+#include "common/base/feature_level.h"
+#include "common/remoting/group_intent.h"
 #include "tests/support/test.h"
 
 #include <stdio.h>
@@ -344,6 +346,227 @@ static void plans_wait_one_step_for_the_members_of_a_recovered_group(void **stat
     free(waits);
 }
 
+/* --- Intent ------------------------------------------------------------------------------- */
+
+static struct group_report *report_of(const struct topology_group *group)
+{
+    return &sightings_group(&sightings, group)->report;
+}
+
+/* One step in which every broker group and node has done what the record asks of it. */
+static void step(void)
+{
+    struct waits *waits = mem_zalloc(sizeof *waits);
+    for (size_t i = 1; i < topology->group_count; i++) {
+        const struct topology_group *group = &topology->groups[i];
+        const struct topology_move *move = driver_active_move(topology, group->number);
+        struct group_report *report = report_of(group);
+        if (move != NULL && move->phase == MOVE_COPYING) {
+            node_set_put(&report->voters, move->to, true);
+        } else if (move != NULL && move->phase >= MOVE_REMOVING) {
+            node_set_put(&report->voters, move->phase == MOVE_REMOVING ? move->from : move->to,
+                         false);
+        }
+        report->well = report->voters;
+        report->revision = topology->revision;
+        sightings_group(&sightings, group)->seen_ms = sightings.now_ms + SILENCE_MS;
+    }
+    NODE_SET_FOREACH(id, &sightings.up)
+    {
+        struct node_sighting *node = &sightings.nodes[id];
+        node->revision = topology->revision;
+        node->client_host = topology->nodes[id].client_host;
+        node->raft_host = topology->nodes[id].raft_host;
+        node->seen_ms = sightings.now_ms + SILENCE_MS;
+    }
+    sightings_advance(&sightings, sightings.now_ms + SILENCE_MS);
+    driver_step(topology, &sightings, 1, waits);
+    free(waits);
+}
+
+/* Moves wait out their grace in steps that change nothing. */
+static void settle(void)
+{
+    for (int i = 0; i < 50; i++) {
+        step();
+    }
+}
+
+/* One group on the first `replicas` of these nodes. */
+static struct topology_group *start_group(unsigned nodes, unsigned replicas, uint32_t level)
+{
+    start_nodes(1, nodes, 0);
+    struct topology_group *group = topology_add_group(topology, slice_text("g"), 0);
+    group->state = GROUP_ACTIVE;
+    sightings_open_group(&sightings, &group->name, 0)->report.level = sightings.level = level;
+    for (unsigned id = 1; id <= replicas; id++) {
+        node_set_put(&report_of(group)->voters, id, true);
+    }
+    settle();
+    return group;
+}
+
+static void set_voter(struct topology_group *group, unsigned id, bool voter)
+{
+    node_set_put(&report_of(group)->voters, id, voter);
+    settle();
+}
+
+static struct intent_gap gap_of(const struct topology_group *group)
+{
+    return intent_compare(topology, group, &report_of(group)->voters);
+}
+
+static void change_group(enum change_action action, unsigned node, unsigned to)
+{
+    change((struct change){.action = action, .group = slice_text("g"), .node = node, .to = to});
+}
+
+static void a_rebalance_restores_what_it_can_and_fails_if_that_is_not_all(void **state)
+{
+    (void)state;
+    struct topology_group *group = start_group(3, 3, FEATURE_LEVEL_5);
+    set_voter(group, 2, false);
+    set_voter(group, 3, false);
+    assert_int_equal(gap_of(group).missing, 2);
+    topology->nodes[3].state = NODE_REMOVED;
+    change((struct change){.action = CHANGE_REBALANCE});
+    settle();
+    assert_int_equal(gap_of(group).missing, 1);
+    assert_int_equal(topology_operation(topology, plan.operation)->state, OPERATION_CANCELED);
+
+    start_nodes(4, 4, 0);
+    sightings_advance(&sightings, SILENCE_MS);
+    change((struct change){.action = CHANGE_REBALANCE});
+    settle();
+    assert_int_equal(gap_of(group).missing, 0);
+    assert_int_equal(topology_operation(topology, plan.operation)->state, OPERATION_DONE);
+}
+
+static void a_standby_is_no_replica_to_count_on(void **state)
+{
+    (void)state;
+    struct topology_group *group = start_group(4, 3, FEATURE_LEVEL_5);
+    node_set_put(&report_of(group)->standbys, 3, true);
+    set_voter(group, 3, false);
+    change((struct change){.action = CHANGE_REBALANCE});
+    settle();
+    assert_true(node_set_has(&report_of(group)->voters, 4));
+    assert_int_equal(gap_of(group).intended, 3);
+}
+
+static void only_commands_that_ask_for_a_count_change_it(void **state)
+{
+    (void)state;
+    struct topology_group *group = start_group(6, 3, FEATURE_LEVEL_5);
+    set_voter(group, 4, true); // A replacement by hand.
+    set_voter(group, 1, false);
+    assert_int_equal(gap_of(group).intended, 3);
+    set_voter(group, 1, true);
+    set_voter(group, 5, true);
+    assert_int_equal(gap_of(group).intended, 5);
+    change_group(CHANGE_MOVE, 5, 0);
+    settle();
+    assert_int_equal(gap_of(group).intended, 4);
+    change_group(CHANGE_MOVE, 0, 6);
+    settle();
+    assert_int_equal(gap_of(group).intended, 5);
+    change((struct change){.action = CHANGE_REBALANCE, .replicas = 3});
+    settle();
+    assert_int_equal(gap_of(group).intended, 3);
+
+    change((struct change){.action = CHANGE_REBALANCE, .replicas = 5});
+    step();
+    change((struct change){.action = CHANGE_CANCEL, .operation = plan.operation});
+    settle();
+    assert_int_equal(gap_of(group).intended, 3);
+    assert_int_equal(gap_of(group).missing + gap_of(group).surplus, 0);
+}
+
+static void an_earlier_record_gets_a_count_from_its_traces(void **state)
+{
+    static const struct {
+        unsigned nodes, began, removed, moved, intended;
+    } cases[] = {{3, 3, 0, 0, 3}, {3, 3, 1, 0, 3}, {3, 3, 2, 0, 3}, {3, 1, 0, 0, 1},
+                 {3, 2, 0, 0, 2}, {4, 1, 0, 2, 1}, {5, 5, 1, 0, 4}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct topology_group *group = start_group(cases[i].nodes, cases[i].began, FEATURE_LEVEL_4);
+        for (unsigned id = 1; id <= cases[i].removed; id++) {
+            set_voter(group, id, false);
+        }
+        for (unsigned id = 1; id <= cases[i].moved; id++) {
+            change_group(CHANGE_MOVE, id, id + 1);
+            settle();
+            assert_true(node_set_has(&group->replicas, id + 1));
+        }
+        assert_int_equal(gap_of(group).intended, 0);
+        sightings.level = FEATURE_LEVEL_5;
+        settle();
+        assert_int_equal(gap_of(group).intended, cases[i].intended);
+        close_cluster(state);
+        open_cluster(state);
+    }
+}
+
+static void a_pin_needs_level_5_in_the_record_and_the_group(void **state)
+{
+    (void)state;
+    struct topology_group *group = start_group(4, 3, FEATURE_LEVEL_4);
+    change_group(CHANGE_PIN, 2, 0);
+    assert_int_equal(plan.blockers, 1);
+    sightings.level = FEATURE_LEVEL_5;
+    change_group(CHANGE_PIN, 2, 0);
+    assert_int_equal(plan.blockers, 1);
+    report_of(group)->level = FEATURE_LEVEL_5;
+    change_group(CHANGE_PIN, 4, 0); // It has no replica.
+    assert_int_equal(plan.blockers, 1);
+    change_group(CHANGE_PIN, 2, 0);
+    assert_int_equal(gap_of(group).leader, 2);
+    change((struct change){.action = CHANGE_UNPIN});
+    assert_int_equal(gap_of(group).leader, 1);
+}
+
+static void a_pin_yields_to_a_decommission_and_ends_with_the_replica(void **state)
+{
+    (void)state;
+    struct topology_group *group = start_group(4, 3, FEATURE_LEVEL_5);
+    change_group(CHANGE_PIN, 2, 0);
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 2});
+    assert_int_equal(gap_of(group).leader, 1);
+    change((struct change){.action = CHANGE_CANCEL, .operation = plan.operation});
+    settle();
+    assert_int_equal(gap_of(group).leader, 2);
+
+    change_group(CHANGE_MOVE, 2, 4);
+    for (int i = 0; i < 3; i++) {
+        step();
+    }
+    assert_int_equal(driver_active_move(topology, 0)->phase, MOVE_HANDING);
+    assert_false(gap_of(group).pinned);
+    settle();
+    set_voter(group, 2, true);
+    assert_false(gap_of(group).pinned);
+}
+
+static void a_rebalance_leaves_pinned_replicas_and_a_pin_moves_no_other_leader(void **state)
+{
+    (void)state;
+    start_nodes(1, 3, 0);
+    add_groups(6);
+    for (size_t i = 1; i < topology->group_count; i++) {
+        topology->groups[i].pinned = 3;
+    }
+    placement_balance_leaders(topology);
+    assert_int_equal(led_by(1), 2);
+    start_nodes(4, 6, 0);
+    for (unsigned replicas = 3; replicas >= 1; replicas--) {
+        change((struct change){.action = CHANGE_REBALANCE, .replicas = replicas});
+        assert_true(plan.changed);
+        finish_operations();
+        assert_int_equal(placement_load(topology, 3), 6);
+    }
+}
+
 #define PLAN_TEST(test) cmocka_unit_test_setup_teardown(test, open_cluster, close_cluster)
 
 int main(void)
@@ -363,6 +586,13 @@ int main(void)
         PLAN_TEST(a_waiting_move_that_cannot_happen_counts_for_nothing),
         PLAN_TEST(plans_wait_one_step_for_the_members_of_a_recovered_group),
         PLAN_TEST(a_topology_with_operations_survives_its_json),
+        PLAN_TEST(a_rebalance_restores_what_it_can_and_fails_if_that_is_not_all),
+        PLAN_TEST(a_standby_is_no_replica_to_count_on),
+        PLAN_TEST(only_commands_that_ask_for_a_count_change_it),
+        PLAN_TEST(an_earlier_record_gets_a_count_from_its_traces),
+        PLAN_TEST(a_pin_needs_level_5_in_the_record_and_the_group),
+        PLAN_TEST(a_pin_yields_to_a_decommission_and_ends_with_the_replica),
+        PLAN_TEST(a_rebalance_leaves_pinned_replicas_and_a_pin_moves_no_other_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,17 @@
+/* What the status and `doctor` say about the difference between a broker group and its intent. */
+#ifndef ADMIN_CLUSTER_INTENT_FINDINGS_H
+#define ADMIN_CLUSTER_INTENT_FINDINGS_H
+
+#include "common/remoting/topology.h"
+
+#include <jansson.h>
+
+/* `group` is a result of group_status(). It gets "intendedReplicas" and "pinnedLeader" if the
+ * topology has them, and with a leader "missingReplicas". If that is above 0, a healthy group
+ * becomes under-replicated. Appends to `findings` (findings.h). Pure. */
+void intent_findings(const struct topology *topology, json_t *group, json_t *findings);
+
+/* The same for the metadata group, which has only a pin. */
+void intent_findings_of_metadata(const struct topology *topology, json_t *findings);
+
+#endif
