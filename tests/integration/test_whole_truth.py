@@ -9,7 +9,7 @@ import signal
 import subprocess
 import unittest
 
-from cluster import wait_for
+from cluster import FEATURE_LEVEL, wait_for
 from command_table import commands, with_dry_run
 from operations import call, end, send_half
 from remoting import message_position, send_fields
@@ -145,7 +145,7 @@ class WholeTruth(unittest.TestCase):
             said = cls.cluster.cli("cluster", "status", "-ojson", expect=None)
             groups = json.JSONDecoder().raw_decode(said)[0] if said[0] == "[" else []
             return [(group.get("record", {}).get("sync"), group.get("featureLevel"))
-                    for group in groups] == [("current", 4)] * 2
+                    for group in groups] == [("current", FEATURE_LEVEL)] * 2
         wait_for("a current record", current)
 
     def run_cli(self, line, user="admin"):
