@@ -251,7 +251,7 @@ static enum cli_exit await_record(struct cli *cli, const struct broker_data *gro
 static enum cli_exit warn_of_shortfall(struct cli *cli, const struct broker_data *group,
                                        void *context)
 {
-    (void)context;
+    bool *warned = context;
     json_t *groups = json_pack("[o]", group_status(cli, group));
     json_t *findings = json_array();
     record_intent_findings(cli, groups, findings);
@@ -262,6 +262,7 @@ static enum cli_exit warn_of_shortfall(struct cli *cli, const struct broker_data
         if (json_object_get(finding, "remedy") != NULL) {
             output_line(cli->out, "warning: %s: %s", json_member_word(finding, "subject"),
                         json_member_word(finding, "detail"));
+            *warned = true;
         }
     }
     json_decref(findings);
@@ -331,7 +332,14 @@ static enum cli_exit run_change(struct cli *cli, const struct node_options *opti
         code = metadata_wait_without(cli, ids[count - 1], options->broker, change.deadline_ms);
     }
     if (code == CLI_OK && steps[count - 1] == STEP_REMOVE && !cli->json) {
-        for_groups(cli, options, warn_of_shortfall, NULL);
+        bool warned = false;
+        for_groups(cli, options, warn_of_shortfall, &warned);
+        if (warned && options->broker == NULL) {
+            output_line(cli->out,
+                        "A rebalance may use node %" PRId64
+                        " again, unless you run `raftmq node decommission %" PRId64 "` first.",
+                        ids[count - 1], ids[count - 1]);
+        }
     }
     if (code == CLI_OK && cli->json) {
         return run_list(cli, options, NULL);

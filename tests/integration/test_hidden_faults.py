@@ -92,8 +92,8 @@ class HiddenFaults(unittest.TestCase):
         self.wait_whole()
 
         self.wait_says("node remove 3", 0)
-        self.wait_groups("ok", 0)
-        self.wait_says("cluster status", 0, "two voters")
+        self.wait_groups("under-replicated", 0)
+        self.wait_says("cluster status", DEGRADED, "two voters")
 
     def readdress(self, node):
         """Only its own file learns of it."""

@@ -98,14 +98,13 @@ class DefaultCluster(unittest.TestCase):
         self.assertEqual(field(cluster, "missingReplicas"), [0] * 3)
         wait_status(cluster, 0)
 
-    def test_node_remove_leaves_a_shortfall_until_it_is_accepted(self):
+    def test_node_remove_leaves_a_shortfall_until_a_rebalance(self):
         cluster = self.start()
         self.assertIn("2 of 3 replicas", cluster.cli_when_well("node", "remove", "3", "-b", B))
         self.assertEqual(field(cluster, "missingReplicas"), [0, 1, 0])
         cluster.cli("cluster", "restart", "-c", "true", "--dry-run")
-        cluster.cli("cluster", "rebalance", "--replicas", "2", "--yes", "--grace", "0")
-        self.assertEqual(field(cluster, "intendedReplicas"), [2] * 3)
-        self.assertEqual(field(cluster, "missingReplicas"), [0] * 3)
+        cluster.cli("cluster", "rebalance")
+        self.assertEqual(field(cluster, "voters"), [3] * 3)
 
     @long_only
     def test_a_rebalance_restores_a_recovered_group(self):

@@ -228,8 +228,9 @@ class RecordCommands(unittest.TestCase):
             self.assertEqual(listed(cluster)["broker-b"]["state"], "active")
             cluster.cli_when_well("node", "remove", "3")
             self.assertEqual(listed(cluster)[METADATA_GROUP]["nodes"], [1, 2])
-            cluster.cli("cluster", "rebalance", "--replicas", "2")
             cluster.stop(3)
+            cluster.cli("node", "decommission", "3")
+            cluster.cli("cluster", "rebalance", "--replicas", "2")
             cluster.cli("cluster", "status")
 
 
