@@ -52,6 +52,7 @@ struct cli {
     bool unchecked;               /* A broker could not rehearse one. */
     uint32_t timeout_ms;          /* Of one request. */
     struct raftmq_client *client; /* While a command runs. */
+    struct raftmq_client *second; /* If set, cli_call() repeats a denied request through it. */
     struct cli_denial *denial;    /* NULL: each denial is reported as the server words it. */
     struct json_t *missing; /* If set, its keys are the broker groups reported as not reached. */
     struct arena *texts;    /* Lasts as long as the command; NULL in the console. */

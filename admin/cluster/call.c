@@ -64,9 +64,17 @@ bool cli_call(struct cli *cli, const char *address, const struct command *reques
         fields[count++] = (struct raftmq_property){FIELD_REHEARSE, rehearsed};
     }
     cli_reply_close(reply);
-    enum raftmq_status status = raftmq_invoke(
-        cli->client, address, rehearses ? REQUEST_RAFTMQ_REHEARSE : request->code, fields, count,
-        request->body.data, request->body.size, cli->timeout_ms, &reply->response, &reply->error);
+    int32_t code = rehearses ? REQUEST_RAFTMQ_REHEARSE : request->code;
+    enum raftmq_status status =
+        raftmq_invoke(cli->client, address, code, fields, count, request->body.data,
+                      request->body.size, cli->timeout_ms, &reply->response, &reply->error);
+    if (status == RAFTMQ_OK && cli->second != NULL &&
+        reply->response->code == RESPONSE_NO_PERMISSION) {
+        cli_reply_close(reply);
+        status =
+            raftmq_invoke(cli->second, address, code, fields, count, request->body.data,
+                          request->body.size, cli->timeout_ms, &reply->response, &reply->error);
+    }
     arena_close(&texts);
     if (status != RAFTMQ_OK) {
         note_denial(cli, false, (struct slice){0});

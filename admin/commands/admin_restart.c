@@ -6,6 +6,7 @@
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/credentials_file.h"
 
 #include <spawn.h>
 #include <stdlib.h>
@@ -17,6 +18,7 @@ enum { POLL_US = 250 * 1000 };
 struct restart_options {
     const char *command;
     const char *nodes;
+    const char *new_credentials;
     int64_t within_s;
     int64_t refresh_s;
 };
@@ -131,16 +133,22 @@ static enum cli_exit await_return(struct restart *restart, const char *id, const
     bool restarted = false;
     begin_step(restart);
     do {
+        restart->quiet.denied = false;
         json_t *now = restarted ? NULL : boot_time(restart, address);
         restarted = restarted || (now != NULL && !json_equal(now, booted));
-        snprintf(restart->why, sizeof restart->why,
-                 now == NULL ? "it does not respond" : "the command did not restart it");
+        snprintf(restart->why, sizeof restart->why, "%s",
+                 restart->quiet.denied ? "access is denied; if the restart changes the secret, "
+                                         "repeat the command with --new-credentials"
+                 : now == NULL         ? "it does not respond"
+                                       : "the command did not restart it");
         json_decref(now);
         if (restarted && is_healthy(restart)) {
             return CLI_OK;
         }
     } while (may_wait(restart));
-    return cli_fail(restart->cli, CLI_FAILED, "node %s is not back: %s", id, restart->why);
+    struct cli teller = *restart->cli;
+    teller.denial = NULL; // The general advice for a denial would hide the reason.
+    return cli_fail(&teller, CLI_FAILED, "node %s is not back: %s", id, restart->why);
 }
 
 static enum cli_exit restart_node(struct restart *restart, const json_t *node)
@@ -207,10 +215,8 @@ static enum cli_exit choose(struct restart *restart, json_t *chosen)
     return code;
 }
 
-static enum cli_exit run_restart(struct cli *cli, const void *opaque, char **arguments)
+static enum cli_exit restart_all(struct cli *cli, const struct restart_options *options)
 {
-    const struct restart_options *options = opaque;
-    (void)arguments;
     static const struct column columns[] = {
         {"NODE", "node"}, {"ADDRESS", "address"}, {"RESULT", "result"}};
     struct restart restart = {.cli = cli, .quiet = *cli, .options = options};
@@ -242,6 +248,26 @@ static enum cli_exit run_restart(struct cli *cli, const void *opaque, char **arg
     return code;
 }
 
+/* Until the last node has restarted, some nodes know one secret and some the other. */
+static enum cli_exit run_restart(struct cli *cli, const void *opaque, char **arguments)
+{
+    const struct restart_options *options = opaque;
+    (void)arguments;
+    if (options->new_credentials == NULL) {
+        return restart_all(cli, options);
+    }
+    struct cli other = *cli;
+    const char *why = credentials_read(&other.credentials, options->new_credentials);
+    enum cli_exit code = why != NULL ? cli_fail(cli, CLI_USAGE, "%s", why) : cli_connect(&other);
+    if (code == CLI_OK) {
+        cli->second = other.client;
+        code = restart_all(cli, options);
+        cli->second = NULL;
+        raftmq_client_close(other.client);
+    }
+    return code;
+}
+
 static const struct restart_options defaults = {.within_s = 600, .refresh_s = 30};
 
 static const struct cli_flag flags[] = {
@@ -249,6 +275,8 @@ static const struct cli_flag flags[] = {
      offsetof(struct restart_options, command), 0, 0},
     {'N', "nodes", CLI_TEXT, "ID[,...]", "only these nodes, in this order",
      offsetof(struct restart_options, nodes), 0, 0},
+    {6, "new-credentials", CLI_TEXT, "FILE", "credentials for nodes whose restart changes them",
+     offsetof(struct restart_options, new_credentials), 0, 0},
     {'W', "within", CLI_NUMBER, "SECONDS", "timeout of each drain and each return (default: 600)",
      offsetof(struct restart_options, within_s), 1, 86400},
     {'r', "client-refresh", CLI_NUMBER, "SECONDS",
