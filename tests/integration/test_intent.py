@@ -3,6 +3,7 @@
 import json
 import unittest
 
+import released
 from cluster import FEATURE_LEVEL, METADATA_GROUP, Cluster, wait_for
 from rounds import TIMERS_PER_SECOND, wait_rounds
 from test_http import basic
@@ -98,6 +99,7 @@ class DefaultCluster(unittest.TestCase):
         self.assertEqual(field(cluster, "missingReplicas"), [0] * 3)
         wait_status(cluster, 0)
 
+    @long_only
     def test_node_remove_leaves_a_shortfall_until_a_rebalance(self):
         cluster = self.start()
         self.assertIn("2 of 3 replicas", cluster.cli_when_well("node", "remove", "3", "-b", B))
@@ -139,6 +141,7 @@ class OtherClusters(unittest.TestCase):
         self.assertIs(json.JSONDecoder().raw_decode(said)[0]["pinned"], False)
         cluster.wait_ready()
 
+    @long_only
     def test_a_pin_holds_where_leaders_are_not_balanced(self):
         with Cluster(groups=1, settings={"leaderBalanceDelayMs": 0}) as cluster:
             cluster.wait_ready()
@@ -151,6 +154,15 @@ class OtherClusters(unittest.TestCase):
     def test_without_a_record(self):
         with Cluster(groups=1, settings={"metadataPortOffset": 0}) as cluster:
             self.check_refusal(cluster, "no record")
+
+    @long_only
+    def test_on_nodes_of_the_last_release(self):
+        cluster = Cluster(groups=1)
+        cluster.broker_program = released.program("raftmq-broker", 4)
+        with cluster:
+            wait_current(cluster)
+            self.check_refusal(cluster, "feature level 5")
+            self.assertIn("no pin", cluster.cli("leader", "transfer", "--undo"))
 
     @long_only
     def test_below_level_5_and_a_shortfall_from_then(self):
