@@ -39,14 +39,8 @@
     {"tls.client.keyPath", CONFIG_TEXT, "", 0, 0, "Unencrypted client key, PEM."}
 /* clang-format on */
 
-/* Call after all other sources. Errors: as config_load(). */
-static inline enum status tls_keys_load_file(struct config *config)
-{
-    struct buf path = {0}; // The file may set the key again.
-    buf_put_text(&path, config_text(config, "tls.config.file"));
-    enum status status = path.size == 0 ? STATUS_OK : config_load(config, buf_text(&path));
-    buf_close(&path);
-    return status == STATUS_OK ? config_anchor_path(config, "clusterKeyPath") : status;
-}
+/* Reads tls.config.file, and makes relative paths start at the file that sets them. Call after all
+ * other sources. Blocks. Errors: as config_load(). */
+WARN_UNUSED enum status tls_keys_load_file(struct config *config);
 
 #endif

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from cluster import BINARIES, METADATA_GROUP, Cluster, wait_for
 from secured import SecuredCluster, Signed
+from test_tls import make_certificate
 
 KEY = "clusterKeyPath=key\n"
 ADMIN = 'initAuthenticationUser={"username":"root","password":"hunter22"}\n'
@@ -21,14 +22,35 @@ class Settings(unittest.TestCase):
     def setUp(self):
         self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def check(self, text, program="broker", action="--check-config"):
+    def check(self, text, program="broker", action="--check-config", cwd=None):
         (self.directory / "key").write_text("5a" * 32)
         (self.directory / "conf").write_text(text)
         done = subprocess.run(
             [f"{BINARIES}/raftmq-{program}", "-c", self.directory / "conf", action],
-            capture_output=True, text=True, check=False, timeout=60, env={})
+            capture_output=True, text=True, check=False, timeout=60, env={}, cwd=cwd)
         self.assertNotIn("hunter22", done.stdout + done.stderr)
         return done.returncode, done.stdout + done.stderr
+
+    def test_a_relative_tls_path_starts_at_its_file_or_at_the_working_directory(self):
+        elsewhere = self.enterContext(tempfile.TemporaryDirectory())
+        (self.directory / "tls").mkdir()
+        make_certificate(self.directory, "beside")
+        make_certificate(self.directory / "tls", "nested")
+        make_certificate(elsewhere, "old")
+        (self.directory / "old.pem").write_text("A file of that name must not replace it.")
+
+        def paths(name):
+            return "".join(f"tls.{side}.certPath={name}.pem\ntls.{side}.keyPath={name}.key\n"
+                           f"tls.{side}.trustCertPath={name}.pem\n"
+                           for side in ("server", "client")) + "tls.enable=true\n"
+
+        (self.directory / "tls/properties").write_text(paths("nested"))
+        for program in "broker", "nameserver":
+            for text in paths("beside"), paths("old"), "tls.config.file=tls/properties\n":
+                with self.subTest(program=program, text=text):
+                    status, said = self.check(text, program, cwd=elsewhere)
+                    self.assertEqual(status, 0, said)
+            self.assertNotEqual(self.check(paths("absent"), program, cwd=elsewhere)[0], 0)
 
     def test_what_cannot_be_honored_stops_the_start(self):
         enabled = KEY + ADMIN + "authenticationEnabled=true\n"
