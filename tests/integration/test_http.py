@@ -135,7 +135,8 @@ class OneNode(unittest.TestCase):
             "topic/lite": "topic broker group after max",
             "dlq/list": "broker", "dlq/show": "group letter broker topic key all max"}
         actions = {
-            "leader/transfer": "broker member temporary undo", "node/drain": "node undo", "txn/commit": "id force",
+            "leader/transfer": "broker member temporary undo",
+            "node/drain": "node undo", "txn/commit": "id force",
             "topic/create": "topic queues broker perm order attributes",
             "offset/reset": "group topic time earliest latest offset queue broker",
             "txn/resolve": "action state key before",
