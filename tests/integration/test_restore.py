@@ -65,12 +65,11 @@ class Restore(unittest.TestCase):
         for node in cluster.nodes:
             cluster.start(node)
         cluster.wait_leader(HEALTHY)
-        recover, move = page_commands()
+        recover, rebalance = page_commands()
         wait_for("the restored replica to register", lambda: cluster.address(1, RESTORED) in
                  cluster.cli("cluster", "status", "-b", RESTORED, expect=None))
         cluster.cli(*recover.split())
-        for node in (2, 3):
-            self.assertIn("is done", cluster.cli_when_well(*move.replace("ID", str(node)).split()))
+        self.assertIn("is done", cluster.cli(*rebalance.split()))
 
         cluster.kill(1)
         wait_for("the route", lambda: (leader := cluster.leader(RESTORED)) and
