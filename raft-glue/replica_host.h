@@ -184,6 +184,8 @@ void replica_host_send_reports(struct replica_host *host);
 
 /* Another address to try while a member is not reached at its known one. */
 void replica_host_suggest(struct replica_host *host, uint64_t id, struct host raft_host);
+/* As in the view. It stays so until the replica is closed. */
+bool replica_host_id_taken(const struct replica_host *host);
 
 /* Change the options heartbeat_timeout_ms and heartbeat_mode. Does nothing once it is closing.
  */
@@ -256,6 +258,7 @@ struct replica_view {
     uint64_t behind;        /* See replica_behind(). */
     bool abstaining;        /* See replica_abstaining(). */
     bool removed;           /* Others say that we are no member any more. */
+    bool id_taken;          /* Others say that another running node has our id. */
     bool superseded;        /* A member has shown that the group went on without this data. */
     bool outdated;          /* A server of a later epoch takes this node for one of its voters. */
     enum replica_room log_room;

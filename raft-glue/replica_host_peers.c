@@ -328,6 +328,11 @@ void replica_host_suggest(struct replica_host *host, uint64_t id, struct host ra
     }
 }
 
+bool replica_host_id_taken(const struct replica_host *host)
+{
+    return host->peers != NULL && replica_peers_id_taken(host->peers);
+}
+
 void replica_host_send_reports(struct replica_host *host)
 {
     if (host->peers != NULL) {

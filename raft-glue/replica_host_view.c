@@ -100,6 +100,7 @@ void replica_host_glance(const struct replica_host *host, struct replica_view *v
         .behind = replica_behind(host->replica),
         .abstaining = replica_abstaining(host->replica),
         .removed = host->removed,
+        .id_taken = replica_host_id_taken(host),
         .superseded = host->superseded,
         .outdated = host->outdated,
         .log_room = room_of(segments),

@@ -103,6 +103,8 @@ const char *findings_health_remedy(enum health health)
                                "archiveBytesPerSecond."},
         {HEALTH_UNDER_REPLICATED, "Add a node if need be, and run `raftmq cluster rebalance`. To "
                                   "keep fewer replicas, give it --replicas."},
+        {HEALTH_ID_TAKEN,
+         "Stop this copy of the node, or give it its own `nodes` and namesrvAddr."},
         {HEALTH_NAME_TAKEN,
          "Rename the broker group, or stop the other broker and restart the nodes, "
          "or set takeOverRouteFrom."},

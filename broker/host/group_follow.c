@@ -34,6 +34,9 @@ void group_follow_view(struct group_host *host, bool open)
     if (open) {
         host->obstacle = node_board_obstacle(host->board);
     }
+    if (open && replica_host_id_taken(host->replica)) {
+        node_board_signals(host->board)->id_taken = true;
+    }
     if (open && host->view->topology != NULL) {
         suggest_addresses(host);
     }

@@ -426,7 +426,8 @@ static void on_timer(uv_timer_t *timer)
     bool busy = node_replicas_tick(steward->replicas, now);
     post_obstacle(steward, now);
     steward->signals->has_problem = problem_of(steward)[0] != '\0';
-    if (steward->settings->metadata_offset == 0) {
+    // A second node with one id would take the first one's place in the record at its restart.
+    if (steward->settings->metadata_offset == 0 || steward->signals->id_taken) {
         reports->due_ms = now + REPORT_PERIOD_MS;
     } else if (now >= reports->due_ms ||
                reports->revision != node_replicas_revision(steward->replicas)) {

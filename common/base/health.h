@@ -16,6 +16,7 @@
     X(STORE_CORRUPT, "store corrupt", NULL, false)                                                 \
     X(STORE_STALLS, "store stalls", NULL, false)                                                   \
     X(NAME_TAKEN, "name taken", NULL, false)                                                       \
+    X(ID_TAKEN, "id taken", NULL, false)                                                           \
     X(LOG_CORRUPT, "log damaged", "log corrupt", false)                                            \
     X(NO_SPACE, "no room", "no free space", false)                                                 \
     X(RECOVERING, "recovering", NULL, false)                                                       \

@@ -93,8 +93,9 @@ void incoming_pause(struct incoming *incoming, bool pause)
 
 /* ---- Hello ---- */
 
-static enum hello_answer judge(const struct replica_peers *peers, const struct hello *hello)
+static enum hello_answer judge(struct incoming *incoming, const struct hello *hello)
 {
+    const struct replica_peers *peers = incoming->peers;
     if (hello->version != HELLO_VERSION) {
         return HELLO_OTHER_VERSION;
     }
@@ -110,6 +111,9 @@ static enum hello_answer judge(const struct replica_peers *peers, const struct h
     if (!hello->sender || hello->sender == peers->options.self) {
         return HELLO_UNKNOWN_SENDER;
     }
+    if (peers->id_taken) {
+        return HELLO_NOT_READY;
+    }
     if (hello->kind == HELLO_SHARED) {
         const struct shared_links *shared = peers->options.shared;
         bool ours = shared != NULL && hello->members == shared_links_process(shared);
@@ -117,7 +121,10 @@ static enum hello_answer judge(const struct replica_peers *peers, const struct h
         return ours && peers_link_from(peers, hello->sender) != NULL ? HELLO_WELCOME
                                                                      : HELLO_NOT_READY;
     }
-    return peers->options.judge(peers->options.context, hello);
+    // First, because the replica draws conclusions from what a member says.
+    enum hello_answer claim =
+        hello->kind == HELLO_LINK ? incoming_judge_claim(incoming, hello) : HELLO_WELCOME;
+    return claim == HELLO_WELCOME ? peers->options.judge(peers->options.context, hello) : claim;
 }
 
 static void on_refusal_written(uv_write_t *write, int status)
@@ -241,8 +248,8 @@ static bool take_hello(struct incoming *incoming)
         incoming_close(incoming);
         return false;
     }
-    enum hello_answer verdict = judge(incoming->peers, &hello);
     incoming->from = hello.sender;
+    enum hello_answer verdict = judge(incoming, &hello);
     incoming->feature_level = hello.feature_level;
     if (hello.kind == HELLO_PROBE) {
         node_stream_read_stop(&incoming->stream);
@@ -379,6 +386,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf)
     if (size == 0) {
         return;
     }
+    incoming_hear(incoming);
     if (incoming->state == INCOMING_FETCH) {
         if (!fetch_session_take(incoming->session, slice_of(incoming->buffer, (size_t)size))) {
             malformed(incoming);

@@ -115,6 +115,10 @@ void link_renew(struct link *link)
 static void on_refusal(struct link *link, enum hello_answer answer)
 {
     const struct replica_peers_options *options = &link->peers->options;
+    if (answer == HELLO_ID_TAKEN) {
+        peers_give_up_id(link->peers, link->member.id);
+        return;
+    }
     if (answer == HELLO_SUPERSEDED && options->on_superseded != NULL) {
         options->on_superseded(options->context, link->member.id);
     }
@@ -244,6 +248,9 @@ static void on_timer(uv_timer_t *timer)
         return;
     }
     struct replica_peers *peers = link->peers;
+    if (peers->id_taken) {
+        return;
+    }
     struct link_connection *connection = mem_zalloc(sizeof *connection);
     connection->peers = peers;
     connection->link = link;

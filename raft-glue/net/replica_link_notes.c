@@ -101,6 +101,7 @@ static void on_notes(struct loop_mail *mail)
     struct replica_peers *peers = incoming->peers;
     struct shared_notes notes = shared_inbox_take(peers->options.shared, &incoming->inbox);
     const struct wire_header *last = &incoming->last;
+    incoming_hear(incoming);
     if (is_current(incoming, &notes.report)) {
         peers_note_report(peers, incoming->from, notes.report.report);
     }

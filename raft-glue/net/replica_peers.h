@@ -2,7 +2,8 @@
  *
  * For each pair one connection per direction: whoever sends connects. A link keeps order and never
  * repeats; what cannot be sent is lost. A new connection of a sender replaces its old one, and
- * everything unread or unsent on the old one is thrown away. Reconnects by itself. Strangers are
+ * everything unread or unsent on the old one is thrown away; one from another host does so only if
+ * the old one is silent. Reconnects by itself. Strangers are
  * closed after a bounded number of bytes and a bounded time. The same port answers probes and
  * gives copies of the data. Loop thread only. */
 #ifndef RAFT_GLUE_NET_REPLICA_PEERS_H
@@ -89,6 +90,9 @@ bool replica_peers_draining(const struct replica_peers *peers, uint64_t id);
 /* The same for being short of disk space; id may be our own. */
 void replica_peers_report_space(struct replica_peers *peers, bool short_of_space);
 bool replica_peers_short_of_space(const struct replica_peers *peers, uint64_t id);
+
+/* Has a member said that another running process has our id? Then all links stay down. */
+bool replica_peers_id_taken(const struct replica_peers *peers);
 
 /* Change the option shares_heartbeats. */
 void replica_peers_share_heartbeats(struct replica_peers *peers, bool shares);

@@ -93,6 +93,16 @@ enum incoming_state {
     INCOMING_CLOSING,
 };
 
+/* Where an incoming link comes from, and whether it lives; see replica_claimants.c. Loop times. */
+struct link_claim {
+    struct host advertised;
+    uint64_t source; /* A hash of its IP address. */
+    uint64_t heard_ms;
+    uint64_t contested_ms;  /* Since when another process claims its id; 0: none ever did. */
+    uint64_t last_rival_ms; /* That one's last hello. */
+    bool told;              /* This contest is in the log. */
+};
+
 /* A connection of another member to us. */
 struct incoming {
     struct list queue; /* In peers->incoming, oldest first. */
@@ -101,6 +111,7 @@ struct incoming {
     enum incoming_state state;
     uint64_t accepted_ms;
     uint64_t from;
+    struct link_claim claim;
     uint32_t feature_level;
     uint8_t *buffer;
     size_t buffer_size;
@@ -143,6 +154,7 @@ struct replica_peers {
     bool sweeping;
     struct list incoming;
     bool paused;
+    bool id_taken; /* Another process is this member, so no link is made or accepted. */
     bool closing;
     size_t handles; /* Not yet closed by libuv, and loads under way. */
     void (*on_closed)(void *context);
@@ -159,6 +171,13 @@ void peers_start_sweep(struct replica_peers *peers);
 /* Remember what the sender of a hello said of itself. */
 void peers_note(struct replica_peers *peers, const struct hello *hello);
 void peers_note_report(struct replica_peers *peers, uint64_t id, struct member_report report);
+
+/* replica_claimants.c */
+void incoming_hear(struct incoming *incoming); /* Its sender has shown that it runs. */
+/* Of a LINK: WELCOME if it may replace its sender's open link, NOT_READY, or ID_TAKEN. */
+enum hello_answer incoming_judge_claim(struct incoming *incoming, const struct hello *hello);
+/* Member `by` has answered ID_TAKEN. */
+void peers_give_up_id(struct replica_peers *peers, uint64_t by);
 
 /* replica_link.c */
 struct link *link_start(struct replica_peers *peers, const struct replica_member *member);

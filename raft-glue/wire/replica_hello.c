@@ -23,6 +23,7 @@ const char *hello_answer_text(enum hello_answer answer)
         [HELLO_BUSY] = "it is serving other resyncs",
         [HELLO_OTHER_LINEAGE] = "its data is of another lineage; see docs/recovery.md",
         [HELLO_SUPERSEDED] = "the group was recovered without this replica",
+        [HELLO_ID_TAKEN] = "another running node has our id",
     };
     return (size_t)answer < sizeof texts / sizeof *texts ? texts[answer] : "unknown reason";
 }

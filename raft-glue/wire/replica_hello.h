@@ -66,6 +66,7 @@ enum hello_answer {
     HELLO_BUSY = 10,         /* It gives as many copies as it may. */
     HELLO_OTHER_LINEAGE = 11,
     HELLO_SUPERSEDED = 12, /* The group was recovered without you. */
+    HELLO_ID_TAKEN = 13,   /* Another process with your id is running. */
 };
 
 /* What the sender's data belongs to (common/base/lineage.h). */

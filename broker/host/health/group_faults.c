@@ -131,7 +131,9 @@ void group_describe_faults(const struct group_host *host, struct json_writer *js
     const char *holder = group_name_holder(host);
     uint64_t awaited = awaited_member(host);
     replica_host_glance(host->replica, &view);
-    if (group_disk_hangs(host)) {
+    if (view.id_taken) {
+        fault = health_word(HEALTH_ID_TAKEN);
+    } else if (group_disk_hangs(host)) {
         fault = health_word(HEALTH_DISK_HANGS);
     } else if (awaited != 0) {
         snprintf(waiting, sizeof waiting, "waiting for node %" PRIu64, awaited);

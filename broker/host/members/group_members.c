@@ -320,7 +320,7 @@ static bool belongs(void *context)
     }
     replica_host_view(host->replica, &view);
     const struct replica_member_view *self = find(&view, host->settings->node_id);
-    return self != NULL && self->role != REPLICA_MEMBER_STRANGER && !view.removed;
+    return self != NULL && self->role != REPLICA_MEMBER_STRANGER && !view.removed && !view.id_taken;
 }
 
 void group_tell_drained(struct group_host *host)

@@ -61,6 +61,7 @@ static const char *why_unready(const struct group_host *host, const struct repli
     } reasons[] = {
         {host->stopping != RUNNING, "stopping"},
         {view->removed, "removed"},
+        {view->id_taken, "id taken"},
         {group_disk_hangs(host), "disk hangs"},
         {view->log_room == REPLICA_ROOM_NONE, "no space for the log"},
         {host->recovery != RECOVERY_NONE || host->rebuild.postponed, "corrupt data"},
