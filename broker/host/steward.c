@@ -1,5 +1,6 @@
 #include "broker/host/steward.h"
 
+#include "broker/host/address_file.h"
 #include "broker/host/links/group_tls.h"
 #include "broker/host/links/topology_search.h"
 #include "broker/host/machinery.h"
@@ -79,6 +80,7 @@ struct steward {
     struct topology *hint;   /* Owned; see OFFER_HINT. */
     uint64_t foreign_id;     /* Of the last topology that was logged as foreign. */
     struct restored_from restored;
+    struct address_book addresses;
     char problem[PROBLEM_SIZE]; /* With the last topology from the record. */
 };
 
@@ -142,6 +144,9 @@ static void adopt(struct steward *steward, struct topology *topology)
     }
     log_at(&steward->log, stored(steward) == NULL ? LOG_INFO : LOG_DEBUG, "topology stored",
            "record=%" PRIu64 " revision=%" PRIu64, topology->id, topology->revision);
+    if (stored(steward) == NULL) {
+        address_file_store(steward->settings, &steward->addresses, &steward->log);
+    }
     steward->problem[0] = '\0';
     free(steward->hint);
     steward->hint = NULL;
@@ -154,6 +159,7 @@ static void adopt(struct steward *steward, struct topology *topology)
         epoch_of(topology->revision) > epoch_of(stored(steward)->revision)) {
         steward->former = topology_copy(stored(steward));
     }
+    address_book_apply(&steward->addresses, steward->settings, topology);
     node_replicas_aim(steward->replicas, topology);
     uv_timer_start(&steward->timer, on_timer, 0, 0);
 }
@@ -488,6 +494,26 @@ static void start_thread(struct steward *steward, bool eager)
     ASSERT(failed == 0);
 }
 
+/* `topology` may be NULL. */
+static void open_addresses(struct steward *steward, struct topology *topology)
+{
+    address_file_open(steward->settings, topology, &steward->log, &steward->addresses);
+    if (topology == NULL) {
+        return;
+    }
+    const struct node_set replaced =
+        address_book_apply(&steward->addresses, steward->settings, topology);
+    NODE_SET_FOREACH(id, &replaced)
+    {
+        char configured[HOST_TEXT_SIZE];
+        char recorded[HOST_TEXT_SIZE];
+        log_info(&steward->log, "`nodes` overrules the recorded address",
+                 "node=%u address=%s recorded=%s", (unsigned)id,
+                 host_text(topology->nodes[id].raft_host, configured),
+                 host_text(steward->addresses.nodes[id].overruled, recorded));
+    }
+}
+
 /* Errors (logged): as directory_owner_check() and restored_from_load(). The node has a view in any
  * case. */
 static enum status load_topology(struct steward *steward, bool unused)
@@ -515,6 +541,9 @@ static enum status load_topology(struct steward *steward, bool unused)
                   "check its owner, or copy that file from another node of this restore to %s; "
                   "if no node of the old cluster runs, you can delete it",
                   settings->store_path.text);
+    }
+    if (status == STATUS_OK) {
+        open_addresses(steward, topology);
     }
     node_replicas_aim(steward->replicas, topology);
     return status;

@@ -1,0 +1,47 @@
+#include "broker/host/address_file.h"
+
+#include "common/base/file.h"
+
+#include <stdio.h>
+
+enum { PATH_SIZE = NAME_MAX_SIZE + sizeof "/" ADDRESS_FILE };
+
+static const char *path_of(const struct settings *settings, char path[PATH_SIZE])
+{
+    (void)snprintf(path, PATH_SIZE, "%s/" ADDRESS_FILE, settings->store_path.text);
+    return path;
+}
+
+void address_file_open(const struct settings *settings, const struct topology *stored,
+                       const struct log *log, struct address_book *book)
+{
+    char path[PATH_SIZE];
+    struct buf text = {0};
+    enum status status = stored == NULL
+                             ? STATUS_NOT_FOUND
+                             : file_read(path_of(settings, path), ADDRESS_BOOK_TEXT_MAX, &text);
+    memset(book, 0, sizeof *book);
+    status = status == STATUS_OK ? address_book_decode(buf_slice(&text), book) : status;
+    buf_close(&text);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        log_warn(log, "cannot read the last addresses", "file=%s: %s; writing it again", path,
+                 status_text(status));
+    }
+    if (address_book_update(book, settings, stored) && stored != NULL) {
+        address_file_store(settings, book, log);
+    }
+}
+
+void address_file_store(const struct settings *settings, const struct address_book *book,
+                        const struct log *log)
+{
+    char path[PATH_SIZE];
+    struct buf text = {0};
+    address_book_encode(book, &text);
+    enum status status = file_replace(path_of(settings, path), buf_slice(&text));
+    buf_close(&text);
+    if (status != STATUS_OK) {
+        log_error(log, "cannot store the addresses in `nodes`",
+                  "file=%s: %s; check the disk and its free space", path, status_text(status));
+    }
+}

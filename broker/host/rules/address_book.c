@@ -1,0 +1,99 @@
+#include "broker/host/rules/address_book.h"
+
+#include "broker/core/config/settings_addresses.h"
+#include "common/base/config_syntax.h"
+#include "common/base/decimal.h"
+
+bool address_book_update(struct address_book *book, const struct settings *settings,
+                         const struct topology *stored)
+{
+    // Earlier releases kept no book. A clone must have changed its own address, at least.
+    const struct host own = settings->base.members[0].raft_host;
+    bool has_book = book->nodes[settings->node_id].configured.port != 0;
+    bool may_be_edited =
+        stored != NULL &&
+        (has_book || !host_equals(own, stored->nodes[settings->node_id].raft_host));
+    bool changed = false;
+    for (uint64_t id = 1; id <= NODE_ID_MAX; id++) {
+        const struct member_settings *listed = settings_node(settings, id);
+        const struct host configured = listed == NULL ? (struct host){0} : listed->raft_host;
+        struct address_entry *entry = &book->nodes[id];
+        if (host_equals(entry->configured, configured)) {
+            continue;
+        }
+        *entry = (struct address_entry){.configured = configured};
+        if (may_be_edited && listed != NULL &&
+            !host_equals(stored->nodes[id].raft_host, configured)) {
+            entry->overruled = stored->nodes[id].raft_host;
+        }
+        changed = true;
+    }
+    return changed;
+}
+
+struct node_set address_book_apply(const struct address_book *book, const struct settings *settings,
+                                   struct topology *topology)
+{
+    struct node_set replaced = {0};
+    for (uint64_t id = 1; id <= NODE_ID_MAX; id++) {
+        const struct host overruled = book->nodes[id].overruled;
+        const struct member_settings *listed = settings_node(settings, id);
+        struct topology_node *node = &topology->nodes[id];
+        if (listed == NULL || overruled.port == 0 || !host_equals(node->raft_host, overruled)) {
+            continue;
+        }
+        // A DLedger configuration has no client addresses of other nodes.
+        struct host client =
+            listed->client_host.port != 0 ? listed->client_host : listed->raft_host;
+        client.port = listed->client_host.port != 0 ? client.port : node->client_host.port;
+        node->client_host = client;
+        node->raft_host = listed->raft_host;
+        node_set_put(&replaced, id, true);
+    }
+    return replaced;
+}
+
+void address_book_encode(const struct address_book *book, struct buf *out)
+{
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        const struct address_entry *entry = &book->nodes[id];
+        if (entry->configured.port == 0) {
+            continue;
+        }
+        buf_printf(out, "%u ", id);
+        host_format(entry->configured, out);
+        if (entry->overruled.port != 0) {
+            buf_put_u8(out, ' ');
+            host_format(entry->overruled, out);
+        }
+        buf_put_u8(out, '\n');
+    }
+}
+
+static bool decode_line(struct slice line, struct address_book *book)
+{
+    struct slice word;
+    int64_t id = 0;
+    if (!config_next_item(&line, ' ', &word) || !decimal_parse(word, &id) || id < 1 ||
+        id > NODE_ID_MAX) {
+        return false;
+    }
+    struct address_entry *entry = &book->nodes[id];
+    return config_next_item(&line, ' ', &word) &&
+           host_parse(word, &entry->configured) == STATUS_OK &&
+           (!config_next_item(&line, ' ', &word) ||
+            host_parse(word, &entry->overruled) == STATUS_OK);
+}
+
+enum status address_book_decode(struct slice text, struct address_book *book)
+{
+    struct slice line;
+    memset(book, 0, sizeof *book);
+    while (config_next_item(&text, '\n', &line)) {
+        if (!decode_line(line, book)) {
+            memset(book, 0, sizeof *book);
+            return STATUS_MALFORMED;
+        }
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,125 @@
+/* Whether `nodes` or the topology says where a node is. */
+#include "tests/support/test.h"
+
+#include "broker/host/rules/address_book.h"
+
+#include <stdio.h>
+
+static struct settings settings;
+static struct topology stored;
+static struct address_book book;
+
+static void record(unsigned id, const char *name)
+{
+    assert_int_equal(host_parse_name(slice_text(name), 1000, &stored.nodes[id].client_host),
+                     STATUS_OK);
+    assert_int_equal(host_parse_name(slice_text(name), 2000, &stored.nodes[id].raft_host),
+                     STATUS_OK);
+}
+
+/* Node 1 starts with these hosts in `nodes`. The book passes through its text. */
+static void start(const char *first, const char *second, const char *third)
+{
+    char nodes[128];
+    struct buf text = {0};
+    (void)snprintf(nodes, sizeof nodes, "nodes=1@%s:1000:2000;2@%s:1000:2000;3@%s:1000:2000", first,
+                   second, third);
+    const char *const keys[] = {nodes, "nodeId=1"};
+    settings_close(&settings);
+    assert_int_equal(settings_load(&settings, NULL, keys, 2, NULL), STATUS_OK);
+    address_book_update(&book, &settings, &stored);
+    address_book_encode(&book, &text);
+    assert_int_equal(address_book_decode(buf_slice(&text), &book), STATUS_OK);
+    buf_close(&text);
+}
+
+static void expect(const char *first, const char *second, const char *third)
+{
+    static struct topology seen;
+    const char *const names[] = {first, second, third};
+    seen = stored;
+    address_book_apply(&book, &settings, &seen);
+    for (unsigned id = 1; id <= 3; id++) {
+        assert_string_equal(seen.nodes[id].raft_host.name, names[id - 1]);
+        assert_string_equal(seen.nodes[id].client_host.name, names[id - 1]);
+        assert_int_equal(seen.nodes[id].client_host.port, 1000);
+    }
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    memset(&book, 0, sizeof book);
+    record(1, "a");
+    record(2, "b");
+    record(3, "c");
+    start("a", "b", "c");
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    settings_close(&settings);
+    return 0;
+}
+
+static void a_clone_goes_by_its_nodes_also_after_its_record_has_half_followed(void **state)
+{
+    (void)state;
+    start("x", "y", "z");
+    expect("x", "y", "z");
+    record(1, "x");
+    start("x", "y", "z");
+    expect("x", "y", "z");
+    record(3, "moved");
+    expect("x", "y", "moved");
+}
+
+static void nodes_that_moved_are_followed_although_nodes_is_outdated(void **state)
+{
+    (void)state;
+    record(2, "y");
+    record(3, "z");
+    start("x", "b", "c");
+    expect("x", "y", "z");
+    record(1, "x");
+    start("x", "y", "z");
+    record(2, "again");
+    start("w", "y", "z");
+    expect("w", "again", "z");
+}
+
+static void without_a_book_only_a_node_with_a_new_address_overrules(void **state)
+{
+    (void)state;
+    memset(&book, 0, sizeof book);
+    start("a", "outdated", "c");
+    expect("a", "b", "c");
+    memset(&book, 0, sizeof book);
+    start("x", "y", "z");
+    expect("x", "y", "z");
+}
+
+static void a_corrupt_book_is_empty(void **state)
+{
+    (void)state;
+    const char *const texts[] = {"1", "0 a:1", "9999 a:1", "1 a", "1 a:1 b", "1 a:1\nx"};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        assert_int_equal(address_book_decode(slice_text(texts[i]), &book), STATUS_MALFORMED);
+        assert_int_equal(book.nodes[1].configured.port, 0);
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_clone_goes_by_its_nodes_also_after_its_record_has_half_followed),
+        TEST(nodes_that_moved_are_followed_although_nodes_is_outdated),
+        TEST(without_a_book_only_a_node_with_a_new_address_overrules),
+        TEST(a_corrupt_book_is_empty),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
