@@ -88,7 +88,8 @@ LEAST_OF_OPERATIONS = ["nodes decommissioned", "lost nodes decommissioned", "gro
                        "fault: cluster partitioned", "commits", "scaling: pops acknowledged",
                        "scaling: consumed in order", "scaling: full disks"]
 LEAST_OF_LINEAGES = ["lone founders", "disks replaced", "disks swapped", "unsafe recoveries",
-                     "returns of removed hosts", "messages found again", "secured: messages found"]
+                     "returns of removed hosts", "messages found again", "secured: messages found",
+                     "nodes cloned"]
 LEAST_OF_NAMES = ["deferred deletions", "deferred creations", "sends before a late deletion",
                   "secured: topics deleted"]
 LEAST_OF_MIRRORS = ["messages imported", "imports rejected", "gaps stepped over",

@@ -26,7 +26,9 @@ static struct {
     struct node_set members; /* Ids of the nodes that are to hold every group. */
     struct node_set removed;
     unsigned last_id;
-    bool operates; /* The client asks for what makes `members` true. */
+    unsigned founders;
+    unsigned cloned; /* The id of the latest clone. */
+    bool operates;   /* The client asks for what makes `members` true. */
     bool reads;
     size_t sent;
     bool owed[SENDS_MAX];
@@ -206,6 +208,59 @@ static void swap_disks(void)
     story.counts.disks_swapped++;
 }
 
+/* A clone that hears of a leader has been taken for its original. */
+static bool clone_has_given_up(void)
+{
+    bool given_up = true;
+    for (size_t i = 0; i <= sim_group_count(); i++) {
+        struct replica_view view;
+        bool open = sim_clone_view(group_at(i), &view);
+        for (size_t m = 0; open && m < view.member_count; m++) {
+            if (view.members[m].connected && view.members[m].id != story.cloned) {
+                sim_violation("clone", "the clone of node %u has joined %s", story.cloned,
+                              sim_group_name(group_at(i)));
+            }
+        }
+        given_up &= open && view.id_taken;
+    }
+    return given_up;
+}
+
+/* A clone whose `nodes` has new addresses for all members must not dial the cluster at all. Any
+ * other is turned away while its original runs. Then neither takes the original's place. */
+static void clone_node(void)
+{
+    enum sim_clone_edit edit = (enum sim_clone_edit)sim_draw(SIM_FAULT, SIM_CLONE_EDITS);
+    bool is_apart = edit == SIM_CLONE_ALL_ADDRESSES && story.last_id == story.founders;
+    story.cloned = story_any_of(&story.members);
+    sim_trace(sim_node_host(story.cloned - 1)->name, "is cloned", edit, is_apart);
+    story_power(story.cloned, false);
+    sim_clone_make(story.cloned - 1, edit);
+    if (!is_apart) {
+        story_power(story.cloned, true);
+        settle();
+    }
+    sim_clone_power(true);
+    if (!is_apart) {
+        story_await(clone_has_given_up, "the clone to give up");
+        story_power(story.cloned, false);
+    }
+    for (uint64_t steps = sim_between(SIM_FAULT, 10, 80); steps > 0; steps--) {
+        story_pass(100 * SIM_MS);
+        (void)clone_has_given_up();
+    }
+    story_power(story.cloned, true);
+    settle();
+    const struct topology *topology = sim_node_broker(story.cloned - 1, 0)->topology;
+    if (topology->nodes[story.cloned].raft_host.address !=
+        sim_node_host(story.cloned - 1)->address) {
+        sim_violation("clone", "the record has the address of the clone of node %u", story.cloned);
+    }
+    sim_clone_power(false);
+    story_pass(SIM_MS);
+    story.counts.clones++;
+}
+
 static void return_hosts(void)
 {
     for (uint64_t boots = sim_between(SIM_FAULT, 1, 3);
@@ -279,9 +334,10 @@ static bool has_read(void)
 
 struct sim_lineage_counts sim_lineages_run(const struct sim_plan *plan)
 {
-    static void (*const episodes[])(void) = {replace_disk, replace_disk, swap_disks, lose_majority,
-                                             return_hosts};
+    static void (*const episodes[])(void) = {replace_disk,  replace_disk, swap_disks,
+                                             lose_majority, return_hosts, clone_node};
     memset(&story, 0, sizeof story);
+    story.founders = plan->nodes;
     story.counts.lone_founders = plan->nodes == 1;
     while (story.last_id < plan->nodes) {
         node_set_put(&story.members, ++story.last_id, true);

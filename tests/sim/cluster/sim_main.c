@@ -115,6 +115,7 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("lone founders", r->lineages.lone_founders)                                                  \
     X("disks replaced", r->lineages.disks_replaced)                                                \
     X("disks swapped", r->lineages.disks_swapped)                                                  \
+    X("nodes cloned", r->lineages.clones)                                                          \
     X("unsafe recoveries", r->lineages.recoveries)                                                 \
     X("returns of removed hosts", r->lineages.returns)                                             \
     X("messages found again", r->lineages.found)                                                   \

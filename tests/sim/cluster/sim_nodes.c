@@ -14,7 +14,8 @@
 #include <stdlib.h>
 
 enum {
-    NODE_ADDRESS = 0x0A000100, /* 10.0.1.0 */
+    NODE_ADDRESS = 0x0A000100,  /* 10.0.1.0 */
+    CLONE_ADDRESS = 0x0A000601, /* 10.0.6.1 */
     NAMESERVER_ADDRESS = 0x0A000200,
     TEXT_SIZE = 256,
     PORT_STEP = 10,
@@ -44,6 +45,8 @@ struct server {
 static struct {
     const struct sim_plan *plan;
     struct node nodes[SIM_NODES_MAX];
+    struct node clone;
+    enum sim_clone_edit clone_edit;
     struct server servers[SIM_NAMESERVERS_MAX];
     size_t group_count;
     bool retired[SIM_GROUPS_MAX];
@@ -181,6 +184,12 @@ static bool joins(const struct node *node)
            node->number >= cluster.plan->nodes;
 }
 
+/* Is it the clone, with at least that edit? */
+static bool is_edited(const struct node *node, enum sim_clone_edit edit)
+{
+    return node == &cluster.clone && cluster.clone_edit >= edit;
+}
+
 /* As `nodes` is for a process that has only this group. */
 static void list_nodes_of_group(const struct node *node, size_t group, char list[TEXT_SIZE])
 {
@@ -190,7 +199,11 @@ static void list_nodes_of_group(const struct node *node, size_t group, char list
     count = joins(node) ? first : count;
     for (size_t i = first; i <= count; i++) {
         char text[64];
-        snprintf(text, sizeof text, "%zu@10.0.1.%zu:%zu:%zu", i, i,
+        bool own = i == node->number + 1;
+        int network = is_edited(node, SIM_CLONE_OWN_ADDRESS) && own ? 6
+                      : is_edited(node, SIM_CLONE_ALL_ADDRESSES)    ? 7
+                                                                    : 1;
+        snprintf(text, sizeof text, "%zu@10.0.%d.%zu:%zu:%zu", i, network, network == 6 ? 1 : i,
                  SIM_CLIENT_PORT + (PORT_STEP * group), SIM_RAFT_PORT + (PORT_STEP * group));
         add_text(list, text);
     }
@@ -202,6 +215,33 @@ static uint32_t feature_level_max(const struct sim_plan *plan)
     return held ? plan->level : UINT8_MAX;
 }
 
+#define SET(...) snprintf(texts[count++], sizeof texts[0], __VA_ARGS__)
+
+/* Appends to the `count` texts, and returns their new number. */
+static size_t add_feature_settings(char texts[SETTINGS_MAX][TEXT_SIZE + 32], size_t count)
+{
+    const struct sim_plan *plan = cluster.plan;
+    if (plan->history) {
+        SET("historyCacheSize=%u", plan->history_cache_size);
+    }
+    if (plan->archive) {
+        SET("archiveUrl=" SIM_ARCHIVE_URL);
+        SET("archiveKeyFile=" SIM_ARCHIVE_KEY_FILE);
+        SET("archiveBytesPerSecond=4MiB");
+        SET("localReservedTimeMs=%" PRIu64, plan->local_retention_ms);
+        SET("archiveIntervalMs=%" PRIu64, 500 * plan->scale);
+        SET("archiveRestoreWindowMs=%" PRIu64, SIM_RESTORE_WINDOW_MS * plan->scale);
+    }
+    if (plan->secured) {
+        SET("clusterKeyPath=/cluster.key");
+        SET("authenticationEnabled=true");
+        SET("authorizationEnabled=true");
+        SET("initAuthenticationUser={\"username\":\"" SIM_ADMIN "\",\"password\":\"" SIM_SECRET
+            "\"}");
+    }
+    return count;
+}
+
 /* `group` matters only if each has its own settings. */
 static enum status load(struct settings *settings, const struct node *node, size_t group,
                         const struct log *log)
@@ -210,7 +250,6 @@ static enum status load(struct settings *settings, const struct node *node, size
     static char texts[SETTINGS_MAX][TEXT_SIZE + 32]; // Read before anything else can run.
     const char *pointers[SETTINGS_MAX];
     size_t count = 0;
-#define SET(...) snprintf(texts[count++], sizeof texts[0], __VA_ARGS__)
     SET("brokerClusterName=sim");
     SET("nodeId=%zu", node->number + 1);
     char nodes[TEXT_SIZE];
@@ -221,7 +260,12 @@ static enum status load(struct settings *settings, const struct node *node, size
     if (plan->operations) {
         SET("rack=rack-%zu", sim_node_rack(node->number));
     }
-    SET("namesrvAddr=%s", cluster.server_list);
+    SET("namesrvAddr=%s",
+        is_edited(node, SIM_CLONE_ALL_ADDRESSES) ? "10.0.7.99:9876" : cluster.server_list);
+    if (node == &cluster.clone) {
+        SET("listenAddress=10.0.6.1:%d", SIM_CLIENT_PORT);
+        SET("raftListenAddress=10.0.6.1:%d", SIM_RAFT_PORT);
+    }
     SET("storePathRootDir=/data");
     // Separate settings share one directory here, and reports do not follow a slow time scale.
     SET("metadataPortOffset=%d", plan->by_route || plan->scale > 1 ? 0 : -1);
@@ -253,24 +297,7 @@ static enum status load(struct settings *settings, const struct node *node, size
         SET("maxTransferCountOnMessageInMemory=3"); // So that something is left behind a pull.
     }
     SET("featureLevelMax=%u", feature_level_max(plan));
-    if (plan->history) {
-        SET("historyCacheSize=%u", plan->history_cache_size);
-    }
-    if (plan->archive) {
-        SET("archiveUrl=" SIM_ARCHIVE_URL);
-        SET("archiveKeyFile=" SIM_ARCHIVE_KEY_FILE);
-        SET("archiveBytesPerSecond=4MiB");
-        SET("localReservedTimeMs=%" PRIu64, plan->local_retention_ms);
-        SET("archiveIntervalMs=%" PRIu64, 500 * plan->scale);
-        SET("archiveRestoreWindowMs=%" PRIu64, SIM_RESTORE_WINDOW_MS * plan->scale);
-    }
-    if (plan->secured) {
-        SET("clusterKeyPath=/cluster.key");
-        SET("authenticationEnabled=true");
-        SET("authorizationEnabled=true");
-        SET("initAuthenticationUser={\"username\":\"" SIM_ADMIN "\",\"password\":\"" SIM_SECRET
-            "\"}");
-    }
+    count = add_feature_settings(texts, count);
     SET("logLevel=%s", sim_tracing() ? "info" : "error");
 #undef SET
     ASSERT(count <= SETTINGS_MAX);
@@ -448,9 +475,8 @@ void sim_node_stop(size_t number)
 }
 
 /* NULL while it waits for the others, or copies what they have. */
-static struct group_host *open_group(size_t number, size_t group)
+static struct group_host *open_group(const struct node *node, size_t group)
 {
-    const struct node *node = &cluster.nodes[number];
     if (!node->ready) {
         return NULL;
     }
@@ -462,20 +488,51 @@ static struct group_host *open_group(size_t number, size_t group)
 
 struct broker *sim_node_broker(size_t number, size_t group)
 {
-    struct group_host *host = open_group(number, group);
+    struct group_host *host = open_group(&cluster.nodes[number], group);
     return host == NULL ? NULL : &host->broker;
 }
 
-bool sim_node_view(size_t number, size_t group, struct replica_view *view)
+static bool view_of(const struct node *node, size_t group, struct replica_view *view)
 {
-    const struct group_host *host = open_group(number, group);
+    const struct group_host *host = open_group(node, group);
     if (host != NULL) {
         struct sim_process *caller = sim_process_current();
-        sim_process_switch(cluster.nodes[number].host->process);
+        sim_process_switch(node->host->process);
         replica_host_view(host->replica, view);
         sim_process_switch(caller);
     }
     return host != NULL;
+}
+
+bool sim_node_view(size_t number, size_t group, struct replica_view *view)
+{
+    return view_of(&cluster.nodes[number], group, view);
+}
+
+void sim_clone_make(size_t node, enum sim_clone_edit edit)
+{
+    struct node *clone = &cluster.clone;
+    if (clone->host == NULL) {
+        clone->host = sim_host_new("clone", CLONE_ADDRESS);
+    }
+    clone->number = node;
+    cluster.clone_edit = edit;
+    sim_host_copy_disk(clone->host, cluster.nodes[node].host);
+}
+
+void sim_clone_power(bool on)
+{
+    struct node *clone = &cluster.clone;
+    if (on) {
+        sim_process_start(clone->host, node_main, clone, on_node_death, clone);
+    } else {
+        sim_process_kill(clone->host->process, SIM_KILL);
+    }
+}
+
+bool sim_clone_view(size_t group, struct replica_view *view)
+{
+    return view_of(&cluster.clone, group, view);
 }
 
 int sim_group_leader(size_t group)

@@ -38,6 +38,21 @@ void sim_nodes_spare(void);
 /* Ask it to stop in order. */
 void sim_node_stop(size_t node);
 
+/* What the operator has changed in the settings of a node's clone. */
+enum sim_clone_edit {
+    SIM_CLONE_UNEDITED,
+    SIM_CLONE_OWN_ADDRESS,
+    SIM_CLONE_ALL_ADDRESSES, /* Those of all nodes and nameservers, which lead nowhere. */
+    SIM_CLONE_EDITS,
+};
+/* Copy the disk of a node that is down to a further host, which can then run as that node. There is
+ * one clone at a time, and it does not restart by itself. */
+void sim_clone_make(size_t node, enum sim_clone_edit edit);
+void sim_clone_power(bool on);
+/* As sim_node_view(). */
+struct replica_view;
+bool sim_clone_view(size_t group, struct replica_view *view);
+
 size_t sim_nameserver_count(void);
 struct sim_host *sim_nameserver_host(size_t nameserver);
 

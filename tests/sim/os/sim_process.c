@@ -80,6 +80,8 @@ void sim_host_wipe(struct sim_host *host)
     host->file_path[0] = '\0';
     buf_close(&host->file);
     host->file = (struct buf){0};
+    buf_close(&host->addresses);
+    host->addresses = (struct buf){0};
 }
 
 static void mount(struct sim_host *host, const struct sim_host *from)
@@ -90,6 +92,7 @@ static void mount(struct sim_host *host, const struct sim_host *from)
     host->store_count = from->store_count;
     host->store_number = from->store_number;
     host->file = from->file;
+    host->addresses = from->addresses;
 }
 
 void sim_hosts_swap_disks(struct sim_host *a, struct sim_host *b)
@@ -97,6 +100,35 @@ void sim_hosts_swap_disks(struct sim_host *a, struct sim_host *b)
     const struct sim_host first = *a;
     mount(a, b);
     mount(b, &first);
+}
+
+static struct kv *copy_kv(struct kv *from)
+{
+    static const uint8_t end[] = {0xFF, 0xFF};
+    struct kv *to = kv_open_memory();
+    struct kv_batch *batch = kv_batch_new();
+    struct kv_iterator *rows = kv_iterate(from, slice_text(""), slice_of(end, sizeof end));
+    for (struct slice key, value; kv_iterator_next(rows, &key, &value);) {
+        kv_batch_put(batch, key, value);
+    }
+    ASSERT(kv_iterator_close(rows) == STATUS_OK);
+    ASSERT(kv_write(to, batch) == STATUS_OK && kv_flush(to) == STATUS_OK);
+    kv_batch_free(batch);
+    return to;
+}
+
+void sim_host_copy_disk(struct sim_host *to, const struct sim_host *from)
+{
+    ASSERT(from->process == NULL);
+    sim_host_wipe(to);
+    mount(to, from);
+    to->file = to->addresses = (struct buf){0};
+    buf_put_slice(&to->file, buf_slice(&from->file));
+    buf_put_slice(&to->addresses, buf_slice(&from->addresses));
+    for (struct sim_store *store = to->stores; store < to->stores + to->store_count; store++) {
+        store->disk = store->disk == NULL ? NULL : sim_disk_copy(store->disk, store->number);
+        store->kv = store->kv == NULL ? NULL : copy_kv(store->kv);
+    }
 }
 
 bool sim_path_within(const char *name, const char *path)

@@ -64,6 +64,7 @@ struct sim_host {
     size_t store_count;
     char file_path[SIM_PATH_MAX]; /* A host has one plain file; empty: none yet. */
     struct buf file;
+    struct buf addresses;        /* Its address book, beside that file. */
     struct buf growth_mark;      /* Not on the data disk. */
     uint64_t store_number;       /* Of the newest. */
     struct sim_process *process; /* NULL: none runs. */
@@ -147,5 +148,7 @@ uint64_t sim_host_used(const struct sim_host *host);
 void sim_host_wipe(struct sim_host *host);
 /* No process may run on either. */
 void sim_hosts_swap_disks(struct sim_host *a, struct sim_host *b);
+/* Replace the data of `to` by a copy of that of `from`. No process may run on either. */
+void sim_host_copy_disk(struct sim_host *to, const struct sim_host *from);
 
 #endif

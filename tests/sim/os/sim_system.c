@@ -3,6 +3,7 @@
 #include "tests/sim/os/sim_objects.h"
 #include "tests/sim/os/sim_thread.h"
 
+#include "broker/host/address_file.h"
 #include "broker/host/storage/topology_file.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
@@ -109,7 +110,7 @@ void __wrap_log_write(const struct log *log, enum log_level level, const char *p
              log->name, phrase, words);
 }
 
-/* ---- common/base/file.h: only a node's topology is kept ---- */
+/* ---- common/base/file.h: only a node's topology and addresses are kept ---- */
 
 enum status file_read(const char *path, size_t size_max, struct buf *out)
 {
@@ -122,6 +123,10 @@ enum status file_read(const char *path, size_t size_max, struct buf *out)
         buf_put_slice(out, buf_slice(&process->host->growth_mark));
         return STATUS_OK;
     }
+    if (strstr(path, ADDRESS_FILE) != NULL && process != NULL) {
+        buf_put_slice(out, buf_slice(&process->host->addresses));
+        return STATUS_OK;
+    }
     if (process == NULL || strcmp(process->host->file_path, path) != 0) {
         return STATUS_NOT_FOUND;
     }
@@ -132,10 +137,12 @@ enum status file_read(const char *path, size_t size_max, struct buf *out)
 
 enum status file_replace(const char *path, struct slice content)
 {
-    if (strstr(path, ".grown") != NULL) {
+    if (strstr(path, ".grown") != NULL || strstr(path, ADDRESS_FILE) != NULL) {
+        struct sim_host *own = sim_process_current()->host;
+        struct buf *kept = strstr(path, ".grown") != NULL ? &own->growth_mark : &own->addresses;
         struct sim_owner *owner = sim_memory_use(NULL);
-        buf_clear(&sim_process_current()->host->growth_mark);
-        buf_put_slice(&sim_process_current()->host->growth_mark, content);
+        buf_clear(kept);
+        buf_put_slice(kept, content);
         sim_memory_use(owner);
     }
     if (strstr(path, "/" TOPOLOGY_FILE) == NULL) {

@@ -1,0 +1,115 @@
+"""Copies of a cluster's hosts that run in the same network."""
+
+import contextlib
+import re
+import shutil
+import unittest
+from pathlib import Path
+
+from cluster import wait_for
+from written_cluster import WrittenCluster
+
+CLONE = 10  # Clone N has the address and the files of node N + CLONE.
+
+
+class TwoSites(WrittenCluster):
+    """Commands go to production, or within `staging()` to its copy."""
+
+    site = 0
+
+    @property
+    def namesrv(self):
+        return ";".join(f"{self.host(node + self.site)}:9876" for node in self.founders)
+
+    @contextlib.contextmanager
+    def staging(self):
+        self.site = CLONE
+        yield
+        self.site = 0
+
+
+class Clones(unittest.TestCase):
+    def setUp(self):
+        self.cluster = cluster = self.enterContext(TwoSites())
+        cluster.wait_well()
+        cluster.cli("topic", "create", "T")
+        self.send("before")
+
+    def send(self, key):
+        for group in "broker-a", "broker-b", "broker-c":
+            wait_for(f"a send to {group}", lambda group=group: self.cluster.json(
+                "message", "send", "T", key, "--keys", key, "-b", group))
+
+    def count(self, key):
+        """The broker groups that have a message with that key."""
+        return len({row["broker"] for row in self.cluster.json("message", "query", "T", key) or []})
+
+    def clone(self, node, *moved):
+        """Copy a node's disk and files, with new addresses for the nodes in `moved`."""
+        cluster = self.cluster
+        cluster.stop(node)
+        shutil.copytree(Path(cluster.directory, f"node-{node}"),
+                        Path(cluster.directory, f"node-{node + CLONE}"))
+        cluster.start(node)
+        cluster.wait_well()
+        files = shutil.copytree(cluster.files / cluster.host(node),
+                                cluster.files / cluster.host(node + CLONE))
+        for path in files.glob("*.conf"):
+            text = path.read_text()
+            for other in moved:
+                text = re.sub(rf"{re.escape(cluster.host(other))}\b", cluster.host(other + CLONE),
+                              text)
+            path.write_text(text)
+
+    def test_a_staging_copy_never_dials_production(self):
+        cluster = self.cluster
+        for node in cluster.founders:
+            self.clone(node, *cluster.founders)
+        self.send("production")
+        cluster.stop(1)  # Its place is free, as if it had moved.
+        for node in cluster.founders:
+            cluster.start_nameserver(node + CLONE)
+        # The third one is not there yet, and its place in the copied record is production's.
+        for node in 1, 2:
+            cluster.start(node + CLONE)
+        with cluster.staging():
+            self.send("staging")
+            cluster.stop(1 + CLONE)
+            cluster.start(1 + CLONE)
+            self.send("staging")
+            cluster.start(3 + CLONE)
+            cluster.wait_well()
+            self.assertEqual([self.count(key) for key in ("before", "production")], [3, 0])
+
+        cluster.start(1)
+        cluster.wait_well()
+        self.assertEqual([self.count(key) for key in ("before", "production", "staging")],
+                         [3, 3, 0])
+        for node in cluster.founders:
+            self.assertNotRegex(cluster.log(node), r"another address|second node|rejected a replica")
+        self.assertIn("`nodes` overrules the recorded address", cluster.log(1 + CLONE))
+
+    def test_a_second_node_with_the_same_id_does_not_displace_the_first(self):
+        cluster = self.cluster
+        self.clone(3, 3)
+        self.send("production")
+        cluster.start(3 + CLONE)
+        wait_for("the copy to give up all four groups",
+                 lambda: cluster.log(3 + CLONE).count("another running node has this nodeId") == 4)
+        self.assertTrue(any(f"address={cluster.host(3 + CLONE)}" in line
+                            for node in (1, 2) for line in cluster.log(node).splitlines()
+                            if "rejected a second node with a member's id" in line))
+        # The copy does not take the place of a node that merely restarts.
+        cluster.stop(3)
+        self.send("restart")
+        cluster.start(3)
+        cluster.wait_well()
+        cluster.stop(1)
+        self.send("after")
+        self.assertEqual(self.count("after"), 3)
+        for node in cluster.founders:
+            self.assertNotIn("another address", cluster.log(node))
+
+
+if __name__ == "__main__":
+    unittest.main()
