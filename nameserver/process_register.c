@@ -35,6 +35,9 @@ enum status nameserver_register_broker(struct request *request)
     if (status == STATUS_OK) {
         status = command_i64(command, "heartbeatTimeoutMillis", false, &lease_ms);
     }
+    if (status == STATUS_OK) {
+        status = command_i64(command, FIELD_APPLIED, false, &registration.applied);
+    }
     if (status != STATUS_OK) {
         return status;
     }
@@ -67,6 +70,9 @@ enum status nameserver_register_broker(struct request *request)
         registration.id == 0 &&
         route_table_master(nameserver->routes, registration.broker, &master, &ha_address) &&
         slice_equals(master, registration.address);
+    if (route_table_knows_later(nameserver->routes, &registration)) {
+        command_add(request->response, FIELD_WENT_BACK, slice_text("true"));
+    }
     status = route_table_register(nameserver->routes, &registration, request->now_ms);
     if (status == STATUS_OK && registration.id == 0 && !is_leader) {
         log_info(nameserver->options.log, "leader registered", "broker=%.*s address=%.*s term=%lld",

@@ -142,9 +142,21 @@ enum status route_table_register(struct route_table *table, const struct registr
     if (registration->id == 0) {
         broker->term = registration->topics.version.state;
         broker->lineage = registration->lineage;
+        broker->applied = registration->applied;
+        broker->applied_epoch = epoch_of((uint64_t)broker->term);
         merge_topics(table, broker, registration, changed);
     }
     return STATUS_OK;
+}
+
+bool route_table_knows_later(const struct route_table *table,
+                             const struct registration *registration)
+{
+    const struct broker *broker = route_find_broker(table, registration->broker);
+    return broker != NULL && registration->id == 0 && registration->applied > 0 &&
+           registration->lineage != 0 && registration->lineage == broker->lineage &&
+           epoch_of((uint64_t)registration->topics.version.state) == broker->applied_epoch &&
+           registration->applied < broker->applied;
 }
 
 /* Does the table hold what the changes refer to, and is it enough to merge them? */

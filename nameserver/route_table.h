@@ -55,8 +55,9 @@ struct registration {
     /* `topics` lists only those that changed since the version with this counter. */
     bool changes_only;
     int64_t since;
-    bool deleted; /* And others were deleted. */
-    bool cut_off; /* A follower that hears no leader. */
+    bool deleted;    /* And others were deleted. */
+    bool cut_off;    /* A follower that hears no leader. */
+    int64_t applied; /* The last entry that a leader has applied; 0: not stated. */
 };
 
 /* Register a broker's address, or renew its lease. Copies.
@@ -76,6 +77,11 @@ struct registration {
 WARN_UNUSED enum status route_table_register(struct route_table *table,
                                              const struct registration *registration,
                                              uint64_t now_ms);
+
+/* Before a leader's registration: has its lineage and epoch registered a later entry before? Then
+ * that leader is deposed, or all replicas have lost the entry. */
+bool route_table_knows_later(const struct route_table *table,
+                             const struct registration *registration);
 
 /* Remove an address at once. Harmless if it is not registered under that name and id. */
 void route_table_unregister(struct route_table *table, struct slice broker, struct slice address,

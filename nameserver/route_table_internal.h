@@ -26,9 +26,11 @@ struct broker {
     struct name cluster;
     struct list addresses; /* Ascending by id; empty: only remembered. */
     size_t address_count;
-    struct list entries;  /* Its topics. */
-    int64_t term;         /* Highest stateVersion registered with id 0. */
-    int64_t lineage;      /* Of that registration. */
+    struct list entries; /* Its topics. */
+    int64_t term;        /* Highest stateVersion registered with id 0. */
+    int64_t lineage;     /* Of that registration. */
+    int64_t applied;     /* Likewise, and its epoch; 0: it stated none. */
+    uint64_t applied_epoch;
     bool pruned;          /* An operator has deleted an entry since its last whole registration. */
     uint64_t accepted_ms; /* Of the last accepted registration of a master. */
     /* Owned, and in no list: its master whose lease lapsed, or else such a follower. NULL once a

@@ -89,6 +89,10 @@ enum { WITHDRAW_GRACE_MAX_S = 86400 };
 #define FIELD_SERVING "raftmqServing"
 /* In a follower's registration: it has heard of no leader for longer than an election takes. */
 #define FIELD_CUT_OFF "raftmqCutOff"
+/* REGISTER_BROKER: the last entry that the leader has applied. Its response has FIELD_WENT_BACK if
+ * an earlier leader of that lineage and epoch stated a later one. */
+#define FIELD_APPLIED "raftmqApplied"
+#define FIELD_WENT_BACK "raftmqWentBack"
 /* In a nameserver's response about routes: another may know better, for one of these reasons. */
 #define FIELD_DOUBT "raftmqDoubt"
 #define DOUBT_EMPTY "empty"
