@@ -199,6 +199,8 @@ struct broker {
     struct route_changes *route_changes;
     struct controller *controller; /* NULL in a broker group. */
     enum group_state group_state;  /* As of the last tick; active without a record. */
+    uint32_t forks_under_way;      /* Proposed because of a revert (positions/reverts.h). */
+    uint64_t restarted_ms;         /* Monotonic: when it opened with data; 0: it had none. */
     bool went_back;                /* An unsafe recovery may have lost entries: a FORK is due. */
     bool readers_finished;         /* See untracked_readers.h. */
     bool tick_stepped;             /* The last tick took a step of a job that takes one in each. */

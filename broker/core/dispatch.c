@@ -19,6 +19,7 @@
 #include "broker/core/metadata/processors.h"
 #include "broker/core/metadata/remains_requests.h"
 #include "broker/core/mirror/mirror_service.h"
+#include "broker/core/positions/reverts.h"
 #include "broker/core/produce/processors.h"
 #include "broker/core/produce/recaller.h"
 #include "broker/core/quota/quotas.h"

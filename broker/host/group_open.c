@@ -211,6 +211,11 @@ static enum status try_open(struct group_host *host, struct replica_setup *setup
         return status;
     }
     host->data.went_back = false;
+    struct replica_view view;
+    replica_host_glance(host->replica, &view);
+    if (view.last_index > 1) { // The first entry is the membership.
+        host->broker.restarted_ms = clock_monotonic_ms(host->broker.ports->clock);
+    }
     group_access_open(host);
     group_open_vip(host);
     start_checkpointer(host);

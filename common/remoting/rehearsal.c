@@ -26,6 +26,7 @@ bool request_can_be_rehearsed(int32_t code)
     case REQUEST_RAFTMQ_PUT_USER:
     case REQUEST_RAFTMQ_SET_QUOTA:
     case REQUEST_RAFTMQ_MEMBER:
+    case REQUEST_RAFTMQ_ACCEPT_REVERT:
     case REQUEST_RAFTMQ_TXN_SETTLE:
     case REQUEST_RAFTMQ_TXN_FORGET:
         return true;

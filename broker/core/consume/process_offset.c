@@ -6,7 +6,7 @@
 #include "broker/core/consume/offset_commit.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/queue_start.h"
-#include "broker/core/positions/positions.h"
+#include "broker/core/positions/reverts.h"
 #include "broker/core/read/read_index.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/history.h"
@@ -144,7 +144,7 @@ enum status process_update_offset(struct broker *broker, struct request *request
                                                  place.queue_id, commit.offset);
     if ((position_commit_is_consumers(request, place.group) ||
          reports_progress(request, place.group)) &&
-        position_commit_is_stale(broker, &at)) {
+        (position_commit_is_stale(broker, &at) || revert_holds_back(broker, request, &at))) {
         return position_commit_ignore(broker, request, place.group);
     }
     if (channel_consumes_in(request->channel, place.group) !=

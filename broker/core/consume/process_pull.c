@@ -11,6 +11,7 @@
 #include "broker/core/consume/pull_look.h"
 #include "broker/core/consume/suggestion.h"
 #include "broker/core/metadata/auto_create.h"
+#include "broker/core/positions/reverts.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/stats/queue_owners.h"
 #include "common/remoting/body_heartbeat.h"
@@ -272,6 +273,9 @@ static enum status judge(struct broker *broker, struct request *request,
     enum status status = judgment.watch.id == 0 ? STATUS_OK : machine_index_status(broker->machine);
     if (status != STATUS_OK) {
         return status;
+    }
+    if (judgment.verdict <= POSITION_TRUSTED && revert_holds_back(broker, request, &at)) {
+        return request_fail(request, STATUS_BUSY, "the broker group is checking this position");
     }
     position_note(broker, &at, &judgment);
     pull->watch_id = judgment.watch.id;

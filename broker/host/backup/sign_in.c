@@ -1,5 +1,6 @@
 /* What a new leader does before it uploads: it takes over in the log, looks for rivals in the
  * archive, and leaves its signature there. */
+#include "broker/core/positions/reverts.h"
 #include "broker/host/backup/uploader_internal.h"
 #include "broker/machine/feature.h"
 
@@ -170,6 +171,9 @@ static void after_look(struct task *task)
     struct sign_in *sign_in = &task->uploader->sign_in;
     const struct group_host *host = task->uploader->host;
     if (leave_to_rivals(task, &sign_in->rivals)) {
+        if (sign_in->term == host->broker.state.term) {
+            revert_note(&task->uploader->host->broker, "the archive");
+        }
         return;
     }
     sign_in->signature = (struct signature){

@@ -4,6 +4,7 @@
 #include "broker/core/config/settings_nameservers.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/topic_tables.h"
+#include "broker/core/positions/reverts.h"
 #include "broker/core/replication/record_link.h"
 #include "broker/host/links/name_guard.h"
 #include "broker/host/links/registration_identity.h"
@@ -67,6 +68,7 @@ struct sent {
     struct link *link;
     enum { SENT_CHANGES, SENT_WHOLE, SENT_LARGE } kind;
     uint64_t change; /* As in struct told. */
+    uint64_t term;
 };
 
 /* A request of ours that a nameserver is to answer. */
@@ -486,6 +488,11 @@ static void on_registered(void *context, enum status status, const struct comman
     if (status != STATUS_OK) {
         return;
     }
+    struct broker *broker = link->registrar->broker;
+    if (command_find(response, FIELD_WENT_BACK, &(struct slice){0}) &&
+        sent.term == broker->state.term && !link->registrar->closing) {
+        revert_note(broker, "a nameserver");
+    }
     if (sent.kind == SENT_CHANGES && !link->takes_changes) {
         link->registrar->soon = true; // It could not apply the changes, and needs all topics.
         return;
@@ -524,6 +531,10 @@ static void registration_open(struct registrar *registrar, struct topic_tables *
     if (registrar->cut_off && !broker_leads(broker)) {
         command_add(request, FIELD_CUT_OFF, slice_text("true"));
     }
+    if (broker_leads(broker)) {
+        command_add_i64(request, FIELD_APPLIED,
+                        (int64_t)broker->ports->applied_index(broker->ports->context), &out->texts);
+    }
     command_add(request, "enableActingMaster", slice_text("false"));
     command_add(request, "compressed", slice_text("false"));
     command_add(request, "bodyCrc32", slice_text("0"));
@@ -544,6 +555,7 @@ static void send_registration(struct sent what, struct registration *registratio
     struct sent *sent = mem_alloc(sizeof *sent);
     *sent = what;
     sent->change = registration->told.change;
+    sent->term = link->registrar->broker->state.term;
     link->outdated = rpc_call(link->registrar->rpc, link->conn, &registration->request, timeout_ms,
                               on_registered, sent) != STATUS_PENDING;
     if (link->outdated) {

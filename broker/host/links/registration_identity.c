@@ -19,7 +19,7 @@ static void add_address(struct command *command, const char *field, struct host 
 void registration_add_identity(const struct broker *broker, struct command *command,
                                uint64_t broker_id, struct buf *texts)
 {
-    buf_reserve(texts, 3 * HOST_TEXT_SIZE + 192);
+    buf_reserve(texts, 3 * HOST_TEXT_SIZE + 224);
     command_add(command, "brokerName", name_slice(&broker->group->name));
     add_address(command, "brokerAddr", broker->self->client_host, texts);
     command_add(command, "clusterName", name_slice(&broker->settings->cluster));
