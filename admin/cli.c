@@ -59,6 +59,7 @@ static const struct cli_command *const nouns[] = {
     cluster_init_commands,
     cluster_commands,
     restart_commands,
+    revert_commands,
     rebalance_commands,
     node_init_commands,
     node_commands,

@@ -172,6 +172,7 @@ extern const struct cli_command offset_commands[];
 extern const struct cli_command bench_commands[];
 extern const struct cli_command profile_commands[];
 extern const struct cli_command restart_commands[];
+extern const struct cli_command revert_commands[];
 extern const struct cli_command support_commands[];
 extern const struct cli_command version_commands[];
 extern const struct cli_command cluster_init_commands[];

@@ -152,6 +152,10 @@ class Cluster:
              *(f"--set={key}={value}" for key, value in self.nameserver_settings.items())],
         )
 
+    def restart_nameserver(self, number):
+        self._end(f"nameserver-{number}", signal.SIGTERM)
+        self.start_nameserver(number)
+
     def node_arguments(self, node):
         members = ";".join(
             f"{n}@127.0.0.1:{port}:{port + self.raft_offset}"

@@ -3,7 +3,7 @@
 from operations import call, heartbeat
 from remoting import messages
 
-NOT_FOUND, RETRY, MOVED = 19, 20, 21
+BUSY, NOT_FOUND, RETRY, MOVED = 2, 19, 20, 21
 COMMIT, SUSPEND, LITE = 1, 2, 16
 
 
@@ -22,6 +22,8 @@ class Running:
                      queueId=0, queueOffset=self.position, maxMsgNums=32, sysFlag=self.flags,
                      commitOffset=self.position, suspendTimeoutMillis=1, subVersion=0,
                      expressionType="TAG")
+        if frame.code == BUSY:
+            return frame.code
         assert frame.code in (0, NOT_FOUND, RETRY, MOVED), (frame.code, frame.remark)
         assert commits or frame.code != MOVED, "a broadcasting client would not follow"
         self.got += [message.body for message in messages(frame.body)]

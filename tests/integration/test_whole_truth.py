@@ -37,6 +37,7 @@ WITH_A_GROUP_DOWN = {
     "message resend": "Orders broker-b:0:0 Billing",
     "offset reset": "-g Billing -T Orders --earliest",
     "txn list": "", "txn resolve": "rollback --yes", "txn forget": "broker-z",
+    "cluster accept-revert": "",
     **dict.fromkeys(("txn show", "txn commit", "txn rollback", "txn recheck", "txn resend",
                      "txn dismiss"), "broker-b:1"),
     "message send": "OnlyB text", "message recall": "OnlyB handle",
@@ -103,7 +104,7 @@ REHEARSED = [
     ("acl grant", "other Pub Topic:Ledger"), ("acl deny", "other Sub Topic:Ledger"),
     ("acl grant", "nobody Pub Topic:Ledger"),
     ("acl revoke", "other Topic:Ledger"), ("user sync", "broker-a"), ("user delete", "other"),
-    ("node remove", "9"), ("node remove", "3 -b broker-b"),
+    ("node remove", "9"), ("node remove", "3 -b broker-b"), ("cluster accept-revert", ""),
 ]
 NOT_REHEARSED_HERE = {
     **NO_GROUP_TO_MISS,

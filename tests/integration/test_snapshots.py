@@ -1,0 +1,117 @@
+"""All nodes go back to snapshots of their disks, while consumers keep their positions."""
+
+import shutil
+import unittest
+from pathlib import Path
+
+from archives import DirectoryArchive
+from backups import QUICK, now_ms, send, wait_archived
+from cluster import wait_for
+from consumers import Running, numbered
+from mirroring import offset_of
+from secured import SecuredCluster
+from test_record_commands import wait_current
+from tier import long_only
+
+OLD, LOST, NEW = numbered("old", 10), numbered("lost", 20), numbered("new", 60)
+WENT_BACK = "the group has gone back to an earlier state"
+
+
+class Snapshots(unittest.TestCase):
+    def lose_messages(self, nameserver_survives=False, **settings):
+        """Both consumers have read OLD and LOST, and the cluster has only OLD again."""
+        self.cluster = cluster = self.enterContext(SecuredCluster(settings=settings))
+        cluster.wait_ready()
+        wait_current(cluster)
+        cluster.create_topic("T", 1)
+        self.consumers = [Running(group, "T") for group in ("Early", "Late")]
+        self.deliver(OLD)
+        self.stop_all()
+        for node in cluster.nodes:
+            shutil.copytree(self.data(node), f"{self.data(node)}.snapshot")
+        self.start_all()
+        self.deliver(LOST)
+        if "archiveUrl" in settings:
+            wait_archived(cluster, through=now_ms())
+        leader = cluster.wait_leader("broker-a")
+        cluster.create_topic("Registered", 1)  # The leader registers, as it does every 30 s.
+        self.assertNotIn(WENT_BACK, cluster.log(leader))
+        self.stop_all()
+        for node in cluster.nodes:
+            shutil.rmtree(self.data(node))
+            shutil.copytree(f"{self.data(node)}.snapshot", self.data(node))
+        if not nameserver_survives:
+            cluster.restart_nameserver(0)
+        self.start_all()
+
+    def data(self, node):
+        return Path(self.cluster.directory, f"node-{node}")
+
+    def stop_all(self):
+        for node in self.cluster.nodes:
+            self.cluster.kill(node)
+
+    def start_all(self):
+        for node in self.cluster.nodes:
+            self.cluster.start(node)
+        for group in self.cluster.group_names:
+            self.cluster.wait_leader(group)
+
+    def deliver(self, texts):
+        send(self.cluster, "T", *texts)
+        for consumer in self.consumers:
+            self.assertEqual(self.read(consumer), texts)
+            with self.cluster.connect("broker-a") as broker:
+                wait_for("its offset", lambda c=consumer, b=broker:
+                         offset_of(b, c.group, "T", 0) == c.position)
+
+    def read(self, consumer):
+        """What it gets until it has reached the end. As a client does, it tries again."""
+        before = len(consumer.got)
+
+        def at_end():
+            with self.cluster.connect("broker-a") as broker:
+                consumer.catch_up(broker)
+                consumer.catch_up(broker)
+            return True
+
+        wait_for("the end of the queue", at_end)
+        return consumer.got[before:]
+
+    def wait_noticed(self, evidence):
+        wait_for(evidence, lambda: any(
+            WENT_BACK in line and evidence in line and "broker-a" in line
+            for node in self.cluster.nodes for line in self.cluster.log(node).splitlines()))
+
+    def assert_late_consumer_skips_nothing(self):
+        send(self.cluster, "T", *NEW)
+        self.assertEqual(self.read(self.consumers[1])[-len(NEW):], NEW)
+
+    def test_a_position_beyond_the_end_shows_it_for_all_consumers(self):
+        self.lose_messages()
+        send(self.cluster, "T", b"first")
+        self.assertEqual(self.read(self.consumers[0]), [b"first"])
+        self.assert_late_consumer_skips_nothing()
+
+    def test_a_nameserver_shows_it(self):
+        self.lose_messages(nameserver_survives=True)
+        self.wait_noticed("nameserver")
+        self.assert_late_consumer_skips_nothing()
+
+    @long_only
+    def test_the_archive_shows_it(self):
+        archive = self.enterContext(DirectoryArchive())
+        self.lose_messages(**QUICK, **archive.settings)
+        self.wait_noticed("archive")
+        self.assert_late_consumer_skips_nothing()
+
+    def test_an_operator_says_it_after_the_producers_have_returned(self):
+        self.lose_messages()
+        send(self.cluster, "T", *NEW)
+        self.cluster.wait_ready()
+        self.assertIn("broker-c", self.cluster.cli("cluster", "accept-revert"))
+        self.assertEqual(self.read(self.consumers[1]), NEW)
+
+
+if __name__ == "__main__":
+    unittest.main()
