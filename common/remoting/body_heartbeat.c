@@ -213,6 +213,25 @@ void subscription_data_put(struct json_writer *writer, const struct subscription
     json_end(writer, '}');
 }
 
+enum status running_subscription_decode(struct slice text, struct slice topic, struct body *body,
+                                        struct subscription_data *out)
+{
+    json_t *root;
+    enum status status = body_parse(text, CLIENT_BODY_SIZE_MAX, body, &root);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    const json_t *subscriptions = json_object_get(root, "subscriptionSet");
+    for (size_t i = 0; i < json_array_size(subscriptions); i++) {
+        *out = get_subscription(json_array_get(subscriptions, i));
+        if (slice_equals(out->topic, topic)) {
+            return STATUS_OK;
+        }
+    }
+    body_close(body);
+    return STATUS_NOT_FOUND;
+}
+
 enum status client_check_decode(struct slice text, struct body *body, struct client_check *out)
 {
     json_t *root;

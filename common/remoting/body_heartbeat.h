@@ -63,6 +63,12 @@ WARN_UNUSED enum status heartbeat_decode(struct slice text, struct body *body,
                                          struct heartbeat *out);
 void heartbeat_encode(const struct heartbeat *heartbeat, struct buf *out);
 
+/* The subscription to `topic` in a ConsumerRunningInfo. Errors: STATUS_MALFORMED, STATUS_NOT_FOUND.
+ */
+WARN_UNUSED enum status running_subscription_decode(struct slice text, struct slice topic,
+                                                    struct body *body,
+                                                    struct subscription_data *out);
+
 /* SubscriptionData with its tags and their hashes, as a value. */
 void subscription_data_put(struct json_writer *writer, const struct subscription_data *data);
 

@@ -457,6 +457,12 @@ bool client_group_subscribe(struct channels *channels, struct client_group *grou
     return changed;
 }
 
+void client_group_subscribe_one(struct channels *channels, struct client_group *group,
+                                const struct subscription_offer *offer)
+{
+    subscription_set(channels, group, offer);
+}
+
 struct subscription *client_group_subscription(const struct client_group *group, struct slice topic)
 {
     struct map_node *node = map_find(&group->subscriptions, topic);

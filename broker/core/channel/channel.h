@@ -229,6 +229,10 @@ struct client_group *channels_group(const struct channels *channels, enum member
 bool client_group_subscribe(struct channels *channels, struct client_group *group,
                             const struct subscription_offer *offers, size_t count);
 
+/* The same for one subscription; the others stay. */
+void client_group_subscribe_one(struct channels *channels, struct client_group *group,
+                                const struct subscription_offer *offer);
+
 struct subscription *client_group_subscription(const struct client_group *group,
                                                struct slice topic);
 

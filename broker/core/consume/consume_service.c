@@ -9,6 +9,7 @@ static void on_open(struct broker *broker)
     struct consume_state *state = broker->consume = mem_zalloc(sizeof *state);
     pulls_init(&state->pulls, broker);
     pops_init(&state->pops, broker);
+    subscription_inquiries_init(&state->inquiries);
 }
 
 static void on_turn(struct broker *broker)
@@ -22,6 +23,7 @@ static void on_tick(struct broker *broker)
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
     pulls_tick(&broker->consume->pulls, now);
     pops_tick(&broker->consume->pops, now);
+    subscription_inquiries_tick(broker, now);
     pop_sweeper_tick(broker);
     untracked_readers_tick(broker);
 }

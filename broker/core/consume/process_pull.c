@@ -317,9 +317,14 @@ enum status process_pull(struct broker *broker, struct request *request)
     if (status == STATUS_OK) {
         status = find_filter(broker, request, &header, group, &pull);
     }
-    if ((status == STATUS_SUBSCRIPTION_UNKNOWN || status == STATUS_SUBSCRIPTION_STALE) &&
-        pulls_send_home(&broker->consume->pulls, &pull)) {
+    bool unannounced = status == STATUS_SUBSCRIPTION_UNKNOWN || status == STATUS_SUBSCRIPTION_STALE;
+    if (unannounced && pulls_send_home(&broker->consume->pulls, &pull)) {
         return STATUS_PENDING; // This follower has restarted: its client was sent here before.
+    }
+    if (unannounced && pull.verdict != POSITION_UNKNOWN &&
+        subscription_inquiry_hold(broker, request->channel, &pull, header.expression_version,
+                                  status)) {
+        return STATUS_PENDING;
     }
     if (status != STATUS_OK) {
         return status;

@@ -412,8 +412,12 @@ static enum status find_filter(struct broker *broker, struct request *request, b
                             "an LMQ is filtered only by tags");
     }
     if (!own) {
-        pull->filter =
-            known == NULL || known->filter == NULL ? NULL : message_filter_hold(known->filter);
+        // A consumer that is ahead of its heartbeat gets everything, and checks the tags itself.
+        int64_t version = 0;
+        bool current = known != NULL && known->filter != NULL &&
+                       command_i64(request->command, "subVersion", false, &version) == STATUS_OK &&
+                       known->version >= version;
+        pull->filter = current ? message_filter_hold(known->filter) : NULL;
         return STATUS_OK;
     }
     struct sql_trouble trouble;

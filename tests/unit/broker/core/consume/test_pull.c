@@ -1,6 +1,7 @@
 /* Pulls through the broker core, as consumers see them: codes, fields, offsets, bytes. */
 #include "tests/support/test.h"
 
+#include "broker/core/consume/consume_service.h"
 #include "broker/core/read/read_index.h"
 #include "broker/core/read/read_service.h"
 #include "common/remoting/properties.h"
@@ -311,12 +312,94 @@ static void a_consumer_that_is_ahead_of_its_heartbeat_misses_no_tag(void **state
     harness_free(harness);
 }
 
+static void wait_as_newer(struct harness_pipe *pipe, int32_t opaque, const char *topic)
+{
+    harness_send(pipe, 11, opaque, 0, NO_BODY, "consumerGroup", "G", "topic", topic, "queueId", "0",
+                 "queueOffset", "0", "maxMsgNums", "32", "sysFlag", "2", "suspendTimeoutMillis",
+                 "15000", "subVersion", "6", "expressionType", "SQL92", NULL);
+}
+
+static struct harness_pipe *announced_consumer(struct harness *harness)
+{
+    struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
+    struct command response;
+    send_message(pipe, 1, "T", "TAGS\001a\002", slice_text("unwanted"));
+    send_message(pipe, 1, "T", "TAGS\001c\002", slice_text("wanted"));
+    send_message(pipe, 1, "Second", "TAGS\001c\002", slice_text("wanted"));
+    harness_send(pipe, 34, 2, 0, slice_text(heartbeat), NULL);
+    harness_commit(harness);
+    while (harness_receive(pipe, &response)) {
+    }
+    return pipe;
+}
+
+static int32_t expect_inquiry(struct harness_pipe *pipe)
+{
+    struct command inquiry;
+    assert_true(harness_receive(pipe, &inquiry));
+    assert_false(command_is_response(&inquiry));
+    assert_int_equal(inquiry.code, 307);
+    return inquiry.opaque;
+}
+
+static void a_consumer_is_asked_for_the_subscription_that_it_has_not_announced(void **state)
+{
+    (void)state;
+    static const char running_info[] = // As Java writes it, with objects as keys.
+        "{\"mqTable\":{{\"queueId\":0,\"topic\":\"T\"}:{\"locked\":false}},\"subscriptionSet\":["
+        "{\"topic\":\"Second\",\"subString\":\"TAGS = 'c'\",\"subVersion\":6,\"expressionType\":"
+        "\"SQL92\"},{\"topic\":\"T\",\"subString\":\"TAGS = 'c'\",\"subVersion\":7,"
+        "\"expressionType\":\"SQL92\"}]}";
+    static const char *const topics[] = {"T", "Second"};
+    struct harness *harness = harness_new(1);
+    struct harness_pipe *pipe = announced_consumer(harness);
+    struct message message;
+    for (size_t i = 0; i < 2; i++) {
+        wait_as_newer(pipe, 3, topics[i]);
+        wait_as_newer(pipe, 4, topics[i]);
+        int32_t opaque = expect_inquiry(pipe);
+        expect_silence(pipe);
+        harness_send(pipe, 0, opaque, COMMAND_FLAG_RESPONSE, slice_text(running_info), NULL);
+        struct command again = expect_answer(pipe, 3, 20);
+        assert_int_equal(expect_field(&again, "nextBeginOffset"), 0);
+        expect_answer(pipe, 4, 20);
+        wait_as_newer(pipe, 5, topics[i]);
+        harness_commit(harness);
+        harness_message(expect_answer(pipe, 5, 0).body, &message);
+        assert_true(slice_equals_text(message.body, "wanted"));
+    }
+    harness_disconnect(pipe);
+    harness_free(harness);
+}
+
+static void a_consumer_that_does_not_tell_its_subscription_is_rejected(void **state)
+{
+    (void)state;
+    struct harness *harness = harness_new(1);
+    struct harness_pipe *pipe = announced_consumer(harness);
+    wait_as_newer(pipe, 3, "T");
+    harness_send(pipe, 0, expect_inquiry(pipe), COMMAND_FLAG_RESPONSE, slice_text("{]"), NULL);
+    expect_answer(pipe, 3, 25);
+    wait_as_newer(pipe, 4, "T");
+    expect_inquiry(pipe);
+    harness_advance(harness, INQUIRY_HOLD_MS + BROKER_TICK_MS);
+    expect_answer(pipe, 4, 25);
+    wait_as_newer(pipe, 5, "T");
+    expect_answer(pipe, 5, 25);
+    wait_as_newer(pipe, 6, "Second"); // It is still held when the connection closes.
+    harness_disconnect(pipe);
+    assert_int_equal(harness_leader(harness)->broker.consume->inquiries.held, 0);
+    harness_free(harness);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pulled_message_has_all_its_fields),
         cmocka_unit_test(pull_codes_follow_offset_and_filter),
         cmocka_unit_test(a_consumer_that_is_ahead_of_its_heartbeat_misses_no_tag),
+        cmocka_unit_test(a_consumer_is_asked_for_the_subscription_that_it_has_not_announced),
+        cmocka_unit_test(a_consumer_that_does_not_tell_its_subscription_is_rejected),
         cmocka_unit_test(a_replica_that_may_be_behind_moves_no_consumer_back),
         cmocka_unit_test(reads_from_disk_are_answered_like_those_from_memory),
         cmocka_unit_test(a_flipped_bit_on_the_disk_reaches_nobody),

@@ -1,0 +1,186 @@
+#include "broker/core/consume/subscription_inquiry.h"
+
+#include "broker/core/broker.h"
+#include "broker/core/channel/request_bounds.h"
+#include "broker/core/consume/consume_service.h"
+#include "common/remoting/body_heartbeat.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/json_shape.h"
+
+#include <stdlib.h>
+
+enum { INQUIRIES_MAX = 256, HELD_MAX = 16384 };
+
+struct held_pull {
+    struct list link;
+    struct reply_to to;
+    int32_t queue_id;
+    int64_t offset;
+    int64_t version;
+    enum status rejection;
+};
+
+struct inquiry {
+    struct list link;
+    struct list pulls;
+    uint64_t channel_id;
+    struct name group;
+    struct name topic;
+    uint64_t deadline_ms; /* Monotonic; of its pulls. */
+};
+
+static void send_again(struct broker *broker, const struct inquiry *inquiry,
+                       const struct held_pull *held)
+{
+    enum { NUMBERS_SIZE = 4 * 24 };
+    const struct queue *queue =
+        machine_queue_find(broker->machine, name_slice(&inquiry->topic), held->queue_id);
+    struct command response;
+    struct buf numbers = {0};
+    buf_reserve(&numbers, NUMBERS_SIZE);
+    reply_init(&response, &held->to, RESPONSE_PULL_RETRY_IMMEDIATELY);
+    response.remark = slice_text("the subscription is known now");
+    command_add_i64(&response, "suggestWhichBrokerId", 0, &numbers);
+    command_add_i64(&response, "nextBeginOffset", held->offset, &numbers);
+    command_add_i64(&response, "minOffset", queue == NULL ? 0 : queue->offset_first, &numbers);
+    command_add_i64(&response, "maxOffset", queue == NULL ? 0 : queue->offset_next, &numbers);
+    broker_reply(broker, &held->to, &response);
+    buf_close(&numbers);
+}
+
+static void release_pulls(struct broker *broker, struct inquiry *inquiry)
+{
+    const struct client_group *members =
+        channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&inquiry->group));
+    const struct subscription *known =
+        members == NULL ? NULL : client_group_subscription(members, name_slice(&inquiry->topic));
+    for (struct list *node; (node = list_pop(&inquiry->pulls)) != NULL;) {
+        struct held_pull *held = CONTAINER_OF(node, struct held_pull, link);
+        if (known != NULL && known->version >= held->version) {
+            send_again(broker, inquiry, held);
+        } else {
+            broker_reply_status(broker, &held->to, held->rejection,
+                                "no heartbeat has announced this subscription yet");
+        }
+        broker->consume->inquiries.held--;
+        free(held);
+    }
+}
+
+/* Only the topic of the pull: access control has allowed no other. */
+static void learn(struct broker *broker, const struct inquiry *inquiry, struct slice running_info)
+{
+    struct channel *channel = channels_find(&broker->channels, inquiry->channel_id);
+    struct client_group *members =
+        channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&inquiry->group));
+    if (channel == NULL || members == NULL || running_info.size > CLIENT_BODY_SIZE_MAX) {
+        return;
+    }
+    const struct json_shape shape = json_shape_of(running_info);
+    struct body body = {0};
+    struct subscription_data data;
+    if (shape.values <= REQUEST_VALUES_MAX && shape.depth <= REQUEST_DEPTH_MAX &&
+        shape.members <= REQUEST_MEMBERS_MAX &&
+        running_subscription_decode(running_info, name_slice(&inquiry->topic), &body, &data) ==
+            STATUS_OK) {
+        const struct subscription_offer offer = {data.topic, data.expression_type, data.expression,
+                                                 data.version, channel->holder};
+        client_group_subscribe_one(&broker->channels, members, &offer);
+        body_close(&body);
+    }
+}
+
+static void on_answered(struct broker *broker, void *context, enum status status,
+                        const struct command *answer)
+{
+    struct inquiry *inquiry = context;
+    if (status == STATUS_OK && answer->code == RESPONSE_SUCCESS) {
+        learn(broker, inquiry, answer->body);
+    }
+    release_pulls(broker, inquiry);
+    list_remove(&inquiry->link);
+    broker->consume->inquiries.count--;
+    free(inquiry);
+}
+
+/* NULL if the client cannot be asked. */
+static struct inquiry *begin(struct broker *broker, struct channel *channel,
+                             const struct pull *pull)
+{
+    struct subscription_inquiries *inquiries = &broker->consume->inquiries;
+    struct inquiry *inquiry = mem_alloc(sizeof *inquiry);
+    *inquiry = (struct inquiry){
+        .channel_id = channel->id,
+        .group = pull->group,
+        .topic = pull->topic,
+        .deadline_ms = clock_monotonic_ms(broker->ports->clock) + INQUIRY_HOLD_MS,
+    };
+    list_init(&inquiry->pulls);
+    struct slice client_id = slice_text("unknown"); // Java needs the field, but not its value.
+    LIST_FOREACH(at, &channel->memberships)
+    {
+        client_id = name_slice(&CONTAINER_OF(at, struct membership, in_channel)->client_id);
+    }
+    struct command request;
+    command_init_request(&request, REQUEST_GET_CONSUMER_RUNNING_INFO, 0);
+    command_add(&request, "consumerGroup", name_slice(&pull->group));
+    command_add(&request, "clientId", client_id);
+    command_add(&request, "jstackEnable", slice_text("false"));
+    if (inquiries->count == INQUIRIES_MAX ||
+        client_call(&broker->client_calls, channel, &request, on_answered, inquiry) != STATUS_OK) {
+        free(inquiry);
+        return NULL;
+    }
+    list_append(&inquiries->all, &inquiry->link);
+    inquiries->count++;
+    return inquiry;
+}
+
+static struct inquiry *find_or_begin(struct broker *broker, struct channel *channel,
+                                     const struct pull *pull)
+{
+    LIST_FOREACH(at, &broker->consume->inquiries.all)
+    {
+        struct inquiry *inquiry = CONTAINER_OF(at, struct inquiry, link);
+        if (inquiry->channel_id == channel->id &&
+            slice_equals(name_slice(&inquiry->group), name_slice(&pull->group)) &&
+            slice_equals(name_slice(&inquiry->topic), name_slice(&pull->topic))) {
+            return inquiry;
+        }
+    }
+    return begin(broker, channel, pull);
+}
+
+bool subscription_inquiry_hold(struct broker *broker, struct channel *channel,
+                               const struct pull *pull, int64_t version, enum status rejection)
+{
+    // Only a consumer that waits for messages would stall.
+    if (!pull->suspend || broker->consume->inquiries.held == HELD_MAX ||
+        channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&pull->group)) == NULL) {
+        return false;
+    }
+    struct inquiry *inquiry = find_or_begin(broker, channel, pull);
+    if (inquiry == NULL || clock_monotonic_ms(broker->ports->clock) >= inquiry->deadline_ms) {
+        return false;
+    }
+    struct held_pull *held = mem_alloc(sizeof *held);
+    *held = (struct held_pull){.to = pull->to,
+                               .queue_id = pull->queue_id,
+                               .offset = pull->offset,
+                               .version = version,
+                               .rejection = rejection};
+    list_append(&inquiry->pulls, &held->link);
+    broker->consume->inquiries.held++;
+    return true;
+}
+
+void subscription_inquiries_tick(struct broker *broker, uint64_t now_ms)
+{
+    LIST_FOREACH(at, &broker->consume->inquiries.all)
+    {
+        struct inquiry *inquiry = CONTAINER_OF(at, struct inquiry, link);
+        if (now_ms >= inquiry->deadline_ms) {
+            release_pulls(broker, inquiry);
+        }
+    }
+}
