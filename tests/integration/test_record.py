@@ -8,6 +8,7 @@ from pathlib import Path
 from cluster import METADATA_GROUP, wait_for
 from operations import call, end, send_half
 from record import RecordCluster
+from remoting import send_fields
 
 A, B, C, D = "broker-a", "broker-b", "broker-c", "broker-d"
 
@@ -88,6 +89,32 @@ class Drift(unittest.TestCase):
             # broker-b may have missed the deletion before the record was lost.
             wait_for("the deletion", lambda: not any(
                 cluster.has_user(group, "app") for group in (A, B, C)))
+
+
+class FirstSends(unittest.TestCase):
+    def test_their_topics_spread_once_the_record_and_a_group_are_back(self):
+        with RecordCluster(settings={"groups": f"{A}@1;{B}@2;{C}@3"}) as cluster:
+            cluster.wait_current()
+            cluster.stop(2)
+            cluster.stop(3)
+            with cluster.connect(A) as connection:
+                for topic in "Mistyped", "Kept":
+                    connection.send(send_fields(topic, 0, {}), b"without the metadata group")
+            cluster.stop(1)
+            cluster.start(1)
+            cluster.start(2)
+            wait_for("broker-b", lambda: cluster.leader(B) and "Kept" in cluster.topics(B))
+            for group in A, B:
+                with cluster.connect(group) as connection:
+                    call(connection, "DELETE_TOPIC_IN_BROKER", topic="Mistyped")
+            with cluster.connect(A) as at_a, cluster.connect(B) as at_b:
+                at_a.send(send_fields("AfterA", 0, {}), b"reported after the deletion")
+                at_b.send(send_fields("AfterB", 0, {}), b"reported after the deletion")
+            wait_for("both", lambda: "AfterA" in cluster.topics(B) and "AfterB" in cluster.topics(A))
+            cluster.start(3)
+            wait_for("broker-c", lambda: cluster.leader(C) and
+                     {"Kept", "AfterA", "AfterB"} <= set(cluster.topics(C)))
+            self.assertNotIn("Mistyped", cluster.topics(C))
 
 
 class Upgrade(unittest.TestCase):

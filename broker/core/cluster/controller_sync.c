@@ -3,6 +3,7 @@
  * A session lasts while both leaders stay. Each begins with everything, in both directions, so
  * neither side has to know whether the other was restored from a backup. */
 #include "broker/core/cluster/controller_internal.h"
+#include "broker/core/cluster/first_use.h"
 #include "broker/core/cluster/item_exchange.h"
 #include "broker/core/cluster/record_sync.h"
 #include "broker/core/cluster/succession.h"
@@ -27,9 +28,10 @@ struct exchange {
 
 /* --- To the group ------------------------------------------------------------------------- */
 
-static void put_items(const struct machine *machine, int32_t number, struct sync_response *response,
-                      struct buf *out)
+static void put_items(const struct controller *controller, int32_t number,
+                      struct sync_response *response, struct buf *out)
 {
+    const struct machine *machine = controller->broker->machine;
     size_t count = 0;
     const struct item *item;
     for (size_t examined = 0;
@@ -50,7 +52,8 @@ static void put_items(const struct machine *machine, int32_t number, struct sync
         } else if (!record_key_parse(item->node.key, ITEM_INTENT, &addressee, &inner)) {
             item_offer(machine, item, response->level, out);
             count++;
-        } else if (addressee == number && item->present) {
+        } else if (addressee == number && item->present &&
+                   !first_use_is_void(machine, controller->topology, number, item, inner)) {
             sync_put_item(out, item->stamp, inner, slice_from(item->value, 1));
             count++;
         }
@@ -71,7 +74,7 @@ static void respond(struct controller *controller, struct group_sighting *sighti
     struct buf body = {0};
     struct command response;
     if (sighting->report.session == sighting->session) {
-        put_items(broker->machine, sighting->number, &words, &items);
+        put_items(controller, sighting->number, &words, &items);
         sighting->current = sighting->report.complete && items.size == 0 && !words.more &&
                             record_knows_group(broker->machine, sighting->number);
         if (controller_rules(controller)) {
@@ -180,6 +183,19 @@ static void mirror(struct exchange *exchange, const struct operation_item *repor
                                      &(struct waiter){.done = on_applied, .context = exchange}));
 }
 
+static void spread_first_use(struct exchange *exchange, const struct operation_item *reported)
+{
+    struct controller *controller = exchange->controller;
+    const struct operation_item offer = {ITEM_MERGE, STAMP_WEAK, reported->key, reported->value};
+    const struct waiter waiter = {.done = on_applied, .context = exchange};
+    for (size_t i = 1; i < controller->topology->group_count; i++) {
+        const struct topology_group *group = &controller->topology->groups[i];
+        if (group->state == GROUP_ACTIVE && group->number != exchange->sighting->number) {
+            count(exchange, controller_intend(controller, group->number, &offer, &waiter));
+        }
+    }
+}
+
 static void adopt(struct exchange *exchange, const struct operation_item *reported)
 {
     const struct machine *machine = exchange->controller->broker->machine;
@@ -285,8 +301,16 @@ enum status controller_group_sync(struct controller *controller, struct request 
     }
     struct exchange *exchange = begin(controller, request, sighting);
     sighting->writing = true;
+    struct slice first_use = {0};
+    command_find(request->command, FIELD_FIRST_USE, &first_use);
     while (exchange->status == STATUS_OK && sync_take_item(&body, &item) == STATUS_OK) {
-        adopt(exchange, &item);
+        if (!report.standby && first_use_spreads(controller->broker->machine, controller->topology,
+                                                 sighting->number, &item, first_use)) {
+            spread_first_use(exchange, &item);
+        }
+        if (exchange->status == STATUS_OK) { // Or the repeated report would not spread it.
+            adopt(exchange, &item);
+        }
     }
     // Claims may skip the group from here on, so all its items must be in the log.
     if (report.standby) {

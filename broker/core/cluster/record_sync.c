@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/cluster/cluster_service.h"
+#include "broker/core/cluster/first_use.h"
 #include "broker/core/cluster/item_exchange.h"
 #include "broker/core/replication/record_link.h"
 #include "broker/machine/feature.h"
@@ -192,7 +193,7 @@ static void scan_remains(struct record_sync *sync)
 }
 
 /* Users go first: a revocation should not wait behind topics. False if some did not fit. */
-static bool put_changes(struct record_sync *sync, struct buf *out)
+static bool put_changes(struct record_sync *sync, struct buf *out, struct buf *first_use)
 {
     const struct machine *machine = sync->broker->machine;
     size_t count = 0;
@@ -202,9 +203,11 @@ static bool put_changes(struct record_sync *sync, struct buf *out)
         const struct item *item;
         while (all && (item = machine_item_next(machine, (enum item_class) class,
                                                 sync->sent.of[class])) != NULL) {
-            all = count++ < SYNC_ITEMS_MAX && out->size < SYNC_SIZE_TARGET;
+            all = count++ < SYNC_ITEMS_MAX && out->size < SYNC_SIZE_TARGET &&
+                  first_use->size < FIRST_USE_FIELD_TARGET;
             if (all) {
                 item_offer(machine, item, sync->broker->cluster->record_level, out);
+                first_use_note(sync->broker, item, first_use);
                 sync->sent.of[class] = item->sequence;
             }
         }
@@ -274,15 +277,17 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
     } else if (result->status != STATUS_OK && result->status != STATUS_STALE) {
         sync->refusals++;
         log_warn(broker->log, "cannot take an item of the cluster record", "kind=%c why=%s",
-                 operation->item.key.data[0], status_name(result->status));
+                 operation->type == OPERATION_ITEM ? operation->item.key.data[0] : ITEM_TOPIC,
+                 status_name(result->status));
     }
     release_applying(sync);
 }
 
 static void take(struct record_sync *sync, const struct operation_item *item)
 {
-    enum status status =
-        item_take(sync->broker, item, &(struct waiter){.done = on_applied, .context = sync});
+    const struct waiter waiter = {.done = on_applied, .context = sync};
+    enum status status = first_use_is_offered(item) ? first_use_take(sync->broker, item, &waiter)
+                                                    : item_take(sync->broker, item, &waiter);
     sync->unapplied += status == STATUS_OK;
     sync->lost |= status != STATUS_OK && status != STATUS_STALE;
 }
@@ -348,6 +353,7 @@ static void ask(struct record_sync *sync)
     struct buf items = {0};
     struct buf body = {0};
     struct buf texts = {0};
+    struct buf first_use = {0};
     struct command request;
     report_describe(broker, &report);
     describe_remains(sync, &report);
@@ -360,19 +366,23 @@ static void ask(struct record_sync *sync)
     report.round = ++sync->round;
     report.taken = sync->taken;
     report.rejected = sync->rejected;
-    report.complete = sync->session != 0 && put_changes(sync, &items);
+    report.complete = sync->session != 0 && put_changes(sync, &items, &first_use);
     sync_put_words(&body, &report, sizeof report);
     buf_put_slice(&body, buf_slice(&items));
     command_init_request(&request, REQUEST_RAFTMQ_GROUP_SYNC, 0);
     command_add(&request, "group", name_slice(&broker->group->name));
     buf_reserve(&texts, 32);
     command_add_i64(&request, "number", broker->group->number, &texts);
+    if (first_use.size > 0) {
+        command_add(&request, FIELD_FIRST_USE, buf_slice(&first_use));
+    }
     request.body = buf_slice(&body);
     enter(sync, SYNC_ASKING);
     record_ask(broker, &request, on_response, sync);
     buf_close(&items);
     buf_close(&body);
     buf_close(&texts);
+    buf_close(&first_use);
 }
 
 static bool may_ask(const struct record_sync *sync)
