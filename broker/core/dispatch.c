@@ -4,6 +4,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
 #include "broker/core/channel/request_bounds.h"
+#include "broker/core/channel/request_fields.h"
 #include "broker/core/channel/request_table.h"
 #include "broker/core/cluster/cluster_service.h"
 #include "broker/core/cluster/peer_news.h"
@@ -275,6 +276,7 @@ static enum status admit_and_process(struct broker *broker, const struct process
     body_scope_begin(&scope, request->command->body);
     broker->proposer.requester = request->channel;
     enum status status = admit(broker, processor, request, repeat);
+    status = status == STATUS_OK ? request_check_fields(request) : status;
     if (status == STATUS_OK) {
         status = process(broker, processor, request);
     }

@@ -100,6 +100,7 @@ enum status send_header_decode(const struct command *command, struct send_header
         .default_topic = values[FIELD_DEFAULT_TOPIC],
         .properties = values[FIELD_PROPERTIES],
         .batch = slice_equals_text(values[FIELD_BATCH], "true"),
+        .unit_mode = slice_equals_text(values[FIELD_UNIT_MODE], "true"),
     };
     bool ok =
         header->producer_group.size > 0 &&
@@ -145,7 +146,7 @@ void send_header_encode(const struct send_header *header, struct send_numbers *n
     add_number(request, FIELD_FLAG, header->flag, numbers);
     add_text(request, FIELD_PROPERTIES, header->properties);
     add_number(request, FIELD_RECONSUME_TIMES, header->reconsume_times, numbers);
-    add_text(request, FIELD_UNIT_MODE, slice_text("false"));
+    add_text(request, FIELD_UNIT_MODE, slice_text(header->unit_mode ? "true" : "false"));
     if (header->max_reconsume_times >= 0) {
         add_number(request, FIELD_MAX_RECONSUME_TIMES, header->max_reconsume_times, numbers);
     }

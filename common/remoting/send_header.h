@@ -20,6 +20,7 @@ struct send_header {
     int32_t reconsume_times;
     int32_t max_reconsume_times; /* -1: not given. */
     bool batch;
+    bool unit_mode;
 };
 
 /* Errors: STATUS_FIELD_MISSING  a required field is absent or no number. */

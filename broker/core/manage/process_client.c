@@ -98,7 +98,7 @@ static bool join_consumer(struct broker *broker, struct channel *channel,
     if (spec == NULL) {
         return true; // As RocketMQ: the entry is skipped, pulls say 26.
     }
-    auto_create_retry_topic(broker, spec);
+    auto_create_retry_topic(broker, spec, data->unit_mode);
     struct name retry;
     if (spec->retry_queue_count > 0 && topic_retry_of(spec->name, &retry) &&
         machine_topic_find(broker->machine, name_slice(&retry)) == NULL) {

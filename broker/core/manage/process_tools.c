@@ -3,10 +3,12 @@
  * Source: AdminBrokerProcessor. */
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
+#include "broker/core/manage/viewer.h"
 #include "broker/core/metadata/convert.h"
 #include "broker/core/metadata/processors.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/several.h"
+#include "common/remoting/body_heartbeat.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
@@ -82,7 +84,8 @@ enum status process_put_groups(struct broker *broker, struct request *request)
 struct cloned {
     struct slice from;
     struct slice to;
-    struct slice topic; /* Empty: all. */
+    struct slice topic;                 /* Empty: all. */
+    const struct client_group *members; /* Only the topics that they subscribe to; NULL: any. */
     struct several *several;
     struct broker *broker;
     enum status status;
@@ -112,7 +115,9 @@ static void clone_offset(void *context, struct slice group, struct slice topic, 
 {
     struct cloned *cloned = context;
     bool wanted = slice_equals(group, cloned->from) && !topic_is_retry(topic) &&
-                  (cloned->topic.size == 0 || slice_equals(topic, cloned->topic));
+                  (cloned->topic.size == 0 || slice_equals(topic, cloned->topic)) &&
+                  (cloned->members == NULL || cloned->members->subscriptions.count == 0 ||
+                   client_group_subscription(cloned->members, topic) != NULL);
     if (!wanted || cloned->status != STATUS_OK) {
         return; // After a refusal nothing is flushed any more, so there is no room either.
     }
@@ -149,6 +154,10 @@ enum status process_clone_offsets(struct broker *broker, struct request *request
         return request_fail(request, STATUS_GROUP_INVALID, "%.*s is no name of a group",
                             SLICE_ARGS(cloned.to));
     }
+    bool offline = true;
+    if (command_bool(request->command, "offline", &offline) == STATUS_OK && !offline) {
+        cloned.members = channels_group(&broker->channels, MEMBER_CONSUMER, cloned.from);
+    }
     cloned.several = mem_alloc(sizeof *cloned.several);
     cloned.offsets = mem_alloc(sizeof *cloned.offsets);
     cloned.offsets->count = 0;
@@ -175,6 +184,29 @@ static void put_entries(struct json_writer *json, const struct index_entry *entr
         json_end(json, '}');
     }
     json_end(json, ']');
+}
+
+static void put_subscription(const struct broker *broker, struct slice group, struct slice topic,
+                             struct json_writer *json)
+{
+    const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
+    const struct subscription *known =
+        members == NULL ? NULL : client_group_subscription(members, topic);
+    if (known != NULL) {
+        const struct subscription_data data = {
+            .topic = topic,
+            .expression = buf_slice(&known->expression),
+            .expression_type = slice_text(known->tags ? "TAG" : "SQL92"),
+            .version = known->version,
+        };
+        json_key(json, "subscriptionData");
+        subscription_data_put(json, &data);
+        return;
+    }
+    struct buf text = {0};
+    buf_printf(&text, "%.*s@%.*s is not online!", SLICE_ARGS(group), SLICE_ARGS(topic));
+    json_member_text(json, "filterData", buf_slice(&text));
+    buf_close(&text);
 }
 
 enum status process_query_queue(struct broker *broker, struct request *request)
@@ -222,6 +254,12 @@ enum status process_query_queue(struct broker *broker, struct request *request)
     json_member_int(&json, "maxQueueIndex", queue->offset_next);
     json_member_int(&json, "minQueueIndex", queue->offset_first);
     put_entries(&json, entries, found);
+    struct slice group;
+    if (command_find(command, "consumerGroup", &group) && group_name_valid(group) &&
+        (viewer_sees_all(broker, request) ||
+         viewer_rights(broker, request, ACL_GET, RESOURCE_GROUP, group) != 0)) {
+        put_subscription(broker, group, topic, &json);
+    }
     json_end(&json, '}');
     return STATUS_OK;
 }

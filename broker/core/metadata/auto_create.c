@@ -86,13 +86,13 @@ void auto_create_topic(struct broker *broker, const struct topic_spec *config)
     proposer_add(&broker->proposer, &(struct waiter){0});
 }
 
-void auto_create_retry_topic(struct broker *broker, const struct group_spec *group)
+void auto_create_retry_topic(struct broker *broker, const struct group_spec *group, bool unit_mode)
 {
     struct name name;
     if (group->retry_queue_count <= 0 || !topic_retry_of(group->name, &name)) {
         return;
     }
-    const struct topic_spec config =
-        derived_topic_spec(name_slice(&name), group->retry_queue_count);
+    struct topic_spec config = derived_topic_spec(name_slice(&name), group->retry_queue_count);
+    config.sys_flag = unit_mode ? TOPIC_FLAG_UNIT_SUB : 0;
     auto_create_topic(broker, &config);
 }

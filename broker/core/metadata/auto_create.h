@@ -7,6 +7,9 @@
 
 struct broker;
 
+/* TopicSysFlag: of a topic, and of a retry topic, that a client in unit mode has created. */
+enum { TOPIC_FLAG_UNIT = 1, TOPIC_FLAG_UNIT_SUB = 2 };
+
 /* The group's configuration; if it is unknown and may be created, that is proposed and the defaults
  * are returned meanwhile. *fallback is where they are kept. NULL if the group may not be. */
 const struct group_spec *auto_create_group(struct broker *broker, struct slice name,
@@ -24,6 +27,6 @@ struct topic_spec derived_topic_spec(struct slice topic, int32_t queue_count);
 void auto_create_topic(struct broker *broker, const struct topic_spec *config);
 
 /* Propose %RETRY%group unless it is there. */
-void auto_create_retry_topic(struct broker *broker, const struct group_spec *group);
+void auto_create_retry_topic(struct broker *broker, const struct group_spec *group, bool unit_mode);
 
 #endif

@@ -81,7 +81,7 @@ static enum status push(struct broker *broker, const struct request *request,
         command_add(&command, names[i], slice_text(numbers[i]));
     }
     command_add(&command, "properties", buf_slice(properties));
-    command_add(&command, "unitMode", slice_text("false"));
+    command_add(&command, "unitMode", slice_text(header->unit_mode ? "true" : "false"));
     command_add(&command, "bornHost", slice_of(hosts.data, born_size));
     command_add(&command, "storeHost", slice_from(buf_slice(&hosts), born_size));
     command_add(&command, "storeTimestamp", slice_text(now));

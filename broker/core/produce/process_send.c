@@ -221,6 +221,10 @@ static enum status check_queue(struct broker *broker, struct request *request, s
     } else {
         send->create = auto_topic_spec(broker, header->topic, header->default_topic,
                                        header->default_queue_count, &send->created);
+        if (header->unit_mode) {
+            send->created.sys_flag =
+                topic_is_retry(header->topic) ? TOPIC_FLAG_UNIT_SUB : TOPIC_FLAG_UNIT;
+        }
         if (send->dead_letter.size > 0) {
             send->created = derived_topic_spec(header->topic, DEAD_LETTER_QUEUE_COUNT);
             send->create = true;

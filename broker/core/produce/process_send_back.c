@@ -31,6 +31,7 @@ struct send_back {
     int32_t level; /* As asked: < 0 a dead letter, 0 the broker's choice. */
     int32_t asked; /* Limit of attempts that the client gave, or -1. */
     int32_t version;
+    bool unit_mode;
     struct name id; /* originMsgId; empty if it is absent or too long. */
 };
 
@@ -98,6 +99,9 @@ static enum status decode(struct request *request, struct send_back *back, int64
         return request_fail(request, STATUS_FIELD_MISSING,
                             "CONSUMER_SEND_MSG_BACK needs offset (>= 0), group and delayLevel");
     }
+    struct slice unit = {0};
+    command_find(command, "unitMode", &unit);
+    back->unit_mode = slice_equals_text(unit, "true");
     struct slice id;
     if (command_find(command, "originMsgId", &id) && !name_set(&back->id, id)) {
         back->id = (struct name){0};
@@ -258,10 +262,11 @@ static enum status begin_append(struct broker *broker, const struct send_back *b
         return status;
     }
     if (machine_topic_find(broker->machine, name_slice(&returned->topic)) == NULL) {
-        const struct operation_topic_put put = {
+        struct operation_topic_put put = {
             .config = derived_topic_spec(name_slice(&returned->topic), returned->queue_count),
             .create_only = true,
         };
+        put.config.sys_flag = back->unit_mode && !returned->dead_letter ? TOPIC_FLAG_UNIT_SUB : 0;
         entry_put_topic_put(*entry, &put);
         proposer_add(&broker->proposer, &(struct waiter){0});
     }

@@ -322,7 +322,9 @@ enum status process_query_message(struct broker *broker, struct request *request
     struct query *query = mem_zalloc(sizeof *query);
     (void)name_set(&query->topic, topic); // No message has a topic that is no name.
     query->to = request->to;
-    query->unique = unique;
+    struct slice index = {0};
+    command_find(command, "indexType", &index);
+    query->unique = unique || slice_equals_text(index, "U");
     query->key_size = key.size;
     memcpy(query->key, key.data, key.size);
     query->job = (struct key_job){.channel_id = request->to.channel_id, .done = on_searched};
