@@ -290,6 +290,11 @@
     SERVED(REFILL_LITE, 7293, LEADER, ACL_UPDATE, CLUSTER_RAW, NOTHING, 0, process_refill_lite,    \
         "`topic`; body: stored messages, each after its offset in its lite topic",                 \
         "Continues a [restored topic](protocol.md#restored-topics) that has lite topics")          \
+    SERVED(REPLY, 7294, LEADER, ACL_ALL, NODE, NOTHING, REQ_ASKS_CLIENT, process_passed_reply,     \
+        "`clientId`; or those of SEND_REPLY_MESSAGE_V2, and `bornHost`",                           \
+        "From another broker group, to which the client that awaits a reply is not connected. "    \
+        "With `clientId` it succeeds if the client is connected here; otherwise it pushes the "    \
+        "reply")                                                                                   \
     SERVED(NEWS, 7310, HERE, ACL_ALL, NODE, NOTHING, REQ_IN_RECORD, process_news,                  \
         "`recordId`; `number` and `after`, or `user`",                                             \
         "From a broker group that was away: the users, and the deletions that wait for it. "       \

@@ -7,6 +7,7 @@
 #include "broker/core/produce/processors.h"
 #include "broker/core/produce/produce_service.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/send_header.h"
@@ -51,6 +52,16 @@ static void on_pushed(struct broker *broker, void *context, enum status status,
     free(call);
 }
 
+static struct host born_host_of(const struct request *request)
+{
+    struct slice text;
+    struct host host;
+    bool passed = request->command->code == REQUEST_RAFTMQ_REPLY &&
+                  command_find(request->command, "bornHost", &text) &&
+                  host_parse_ipv4(text, &host) == STATUS_OK;
+    return passed ? host : request->channel->host;
+}
+
 /* The fields of a push: those of the send, and where and when it came by. */
 static enum status push(struct broker *broker, const struct request *request,
                         const struct send_header *header, struct channel *channel)
@@ -63,7 +74,7 @@ static enum status push(struct broker *broker, const struct request *request,
     buf_clear(properties);
     buf_put_slice(properties, header->properties);
     properties_append(properties, 0, PROPERTY_PUSH_REPLY_TIME, slice_text(now));
-    host_format(request->channel->host, &hosts);
+    host_format(born_host_of(request), &hosts);
     size_t born_size = hosts.size;
     host_format(broker->self->client_host, &hosts);
     const int64_t values[6] = {
@@ -122,10 +133,22 @@ enum status process_send_reply(struct broker *broker, struct request *request)
                             "a reply names the client that waits in property REPLY_TO_CLIENT");
     }
     struct channel *channel = channels_find_client(&broker->channels, client);
+    if (channel == NULL && request->command->code != REQUEST_RAFTMQ_REPLY) {
+        return reply_search(broker, request, client);
+    }
     if (channel == NULL) {
         return request_fail(request, STATUS_INTERNAL, "client %.*s is not connected to %s",
                             (int)(client.size < CLIENT_ID_MAX ? client.size : CLIENT_ID_MAX),
                             (const char *)client.data, broker->group->name.text);
     }
     return push(broker, request, &header, channel);
+}
+
+enum status process_passed_reply(struct broker *broker, struct request *request)
+{
+    struct slice client;
+    if (!command_find(request->command, "clientId", &client)) {
+        return process_send_reply(broker, request);
+    }
+    return channels_find_client(&broker->channels, client) != NULL ? STATUS_OK : STATUS_NOT_FOUND;
 }

@@ -86,6 +86,9 @@ enum status process_send(struct broker *broker, struct request *request)
     if (status != STATUS_OK) {
         return status;
     }
+    if (send.unusual.size > 0 && request->command->code != REQUEST_RAFTMQ_SEND_HOME) {
+        reply_note_asker(broker, request->channel, send.unusual);
+    }
     struct send_wishes wishes = send_properties_read(send.unusual, send.header.batch);
     if (wishes.error != NULL) {
         return request_fail(request, STATUS_MESSAGE_ILLEGAL, "%s", wishes.error);

@@ -13,8 +13,9 @@ enum status process_send_back(struct broker *broker, struct request *request);
 enum status process_recall(struct broker *broker, struct request *request);
 /* process_delayed.c: RAFTMQ_LIST_DELAYED */
 enum status process_list_delayed(struct broker *broker, struct request *request);
-/* process_reply.c: SEND_REPLY_MESSAGE, _V2 */
+/* process_reply.c: SEND_REPLY_MESSAGE, _V2; RAFTMQ_REPLY */
 enum status process_send_reply(struct broker *broker, struct request *request);
+enum status process_passed_reply(struct broker *broker, struct request *request);
 /* process_refill.c */
 enum status process_refill(struct broker *broker, struct request *request);
 enum status process_refill_lite(struct broker *broker, struct request *request);

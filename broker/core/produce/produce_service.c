@@ -29,6 +29,7 @@ static void on_publish(struct broker *broker)
 static void on_close(struct broker *broker)
 {
     ASSERT(broker->produce->home_sends.count == 0);
+    ASSERT(broker->produce->reply_searches.count == 0);
     recaller_free(broker);
     buf_close(&broker->produce->receipts.held);
     send_scratch_close(&broker->produce->send_scratch);

@@ -3,6 +3,7 @@
 #define BROKER_CORE_PRODUCE_PRODUCE_SERVICE_H
 
 #include "broker/core/produce/receipts.h"
+#include "broker/core/produce/reply_search.h"
 #include "broker/core/produce/scheduler.h"
 #include "broker/core/produce/send_home.h"
 #include "broker/core/produce/send_scratch.h"
@@ -13,6 +14,7 @@ struct produce_state {
     struct recaller *recaller;
     struct receipts receipts;
     struct home_sends home_sends;
+    struct reply_searches reply_searches;
     struct send_scratch send_scratch;
 };
 
