@@ -43,6 +43,18 @@ uint32_t machine_popped_due(const struct machine *machine, struct slice group, s
 uint32_t machine_popped_due_for(const struct machine *machine, struct slice group,
                                 struct slice topic, int32_t queue_id, uint64_t origin,
                                 uint64_t now_ms, uint32_t max, struct machine_popped *out);
+/* Those marks of RELEASE from `first` to `last` for which `wants` is true. */
+struct origin_range {
+    uint64_t first;
+    uint64_t last;
+    bool (*wants)(void *context, uint64_t origin);
+    void *context;
+};
+/* Adds those with such a mark to out[0, count), and returns the new count. */
+uint32_t machine_popped_due_among(const struct machine *machine, struct slice group,
+                                  struct slice topic, int32_t queue_id,
+                                  const struct origin_range *origins, uint64_t now_ms, uint32_t max,
+                                  struct machine_popped *out, uint32_t count);
 /* What an ordered pop must deliver before new messages: the lowest unacknowledged offsets, rising,
  * at most max. False if the queue is blocked by a delivery of another attempt. Paged ones come
  * when no resident one is left. */

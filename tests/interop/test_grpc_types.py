@@ -7,6 +7,7 @@ from grpc_cluster import Sdk, SecuredGrpcCluster, require
 
 # isort: split
 from cluster import wait_for
+from remoting import send_fields
 from secured import secret_of
 from tier import long_only
 
@@ -110,6 +111,25 @@ class Types:
         self.assertCountEqual(set(second.received(owned)), taken)
         self.assertGreaterEqual(self.lag(topic, owned, "other"), 2)
         self.check_more(first, second, owned)
+
+    def test_a_replay_goes_to_the_owner_of_its_lite_topic(self):
+        cluster, topic, group = self.cluster, "T-replayed", "G-replayed"
+        cluster.cli("topic", "create", topic, "-q", "1", "-b", "broker-a", "-A", "+message.type=LITE")
+        cluster.cli("group", "create", group, "--orderly",
+                    "-A", f"+lite.bind.topic={topic},+lite.sub.model=Exclusive")
+        owners = {"chat-1": self.agent(), "chat-2": self.agent()}
+        bodies = {name: [f"lite:{name}:{step}" for step in range(4)] for name in owners}
+        with cluster.connect("broker-a") as connection:
+            for name, sdk in owners.items():
+                sdk.run("lite_push", group, topic)
+                sdk.run("subscribe", group, name)
+                for body in bodies[name]:
+                    connection.send(send_fields(f"%DLQ%{group}", 0, {
+                        "UNIQ_KEY": body, "RETRY_TOPIC": topic, "__LITE_TOPIC": name}), body.encode())
+        cluster.cli("dlq", "replay", group, "--all")
+        wait_for("all replays", lambda: sum(len(sdk.received(group)) for sdk in owners.values()) >= 8, 60)
+        for name, sdk in owners.items():
+            self.assertCountEqual(sdk.received(group), bodies[name])
 
     def check_more(self, first, second, group):
         """What only some SDKs have."""

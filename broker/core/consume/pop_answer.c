@@ -1,6 +1,7 @@
 #include "broker/core/consume/pop_answer.h"
 
 #include "broker/core/channel/response_room.h"
+#include "broker/core/consume/pop_lite_replay.h"
 #include "broker/core/consume/pop_release.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/stats/delivered.h"
@@ -21,6 +22,7 @@ struct pop_reading {
     uint64_t pop_ms;
     uint64_t invisible_ms;
     bool ordered;
+    struct lite_reader lite;
     struct pop_batch batch;
     struct promise promise;
 };
@@ -197,20 +199,52 @@ void pop_batch_add(struct pop_batch *batch, const struct broker *broker, const s
     }
 }
 
-/* If this fails, the deliveries count as attempts. */
-static void release_all(struct broker *broker, const struct pop_reading *reading, uint64_t after_ms)
+/* If this fails, the delivery counts as an attempt. */
+static void release_one(struct broker *broker, const struct pop_reading *reading,
+                        const struct pop_message *message, uint64_t after_ms, uint64_t origin)
 {
-    for (uint32_t i = 0; reading->pop_ms > 0 && !broker->stopping && i < reading->batch.count;
-         i++) {
-        const struct pop_message *message = &reading->batch.messages[i];
-        const struct operation_release release = {
-            .invisible.group = name_slice(&reading->group),
-            .invisible.topic = name_slice(&reading->topic),
-            .invisible.delivery = {message->queue_id, message->ref.queue_offset, reading->pop_ms},
-            .invisible.invisible_ms = after_ms,
-        };
+    const struct operation_release release = {
+        .invisible.group = name_slice(&reading->group),
+        .invisible.topic = name_slice(&reading->topic),
+        .invisible.delivery = {message->queue_id, message->ref.queue_offset, reading->pop_ms},
+        .invisible.invisible_ms = after_ms,
+        .origin = origin,
+    };
+    if (reading->pop_ms > 0 && !broker->stopping) {
         pop_release(broker, &release, &(struct waiter){0});
     }
+}
+
+static void release_all(struct broker *broker, const struct pop_reading *reading, uint64_t after_ms)
+{
+    for (uint32_t i = 0; i < reading->batch.count; i++) {
+        release_one(broker, reading, &reading->batch.messages[i], after_ms, 0);
+    }
+}
+
+/* Takes the messages of other clients' lite topics out of the batch, which may leave it empty. */
+static void put_messages(struct broker *broker, struct pop_reading *reading, const uint8_t *data,
+                         struct buf *body)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < reading->batch.count; i++) {
+        const struct pop_message *message = &reading->batch.messages[i];
+        struct slice bytes = slice_of(data, message->ref.entry.size);
+        uint64_t mark =
+            lite_replay_mark(broker, name_slice(&reading->group), &reading->lite, bytes);
+        data += bytes.size;
+        if (mark != 0) {
+            release_one(broker, reading, message, 0, mark);
+            continue;
+        }
+        if (message->repeats > 0) {
+            put_repeated(bytes, message, body);
+        } else {
+            buf_put_slice(body, bytes);
+        }
+        reading->batch.messages[kept++] = *message;
+    }
+    reading->batch.count = kept;
 }
 
 static void on_read(struct broker *broker, void *context, enum status status, uint8_t *data,
@@ -218,7 +252,6 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
 {
     struct pop_reading *reading = context;
     struct buf body = {0};
-    size_t at = 0;
     response_promise_end(&broker->channels, &reading->promise);
     if (status != STATUS_OK) {
         // They stay invisible, so that an unreadable message does not block the others.
@@ -228,16 +261,7 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
         release_all(broker, reading, 0);
     } else if (status == STATUS_OK) {
         buf_reserve(&body, size);
-        for (uint32_t i = 0; i < reading->batch.count; i++) {
-            const struct pop_message *message = &reading->batch.messages[i];
-            struct slice bytes = slice_of(data + at, message->ref.entry.size);
-            if (message->repeats > 0) {
-                put_repeated(bytes, message, &body);
-            } else {
-                buf_put_slice(&body, bytes);
-            }
-            at += bytes.size;
-        }
+        put_messages(broker, reading, data, &body);
         if (reading->pop_ms > 0) {
             delivered_count(broker, name_slice(&reading->group), name_slice(&reading->topic),
                             reading->batch.count, body.size);
@@ -267,6 +291,7 @@ void pop_answer(struct broker *broker, const struct pop *pop, const struct pop_b
     reading->to = pop->to;
     reading->group = pop->group;
     reading->topic = pop->topic;
+    reading->lite = pop->lite;
     reading->pop_ms = pop_ms;
     reading->ordered = pop->attempt != POP_UNORDERED;
     reading->invisible_ms = pop_ms > 0 ? pop->invisible_ms : 0;

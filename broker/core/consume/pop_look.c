@@ -1,5 +1,6 @@
 #include "broker/core/consume/pop_look.h"
 
+#include "broker/core/consume/pop_lite_replay.h"
 #include "broker/core/consume/queue_start.h"
 #include "broker/core/read/block_fetch.h"
 #include "broker/machine/feature.h"
@@ -78,6 +79,10 @@ static uint32_t find_due(struct broker *broker, const struct pop *pop, const str
                                          pop->origin, now_ms, pop->messages_max, due)
                 : machine_popped_due(broker->machine, place.group, place.topic, queue->id, now_ms,
                                      pop->messages_max, due);
+    if (pop->origin != 0 && at_level_3(broker)) {
+        count = lite_replays_due(broker, place.group, place.topic, queue->id, pop->origin,
+                                 &pop->lite, pop->messages_max, due, count);
+    }
     sort_by_offset(due, count);
     return yields_to_new(broker, pop, queue, choice, due, count) ? 0 : count;
 }
@@ -281,6 +286,8 @@ static bool may_be_due(const struct broker *broker, struct slice group, struct s
     struct index_scope *outer = machine_index_scope(broker->machine, &scope);
     uint32_t count = machine_popped_due_for(broker->machine, group, topic, queue_id,
                                             pop_origin(origin), broker_now_ms(broker), 1, &due);
+    count =
+        lite_replays_due(broker, group, topic, queue_id, pop_origin(origin), NULL, 1, &due, count);
     machine_index_scope(broker->machine, outer);
     return count > 0 || scope.status != STATUS_OK;
 }

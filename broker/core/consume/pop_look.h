@@ -43,6 +43,12 @@ enum pop_purpose {
     POP_TO_SHOW, /* PEEK_MESSAGE: the messages, which nobody gets by it. */
 };
 
+/* A consumer of lite topics that pops its group's retry topic (pop_lite_replay.h). */
+struct lite_reader {
+    struct name parent;
+    struct name client; /* Empty: the pop is not of that kind. */
+};
+
 /* A request for messages once it has been checked. Holds its filter. */
 struct pop {
     struct reply_to to;
@@ -64,6 +70,7 @@ struct pop {
     bool from_max;           /* A group that is new to the queue begins at its end. */
     bool subscribes;         /* It has yet to store where the group begins; see pop_subscribe.h. */
     struct message_filter *filter;
+    struct lite_reader lite;
 };
 
 void pop_look(struct broker *broker, const struct pop *pop, const struct queue *queue,

@@ -231,6 +231,12 @@ static enum status serve(struct broker *broker, struct request *request, enum po
     pop.subscribes = purpose != POP_TO_SHOW && header->names_start;
     pop.bytes_max = broker->settings->pull_bytes_max;
     pop.origin = topic_is_retry(header->topic) ? pop_origin(header->origin) : 0;
+    struct slice client;
+    if (pop.origin != 0 && command_find(request->command, "clientId", &client) &&
+        purpose == POP_TO_TAKE && machine_feature_level(broker->machine) >= FEATURE_LEVEL_3 &&
+        name_set(&pop.lite.parent, header->origin)) {
+        (void)name_set(&pop.lite.client, client);
+    }
     pop.deadline_ms = deadline_of(broker, request, header);
     choose_rank(broker, request->command, &pop);
     pops_serve(&broker->consume->pops, &pop);

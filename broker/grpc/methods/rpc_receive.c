@@ -169,6 +169,9 @@ static void draft_source(const struct call *call, int32_t code, struct draft *dr
         draft_number(draft, "queueId", -1);
         draft_number(draft, "initMode", INIT_FROM_FIRST);
         draft_text(draft, POP_FIELD_ORIGIN, receiving->topic);
+        if (receiving->lite) {
+            draft_text(draft, "clientId", call->client_id);
+        }
         return;
     }
     draft_text(draft, "topic", receiving->topic);

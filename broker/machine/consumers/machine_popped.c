@@ -370,6 +370,26 @@ uint32_t machine_popped_due_for(const struct machine *machine, struct slice grou
     return spill_due(machine, queue->spill, &origin, now_ms, max, out, count);
 }
 
+uint32_t machine_popped_due_among(const struct machine *machine, struct slice group,
+                                  struct slice topic, int32_t queue_id,
+                                  const struct origin_range *origins, uint64_t now_ms, uint32_t max,
+                                  struct machine_popped *out, uint32_t count)
+{
+    const struct pop_queue *queue = pop_queue_of(pop_place_find(machine, group, topic), queue_id);
+    if (queue == NULL) {
+        return count;
+    }
+    MAP_FOREACH(node, &queue->popped)
+    {
+        const struct popped *popped = CONTAINER_OF(node, struct popped, node);
+        if (count < max && popped->due.due <= now_ms && popped->origin >= origins->first &&
+            popped->origin <= origins->last && origins->wants(origins->context, popped->origin)) {
+            out[count++] = popped_view(popped);
+        }
+    }
+    return spill_due_among(machine, queue->spill, origins, now_ms, max, out, count);
+}
+
 bool machine_popped_in_order(const struct machine *machine, const struct operation_pop *pop,
                              uint64_t now_ms, uint32_t max, struct machine_popped *out,
                              uint32_t *count)

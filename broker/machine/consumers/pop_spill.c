@@ -186,7 +186,8 @@ struct look {
     uint32_t count;
     struct machine_popped *out;
     uint32_t skips;
-    uint64_t earliest_ms; /* Of the rows that it has seen. */
+    uint64_t earliest_ms;               /* Of the rows that it has seen. */
+    const struct origin_range *origins; /* NULL: it wants all that it looks through. */
 };
 
 /* False if it is later than all, and there is no room. */
@@ -218,7 +219,9 @@ static enum status look_through(const struct machine *machine, const struct pop_
     paged_walk_begin(&walk, machine, key_slice(&from), key_slice(&end), 2 * POP_OFFSETS_MAX);
     while ((status = next(&walk, spill, &copy)) == STATUS_OK && look->skips < SKIPS_MAX) {
         look->earliest_ms = copy.due.due < look->earliest_ms ? copy.due.due : look->earliest_ms;
-        bool due = copy.due.due <= look->now_ms;
+        bool due =
+            copy.due.due <= look->now_ms &&
+            (look->origins == NULL || look->origins->wants(look->origins->context, copy.origin));
         if (due && copy.offset < first_retained(spill)) {
             look->skips++;
         } else if (!due || !look_take(look, &copy)) {
@@ -236,7 +239,7 @@ static enum status look_through(const struct machine *machine, const struct pop_
 uint32_t spill_due(const struct machine *machine, struct pop_spill *spill, const uint64_t *origin,
                    uint64_t now_ms, uint32_t max, struct machine_popped *out, uint32_t count)
 {
-    struct look look = {now_ms, max, count, out, 0, UINT64_MAX};
+    struct look look = {now_ms, max, count, out, 0, UINT64_MAX, NULL};
     if (spill == NULL || spill->earliest_ms > now_ms) {
         return count;
     }
@@ -245,6 +248,17 @@ uint32_t spill_due(const struct machine *machine, struct pop_spill *spill, const
         spill->earliest_ms = look.earliest_ms;
     } else if (status == STATUS_NOT_FOUND && *origin != 0) {
         look_through(machine, spill, &look, *origin, *origin);
+    }
+    return look.count;
+}
+
+uint32_t spill_due_among(const struct machine *machine, const struct pop_spill *spill,
+                         const struct origin_range *origins, uint64_t now_ms, uint32_t max,
+                         struct machine_popped *out, uint32_t count)
+{
+    struct look look = {now_ms, max, count, out, 0, UINT64_MAX, origins};
+    if (spill != NULL && spill->earliest_ms <= now_ms) {
+        look_through(machine, spill, &look, origins->first, origins->last);
     }
     return look.count;
 }

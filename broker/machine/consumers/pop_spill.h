@@ -39,6 +39,10 @@ uint32_t spill_from(const struct machine *machine, const struct pop_spill *spill
  * count. With an origin, it leaves out those of other origins. */
 uint32_t spill_due(const struct machine *machine, struct pop_spill *spill, const uint64_t *origin,
                    uint64_t now_ms, uint32_t max, struct machine_popped *out, uint32_t count);
+/* The same with only those of the range's origins. */
+uint32_t spill_due_among(const struct machine *machine, const struct pop_spill *spill,
+                         const struct origin_range *origins, uint64_t now_ms, uint32_t max,
+                         struct machine_popped *out, uint32_t count);
 
 /* Writes the rows of a new or changed copy. */
 void spill_put(struct machine *machine, struct popped *copy);
