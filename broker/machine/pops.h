@@ -81,6 +81,11 @@ bool machine_popped_any_due(const struct machine *machine, struct slice group, s
 uint32_t machine_popped_count(const struct machine *machine, struct slice group, struct slice topic,
                               int32_t queue_id);
 
+/* The lowest of their offsets; INT64_MAX if there is none. Takes time as machine_popped_due_for().
+ */
+int64_t machine_popped_first(const struct machine *machine, struct slice group, struct slice topic,
+                             int32_t queue_id);
+
 /* How many are not acknowledged, of all groups. */
 uint64_t machine_popped_total(const struct machine *machine);
 

@@ -3,6 +3,8 @@
 #include "broker/core/broker.h"
 #include "broker/machine/feature.h"
 
+enum { LIFETIME_MS = 3000 }; /* Of an OFFSET_SET. */
+
 /* Offsets only rise, and an idle consumer repeats itself every few seconds. One that was reset
  * waits for a commit of just that offset. */
 static bool is_settled(const struct machine *machine, const struct offset_commit *commit)
@@ -61,7 +63,6 @@ static bool in_touch(const struct broker *broker)
 enum status offset_set_propose(struct broker *broker, const struct offset_commit *commit,
                                const struct waiter *waiter)
 {
-    enum { LIFETIME_MS = 3000 };
     if (machine_feature_level(broker->machine) < FEATURE_LEVEL_2) {
         return offset_commit_propose(broker, commit, waiter);
     }
@@ -97,5 +98,30 @@ enum status offset_set_propose(struct broker *broker, const struct offset_commit
     // Only now, so that the retry of one that was rejected goes back as well.
     last->committed = commit->offset;
     last->carried = goes_back ? 0 : last->carried;
+    return STATUS_PENDING;
+}
+
+enum status offset_take_over(struct broker *broker, const struct offset_commit *commit,
+                             int64_t popped, const struct waiter *waiter)
+{
+    if (!in_touch(broker)) {
+        return STATUS_NO_LEADER;
+    }
+    struct buf *entry;
+    size_t size = 2 * (64 + commit->group.size + commit->topic.size);
+    enum status status = proposer_begin(&broker->proposer, size, &entry);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    // Going back ends the deliveries. Both are in one entry, so nobody sees the lower offset.
+    struct operation_offset_set back = {*commit, broker_now_ms(broker) + LIFETIME_MS};
+    back.commit.offset = popped;
+    entry_put_offset_set(entry, &back);
+    proposer_add(&broker->proposer, &(struct waiter){0});
+    struct operation_offsets offsets;
+    offsets.count = 1;
+    offsets.commits[0] = *commit;
+    entry_put_offsets(entry, &offsets);
+    proposer_add(&broker->proposer, waiter);
     return STATUS_PENDING;
 }

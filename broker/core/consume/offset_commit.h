@@ -23,4 +23,10 @@ WARN_UNUSED enum status offset_set_propose(struct broker *broker,
                                            const struct offset_commit *commit,
                                            const struct waiter *waiter);
 
+/* The commit of a consumer that has pulled past `popped`, the first message of the queue that its
+ * group has popped and not acknowledged. It ends those deliveries, and the group goes on at the
+ * commit. Needs feature level 2. Returns as offset_set_propose(). */
+enum status offset_take_over(struct broker *broker, const struct offset_commit *commit,
+                             int64_t popped, const struct waiter *waiter);
+
 #endif

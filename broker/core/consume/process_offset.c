@@ -9,7 +9,9 @@
 #include "broker/core/positions/reverts.h"
 #include "broker/core/read/read_index.h"
 #include "broker/core/stats/queue_owners.h"
+#include "broker/machine/feature.h"
 #include "broker/machine/history.h"
+#include "broker/machine/pops.h"
 #include "broker/machine/readers.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
@@ -87,7 +89,14 @@ enum status process_query_offset(struct broker *broker, struct request *request)
     }
     const struct queue *queue = machine_queue_find(broker->machine, place.topic, place.queue_id);
     if (machine_offset_find(broker->machine, place.group, place.topic, place.queue_id, &offset)) {
-        tell(broker, request, &place, within(broker, &place, queue, offset));
+        // A consumer that pulls must begin with what the group has popped and not acknowledged.
+        int64_t popped =
+            machine_popped_first(broker->machine, place.group, place.topic, place.queue_id);
+        if (machine_index_status(broker->machine) != STATUS_OK) {
+            return machine_index_status(broker->machine);
+        }
+        tell(broker, request, &place,
+             within(broker, &place, queue, popped < offset ? popped : offset));
         return STATUS_OK;
     }
     // 22 makes a client apply its own rule where to begin.
@@ -142,6 +151,11 @@ enum status process_update_offset(struct broker *broker, struct request *request
     }
     const struct position at = position_in_queue(broker, request->channel, place.group, place.topic,
                                                  place.queue_id, commit.offset);
+    int64_t popped =
+        machine_popped_first(broker->machine, place.group, place.topic, place.queue_id);
+    if (machine_index_status(broker->machine) != STATUS_OK) {
+        return machine_index_status(broker->machine);
+    }
     if ((position_commit_is_consumers(request, place.group) ||
          reports_progress(request, place.group)) &&
         (position_commit_is_stale(broker, &at) || revert_holds_back(broker, request, &at))) {
@@ -157,6 +171,9 @@ enum status process_update_offset(struct broker *broker, struct request *request
     commit.topic = place.topic;
     commit.queue_id = place.queue_id;
     const struct waiter waiter = {.done = reply_with_status, .to = request->to};
+    if (commit.offset > popped && machine_feature_level(broker->machine) >= FEATURE_LEVEL_2) {
+        return offset_take_over(broker, &commit, popped, &waiter);
+    }
     return reports_progress(request, place.group) ? offset_commit_propose(broker, &commit, &waiter)
                                                   : offset_set_propose(broker, &commit, &waiter);
 }

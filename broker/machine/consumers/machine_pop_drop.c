@@ -73,6 +73,13 @@ static int64_t offset_least(const struct machine *machine, const struct pop_queu
     return least;
 }
 
+int64_t machine_popped_first(const struct machine *machine, struct slice group, struct slice topic,
+                             int32_t queue_id)
+{
+    const struct pop_queue *queue = pop_queue_of(pop_place_find(machine, group, topic), queue_id);
+    return queue == NULL ? INT64_MAX : offset_least(machine, queue);
+}
+
 void popped_return(struct machine *machine, struct slice group, struct topic *topic)
 {
     struct pop_place *place = pop_place_find(machine, group, name_slice(&topic->name));
