@@ -15,8 +15,7 @@
 #include "admin/cluster/fan_out.h"
 #include "common/base/name.h"
 #include "common/remoting/names.h"
-
-#define PROPERTY_DEAD_LETTER "RAFTMQ_DEAD_LETTER"
+#include "common/remoting/properties.h"
 
 enum { LETTER_ID_SIZE = 320 };
 

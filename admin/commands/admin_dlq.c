@@ -144,8 +144,8 @@ const struct cli_command dlq_commands[] = {
                  "message is lost; one is duplicated only if the broker stores its first copy\n"
                  "after the second run looked for it.\n"
                  "\n"
-                 "Stop an orderly consumer group at least a minute before. While it holds queue\n"
-                 "locks, the broker dead-letters the copy under a new name and the replay stops.\n",
+                 "The replay stops if the group's consumers would not read the copy, as when they\n"
+                 "broadcast or pull and do not subscribe to the retry topic.\n",
         .flags = replay_flags,
         .defaults = &replay_defaults,
         .options_size = sizeof replay_defaults,

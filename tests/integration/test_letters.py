@@ -16,7 +16,6 @@ from remoting import message_position, messages, pull, read_queue, send_fields
 SEND_BACK = 36
 SEND = 310
 QUERY_OFFSET = 14
-LOCK = 41
 USAGE = 2
 REFUSED = 1
 NOT_FOUND = 3
@@ -134,20 +133,6 @@ class Letters(OneCluster):
     def retry_end(self, connection, group):
         frame = connection.invoke(30, {"topic": f"%RETRY%{group}", "queueId": "0"}, expect=None)
         return int(frame.fields["offset"]) if frame.code == 0 else 0
-
-    def test_an_orderly_group_that_runs_is_told_and_loses_nothing(self):
-        with self.cluster.connect("broker-a") as a:
-            self.kill_message(a, "Row", b"in turn", "r")
-            queue = {"topic": "Orders", "brokerName": "broker-a", "queueId": 0}
-            body = json.dumps({"consumerGroup": "Row", "clientId": "c", "mqSet": [queue]}).encode()
-            a.invoke(LOCK, {}, body)
-            said = self.cluster.cli("dlq", "replay", "Row", "--all", expect=REFUSED)
-            self.assertIn("holds queue locks", said)
-            self.assertEqual([row["letter"] for row in self.letters("Row")], ["broker-a:0:1"])
-            a.invoke(42, {}, body)
-            self.cluster.cli("dlq", "replay", "Row", "--all")
-            self.assertEqual([m.body for m in self.retries(a, "Row")], [b"in turn"])
-            self.assertEqual(self.letters("Row"), [])
 
     def test_wrong_names_of_letters(self):
         with self.cluster.connect("broker-a") as a:

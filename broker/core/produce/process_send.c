@@ -22,6 +22,7 @@
 #include "broker/core/produce/send_priority.h"
 #include "broker/core/produce/send_properties.h"
 #include "broker/core/produce/send_repeat.h"
+#include "broker/core/produce/send_replay.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
@@ -170,6 +171,9 @@ static enum status check_retry(struct broker *broker, struct request *request, s
         return request_fail(request, STATUS_GROUP_UNKNOWN,
                             "the group of topic %.*s does not exist and may not be created",
                             SLICE_ARGS(header->topic));
+    }
+    if (send_is_replay(header)) {
+        return send_replay_check(broker, request, header);
     }
     int32_t max = retry_times_max(group, request->command->version, header->max_reconsume_times);
     // Orderly consumers send here only what they have given up: after it the queue goes on.
