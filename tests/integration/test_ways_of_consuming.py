@@ -1,0 +1,193 @@
+"""New topics, replies, retries and replays reach their clients. The default cluster."""
+
+import concurrent.futures
+import unittest
+
+from cluster import wait_for
+from operations import call, heartbeat, pop
+from remoting import RESPONSE, encode, message_position, messages, read_queue, send_fields
+from secured import Signed
+from written_cluster import ROUTE, WrittenCluster
+
+A, B, C = GROUPS = ("broker-a", "broker-b", "broker-c")
+QUERY_OFFSET, UPDATE_OFFSET, HEARTBEAT, SEND_BACK, LOCK = 14, 15, 34, 36, 41
+REPLY, PUSH_REPLY, LITE_SYNC, POP = 325, 326, 7190, 200050
+
+
+class WaysOfConsuming(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(WrittenCluster())
+        cls.cluster.wait_well()
+        cls.cluster.add_user("shop", "Pub,Sub", "Topic:*")
+        cls.cluster.cli("acl", "grant", "shop", "Sub", "Group:*")
+        for group in GROUPS:
+            def granted(group=group):
+                with Signed(wait_for("a route", lambda: cls.cluster.routed(group)), "shop") as shop:
+                    return shop.allowed(38, {"consumerGroup": "G"})
+            wait_for("the user's rights", granted)
+
+    def connect(self, group):
+        return self.enterContext(
+            Signed(wait_for("a route", lambda: self.cluster.routed(group)), "shop"))
+
+    def test_an_lmq_consumer_that_is_ahead_of_its_heartbeat_misses_no_tag(self):
+        connection = self.connect(A)
+        connection.send(send_fields("Ahead", 0, {"TAGS": "new", "INNER_MULTI_DISPATCH": "%LMQ%ahead"}),
+                        b"of a new tag")
+        heartbeat(connection, "Ahead", "%LMQ%ahead", "old")
+        for version, bodies in (1, []), (2, [b"of a new tag"]):
+            frame = call(connection, 11, expect=None, consumerGroup="Ahead", topic="%LMQ%ahead",
+                         queueId=0, queueOffset=0, maxMsgNums=1, sysFlag=0, subVersion=version)
+            self.assertEqual([message.body for message in messages(frame.body)], bodies)
+
+    # --- Topics that a send creates ---
+
+    def places(self, topic):
+        route = self.cluster.ask_nameserver(ROUTE, topic=topic) or {"queueDatas": []}
+        return {row["brokerName"]: row["writeQueueNums"] for row in route["queueDatas"]}
+
+    def create_by_send(self, topic, group=A):
+        self.connect(group).send(send_fields(topic, 0, {}), b"first")
+        wait_for(f"{topic} on all groups", lambda: self.places(topic) == dict.fromkeys(GROUPS, 4), 10)
+
+    def test_a_first_send_creates_its_topic_on_all_groups_in_each_of_its_lives(self):
+        self.create_by_send("Fresh")
+        self.cluster.cli("topic", "delete", "Fresh")
+        wait_for("the deletion", lambda: self.places("Fresh") == {})
+        self.cluster.wait_well()
+        self.create_by_send("Fresh", B)
+
+    def test_a_send_undoes_no_choice_of_groups(self):
+        self.cluster.cli("topic", "create", "Placed", "-b", B, "-q", 2)
+        self.create_by_send("Narrowed")
+        self.cluster.cli("topic", "delete", "Narrowed", "-b", C)
+        self.connect(A).send(send_fields("Placed", 0, {}), b"by an old route")
+        self.create_by_send("Later")  # The record takes a group's changes in their order.
+        self.assertEqual(self.places("Placed"), {A: 4, B: 2})
+        self.assertEqual(self.places("Narrowed"), {A: 4, B: 4})
+
+    # --- Replies ---
+
+    def reply(self, group, client):
+        fields = send_fields("DefaultCluster_REPLY_TOPIC", 0, {"REPLY_TO_CLIENT": client})
+        return self.connect(group).invoke(REPLY, fields, group.encode(), expect=None)
+
+    def expect_replies(self, asker, client):
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            for group in GROUPS:
+                replied = pool.submit(self.reply, group, client)
+                push = asker.receive()
+                self.assertEqual((push.code, push.body), (PUSH_REPLY, group.encode()))
+                asker.send_raw(encode(0, {}, opaque=push.opaque, flag=RESPONSE))
+                self.assertEqual((replied.result().code, replied.result().fields["queueId"]), (0, "0"))
+
+    def test_a_reply_to_any_group_reaches_a_client_of_one(self):
+        asker = self.connect(B)
+        call(asker, HEARTBEAT, {"clientID": "asker@1", "producerDataSet": [{"groupName": "P"}]})
+        self.expect_replies(asker, "asker@1")
+        self.assertIn("nobody@1 is not connected", self.reply(A, "nobody@1").remark)
+
+    def test_a_request_ahead_of_its_heartbeat_is_answered(self):
+        self.cluster.cli("topic", "create", "Calls", "-b", C, "-q", 1)
+        asker, forwarder = self.connect(C), self.connect(C)
+        request = {"REPLY_TO_CLIENT": "asker@2"}
+        forwarder.send(send_fields("Calls", 0, {**request, "CLUSTER": "other"}), b"forwarded")
+        asker.send(send_fields("Calls", 0, request), b"request")
+        self.expect_replies(asker, "asker@2")
+
+    # --- Retries and replays ---
+
+    def bury(self, connection, topic, group, body, **properties):
+        sent = connection.send(send_fields(topic, 0, {"UNIQ_KEY": body, **properties}), body.encode())
+        call(connection, SEND_BACK, offset=message_position(sent.fields["msgId"]), group=group,
+             delayLevel=-1, originTopic=topic)
+
+    def test_a_replay_reaches_an_orderly_group_that_runs(self):
+        self.cluster.cli("topic", "create", "Steps", "-q", 1)
+        connection = self.connect(A)
+        self.bury(connection, "Steps", "Orderly", "step")
+        call(connection, LOCK, {"consumerGroup": "Orderly", "clientId": "c",
+                                "mqSet": [{"topic": "Steps", "brokerName": A, "queueId": 0}]})
+        self.cluster.cli("dlq", "replay", "Orderly", "--all")
+        (copy,) = read_queue(connection, "%RETRY%Orderly", 0)
+        # Java gives it up by sending it to the retry topic with a delay.
+        connection.send(send_fields("%RETRY%Orderly", 0, {**copy.properties, "DELAY": "3"}), copy.body)
+        self.assertEqual(len(read_queue(connection, "%DLQ%Orderly", 0)), 2)
+
+    def test_a_replay_that_no_connected_consumer_would_read_is_rejected(self):
+        self.cluster.cli("topic", "create", "Feeds", "-q", 1)
+        for group, kind in (("Pullers", {"consumeType": "CONSUME_ACTIVELY"}),
+                            ("Everyone", {"messageModel": "BROADCASTING"})):
+            with self.subTest(group):
+                connection = self.connect(A)
+                self.bury(connection, "Feeds", group, "feed")
+                heartbeat(connection, group, "Feeds", **kind)
+                self.assertIn(f"do not read %RETRY%{group}",
+                              self.cluster.cli("dlq", "replay", group, "--all", expect=1))
+                self.assertEqual(len(self.cluster.json("dlq", "show", group)), 1)
+                heartbeat(connection, group, f"%RETRY%{group}", **kind)
+                self.cluster.cli("dlq", "replay", group, "--all")
+
+    def test_a_replay_where_its_topic_has_gone_needs_a_consumer_that_looks_there(self):
+        self.cluster.cli("topic", "create", "Moved", "-q", 1)
+        connection = self.connect(C)
+        self.bury(connection, "Moved", "Poppers", "left behind")
+        self.cluster.cli("topic", "delete", "Moved", "-b", C)
+        self.assertIn("topic expand Moved -b broker-c",
+                      self.cluster.cli("dlq", "replay", "Poppers", "--all", expect=1))
+        self.cluster.cli("topic", "expand", "Moved", "-b", C, "--move-keys")
+        self.cluster.cli("dlq", "replay", "Poppers", "--all")
+        self.assertEqual(len(read_queue(connection, "%RETRY%Poppers", 0)), 1)
+
+    def test_a_group_that_turns_from_pops_to_pulls_gets_what_it_has_not_acknowledged(self):
+        self.cluster.cli("topic", "create", "Jobs", "-q", 1)
+        connection = self.connect(A)
+        for number in range(4):
+            connection.send(send_fields("Jobs", 0, {}), b"job-%d" % number)
+        done, _, _ = pop(connection, "Workers", "Jobs", maxMsgNums=3)
+        call(connection, 200051, **done.receipt)
+        place = {"consumerGroup": "Workers", "topic": "Jobs", "queueId": 0}
+        for committed, start in ((None, 1), (1, 1), (2, 2), (4, 4)):
+            if committed is not None:
+                heartbeat(connection, "Workers", "Jobs")
+                call(connection, UPDATE_OFFSET, commitOffset=committed, **place)
+            self.assertEqual(call(connection, QUERY_OFFSET, **place).fields["offset"], str(start))
+        self.assertEqual(self.cluster.json("topic", "remains", "Jobs")[0]["unacknowledged"], 0)
+
+    def test_a_replayed_lite_message_waits_for_its_subscriber(self):
+        self.cluster.cli("topic", "create", "Chats", "-q", 1, "-A", "+message.type=LITE")
+        self.cluster.cli("group", "create", "Agents",
+                         "-A", "+lite.bind.topic=Chats,+lite.sub.model=Exclusive")
+        connection = self.connect(A)
+
+        def subscribe(client, name):
+            call(connection, LITE_SYNC, name.encode(), action=0, topic="Chats",
+                 consumerGroup="Agents", clientId=client)
+
+        def replayed(**client):
+            """As the gateway asks. A pop that has only set messages aside is repeated."""
+            while True:
+                frame = call(connection, POP, expect=None, consumerGroup="Agents", queueId=-1,
+                             topic="%RETRY%Agents", originTopic="Chats", maxMsgNums=1, pollTime=0,
+                             invisibleTime=600000, initMode=0, **client)
+                if frame.code != 0 or frame.body:
+                    return [message.body.decode() for message in messages(frame.body)]
+
+        for name in ("taken", "ownerless", "left", "kept"):
+            self.bury(connection, "Chats", "Agents", name, **{"__LITE_TOPIC": name})
+        subscribe("first", "taken")
+        subscribe("first", "kept")
+        subscribe("second", "taken")
+        self.cluster.cli("dlq", "replay", "Agents", "--all")
+        self.assertEqual(replayed(clientId="first"), ["kept"])
+        self.assertEqual(replayed(clientId="first"), [])
+        self.assertEqual(replayed(clientId="second"), ["taken"])
+        self.assertEqual(replayed(clientId="second"), [])
+        subscribe("second", "ownerless")
+        self.assertEqual(replayed(clientId="second"), ["ownerless"])
+        self.assertEqual(replayed(), ["left"])  # A consumer of the whole topic.
+
+
+if __name__ == "__main__":
+    unittest.main()
