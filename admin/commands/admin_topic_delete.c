@@ -179,6 +179,24 @@ static bool may_exist(struct deletion *deletion)
     return found;
 }
 
+/* The record may have been giving these groups a topic that a send had just created. It stops when
+ * no group has the topic any more. */
+static void delete_again_where_it_was_not(struct deletion *deletion)
+{
+    struct fan_out *fan = &deletion->fan;
+    struct cli quiet = cli_quiet(deletion->cli);
+    for (size_t i = 0; i < fan->count; i++) {
+        const struct broker_data *group = fan->groups[i];
+        struct cli_reply reply = {0};
+        if (!broker_is_down(group) &&
+            json_object_getn(deletion->plan, (const char *)group->name.data, group->name.size) ==
+                NULL) {
+            (void)ask_leader(&quiet, group, &deletion->request, &reply);
+        }
+        cli_reply_close(&reply);
+    }
+}
+
 static enum cli_exit carry_out(struct deletion *deletion)
 {
     struct fan_out *fan = &deletion->fan;
@@ -191,7 +209,11 @@ static enum cli_exit carry_out(struct deletion *deletion)
     {
         fan_note(fan, delete_at(deletion, group));
     }
-    bool recorded = fan->only == NULL && !is_lmq(deletion) && finish_everywhere(deletion);
+    bool whole = fan->only == NULL && !is_lmq(deletion);
+    if (whole && fan->code == CLI_OK && !deletion->cli->dry_run) {
+        delete_again_where_it_was_not(deletion);
+    }
+    bool recorded = whole && finish_everywhere(deletion);
     return fan_end(fan, !recorded ? "if it has the topic, delete it again when the group is back"
                         : deletion->cli->dry_run ? "what it would lose is not counted"
                                                  : "the deletion is pending");

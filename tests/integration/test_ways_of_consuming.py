@@ -33,8 +33,8 @@ class WaysOfConsuming(unittest.TestCase):
 
     def test_an_lmq_consumer_that_is_ahead_of_its_heartbeat_misses_no_tag(self):
         connection = self.connect(A)
-        connection.send(send_fields("Ahead", 0, {"TAGS": "new", "INNER_MULTI_DISPATCH": "%LMQ%ahead"}),
-                        b"of a new tag")
+        properties = {"TAGS": "new", "INNER_MULTI_DISPATCH": "%LMQ%ahead"}
+        connection.send(send_fields("Ahead", 0, properties), b"of a new tag")
         heartbeat(connection, "Ahead", "%LMQ%ahead", "old")
         for version, bodies in (1, []), (2, [b"of a new tag"]):
             frame = call(connection, 11, expect=None, consumerGroup="Ahead", topic="%LMQ%ahead",
@@ -49,14 +49,14 @@ class WaysOfConsuming(unittest.TestCase):
 
     def create_by_send(self, topic, group=A):
         self.connect(group).send(send_fields(topic, 0, {}), b"first")
-        wait_for(f"{topic} on all groups", lambda: self.places(topic) == dict.fromkeys(GROUPS, 4), 10)
+        wait_for(f"{topic} on all groups",
+                 lambda: self.places(topic) == dict.fromkeys(GROUPS, 4), 10)
 
     def test_a_first_send_creates_its_topic_on_all_groups_in_each_of_its_lives(self):
-        self.create_by_send("Fresh")
-        self.cluster.cli("topic", "delete", "Fresh")
-        wait_for("the deletion", lambda: self.places("Fresh") == {})
-        self.cluster.wait_well()
-        self.create_by_send("Fresh", B)
+        for group in GROUPS:
+            self.create_by_send("Fresh", group)
+            self.cluster.cli("topic", "delete", "Fresh")
+            wait_for("the deletion", lambda: self.places("Fresh") == {})
 
     def test_a_send_undoes_no_choice_of_groups(self):
         self.cluster.cli("topic", "create", "Placed", "-b", B, "-q", 2)
@@ -66,6 +66,7 @@ class WaysOfConsuming(unittest.TestCase):
         self.create_by_send("Later")  # The record takes a group's changes in their order.
         self.assertEqual(self.places("Placed"), {A: 4, B: 2})
         self.assertEqual(self.places("Narrowed"), {A: 4, B: 4})
+        self.assertEqual(self.places(A), {A: 1})  # No send has created a group's own topic.
 
     # --- Replies ---
 
@@ -80,7 +81,8 @@ class WaysOfConsuming(unittest.TestCase):
                 push = asker.receive()
                 self.assertEqual((push.code, push.body), (PUSH_REPLY, group.encode()))
                 asker.send_raw(encode(0, {}, opaque=push.opaque, flag=RESPONSE))
-                self.assertEqual((replied.result().code, replied.result().fields["queueId"]), (0, "0"))
+                self.assertEqual(replied.result().code, 0)
+                self.assertEqual(replied.result().fields["queueId"], "0")
 
     def test_a_reply_to_any_group_reaches_a_client_of_one(self):
         asker = self.connect(B)
@@ -99,7 +101,8 @@ class WaysOfConsuming(unittest.TestCase):
     # --- Retries and replays ---
 
     def bury(self, connection, topic, group, body, **properties):
-        sent = connection.send(send_fields(topic, 0, {"UNIQ_KEY": body, **properties}), body.encode())
+        fields = send_fields(topic, 0, {"UNIQ_KEY": body, **properties})
+        sent = connection.send(fields, body.encode())
         call(connection, SEND_BACK, offset=message_position(sent.fields["msgId"]), group=group,
              delayLevel=-1, originTopic=topic)
 
@@ -112,7 +115,7 @@ class WaysOfConsuming(unittest.TestCase):
         self.cluster.cli("dlq", "replay", "Orderly", "--all")
         (copy,) = read_queue(connection, "%RETRY%Orderly", 0)
         # Java gives it up by sending it to the retry topic with a delay.
-        connection.send(send_fields("%RETRY%Orderly", 0, {**copy.properties, "DELAY": "3"}), copy.body)
+        connection.send(send_fields("%RETRY%Orderly", 0, {**copy.properties, "DELAY": "3"}), b"x")
         self.assertEqual(len(read_queue(connection, "%DLQ%Orderly", 0)), 2)
 
     def test_a_replay_that_no_connected_consumer_would_read_is_rejected(self):

@@ -186,13 +186,22 @@ static void mirror(struct exchange *exchange, const struct operation_item *repor
 static void spread_first_use(struct exchange *exchange, const struct operation_item *reported)
 {
     struct controller *controller = exchange->controller;
-    const struct operation_item offer = {ITEM_MERGE, STAMP_WEAK, reported->key, reported->value};
     const struct waiter waiter = {.done = on_applied, .context = exchange};
+    const struct operation_item offer = {ITEM_MERGE, STAMP_WEAK, reported->key, reported->value};
     for (size_t i = 1; i < controller->topology->group_count; i++) {
         const struct topology_group *group = &controller->topology->groups[i];
-        if (group->state == GROUP_ACTIVE && group->number != exchange->sighting->number) {
-            count(exchange, controller_intend(controller, group->number, &offer, &waiter));
+        if (group->state != GROUP_ACTIVE || group->number == exchange->sighting->number) {
+            continue;
         }
+        // The equal offer of a deleted topic would stand in for this one, and may be taken already.
+        const struct item_key key = record_key(ITEM_INTENT, group->number, reported->key);
+        const struct item *old =
+            machine_item_find(controller->broker->machine, item_key_slice(&key));
+        if (old != NULL && old->stamp == STAMP_WEAK) {
+            const struct operation_item drop = {ITEM_DROP, old->sequence, old->node.key, {0}};
+            count(exchange, controller_write(controller, &drop, &waiter));
+        }
+        count(exchange, controller_intend(controller, group->number, &offer, &waiter));
     }
 }
 

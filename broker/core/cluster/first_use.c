@@ -5,12 +5,15 @@
 #include "broker/machine/state/rows.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/lite_names.h"
+#include "common/remoting/names.h"
 
 void first_use_note(const struct broker *broker, const struct item *item, struct buf *names)
 {
     struct slice name = slice_from(item->node.key, 1);
-    // Such a name would hide the LMQs of other groups.
+    // A group makes its system topics in the same way. An LMQ's name would hide it in other groups.
     if (item->node.key.data[0] != ITEM_TOPIC || !item->present ||
+        topic_is_system_of(name, name_slice(&broker->settings->cluster),
+                           name_slice(&broker->group->name)) ||
         slice_starts_with(name, LMQ_PREFIX)) {
         return;
     }
@@ -47,12 +50,13 @@ bool first_use_spreads(const struct machine *machine, const struct topology *top
     if (!named || reported->value.size == 0) {
         return false;
     }
-    // With an intent, the group has only done what the record asked for.
-    const struct item_key intent = record_key(ITEM_INTENT, number, reported->key);
+    const struct item_key key = record_key(ITEM_INTENT, number, reported->key);
+    const struct item *intent = machine_item_find(machine, item_key_slice(&key));
     const struct item *mirror = record_mirror(machine, number, reported->key);
-    return (mirror == NULL || !mirror->present) &&
-           machine_item_find(machine, item_key_slice(&intent)) == NULL &&
-           !kept_elsewhere(machine, topology, number, reported->key);
+    bool is_new = mirror == NULL || !mirror->present || mirror->stamp < reported->stamp;
+    // An intent from before the group's last report of this name was for a deleted topic.
+    bool was_asked = intent != NULL && (mirror == NULL || mirror->sequence < intent->sequence);
+    return is_new && !was_asked && !kept_elsewhere(machine, topology, number, reported->key);
 }
 
 bool first_use_is_void(const struct machine *machine, const struct topology *topology,
