@@ -110,7 +110,8 @@ class FirstSends(unittest.TestCase):
             with cluster.connect(A) as at_a, cluster.connect(B) as at_b:
                 at_a.send(send_fields("AfterA", 0, {}), b"reported after the deletion")
                 at_b.send(send_fields("AfterB", 0, {}), b"reported after the deletion")
-            wait_for("both", lambda: "AfterA" in cluster.topics(B) and "AfterB" in cluster.topics(A))
+            wait_for("both reports", lambda: "AfterA" in cluster.topics(B) and
+                     "AfterB" in cluster.topics(A))
             cluster.start(3)
             wait_for("broker-c", lambda: cluster.leader(C) and
                      {"Kept", "AfterA", "AfterB"} <= set(cluster.topics(C)))

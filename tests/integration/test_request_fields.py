@@ -88,7 +88,8 @@ class RequestFields(OneCluster):
                 self.assertEqual(json.loads(config)["topicSysFlag"], flag)
         with self.cluster.connect("broker-a") as asker:
             call(asker, 34, {"clientID": "asker", "producerDataSet": [{"groupName": "P"}]})
-            self.broker.oneway(325, {**send_fields("T", 0, {"REPLY_TO_CLIENT": "asker"}), "k": "true"})
+            reply = send_fields("T", 0, {"REPLY_TO_CLIENT": "asker"})
+            self.broker.oneway(325, {**reply, "k": "true"})
             push = asker.receive()
             asker.send_raw(encode(0, {}, opaque=push.opaque, flag=RESPONSE))
             self.assertEqual(push.fields["unitMode"], "true")

@@ -114,7 +114,8 @@ class Types:
 
     def test_a_replay_goes_to_the_owner_of_its_lite_topic(self):
         cluster, topic, group = self.cluster, "T-replayed", "G-replayed"
-        cluster.cli("topic", "create", topic, "-q", "1", "-b", "broker-a", "-A", "+message.type=LITE")
+        cluster.cli("topic", "create", topic, "-q", "1", "-b", "broker-a",
+                    "-A", "+message.type=LITE")
         cluster.cli("group", "create", group, "--orderly",
                     "-A", f"+lite.bind.topic={topic},+lite.sub.model=Exclusive")
         owners = {"chat-1": self.agent(), "chat-2": self.agent()}
@@ -124,10 +125,11 @@ class Types:
                 sdk.run("lite_push", group, topic)
                 sdk.run("subscribe", group, name)
                 for body in bodies[name]:
-                    connection.send(send_fields(f"%DLQ%{group}", 0, {
-                        "UNIQ_KEY": body, "RETRY_TOPIC": topic, "__LITE_TOPIC": name}), body.encode())
+                    letter = {"UNIQ_KEY": body, "RETRY_TOPIC": topic, "__LITE_TOPIC": name}
+                    connection.send(send_fields(f"%DLQ%{group}", 0, letter), body.encode())
         cluster.cli("dlq", "replay", group, "--all")
-        wait_for("all replays", lambda: sum(len(sdk.received(group)) for sdk in owners.values()) >= 8, 60)
+        wait_for("all replays",
+                 lambda: sum(len(sdk.received(group)) for sdk in owners.values()) >= 8, 60)
         for name, sdk in owners.items():
             self.assertCountEqual(sdk.received(group), bodies[name])
 

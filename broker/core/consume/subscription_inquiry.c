@@ -54,8 +54,9 @@ static void release_pulls(struct broker *broker, struct inquiry *inquiry)
         channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&inquiry->group));
     const struct subscription *known =
         members == NULL ? NULL : client_group_subscription(members, name_slice(&inquiry->topic));
-    for (struct list *node; (node = list_pop(&inquiry->pulls)) != NULL;) {
-        struct held_pull *held = CONTAINER_OF(node, struct held_pull, link);
+    LIST_FOREACH(at, &inquiry->pulls)
+    {
+        struct held_pull *held = CONTAINER_OF(at, struct held_pull, link);
         if (known != NULL && known->version >= held->version) {
             send_again(broker, inquiry, held);
         } else {
@@ -65,6 +66,7 @@ static void release_pulls(struct broker *broker, struct inquiry *inquiry)
         broker->consume->inquiries.held--;
         free(held);
     }
+    list_init(&inquiry->pulls);
 }
 
 /* Only the topic of the pull: access control has allowed no other. */

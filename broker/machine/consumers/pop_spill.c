@@ -214,7 +214,7 @@ static enum status look_through(const struct machine *machine, const struct pop_
     struct key end = key_by_due(spill, last, UINT64_MAX, 0);
     struct key from = key_by_due(spill, origin, spill->earliest_ms, 0);
     struct paged_walk walk;
-    struct popped copy;
+    struct popped copy = {0};
     enum status status;
     paged_walk_begin(&walk, machine, key_slice(&from), key_slice(&end), 2 * POP_OFFSETS_MAX);
     while ((status = next(&walk, spill, &copy)) == STATUS_OK && look->skips < SKIPS_MAX) {
