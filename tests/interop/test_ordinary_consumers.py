@@ -78,6 +78,8 @@ class OrdinaryConsumers(unittest.TestCase):
 
     def test_a_running_orderly_consumer_gets_a_replay(self):
         client = self.client("Steps", "-b", "broker-a")
+        # The client would take 40 s to find a new retry topic.
+        self.cluster.cli("topic", "create", "%RETRY%InOrder", "-q", 1, "-b", "broker-a")
         client("consume", "InOrder", "Steps", "orderly")
         connection, sent = self.send("broker-a", "Steps", 0, "step")
         wait_for("the message", lambda: client("received") == "InOrder:step", 60)

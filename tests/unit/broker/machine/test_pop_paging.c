@@ -133,6 +133,11 @@ static void a_paged_delivery_comes_again_when_it_is_due(void **state)
     assert_int_equal(driver_rows(&driver, KEY_PAGED_POP), 2 * 3);
 }
 
+static bool is_wanted(void *context, uint64_t origin)
+{
+    return origin == *(const uint64_t *)context;
+}
+
 static void a_look_for_one_origin_passes_over_the_others(void **state)
 {
     (void)state;
@@ -149,6 +154,13 @@ static void a_look_for_one_origin_passes_over_the_others(void **state)
     assert_int_equal(
         machine_popped_due_for(driver.machine, GROUP, ORDERS, 0, 9, driver.time_ms, 4, found), 1);
     assert_true(found[0].offset == NEAR + 1999 && found[0].pop_ms == POP_RELEASED);
+    uint64_t wanted = 9;
+    const struct origin_range range = {1, 100, is_wanted, &wanted};
+    found[0].offset = -1;
+    assert_int_equal(machine_popped_due_among(driver.machine, GROUP, ORDERS, 0, &range,
+                                              driver.time_ms, 4, found, 0),
+                     1);
+    assert_int_equal(found[0].offset, NEAR + 1999);
     assert_int_equal(due(found), POP_OFFSETS_MAX);
 }
 
