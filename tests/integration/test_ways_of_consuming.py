@@ -3,7 +3,7 @@
 import concurrent.futures
 import unittest
 
-from cluster import wait_for
+from cluster import Cluster, wait_for
 from operations import call, heartbeat, pop
 from remoting import RESPONSE, encode, message_position, messages, read_queue, send_fields
 from secured import Signed
@@ -14,7 +14,23 @@ QUERY_OFFSET, UPDATE_OFFSET, HEARTBEAT, SEND_BACK, LOCK = 14, 15, 34, 36, 41
 REPLY, PUSH_REPLY, LITE_SYNC, POP = 325, 326, 7190, 200050
 
 
-class WaysOfConsuming(unittest.TestCase):
+class Replies(unittest.TestCase):
+    def reply(self, group, client):
+        fields = send_fields("DefaultCluster_REPLY_TOPIC", 0, {"REPLY_TO_CLIENT": client})
+        return self.connect(group).invoke(REPLY, fields, group.encode(), expect=None)
+
+    def expect_replies(self, asker, client):
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            for group in GROUPS:
+                replied = pool.submit(self.reply, group, client)
+                push = asker.receive()
+                self.assertEqual((push.code, push.body), (PUSH_REPLY, group.encode()))
+                asker.send_raw(encode(0, {}, opaque=push.opaque, flag=RESPONSE))
+                self.assertEqual(replied.result().code, 0)
+                self.assertEqual(replied.result().fields["queueId"], "0")
+
+
+class WaysOfConsuming(Replies):
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(WrittenCluster())
@@ -69,20 +85,6 @@ class WaysOfConsuming(unittest.TestCase):
         self.assertEqual(self.places(A), {A: 1})  # No send has created a group's own topic.
 
     # --- Replies ---
-
-    def reply(self, group, client):
-        fields = send_fields("DefaultCluster_REPLY_TOPIC", 0, {"REPLY_TO_CLIENT": client})
-        return self.connect(group).invoke(REPLY, fields, group.encode(), expect=None)
-
-    def expect_replies(self, asker, client):
-        with concurrent.futures.ThreadPoolExecutor(1) as pool:
-            for group in GROUPS:
-                replied = pool.submit(self.reply, group, client)
-                push = asker.receive()
-                self.assertEqual((push.code, push.body), (PUSH_REPLY, group.encode()))
-                asker.send_raw(encode(0, {}, opaque=push.opaque, flag=RESPONSE))
-                self.assertEqual(replied.result().code, 0)
-                self.assertEqual(replied.result().fields["queueId"], "0")
 
     def test_a_reply_to_any_group_reaches_a_client_of_one(self):
         asker = self.connect(B)
@@ -190,6 +192,18 @@ class WaysOfConsuming(unittest.TestCase):
         subscribe("second", "ownerless")
         self.assertEqual(replayed(clientId="second"), ["ownerless"])
         self.assertEqual(replayed(), ["left"])  # A consumer of the whole topic.
+
+
+class WithoutARecord(Replies):
+    def connect(self, group):
+        return self.enterContext(self.cluster.connect(group))
+
+    def test_a_reply_to_any_group_reaches_a_client_of_one(self):
+        self.cluster = self.enterContext(Cluster(nodes=1, settings={"metadataPortOffset": 0}))
+        self.cluster.wait_ready()
+        asker = self.connect(B)
+        call(asker, HEARTBEAT, {"clientID": "asker@1", "producerDataSet": [{"groupName": "P"}]})
+        self.expect_replies(asker, "asker@1")
 
 
 if __name__ == "__main__":
