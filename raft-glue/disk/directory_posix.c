@@ -75,12 +75,13 @@ static bool leave_direct(struct file *file)
 }
 
 /* An allocation that cannot fit would take all that is free before it fails, and other writes on
- * the disk would fail with it. Returns an errno, or 0. */
+ * the disk would fail with it. Blocks that are reserved for root do not count. Returns an errno, or
+ * 0. */
 static int allocate(int fd, uint64_t size)
 {
     struct statvfs disk;
     bool hopeless = fstatvfs(fd, &disk) == 0 && disk.f_blocks != 0 &&
-                    (uint64_t)disk.f_bfree * disk.f_frsize < size;
+                    (uint64_t)disk.f_bavail * disk.f_frsize < size;
     return hopeless ? ENOSPC : posix_fallocate(fd, 0, (off_t)size);
 }
 

@@ -7,6 +7,7 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/statvfs.h>
 
 enum { FILE_BYTES = 4 * DIRECTORY_BLOCK_SIZE };
 
@@ -167,12 +168,37 @@ static void what_is_forgotten_takes_no_room_in_the_cache(void **state)
     assert_true(forgotten);
 }
 
+static bool only_root_has_space;
+
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
+int fstatvfs(int fd, struct statvfs *out)
+{
+    (void)fd;
+    *out = (struct statvfs){.f_blocks = 1 << 30, .f_bfree = 1 << 20, .f_frsize = 4096};
+    out->f_bavail = only_root_has_space ? 1 : out->f_bfree;
+    return 0;
+}
+
+static void blocks_that_are_reserved_for_root_are_no_free_space(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    struct file *made = NULL;
+    set_up(&fixture);
+    only_root_has_space = true;
+    assert_int_equal(directory_create(&fixture.directory, "b", FILE_BYTES, &made),
+                     STATUS_DISK_FULL);
+    only_root_has_space = false;
+    tear_down(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_written_directly_is_read_by_others_though_they_had_it_cached),
         cmocka_unit_test(a_write_that_cannot_be_direct_is_made_like_any_other),
         cmocka_unit_test(a_read_that_cannot_be_direct_is_made_like_any_other),
+        cmocka_unit_test(blocks_that_are_reserved_for_root_are_no_free_space),
         cmocka_unit_test(a_file_that_is_not_there_is_not_found),
         cmocka_unit_test(what_the_medium_cannot_give_is_damage),
         cmocka_unit_test(what_is_forgotten_takes_no_room_in_the_cache),
