@@ -16,6 +16,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 enum {
@@ -44,6 +45,7 @@ struct rocks {
     char *condemned; /* The path of a file of ours, which is there if the store is. */
     rocksdb_t *db;   /* Belongs to `once`. */
     struct once_family once;
+    size_t buffer_size; /* Of a memtable, which RocksDB flushes by itself when it is full. */
     rocksdb_env_t *env;
     rocksdb_options_t *options;
     rocksdb_block_based_table_options_t *table;
@@ -127,6 +129,7 @@ static void options_set(struct rocks *rocks, size_t cache_size)
     rocksdb_options_set_merge_operator(options, kv_rocksdb_append_operator());
     rocksdb_options_set_create_if_missing(options, 1);
     size_t buffer_size = 2 * cache_size < WRITE_BUFFER_SIZE ? 2 * cache_size : WRITE_BUFFER_SIZE;
+    rocks->buffer_size = buffer_size;
     rocksdb_options_set_write_buffer_size(options, buffer_size);
     rocksdb_options_set_db_write_buffer_size(options, WRITE_BUFFERS * buffer_size);
     rocksdb_options_set_atomic_flush(options, 1);
@@ -288,6 +291,28 @@ static enum status write_status_of(const struct rocks *rocks, char *error)
                                                                                     : status;
 }
 
+/* Bytes that a flush of both families would write, at most. */
+static uint64_t unflushed_size(const struct rocks *rocks)
+{
+    static const char property[] = "rocksdb.cur-size-all-mem-tables";
+    uint64_t ordinary = 0;
+    uint64_t once = 0;
+    (void)rocksdb_property_int(rocks->db, property, &ordinary);
+    if (rocks->once.handle != NULL) {
+        (void)rocksdb_property_int_cf(rocks->db, rocks->once.handle, property, &once);
+    }
+    return ordinary + once;
+}
+
+/* Before version 8.7, an atomic flush that finds the disk full can leave the store stuck for good,
+ * also in its close (facebook/rocksdb#11872). So none is begun that cannot fit. */
+static bool lacks_space_for(const struct rocks *rocks, uint64_t size)
+{
+    struct statvfs disk;
+    return statvfs(rocks->path, &disk) == 0 && disk.f_blocks != 0 &&
+           (uint64_t)disk.f_bavail * disk.f_frsize < size;
+}
+
 /* Creates the family of write-once rows if the batch has the first of them. */
 static enum status prepare_for(struct rocks *rocks, const struct kv_batch *batch)
 {
@@ -322,7 +347,10 @@ static rocksdb_writebatch_t *writebatch_for(const struct kv_batch *batch)
 static enum status rocks_write(struct kv *kv, const struct kv_batch *batch)
 {
     struct rocks *rocks = (struct rocks *)kv;
-    enum status status = prepare_for(rocks, batch);
+    uint64_t size = unflushed_size(rocks) + kv_batch_size(batch);
+    enum status status = size >= rocks->buffer_size / 2 && lacks_space_for(rocks, size)
+                             ? STATUS_DISK_FULL
+                             : prepare_for(rocks, batch);
     if (status != STATUS_OK) {
         return status;
     }
@@ -369,6 +397,9 @@ static enum status rocks_flush(struct kv *kv)
 {
     struct rocks *rocks = (struct rocks *)kv;
     char *failure = NULL;
+    if (lacks_space_for(rocks, unflushed_size(rocks))) {
+        return STATUS_DISK_FULL;
+    }
     once_flush(&rocks->once, rocks->flush, &failure);
     if (failure == NULL) {
         rocksdb_flush(rocks->db, rocks->flush, &failure);
