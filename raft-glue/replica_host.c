@@ -472,6 +472,14 @@ void replica_host_report_space(struct replica_host *host, bool short_of_space)
     }
 }
 
+void replica_host_yield_space(struct replica_host *host, bool yields)
+{
+    segment_log_yield_space(host->storage.log, yields);
+    if (yields && !host->closing) {
+        replica_host_pump(host);
+    }
+}
+
 void replica_host_drain(struct replica_host *host, bool draining)
 {
     host->draining = draining;

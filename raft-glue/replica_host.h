@@ -177,6 +177,8 @@ WARN_UNUSED enum status replica_host_change(struct replica_host *host, uint64_t 
 void replica_host_drain(struct replica_host *host, bool draining);
 /* Tell the other members whether this one is short of disk space. */
 void replica_host_report_space(struct replica_host *host, bool short_of_space);
+/* See segment_log_yield_space(). */
+void replica_host_yield_space(struct replica_host *host, bool yields);
 
 /* Keep idle links supplied with this member's clock and sync time. Call it several times in an
  * election timeout. */

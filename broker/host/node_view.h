@@ -23,6 +23,8 @@ void node_view_release(struct node_view *view);
 struct node_signals {
     _Atomic bool record_reachable;
     _Atomic bool has_problem;
+    /* Monotonic. Until then, a trim of some group waits for disk space for its checkpoint. */
+    _Atomic uint64_t trim_starves_until_ms;
     _Atomic bool id_taken; /* A group has found that another running node has this nodeId. */
     _Atomic uint64_t successor_id; /* Of a record that was restored without this node; 0: none. */
     _Atomic uint64_t mirror_ticks; /* Rises while a group leads and has a mirror. */

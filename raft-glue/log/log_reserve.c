@@ -3,7 +3,7 @@
 
 bool segment_log_reserve_begin(struct segment_log *log, struct log_reserve_job *job)
 {
-    if (log->reserve != RESERVE_NONE) {
+    if (log->reserve != RESERVE_NONE || log->yields) {
         return false;
     }
     log->reserve = RESERVE_MAKING;
@@ -27,4 +27,11 @@ void segment_log_reserve_end(struct segment_log *log, enum status status)
 {
     log->reserve = status == STATUS_OK ? RESERVE_READY : RESERVE_NONE;
     log->reserve_short = status == STATUS_DISK_FULL || (log->reserve_short && status != STATUS_OK);
+    log->yield_due |= log->yields && status == STATUS_OK;
+}
+
+void segment_log_yield_space(struct segment_log *log, bool yields)
+{
+    log->yield_due = yields && (log->yield_due || !log->yields);
+    log->yields = yields;
 }

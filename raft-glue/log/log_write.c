@@ -18,6 +18,7 @@ enum {
 static const uint8_t padding[LOG_FRAME_ALIGNMENT];
 
 struct log_write {
+    bool yields; /* Afterwards it frees the reserve and the spares. */
     struct log_writer *writer;
     uint64_t cut_from;
     uint64_t cut_until; // 0: nothing to cut.
@@ -50,8 +51,8 @@ bool segment_log_wants_write(const struct segment_log *log)
     if ((log->cut_until != 0 || unwritten_change(log) != 0) && log->mark_under_way) {
         return false; // The mark that is on its way to the disk may have to be lowered.
     }
-    return log->write == NULL &&
-           (has_entries || log->cut_until != 0 || log->recycle_until != 0 || log->patch != NULL);
+    return log->write == NULL && (has_entries || log->yield_due || log->cut_until != 0 ||
+                                  log->recycle_until != 0 || log->patch != NULL);
 }
 
 uint64_t segment_log_unwritten(const struct segment_log *log)
@@ -69,6 +70,8 @@ struct log_write *segment_log_write_begin(struct segment_log *log)
     ASSERT(segment_log_wants_write(log));
     struct log_write *write = mem_zalloc(sizeof *write);
     write->writer = &log->writer;
+    write->yields = log->yields;
+    log->yield_due = false;
     write->cut_from = log->cut_from;
     write->cut_until = log->cut_until;
     write->recycle_from = log->recycle_from;
@@ -412,13 +415,28 @@ static enum status recycle(struct log_writer *writer, uint64_t from, uint64_t un
     return status;
 }
 
-void log_writer_trim_spares(struct log_writer *writer)
+static void remove_spares(struct log_writer *writer, size_t kept)
 {
-    while (writer->spare_count > SPARES_KEPT) {
+    while (writer->spare_count > kept) {
         char name[DIRECTORY_NAME_MAX];
         spare_name_format(writer->spares[--writer->spare_count], name);
         enum status status = directory_remove(writer->directory, name);
         (void)status; // It is only in the way; the next start tries again.
+    }
+}
+
+void log_writer_trim_spares(struct log_writer *writer)
+{
+    remove_spares(writer, SPARES_KEPT);
+}
+
+/* A file that stays, or returns after a crash, is only in the way. */
+static void yield_space(struct log_writer *writer)
+{
+    remove_spares(writer, 0);
+    if (writer->has_reserve) {
+        enum status status = directory_remove(writer->directory, RESERVE_NAME);
+        writer->has_reserve = status != STATUS_OK && status != STATUS_NOT_FOUND;
     }
 }
 
@@ -471,5 +489,8 @@ enum status log_write_run(struct log_write *write)
         write->done_count += taken;
     }
     status = status == STATUS_DISK_FULL && writer->no_room ? STATUS_OK : status;
+    if (write->yields) {
+        yield_space(writer);
+    }
     return status == STATUS_OK ? note_end(write) : status;
 }

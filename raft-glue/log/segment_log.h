@@ -202,6 +202,10 @@ bool segment_log_reserve_begin(struct segment_log *log, struct log_reserve_job *
 WARN_UNUSED enum status log_reserve_run(struct log_reserve_job *job);
 void segment_log_reserve_end(struct segment_log *log, enum status status);
 
+/* While `yields`, the log gives its reserve and its spare segments back to the disk, and makes no
+ * others. Its room is LOG_ROOM_LOW until it has a reserve again. */
+void segment_log_yield_space(struct segment_log *log, bool yields);
+
 /* ---- Loads: durable entries that are no longer in memory ---- */
 
 struct log_load {

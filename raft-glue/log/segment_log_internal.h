@@ -89,6 +89,8 @@ struct segment_log {
     struct log_write *write; /* Under way. */
     bool blocked;            /* The last one found no room for its next segment. */
     enum log_reserve reserve;
+    bool yields;        /* See segment_log_yield_space(). */
+    bool yield_due;     /* The next write frees the reserve and the spares. */
     bool reserve_short; /* It was used, or there was no room to make it. */
     struct log_writer writer;
 

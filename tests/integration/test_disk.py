@@ -1,6 +1,7 @@
 """A disk that fills up: messages are refused before anything breaks, decisions are still taken, and
 everything goes on by itself when there is room again."""
 
+import contextlib
 import json
 import os
 import unittest
@@ -10,6 +11,7 @@ from remoting import messages, pull, read_queue, send_fields
 from rounds import wait_rounds
 from small_disk import MIB, SmallDisk
 from test_failover import decide, send_half
+from tier import long_only
 
 SEGMENT = 64 * MIB
 
@@ -137,6 +139,27 @@ class BrimfulDisk(unittest.TestCase):
                 with cluster.connect("broker-a") as connection:
                     self.assertGreaterEqual(
                         int(pull(connection, "T", 0, 0).fields["minOffset"]), first)
+
+    @long_only
+    def test_a_trim_finds_space_for_its_checkpoint(self):
+        """The sends outrun retention, which first moves day-long delays into the stores."""
+        cluster = Cluster(nodes=1, settings={
+            "cleanFileForciblyEnable": "true", "diskSpaceCleanForciblyRatio": 70,
+            "diskReserveSize": 16 * MIB})
+        body = os.urandom(MIB)
+        with SmallDisk(os.path.join(cluster.directory, "small"), "1600m") as disk:
+            cluster.settings["storePathRootDir"] = os.path.join(disk.place, "node")
+            with cluster, contextlib.ExitStack() as stack:
+                cluster.wait_ready()
+                groups = [stack.enter_context(cluster.open(cluster.address(1, group), 60))
+                          for group in cluster.group_names]
+                for number in range(201):
+                    groups[number % 3].send(send_fields("Later", 0, {"TIMER_DELAY_SEC": 86400}),
+                                            body)
+                for number in range(2100):
+                    groups[number % 3].send(send_fields("T", 0, {}), body, seconds=60)
+                for group in cluster.group_names:
+                    self.assertEqual(cluster.status(1, group)["counters"]["delayedWaiting"], 67)
 
     def send_until_taken(self, connection, number):
         body = f"{number} ".encode().ljust(MIB)

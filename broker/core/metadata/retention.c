@@ -41,6 +41,7 @@ void retention_tick(struct retention *retention)
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
     bool relocated = relocator_tick(broker, &retention->relocator);
     retention->blocked = retention->blocked && broker_leads(broker);
+    retention->space_needed = broker_leads(broker) ? retention->space_needed : 0;
     if (!retention->forced || !broker_leads(broker)) {
         retention->advanced_ms = now;
     }
@@ -312,6 +313,22 @@ static void note_blocked(struct retention *retention, bool blocked)
     retention->blocked = blocked;
 }
 
+/* Relocating a segment's messages writes them to the log and to the store before a trim frees that
+ * segment. If sends took this space, retention would be blocked for good. The node's other groups
+ * may need as much. */
+static uint64_t space_to_relocate(const struct broker *broker, uint64_t first, uint64_t end)
+{
+    uint64_t held = 0;
+    struct machine_segment segment;
+    for (uint64_t at = first; at < end && machine_segment_find(broker->machine, at, &segment);
+         at++) {
+        held += segment.held_size;
+    }
+    return held == 0 ? 0
+                     : (held * broker->hosted_count) + (held < SEGMENT_SIZE ? held : SEGMENT_SIZE) +
+                           SEGMENT_SIZE;
+}
+
 /* Starts the relocations that the rules need, and returns what may be cut now; position 0: nothing.
  */
 static struct operation_cut wanted_cut(struct retention *retention)
@@ -361,6 +378,9 @@ static struct operation_cut wanted_cut(struct retention *retention)
     if (forced != 0 || !retention->forced) {
         note_blocked(retention, forced != 0 && kept < last && (space.end == 0 || !fits));
     }
+    retention->space_needed = retention->forced && (forced == 0 || space.end != 0)
+                                  ? space_to_relocate(broker, kept, lower(kept + FORCED_MAX, last))
+                                  : 0;
     retention->freeing_age_ms = retention->blocked ? freeing_age_ms(broker, kept, last) : 0;
     uint64_t due = history_archives(broker) ? safe : lower(safe, higher(aged, beyond));
     bool counted = at > due && machine_feature_level(machine) >= FEATURE_LEVEL_2;

@@ -39,6 +39,7 @@ struct retention {
     bool proposed;           /* A CUT is on its way. */
     bool forced;             /* The disk has been filling up. */
     bool blocked;            /* And bodies that cannot be relocated keep the oldest segment. */
+    uint64_t space_needed;   /* Free bytes that early deletion needs first, and sends must leave. */
     uint64_t freeing_age_ms; /* While blocked: the retention by age that frees it; 0: none does. */
     struct relocator relocator;
 };

@@ -9,18 +9,35 @@
 
 #include <sys/statvfs.h>
 
-enum { DISK_LOOK_PERIOD_MS = 1000 };
+enum { DISK_LOOK_PERIOD_MS = 1000, STARVING_MS = 1000 };
 
 static bool free_space_low(struct group_host *host, uint64_t now);
 static void say(struct group_host *host, enum replica_room room);
+
+/* Segments are deleted only after a checkpoint, which needs space itself. While one waits, every
+ * group of the node gives back the space that it holds unused, and takes no more. */
+static void yield_to_trims(struct group_host *host, uint64_t now)
+{
+    if (checkpointer_holds_up_trim(&host->checkpointer)) {
+        host->signals->trim_starves_until_ms = now + STARVING_MS;
+    }
+    bool yields = now < host->signals->trim_starves_until_ms;
+    if (yields && !host->disk.yields) {
+        log_warn(&host->log, "freeing the log's reserve",
+                 "a checkpoint needs space before old segments can be deleted");
+    }
+    host->disk.yields = yields;
+    replica_host_yield_space(host->replica, yields);
+}
 
 void group_look_at_disk(struct group_host *host, uint64_t now)
 {
     struct replica_view view;
     struct broker *broker = &host->broker;
+    yield_to_trims(host, now);
     replica_host_glance(host->replica, &view);
     bool full = free_space_low(host, now) || view.log_room != REPLICA_ROOM_FINE ||
-                checkpointer_waits(&host->checkpointer);
+                host->disk.yields || checkpointer_waits(&host->checkpointer);
     disk_pressure_tick(host, now);
     bool changed = full != broker->disk_full;
     broker->disk_full = full;
@@ -36,7 +53,8 @@ void group_look_at_disk(struct group_host *host, uint64_t now)
 static bool free_space_low(struct group_host *host, uint64_t now)
 {
     struct statvfs disk;
-    if (now - host->disk.measured_ms >= DISK_LOOK_PERIOD_MS &&
+    uint64_t needed = host->broker.retention.space_needed;
+    if ((now - host->disk.measured_ms >= DISK_LOOK_PERIOD_MS || needed > 0) &&
         statvfs(host->directory, &disk) == 0) {
         host->disk.measured_ms = now;
         host->disk.available = (uint64_t)disk.f_bavail * disk.f_frsize;
@@ -46,7 +64,7 @@ static bool free_space_low(struct group_host *host, uint64_t now)
     uint64_t reserve = host->settings->disk_reserve_size;
     uint64_t wanted = host->disk.low ? reserve + reserve / 4 : reserve;
     host->disk.low = host->disk.total != 0 && host->disk.available < wanted;
-    return host->disk.low;
+    return host->disk.low || (host->disk.total != 0 && host->disk.available < needed);
 }
 
 static void say(struct group_host *host, enum replica_room room)

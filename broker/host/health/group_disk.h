@@ -13,6 +13,7 @@ struct disk_space {
     uint64_t available;
     uint64_t total;     /* 0 before the first measurement. */
     bool low;           /* Below diskReserveSize. */
+    bool yields;        /* A trim on this node lacks space for its checkpoint. */
     bool log_full_told; /* Since the disk became full. */
 };
 

@@ -86,6 +86,12 @@ bool checkpointer_waits(const struct checkpointer *checkpointer)
     return checkpointer->waiting;
 }
 
+bool checkpointer_holds_up_trim(const struct checkpointer *checkpointer)
+{
+    return checkpointer->waiting &&
+           machine_cut_done(checkpointer->machine).log_first > checkpointer->flushed_log_first;
+}
+
 bool checkpointer_needs_reopen(const struct checkpointer *checkpointer)
 {
     return checkpointer->given_up && checkpointer->status == STATUS_STALE;

@@ -60,6 +60,8 @@ bool checkpointer_at_rest(const struct checkpointer *checkpointer, uint64_t *log
 
 /* Does a checkpoint wait for room on the disk? */
 bool checkpointer_waits(const struct checkpointer *checkpointer);
+/* And does a trim of the log, which would free space, wait behind it? */
+bool checkpointer_holds_up_trim(const struct checkpointer *checkpointer);
 /* A quota was lifted: the store takes writes again once it is closed and opened. */
 bool checkpointer_needs_reopen(const struct checkpointer *checkpointer);
 /* Did one find the store damaged? There is no other. */

@@ -122,6 +122,29 @@ static void a_disk_without_room_for_a_reserve_counts_as_low(void **state)
     sim_disk_free(disk);
 }
 
+static void a_log_that_yields_frees_its_reserve_and_makes_no_other(void **state)
+{
+    (void)state;
+    struct sim_disk *disk = sim_disk_new(1);
+    struct segment_log *log = open_log(disk);
+    append(log, 1, PAYLOAD);
+    write_all(log);
+    uint64_t without_reserve = sim_disk_size(disk);
+    assert_int_equal(make_reserve(log), STATUS_OK);
+    assert_true(sim_disk_size(disk) > without_reserve);
+    segment_log_yield_space(log, true);
+    write_all(log);
+    assert_true(sim_disk_size(disk) <= without_reserve);
+    assert_int_equal(segment_log_room(log), LOG_ROOM_LOW);
+    assert_false(segment_log_reserve_begin(log, &(struct log_reserve_job){0}));
+    segment_log_yield_space(log, false);
+    assert_int_equal(make_reserve(log), STATUS_OK);
+    assert_int_equal(segment_log_room(log), LOG_ROOM_FINE);
+    segment_log_close(log);
+    assert_whole(disk, 1);
+    sim_disk_free(disk);
+}
+
 static void a_reserve_is_found_again_at_the_next_start(void **state)
 {
     (void)state;
@@ -303,7 +326,10 @@ static void step(struct life *life)
 {
     struct segment_log *log = life->log;
     uint64_t last = segment_log_last_index(log);
-    switch (random_below(&life->random, 12)) {
+    switch (random_below(&life->random, 13)) {
+    case 12:
+        segment_log_yield_space(log, random_below(&life->random, 3) == 0);
+        return;
     case 0:
         sim_disk_limit(life->disk, random_below(&life->random, 3) == 0 ? UINT64_MAX : 0);
         return;
@@ -395,6 +421,7 @@ int main(void)
         cmocka_unit_test(without_room_writes_wait_and_go_on_by_themselves),
         cmocka_unit_test(the_log_goes_on_in_its_reserve),
         cmocka_unit_test(a_disk_without_room_for_a_reserve_counts_as_low),
+        cmocka_unit_test(a_log_that_yields_frees_its_reserve_and_makes_no_other),
         cmocka_unit_test(a_reserve_is_found_again_at_the_next_start),
         cmocka_unit_test(segments_cut_at_the_front_give_room),
         cmocka_unit_test(most_segments_cut_at_the_front_leave_the_disk),
