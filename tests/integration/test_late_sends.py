@@ -1,5 +1,6 @@
 """A frozen node does not store the sends that clients have given up and repeated elsewhere."""
 
+import os
 import signal
 import unittest
 
@@ -30,6 +31,7 @@ class FrozenNode(unittest.TestCase):
 
             process = cluster.processes[f"node-{node}"]
             process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, process.pid, os.WSTOPPED)  # Its threads run on until then.
             try:
                 self.give_up(java, go, one_way)
                 for group in groups:

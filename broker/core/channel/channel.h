@@ -58,6 +58,14 @@ struct overdraft {
     size_t bytes;
 };
 
+/* A channel's last send that was taken; see replication/late_sends.h. Zero: there was none. */
+struct last_send {
+    int64_t born_ms;          /* By the client's clock. */
+    int64_t clock_offset_ms;  /* Our wall clock at its arrival, less born_ms. */
+    int64_t rejected_born_ms; /* The born time of the first one that was rejected since. */
+    uint64_t rejected_ms;     /* Monotonic; 0: none was. */
+};
+
 /* Stands for the batch of an operation that was relayed: only the leader knows when it ends. */
 #define BATCH_RELAYED UINT64_MAX
 
@@ -83,6 +91,7 @@ struct channel {
     struct account *account;    /* Of the user for whose quota it counts; NULL: for none. */
     enum send_path send_path;
     struct overdraft overdraft;
+    struct last_send last_send;
     uint64_t last_batch; /* The number of the proposer's last batch with an operation of it. */
     enum channel_place place;
     uint64_t failed_logins;

@@ -6,6 +6,8 @@
 enum {
     FREEZE_MS = 2500, /* A stock client gives a send up after 3 s. */
     THAW_TICKS = 3,   /* The loop reads every socket between two ticks, however slow the host is. */
+    BACKLOG_MS = 1000, /* A connection that comes back delivers what it holds within this time. */
+    RETRANSMISSION_MAX_MS = 16 * 60 * 1000, /* Then Linux gives a connection up. */
 };
 
 /* A socket does not tell how long its bytes have waited, but a gap in the loop's time does. After a
@@ -21,6 +23,10 @@ static uint64_t notice_freeze(struct broker *broker)
     if (late->thawing_ticks > 0) {
         late->stale_before_ms = now_ms + 1;
     }
+    if (late->thawing_ticks > 0 || broker->state.leader_id == 0) {
+        late->absent_ms = now_ms;
+        late->absent_channel = broker->channels.next_id;
+    }
     return now_ms;
 }
 
@@ -31,12 +37,43 @@ void late_sends_tick(struct broker *broker)
     late->thawing_ticks -= late->thawing_ticks > 0;
 }
 
-bool late_send_arrives(struct broker *broker, const struct request *request)
+/* A host that was cut off gets the sends of that time when the clients' kernels retransmit them,
+ * which can be a minute after its return. Only a send's born time shows that. A program may set any
+ * born time, so all else must fit too, and a repeat of the send is taken. */
+static bool was_retransmitted(const struct broker *broker, const struct channel *channel,
+                              uint64_t arrived_ms, int64_t born_ms, int64_t clock_offset_ms)
+{
+    const struct late_sends *late = &broker->proposer.late_sends;
+    const struct last_send *last = &channel->last_send;
+    int64_t age_ms = clock_offset_ms - last->clock_offset_ms;
+    if (age_ms < FREEZE_MS || age_ms > RETRANSMISSION_MAX_MS || (uint64_t)age_ms > arrived_ms) {
+        return false;
+    }
+    uint64_t sent_ms = arrived_ms - (uint64_t)age_ms;
+    bool is_repeat = last->rejected_ms != 0 && (born_ms == last->rejected_born_ms ||
+                                                arrived_ms > last->rejected_ms + BACKLOG_MS);
+    return !is_repeat && channel->id < late->absent_channel && sent_ms <= late->absent_ms &&
+           born_ms > last->born_ms && (!broker_leads(broker) || sent_ms < broker->led_since_ms);
+}
+
+bool late_send_arrives(struct broker *broker, const struct request *request, int64_t born_ms)
 {
     uint64_t now_ms = notice_freeze(broker);
     uint64_t arrived_ms = request->was_held ? request->held_since_ms : now_ms;
-    return !request->to.oneway && !broker_leads(broker) &&
-           arrived_ms < broker->proposer.late_sends.stale_before_ms;
+    struct last_send *last = &request->channel->last_send;
+    born_ms = born_ms < 0 ? 0 : born_ms > INT64_MAX / 2 ? INT64_MAX / 2 : born_ms;
+    int64_t clock_offset_ms =
+        (int64_t)(clock_wall_ms(broker->ports->clock) - (now_ms - arrived_ms)) - born_ms;
+    bool late =
+        (!broker_leads(broker) && arrived_ms < broker->proposer.late_sends.stale_before_ms) ||
+        was_retransmitted(broker, request->channel, arrived_ms, born_ms, clock_offset_ms);
+    if (!late) {
+        *last = (struct last_send){.born_ms = born_ms, .clock_offset_ms = clock_offset_ms};
+    } else if (!request->to.oneway && last->rejected_ms == 0) {
+        last->rejected_ms = now_ms;
+        last->rejected_born_ms = born_ms;
+    }
+    return late && !request->to.oneway;
 }
 
 static bool is_awaited_send(const struct waiter *waiter)

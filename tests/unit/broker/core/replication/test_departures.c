@@ -4,6 +4,7 @@
 #include "tests/support/broker_expect.h"
 #include "tests/support/halves.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { FROZEN_MS = 10000 };
@@ -246,6 +247,75 @@ static void a_leader_that_still_leads_after_a_freeze_rejects_nothing(void **stat
     expect(witness, STATUS_OK);
 }
 
+/* `born_ms` is by the harness's clock, from which the client's differs by `skew_ms`. */
+static void send_born(struct harness_pipe *pipe, const char *step, uint64_t born_ms,
+                      int64_t skew_ms, int32_t flag)
+{
+    char born[24];
+    snprintf(born, sizeof born, "%lld", (long long)born_ms + skew_ms);
+    harness_send(pipe, 310, 1, flag, slice_text(step), "a", "P", "b", "T", "c", "TBW102", "d", "4",
+                 "e", "2", "f", "0", "g", born, "h", "0", "i", "", NULL);
+    harness_commit(harness);
+}
+
+/* The host takes no packets for 8 s. The client's kernel sends them again some time later. */
+static void lose_link(struct harness_replica *replica)
+{
+    const struct replica_state before = replica->broker.state;
+    broker_on_state(&replica->broker,
+                    &(struct replica_state){.role = REPLICA_FOLLOWER, .term = before.term});
+    harness_advance(harness, 8000);
+    broker_on_state(&replica->broker, &before);
+    harness_advance(harness, 4000);
+}
+
+static void a_send_that_waited_in_the_clients_kernel_is_rejected(void **state)
+{
+    (void)state;
+    static const int64_t skews_ms[] = {0, 3600000, -3600000};
+    int64_t stored = 1;
+    for (size_t i = 0; i < 6; i++) {
+        // The balancer gives a leader that returns its group back.
+        struct harness_replica *replica = i % 2 == 0 ? follower : leader;
+        int64_t skew_ms = skews_ms[i / 2];
+        struct harness_pipe *client = harness_connect(replica, 5000);
+        send_born(client, "created", harness->now_ms, skew_ms, 0);
+        expect(client, STATUS_OK);
+        uint64_t lost_ms = harness->now_ms + 100;
+        lose_link(replica);
+        send_born(client, "logged", lost_ms, skew_ms, COMMAND_FLAG_ONEWAY);
+        send_born(client, "paid", lost_ms + 1, skew_ms, 0);
+        expect(client, STATUS_NO_LEADER);
+        send_born(client, "paid", lost_ms + 3000, skew_ms, 0);
+        expect(client, STATUS_NO_LEADER);
+        send_born(client, "shipped", harness->now_ms, skew_ms, 0);
+        expect(client, STATUS_OK);
+        expect_stored(stored += 3, "shipped");
+        harness_disconnect(client);
+    }
+}
+
+static void a_client_that_repeats_it_or_was_only_idle_gets_through(void **state)
+{
+    (void)state;
+    struct harness_pipe *patient = harness_connect(follower, 5000);
+    struct harness_pipe *idle = harness_connect(follower, 5001);
+    uint64_t lost_ms = harness->now_ms;
+    lose_link(follower);
+    send_born(patient, "paid", lost_ms, 0, 0);
+    expect(patient, STATUS_NO_LEADER);
+    send_born(patient, "paid", lost_ms, 0, 0);
+    expect(patient, STATUS_OK);
+    send_born(idle, "other", harness->now_ms, 0, 0);
+    expect(idle, STATUS_OK);
+    struct harness_pipe *fresh = harness_connect(follower, 5002);
+    send_born(fresh, "copied", lost_ms, 0, 0);
+    expect(fresh, STATUS_OK);
+    harness_disconnect(patient);
+    harness_disconnect(idle);
+    harness_disconnect(fresh);
+}
+
 /* A follower relays the commit of a half message that it has not applied. */
 static void a_relayed_one_way_request_outlives_its_client(void **state)
 {
@@ -279,6 +349,8 @@ int main(void)
         TEST(what_a_follower_reads_after_a_freeze_is_rejected),
         TEST(so_is_what_a_deposed_leader_reads_before_it_learns_of_its_successor),
         TEST(a_leader_that_still_leads_after_a_freeze_rejects_nothing),
+        TEST(a_send_that_waited_in_the_clients_kernel_is_rejected),
+        TEST(a_client_that_repeats_it_or_was_only_idle_gets_through),
         TEST(a_relayed_one_way_request_outlives_its_client),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
