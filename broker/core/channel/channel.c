@@ -249,6 +249,7 @@ enum status channels_join(struct channels *channels, struct channel *channel, en
         membership = mem_zalloc(sizeof *membership);
         membership->channel = channel;
         membership->group = group;
+        membership->joined_ms = now_ms;
         list_append(&group->members, &membership->in_group);
         list_append(&channel->memberships, &membership->in_channel);
         group->member_count++;

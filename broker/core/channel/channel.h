@@ -123,8 +123,9 @@ struct membership {
     struct client_group *group;
     struct channel *channel;
     struct name client_id;
-    uint64_t seen_ms; /* Monotonic time of the last heartbeat. */
-    bool untold;      /* A notice found no room, see consumer_notices.c. */
+    uint64_t joined_ms; /* Monotonic time of the first heartbeat, */
+    uint64_t seen_ms;   /* and of the last. */
+    bool untold;        /* A notice found no room, see consumer_notices.c. */
 };
 
 /* What a consumer group subscribes to: one table per group, the last writer wins. */

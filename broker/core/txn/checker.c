@@ -462,8 +462,8 @@ const char *checker_reason(const struct checker *checker, const struct transacti
         return "parked: no connected producer of its group may publish to its topic";
     }
     if (transaction->attempts > 0 && respondents_are_unrelated(broker, transaction)) {
-        return "asked: the connected producers of its group send only to other topics, so their "
-               "rollback does not count";
+        return "asked: the connected producers of its group are idle or send only to other topics, "
+               "so their rollback does not count";
     }
     if (transaction->due.due > broker_now_ms(broker) ||
         check_is_delayed(&broker->txn->check_delays, transaction)) {

@@ -289,15 +289,38 @@ uint32_t respondents_find_passed(const struct broker *broker, uint32_t max,
 /* The connected producers that may decide a transaction, also those that do not read just now. */
 struct census {
     size_t ranks[RANKS];
-    size_t unheard;                /* They have not denied it. */
+    size_t newcomers; /* Those of RANK_UNKNOWN that may be the sender after a restart. */
+    size_t unheard;   /* They have not denied it. */
     const struct channel *speaker; /* The channel that stands for the one that denies it now, */
     enum rank speaker_rank;        /* and its rank. */
 };
 
+static uint64_t grace_ms_of(const struct broker *broker)
+{
+    return machine_feature_level(broker->machine) < FEATURE_LEVEL_4
+               ? 0
+               : live_transaction_rollback_grace_ms(&broker->live);
+}
+
+/* A producer that was connected here before the half message came is not its restarted sender. It
+ * may be another service whose sends all go to other broker groups. Of an earlier leader's half
+ * message it may be the sender itself. Without a grace, the operator wants no second opinion. */
+static bool is_bystander(const struct broker *broker, const struct membership *member,
+                         const struct transaction *transaction)
+{
+    uint64_t member_for_ms = clock_monotonic_ms(broker->ports->clock) - member->joined_ms;
+    return grace_ms_of(broker) > 0 &&
+           transaction->stored_ms >= broker->txn->respondents.led_since_ms &&
+           transaction->stored_ms + member_for_ms > broker_now_ms(broker);
+}
+
 /* `speaker` may be NULL. */
-static struct census take_census(const struct inquiry *inquiry, const struct channel *speaker)
+static struct census take_census(const struct inquiry *inquiry,
+                                 const struct transaction *transaction,
+                                 const struct channel *speaker)
 {
     struct census census = {.speaker = speaker, .speaker_rank = RANK_UNKNOWN};
+    bool speaker_is_member = false;
     if (speaker != NULL) {
         census.speaker_rank = rank_of_channel(inquiry, speaker);
     }
@@ -306,16 +329,22 @@ static struct census take_census(const struct inquiry *inquiry, const struct cha
         if (speaker != NULL && member->channel == speaker) {
             census.speaker = client_of(inquiry, member);
             census.speaker_rank = rank_of(inquiry, member);
+            speaker_is_member = true;
         }
     }
     for (const struct membership *member = NULL;
          (member = member_after(inquiry, member)) != NULL;) {
         const struct channel *client = client_of(inquiry, member);
         if (may_decide(inquiry, member)) {
-            census.ranks[rank_of(inquiry, member)]++;
+            enum rank rank = rank_of(inquiry, member);
+            census.ranks[rank]++;
+            census.newcomers +=
+                rank == RANK_UNKNOWN && !is_bystander(inquiry->broker, member, transaction);
             census.unheard += client != census.speaker && !has_denied(inquiry->poll, client);
         }
     }
+    census.newcomers +=
+        speaker != NULL && !speaker_is_member && census.speaker_rank == RANK_UNKNOWN;
     return census;
 }
 
@@ -324,9 +353,7 @@ static struct census take_census(const struct inquiry *inquiry, const struct cha
  * still overrides that. */
 static bool is_too_soon(const struct broker *broker, const struct transaction *transaction)
 {
-    uint64_t grace_ms = machine_feature_level(broker->machine) < FEATURE_LEVEL_4
-                            ? 0
-                            : live_transaction_rollback_grace_ms(&broker->live);
+    uint64_t grace_ms = grace_ms_of(broker);
     bool binds = transaction->notes.provisional_ms != 0 ||
                  broker_now_ms(broker) >= transaction->stored_ms + grace_ms;
     return binds && transaction->stored_ms < broker->txn->respondents.led_since_ms &&
@@ -339,9 +366,9 @@ bool respondents_take_denial(struct broker *broker, const struct channel *speake
     ASSERT(broker_leads(broker) && transaction->topic != NULL);
     struct inquiry inquiry = inquiry_of(broker, transaction, name_slice(&transaction->topic->name));
     inquiry.poll = poll_find(broker, transaction->position);
-    const struct census census = take_census(&inquiry, speaker);
-    bool related = census.speaker_rank == RANK_UNKNOWN || census.ranks[RANK_UNKNOWN] > 0;
-    bool unanimous = census.unheard == 0 && census.ranks[RANK_SAME_TOPIC] == 0 && related;
+    const struct census census = take_census(&inquiry, transaction, speaker);
+    bool unanimous =
+        census.unheard == 0 && census.ranks[RANK_SAME_TOPIC] == 0 && census.newcomers > 0;
     if (census.speaker_rank == RANK_SAME_TOPIC ||
         (unanimous && !is_too_soon(broker, transaction))) {
         poll_free(broker, poll_find(broker, transaction->position));
@@ -371,6 +398,6 @@ bool respondents_are_unrelated(const struct broker *broker, const struct transac
     }
     const struct inquiry inquiry =
         inquiry_of(broker, transaction, name_slice(&transaction->topic->name));
-    const struct census census = take_census(&inquiry, NULL);
-    return census.unheard > 0 && census.ranks[RANK_OTHER_TOPICS] == census.unheard;
+    const struct census census = take_census(&inquiry, transaction, NULL);
+    return census.unheard > 0 && census.ranks[RANK_SAME_TOPIC] == 0 && census.newcomers == 0;
 }

@@ -3,7 +3,8 @@
  * A checker says "rollback" when it finds no row, and another service in the same producer group
  * never finds one. So while a producer that sends to the topic is connected, only such a producer's
  * rollback counts. Otherwise a rollback passes the check on to the next producer, and counts once
- * all of them have said so. A commit counts from anyone.
+ * all of them have said so, if one of them may be the restarted sender. A commit counts from
+ * anyone.
  *
  * Soft state of the leader. Loop thread only. */
 #ifndef BROKER_CORE_TXN_RESPONDENTS_H
@@ -57,7 +58,8 @@ struct channel *respondents_pick_next(struct broker *broker, const struct transa
 bool respondents_await_latecomers(const struct broker *broker,
                                   const struct transaction *transaction);
 
-/* Do all connected producers send only to other topics? False if there is none. */
+/* Is no connected producer a sender of the topic, or possibly its restarted sender? False if there
+ * is none. */
 bool respondents_are_unrelated(const struct broker *broker, const struct transaction *transaction);
 
 #endif

@@ -256,6 +256,28 @@ static void what_only_producers_of_other_topics_deny_is_left_to_an_operator(void
     assert_int_equal(find(&half)->state, TRANSACTION_EXPIRED);
 }
 
+/* Its sends have all gone to other broker groups. */
+static void a_bystander_that_has_sent_nothing_cannot_roll_back(void **state)
+{
+    (void)state;
+    const struct producer *orders = start(ROLLBACK);
+    run(5000);
+    const struct half paid = orphan();
+    run(5 * MINUTE_MS);
+    assert_true(orders->checks > 2);
+    assert_int_equal(find(&paid)->state, TRANSACTION_PENDING);
+    assert_int_equal(find(&paid)->notes.provisional_ms, 0);
+    struct producer *restarted = start(COMMIT);
+    run(31000);
+    assert_true(is_committed(&paid));
+
+    die(restarted);
+    const struct half failed = orphan();
+    start(ROLLBACK);
+    run(2 * MINUTE_MS);
+    assert_int_equal(find(&failed)->state, TRANSACTION_ROLLED_BACK);
+}
+
 static void a_producer_of_other_topics_may_commit(void **state)
 {
     (void)state;
@@ -461,6 +483,7 @@ int main(void)
         TEST(a_restarted_producer_is_asked_before_those_of_other_topics),
         TEST(a_producer_that_restarts_late_still_commits),
         TEST(what_only_producers_of_other_topics_deny_is_left_to_an_operator),
+        TEST(a_bystander_that_has_sent_nothing_cannot_roll_back),
         TEST(a_producer_of_other_topics_may_commit),
         TEST(after_a_failover_a_denial_passes_the_check_on),
         TEST(a_rollback_counts_once_every_producer_has_said_so),
