@@ -7,7 +7,10 @@
 
 #include <stdlib.h>
 
-enum { SWEEP_MS = 250 };
+enum {
+    SWEEP_MS = 250,
+    SILENT_SWEEPS_MAX = 12, /* A cold JVM can take seconds from its connect to its first request. */
+};
 
 static void on_pending(struct listener *listener);
 static void on_command(struct conn *conn, const struct command *command, struct slice frame);
@@ -172,7 +175,11 @@ static void on_pending(struct listener *listener)
 static void on_command(struct conn *conn, const struct command *command, struct slice frame)
 {
     struct connection *connection = conn_context(conn);
-    connection->use = command->code == REQUEST_GET_ROUTEINFO_BY_TOPIC ? connection->use : USE_OTHER;
+    if (command->code != REQUEST_GET_ROUTEINFO_BY_TOPIC) {
+        connection->use = USE_OTHER;
+    } else if (connection->use == USE_NONE) {
+        connection->use = USE_ROUTES;
+    }
     nameserver_serve(connection, command, frame);
 }
 
@@ -206,6 +213,8 @@ static void on_sweep(uv_timer_t *timer)
         struct connection *connection = CONTAINER_OF(at, struct connection, in_nameserver);
         if (connection->use == USE_ROUTES_NOTICED && !knows_leader) {
             conn_close(connection->conn, STATUS_OK);
+        } else if (connection->use == USE_NONE && connection->silent_sweeps < SILENT_SWEEPS_MAX) {
+            connection->silent_sweeps++;
         } else if (connection->use != USE_OTHER) {
             connection->use = knows_leader ? USE_ROUTES : USE_ROUTES_NOTICED;
         }

@@ -12,6 +12,7 @@
 
 /* A stock client asks only for routes, and stays with its nameserver while its connection lasts. */
 enum connection_use {
+    USE_NONE, /* It has asked nothing yet. */
     USE_ROUTES,
     USE_ROUTES_NOTICED, /* The next sweep closes it, if no leader is known by then. */
     USE_OTHER,
@@ -19,6 +20,7 @@ enum connection_use {
 
 struct connection {
     enum connection_use use;
+    uint32_t silent_sweeps; /* How many have seen USE_NONE. */
     struct list in_nameserver;
     struct nameserver *nameserver;
     struct conn *conn;

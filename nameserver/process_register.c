@@ -17,6 +17,13 @@ static enum status read_changes(const struct command *command, struct registrati
                                : status;
 }
 
+static void read_reach(const struct command *command, struct registration *out)
+{
+    command_find(command, FIELD_STABLE_ADDRESS, &out->stable_address);
+    command_find(command, FIELD_EXTERNAL_ADDRESS, &out->external_address);
+    out->cut_off = command_find(command, FIELD_CUT_OFF, &(struct slice){0});
+}
+
 enum status nameserver_register_broker(struct request *request)
 {
     const struct command *command = request->command;
@@ -50,9 +57,7 @@ enum status nameserver_register_broker(struct request *request)
                                             &registration.ha_address) != STATUS_OK) {
         registration.ha_address = (struct slice){0}; // We have none to offer; others ask for it.
     }
-    command_find(command, FIELD_STABLE_ADDRESS, &registration.stable_address);
-    command_find(command, FIELD_EXTERNAL_ADDRESS, &registration.external_address);
-    registration.cut_off = command_find(command, FIELD_CUT_OFF, &(struct slice){0});
+    read_reach(command, &registration);
     registration.lease_ms = lease_ms > 0 ? (uint64_t)lease_ms : 0;
     registration.drop_absent =
         config_boolean(nameserver->options.settings, "deleteTopicWithBrokerRegistration");

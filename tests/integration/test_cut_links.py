@@ -120,6 +120,12 @@ class CutLinks(Site):
                              dict.fromkeys(("broker-a", "broker-b", "broker-c"), True))
         with self.subTest("a stock client is sent to its next nameserver"):
             self.assertRaises(ConnectionError, stock.receive)
+        with (self.subTest("one that is slow to ask is answered first"),
+              Connection(f"{NODES[0]}:9876", 60) as slow,
+              Connection(f"{NODES[0]}:9876", 60) as quick):
+            quick.invoke(ROUTE, {"topic": "Orders"})
+            self.assertRaises(ConnectionError, quick.receive)
+            slow.invoke(ROUTE, {"topic": "Orders"})
         with self.subTest("commands ask the next nameserver"):
             self.app.cli("topic", "create", "Refunds")
             self.app.cli("message", "send", "Refunds", "paid")
