@@ -5,7 +5,7 @@ import unittest
 
 from cluster import Cluster, wait_for
 from operations import call, heartbeat, pop
-from remoting import RESPONSE, encode, message_position, messages, read_queue, send_fields
+from remoting import RESPONSE, encode, message_position, messages, pull, read_queue, send_fields
 from secured import Signed
 from written_cluster import ROUTE, WrittenCluster
 
@@ -153,12 +153,35 @@ class WaysOfConsuming(Replies):
         done, _, _ = pop(connection, "Workers", "Jobs", maxMsgNums=3)
         call(connection, 200051, **done.receipt)
         place = {"consumerGroup": "Workers", "topic": "Jobs", "queueId": 0}
+        heartbeat(connection, "Workers", "Jobs", consumeType="CONSUME_ACTIVELY")
         for committed, start in ((None, 1), (1, 1), (2, 2), (4, 4)):
             if committed is not None:
-                heartbeat(connection, "Workers", "Jobs")
                 call(connection, UPDATE_OFFSET, commitOffset=committed, **place)
             self.assertEqual(call(connection, QUERY_OFFSET, **place).fields["offset"], str(start))
         self.assertEqual(self.cluster.json("topic", "remains", "Jobs")[0]["unacknowledged"], 0)
+
+    def test_a_push_consumer_is_spared_what_its_group_has_popped_and_acknowledged(self):
+        self.cluster.cli("topic", "create", "Tasks", "-q", 1)
+        connection = self.connect(A)
+        for number in range(8):
+            connection.send(send_fields("Tasks", 0, {}), b"%d" % number)
+        for message in pop(connection, "Pushed", "Tasks", maxMsgNums=6):
+            if message.body not in (b"1", b"4"):
+                call(connection, 200051, **message.receipt)
+        heartbeat(connection, "Pushed", "Tasks")
+        place = {"consumerGroup": "Pushed", "topic": "Tasks", "queueId": 0}
+
+        def unread():
+            start = int(call(connection, QUERY_OFFSET, **place).fields["offset"])
+            frame = pull(connection, "Tasks", 0, start, group="Pushed")
+            return b"".join(message.body for message in messages(frame.body))
+
+        self.assertEqual(unread(), b"1467")
+        call(connection, UPDATE_OFFSET, commitOffset=4, **place)
+        self.assertEqual(unread(), b"1467")
+        call(connection, UPDATE_OFFSET, commitOffset=6, **place)
+        self.assertEqual(unread(), b"67")
+        self.assertEqual(self.cluster.json("topic", "remains", "Tasks")[0]["unacknowledged"], 0)
 
     def test_a_replayed_lite_message_waits_for_its_subscriber(self):
         self.cluster.cli("topic", "create", "Chats", "-q", 1, "-A", "+message.type=LITE")

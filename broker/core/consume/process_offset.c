@@ -171,7 +171,14 @@ enum status process_update_offset(struct broker *broker, struct request *request
     commit.topic = place.topic;
     commit.queue_id = place.queue_id;
     const struct waiter waiter = {.done = reply_with_status, .to = request->to};
-    if (commit.offset > popped && machine_feature_level(broker->machine) >= FEATURE_LEVEL_2) {
+    // A push consumer gets only the unacknowledged ones among the popped messages (pull_look.c).
+    int64_t stored = 0;
+    bool is_among_popped =
+        commit.offset > popped && reports_progress(request, place.group) &&
+        machine_offset_find(broker->machine, place.group, place.topic, place.queue_id, &stored) &&
+        commit.offset < stored;
+    if (commit.offset > popped && !is_among_popped &&
+        machine_feature_level(broker->machine) >= FEATURE_LEVEL_2) {
         return offset_take_over(broker, &commit, popped, &waiter);
     }
     return reports_progress(request, place.group) ? offset_commit_propose(broker, &commit, &waiter)

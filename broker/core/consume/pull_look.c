@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/read/block_fetch.h"
+#include "broker/machine/pops.h"
 #include "common/remoting/body_heartbeat.h"
 
 enum {
@@ -10,6 +11,29 @@ enum {
     SCAN_MAX = 800,
     SCAN_STEP = 64,
 };
+
+/* A group that has changed from pops to a push consumer begins at its first unacknowledged message.
+ * Returns the offset up to which it has popped, or 0 if that is not the case. */
+static int64_t popped_until(const struct broker *broker, const struct pull *pull)
+{
+    struct slice group = name_slice(&pull->group);
+    struct slice topic = name_slice(&pull->topic);
+    int64_t offset = 0;
+    return pull->pushes &&
+                   machine_popped_count(broker->machine, group, topic, pull->queue_id) > 0 &&
+                   machine_offset_find(broker->machine, group, topic, pull->queue_id, &offset)
+               ? offset
+               : 0;
+}
+
+/* Of a message below popped_until(). One whose row cannot be read is delivered. */
+static bool is_acknowledged(const struct broker *broker, const struct pull *pull, int64_t offset)
+{
+    struct machine_popped popped;
+    return !machine_popped_find(broker->machine, name_slice(&pull->group), name_slice(&pull->topic),
+                                pull->queue_id, offset, &popped) &&
+           machine_index_status(broker->machine) == STATUS_OK;
+}
 
 /* Which entries from the pull's offset on go into the answer. Errors: what came before one that
  * cannot be read is found all the same. */
@@ -21,6 +45,7 @@ static enum status scan(struct broker *broker, const struct pull *pull, const st
     int64_t offset = pull->offset;
     uint32_t messages_max =
         pull->messages_max < READ_MESSAGES_MAX ? pull->messages_max : READ_MESSAGES_MAX;
+    int64_t popped = popped_until(broker, pull);
     bool full = false;
     enum status status = STATUS_OK;
     for (uint32_t scanned = 0; scanned < SCAN_MAX && !full && offset < queue->offset_next;) {
@@ -38,7 +63,8 @@ static enum status scan(struct broker *broker, const struct pull *pull, const st
             break;
         }
         for (uint32_t i = 0; i < count && !full; i++) {
-            if (tag_filter_matches(&pull->filter->tags, entries[i].tags_hash)) {
+            if (tag_filter_matches(&pull->filter->tags, entries[i].tags_hash) &&
+                (offset >= popped || !is_acknowledged(broker, pull, offset))) {
                 full = found->count == messages_max ||
                        (found->count > 0 && bytes + entries[i].size > pull->bytes_max);
                 if (full) {
