@@ -108,7 +108,9 @@ struct machine_events broker_machine_events(struct broker *broker)
 
 struct channel *broker_channel_open(struct broker *broker, void *transport, struct host host)
 {
-    return channels_open(&broker->channels, transport, host);
+    struct channel *channel = channels_open(&broker->channels, transport, host);
+    channel->handover.opened_ms = clock_monotonic_ms(broker->ports->clock);
+    return channel;
 }
 
 void broker_channel_close(struct broker *broker, struct channel *channel)
@@ -140,7 +142,9 @@ void broker_on_command(struct broker *broker, struct channel *channel,
         client_calls_on_answer(&broker->client_calls, channel, command);
         return;
     }
-    dispatch_request(broker, channel, command);
+    if (!handover_on_request(broker, channel, command)) {
+        dispatch_request(broker, channel, command);
+    }
 }
 
 bool broker_on_leader_command(struct broker *broker, uint64_t connection,

@@ -59,12 +59,14 @@ static const struct service history = {open_history, history_turn, NULL, history
                                        NULL,         NULL,         NULL, close_history};
 static const struct service nudges = {NULL, NULL, NULL, consumer_nudges_tick, NULL, NULL,
                                       NULL, NULL, NULL};
+static const struct service handover = {NULL, NULL, NULL, handover_tick, NULL,
+                                        NULL, NULL, NULL, NULL};
 
 /* The first two release requests that have waited, so that the others finish them in this turn. */
 const struct service *const services[] = {
     &cluster_service,   &quotas,           &read_service, &txn_service, &produce_service,
     &positions_service, &consume_service,  &lite,         &mirror,      &history,
-    &manage_service,    &metadata_service, &nudges,       NULL};
+    &manage_service,    &metadata_service, &nudges,       &handover,    NULL};
 
 void services_free(struct broker *broker)
 {

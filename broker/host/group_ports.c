@@ -268,6 +268,11 @@ static void transport_flush(void *transport)
     conn_flush_later(transport);
 }
 
+static void transport_close(void *transport)
+{
+    conn_close(transport, STATUS_SHUTTING_DOWN);
+}
+
 static bool transport_congested(void *transport)
 {
     return transport == NULL || conn_closing(transport) ||
@@ -309,7 +314,8 @@ void group_ports_init(struct group_host *host)
         .turn_again = port_turn_again,
         .wish_backup = port_wish_backup,
         .standby = standby_host_serve,
-        .transport = {transport_out, transport_flush, transport_congested, transport_affords},
+        .transport = {transport_out, transport_flush, transport_congested, transport_affords,
+                      transport_close},
         .archive = archive_lanes_ports(host->archive),
     };
 }

@@ -329,7 +329,14 @@ static struct buf *transport_out(void *transport)
 
 static void transport_flush(void *transport)
 {
-    (void)transport;
+    if (transport != NULL) {
+        ((struct harness_pipe *)transport)->flushes++;
+    }
+}
+
+static void transport_close(void *transport)
+{
+    ((struct harness_pipe *)transport)->closed = true;
 }
 
 static bool transport_congested(void *transport)
@@ -392,7 +399,7 @@ static void replica_open(struct harness *harness, size_t id)
         .ask_peer = port_ask_peer,
         .ask_broker = port_ask_peer,
         .turn_again = port_turn_again,
-        .transport = {transport_out, transport_flush, transport_congested, NULL},
+        .transport = {transport_out, transport_flush, transport_congested, NULL, transport_close},
     };
     broker_init(&replica->broker, &replica->settings, &replica->group, &replica->ports,
                 &replica->log, (struct random){id});
@@ -575,6 +582,7 @@ void harness_send(struct harness_pipe *pipe, int32_t code, int32_t opaque, int32
     va_list args;
     command_init_request(&command, code, opaque);
     command.flag = flag;
+    command.version = pipe->version != 0 ? pipe->version : command.version;
     command.body = body;
     va_start(args, body);
     for (const char *name; (name = va_arg(args, const char *)) != NULL;) {

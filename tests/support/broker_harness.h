@@ -24,6 +24,9 @@ struct harness_pipe {
     size_t read; /* Up to where frames were taken out. */
     struct buf scratch;
     bool congested;
+    unsigned flushes;
+    bool closed;                    /* By the broker. */
+    int32_t version;                /* That harness_send() claims; 0: raftmq's own. */
     struct credentials credentials; /* harness_send() signs with them; empty: it does not. */
 };
 

@@ -165,6 +165,7 @@ static void channel_free(struct channels *channels, struct channel *channel)
     unname(channels, channel);
     buf_close(&channel->heartbeat);
     buf_close(&channel->list_cursor);
+    buf_close(&channel->handover.open);
     map_remove(&channels->by_id, &channel->node);
     free(channel);
 }

@@ -9,6 +9,7 @@
 #define BROKER_CORE_CHANNEL_CHANNEL_H
 
 #include "broker/core/channel/access_rule.h"
+#include "broker/core/channel/handover.h"
 #include "broker/core/channel/message_filter.h"
 #include "broker/core/channel/shares.h"
 #include "common/base/map.h"
@@ -37,6 +38,8 @@ struct transport_ports {
     bool (*congested)(void *transport);
     /* Is there memory for a response of this size? NULL: always. */
     bool (*affords)(void *transport, size_t size);
+    /* End the connection after what is queued. The channel is closed later, from the loop. */
+    void (*close)(void *transport);
 };
 
 /* How a connection counts against maxConnections. */
@@ -94,6 +97,7 @@ struct channel {
     struct last_send last_send;
     uint64_t last_batch; /* The number of the proposer's last batch with an operation of it. */
     enum channel_place place;
+    struct handover handover;
     uint64_t failed_logins;
     size_t promised;        /* Bytes of responses that are being prepared; see response_room.h. */
     bool stalled;           /* Of a remote one: its replica says that the client does not read. */

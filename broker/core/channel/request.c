@@ -67,7 +67,9 @@ void broker_reply(struct broker *broker, const struct reply_to *to, struct comma
         return;
     }
     command_encode(response, out);
-    channel_flush(&broker->channels, channel);
+    if (!handover_on_response(channel, to)) {
+        channel_flush(&broker->channels, channel);
+    }
 }
 
 void broker_reply_status(struct broker *broker, const struct reply_to *to, enum status status,

@@ -38,6 +38,7 @@ raftmq_unit_test(broker/core/produce/idempotent LINK raftmq_core
                  SOURCES ${HALVES} ${CMAKE_CURRENT_LIST_DIR}/core/txn/twin_fixture.c)
 raftmq_unit_test(broker/core/txn/checker SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/hostile SOURCES ${HARNESS} LINK raftmq_core)
+raftmq_unit_test(broker/core/channel/handover SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/shares SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/request_table LINK raftmq_core
                  SOURCES ${CMAKE_SOURCE_DIR}/tests/support/generated_page.c)

@@ -21,7 +21,7 @@ static bool is_congested(void *transport)
     return transport == NULL || *(bool *)transport;
 }
 
-static const struct transport_ports transport_ports = {no_out, no_flush, is_congested, NULL};
+static const struct transport_ports transport_ports = {no_out, no_flush, is_congested, NULL, NULL};
 
 static struct client_group *join(struct channels *channels, struct channel *channel,
                                  const char *client_id, uint64_t now_ms)
