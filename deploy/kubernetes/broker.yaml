@@ -52,7 +52,7 @@ spec:
     spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 90
+      terminationGracePeriodSeconds: 150
       securityContext:
         runAsNonRoot: true
         fsGroup: 990
@@ -104,7 +104,16 @@ spec:
           lifecycle:
             preStop:
               exec:
-                command: [sh, -c, 'raftmq node drain "$((${POD##*-} + 1))" --wait --within 60']
+                # A drain fails while a group needs this node, or while no nameserver knows the groups.
+                command:
+                  - sh
+                  - -c
+                  - |
+                    end=$(($(date +%s) + 60))
+                    until raftmq node drain "$((${POD##*-} + 1))" --wait --within 60; do
+                      [ "$(date +%s)" -lt "$end" ] || exit 1
+                      sleep 1
+                    done
           resources:
             requests: {cpu: "1", memory: 2Gi}
           securityContext:

@@ -178,7 +178,10 @@ class Mishaps(Steps):
 
     def test_nothing_is_lost(self):
         with Kubelet(ZONES) as kubelet:
-            release = Release(kubelet)
+            release = Release(kubelet, podTemplates={"all": {
+                "metadata": {"labels": {"team": "payments"}},
+                "spec": {"securityContext": {"runAsUser": 1234, "runAsGroup": 123, "fsGroup": 123},
+                         "containers": [{"name": "*", "env": [{"name": "TZ", "value": "UTC"}]}]}}})
             release.apply()
             with release.load() as load:
                 self.a_node_is_down(release, load)

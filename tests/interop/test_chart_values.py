@@ -3,8 +3,11 @@
 import json
 import re
 import subprocess
+import tempfile
 import unittest
+from pathlib import Path
 
+from bare_pods import objects, render
 from container_tools import ROOT, from_conda, run
 from release import CHART
 
@@ -41,7 +44,32 @@ REJECTED = (
      "stsEndpoint"),
     ({"monitoring": {"rules": "deploy/monitoring/alerts.yml"}}, "--set-file"),
     ({"monitoring": {"dashboard": "dashboard.json"}}, "--set-file"),
+    ({"replicationFactor": 1}, "needs replicas=1"),
+    ({"replicas": 1, "replicationFactor": 5}, "cannot exceed replicas"),
+    ({"global": {"imageRegistry": "https://registry.example"}}, "imageRegistry"),
+    ({"podTemplates": {"brokers": {}}}, "brokers"),
+    ({"podTemplates": {"all": {"priorityClassName": "high"}}}, "priorityClassName"),
+    ({"podTemplates": {"all": {"metadata": {"labels": {"tier": 1}}}}}, "tier"),
+    ({"podTemplates": {"all": {"metadata": {"labels": {"app.kubernetes.io/name": "mq"}}}}},
+     "the chart decides app.kubernetes.io/name"),
+    ({"podTemplates": {"proxy": {"metadata": {"annotations": {"raftmq/haproxy.cfg": ""}}}}},
+     "the chart decides raftmq/haproxy.cfg"),
+    ({"podTemplates": {"broker": {"spec": {"containers": [{"name": "broker"}]}}}},
+     "no container broker"),
+    *(({"podTemplates": {"broker": {"spec": {"containers": [
+        {"name": "*", "env": [{"name": name, "value": "7"}]}]}}}}, f"the chart decides {name}")
+      for name in ("RAFTMQ_NODE_ID", "POD")),
 )
+HELMS = "kubernetes", "helm3"
+
+
+def pods_of(found):
+    return {name: each["spec"]["template"] for name, each in found.items()
+            if name.startswith(("StatefulSet/", "Deployment/", "Job/"))}
+
+
+def containers_of(pod):
+    return pod["spec"].get("initContainers", []) + pod["spec"]["containers"]
 
 
 @long_only
@@ -74,15 +102,97 @@ class Values(unittest.TestCase):
         self.assertIn("413", self.render(helm, {}, "n" * 30, "--namespace", "n" * 30).stderr)
 
     def test_only_the_chart_sets_what_it_writes_into_a_configuration(self):
-        text = self.render(self.helms[0], {
+        found = objects({
             "external": {"host": "mq"},
             "tls": {"existingSecret": "tls", "mode": "enforcing", "requireClientCertificate": True},
             "archive": ARCHIVE | {"region": "r", "endpoint": "https://s3", "privateCa": True},
-        }).stdout
-        keys = {line.partition("=")[0]
-                for file in re.findall(r'raftmq/(?:broker|namesrv)\.conf: (".*")', text)
-                for line in json.loads(file).splitlines()}
+        })
+        keys = {line.partition("=")[0] for pod in pods_of(found).values()
+                for name, file in pod["metadata"]["annotations"].items() if name.endswith(".conf")
+                for line in file.splitlines()}
         self.assertLessEqual({"nodes", "kvConfigPath", "archiveS3TrustFile"}, keys)
         for key in keys:
             self.assertIn(f"decides {key}",
                           self.render(self.helms[0], {"settings": {key: 1}}).stderr)
+
+    def test_kustomize_takes_the_rendered_chart(self):
+        """Flux passes it through Kustomize, and Argo CD also tells objects apart by name."""
+        values = {"external": {"host": "mq"}, "placement": {"rackLabel": "zone"}}
+        with tempfile.TemporaryDirectory() as place:
+            Path(place, "kustomization.yaml").write_text("resources: [all.yaml]\n")
+            Path(place, "all.yaml").write_text(render(values).stdout)
+            built = run(from_conda("kubernetes") / "kubectl", "kustomize", place)
+        self.assertEqual(built.count("\nkind: Job\n"), 2)
+
+    def test_one_template_reaches_every_pod(self):
+        user = dict.fromkeys(("runAsUser", "runAsGroup", "fsGroup"), 1000680000)
+        zone = {"name": "TZ", "value": "{{ Asia/Shanghai }} 'x': y"}
+        everywhere = {"metadata": {"labels": {"team": "007"}}, "spec": {
+            "priorityClassName": "high", "securityContext": user,
+            "containers": [{"name": "*", "env": [zone]}]}}
+        for helm in HELMS:
+            pods = pods_of(objects({"podTemplates": {"all": everywhere}}, helm=helm))
+            self.assertEqual(len(pods), 5)
+            for name, pod in pods.items():
+                self.assertEqual(pod["metadata"]["labels"]["team"], "007")
+                self.assertEqual(pod["metadata"]["labels"]["app.kubernetes.io/name"], "raftmq")
+                self.assertEqual(pod["spec"]["priorityClassName"], "high")
+                context = pod["spec"]["securityContext"]
+                self.assertEqual(json.dumps(context), json.dumps(context | user))
+                self.assertTrue(context["runAsNonRoot"])
+                (container,) = pod["spec"]["containers"]
+                self.assertEqual(container["env"][-1], zone, name)
+
+    def test_a_template_adds_to_the_charts_own(self):
+        apart = {"topologyKey": "rack", "labelSelector": {"matchLabels": {"app": "db"}}}
+        required = "requiredDuringSchedulingIgnoredDuringExecution"
+        values = {"podTemplates": {
+            "all": {"spec": {"priorityClassName": "low", "securityContext": {"runAsUser": None}}},
+            "broker": {"spec": {
+                "priorityClassName": "high", "affinity": {"podAntiAffinity": {required: [apart]}},
+                "containers": [{"name": "logs", "image": "shipper"},
+                               {"name": "raftmq", "livenessProbe": {"failureThreshold": 9},
+                                "securityContext": {"readOnlyRootFilesystem": False},
+                                "volumeMounts": [{"name": "tmp", "mountPath": "/scratch"}]}]}}}}
+        for helm in HELMS:
+            plain, found = objects({}, helm=helm), objects(values, helm=helm)
+            spec = pods_of(found)["StatefulSet/raftmq"]["spec"]
+            (own,) = pods_of(plain)["StatefulSet/raftmq"]["spec"]["containers"]
+            own["livenessProbe"]["failureThreshold"] = 9
+            own["securityContext"]["readOnlyRootFilesystem"] = False
+            own["volumeMounts"].append({"name": "tmp", "mountPath": "/scratch"})
+            self.assertEqual(spec["containers"], [own, {"name": "logs", "image": "shipper"}])
+            self.assertEqual([term["topologyKey"] for term
+                              in spec["affinity"]["podAntiAffinity"][required]],
+                             ["kubernetes.io/hostname", "rack"])
+            self.assertNotIn("runAsUser", spec["securityContext"])
+            self.assertEqual({name for name, pod in pods_of(found).items()
+                              if pod["spec"]["priorityClassName"] == "high"},
+                             {"StatefulSet/raftmq"})
+            self.assertNotEqual(*(each["ConfigMap/raftmq-state"]["data"]["podChecksum"]
+                                  for each in (plain, found)))
+
+    def test_no_container_starts_in_a_directory_of_the_images_user(self):
+        """Another user cannot enter /var/lib/raftmq unless a volume is mounted there."""
+        for name, pod in pods_of(objects({"placement": {"rackLabel": "zone"}})).items():
+            for container in containers_of(pod) if "proxy" not in name else []:
+                self.assertIn(container.get("workingDir", "/var/lib/raftmq"),
+                              [each["mountPath"] for each in container["volumeMounts"]], name)
+
+    def test_the_global_registry_and_pull_secrets(self):
+        for repository, path in (("raftmq", "raftmq"), ("team/raftmq", "team/raftmq"),
+                                 ("old.example:5000/team/raftmq", "team/raftmq")):
+            pods = pods_of(objects({
+                "global": {"imageRegistry": "mirror.example/hub/",
+                           "imagePullSecrets": ["a", {"name": "b"}]},
+                "image": {"repository": repository, "tag": "1", "pullSecrets": ["b", "c"]},
+                "placement": {"rackLabel": "zone"}})).values()
+            self.assertEqual({each["image"] for pod in pods for each in containers_of(pod)},
+                             {f"mirror.example/hub/{path}:1", "mirror.example/hub/haproxy:3.2"})
+            for pod in pods:
+                self.assertEqual([each["name"] for each in pod["spec"]["imagePullSecrets"]],
+                                 ["a", "b", "c"])
+
+    def test_values_of_an_earlier_release_lack_the_new_keys(self):
+        """As with `helm upgrade --reuse-values`."""
+        self.assertEqual(pods_of(objects({"podTemplates": None})), pods_of(objects({})))

@@ -1,5 +1,9 @@
 # docs/helm.md is the manual. values.schema.json rejects any other key.
 
+global:
+  imageRegistry: ""  # Replaces the registry of image.repository and proxy.image.
+  imagePullSecrets: []
+
 image:
   repository: raftmq
   tag: ""  # Empty: the chart's appVersion.
@@ -8,9 +12,9 @@ image:
 
 # It cannot change once the cluster has data.
 clusterName: DefaultCluster
-# Nodes, at least 3. Change it with `helm upgrade`, never with `kubectl scale`.
+# Nodes: at least 3, or 1 for development. Change it with `helm upgrade`, never with `kubectl scale`.
 replicas: 3
-# Replicas of each broker group.
+# Replicas of each broker group. A single node has one.
 replicationFactor: 3
 # Append a name to add a group. The order gives the ports, so a retired group stays listed.
 brokerGroups: [broker-a, broker-b, broker-c]
@@ -24,7 +28,10 @@ storage:
   className: ""  # Empty: the default class.
 resources:
   requests: {cpu: "1", memory: 2Gi}
-podAnnotations: {}
+podAnnotations: {}  # Of the nodes' pods.
+# Parts of a pod template, with `metadata` and `spec`, to merge into the chart's own. The keys are
+# all, broker, nameserver, proxy and hook.
+podTemplates: {}
 
 placement:
   # The label of Kubernetes nodes that names their rack, such as topology.kubernetes.io/zone.

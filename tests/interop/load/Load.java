@@ -6,6 +6,7 @@ import java.util.Scanner;
 /** The senders' pace and reports. See Application in ../failover_clients.py. */
 final class Load {
     static final int KEYS = 6;
+    private static final int PAUSE_MS = Integer.getInteger("load.pause", 100);
     private static volatile boolean sending = true;
 
     interface Sender {
@@ -16,7 +17,7 @@ final class Load {
         for (int number = 0; sending; number++) {
             String body = stream + ":" + number;
             try {
-                Thread.sleep(100);
+                Thread.sleep(PAUSE_MS);
                 System.out.println("sending " + body);
                 sender.send(body.getBytes(), number % KEYS);
                 System.out.println("sent " + body);

@@ -5,6 +5,7 @@ state_of() { awk -v id="$1" '$1 == id { print $2 }' /tmp/nodes; }
 
 # A new id joins by itself. One that was decommissioned, or is being so, needs a command.
 invite() {
+    check_current
     if [ "$(state_of "$1")" = leaving ]; then
         operation=$(raftmq operation list | awk -v id="$1" \
             '$2 == "decommission" && $4 == id && $5 == "running" { print $1 }')

@@ -65,13 +65,20 @@ rollback_changes_keys() {
 
 # The founders' broker.conf is about to list the new groups, and they will then expect to hold them.
 add_groups() {
-    astray=$(awk -v known=" $old_groups " '!index(known, " " $1 " ") && $2 != "retired" &&
-        ($3 ",") !~ /^1,2,3,/ { print $1 }' /tmp/groups)
+    founders=$(seq -s , $((REPLICAS < 3 ? REPLICAS : 3)))
+    astray=$(awk -v known=" $old_groups " -v founders="$founders," '!index(known, " " $1 " ") &&
+        $2 != "retired" && index($3 ",", founders) != 1 { print $1 }' /tmp/groups)
     [ -z "$astray" ] || refuse "A group that was added by hand must be on nodes 1, 2 and 3 when" \
         "it enters brokerGroups. Use raftmq broker-group move for: $astray"
     for group in ${BROKER_GROUPS#"$(recorded_groups)"}; do
-        change broker-group add "$group" --nodes 1,2,3 || refuse "$group could not be added."
+        change broker-group add "$group" --nodes "$founders" || refuse "$group could not be added."
     done
+}
+
+# check_founders NODES: one node and three found different clusters, and broker.conf names them.
+check_founders() {
+    [ $(($1 == 1)) = $((REPLICAS == 1)) ] ||
+        refuse "replicas cannot change between 1 and more. Install another release. $anew"
 }
 
 remove_nodes() {
@@ -99,6 +106,7 @@ old_name=$(earlier clusterName "$CLUSTER_NAME")
 anew="If you have deleted the volumes to begin a new cluster, delete the ConfigMap $NAME-state too."
 [ "$old_name" = "$CLUSTER_NAME" ] ||
     refuse "clusterName must stay $old_name, which the volumes belong to. $anew"
+check_founders "$old_replicas"
 
 ! rollback_changes_keys ||
     refuse "That revision has the keys of the Secret $KEYS, which could split the running cluster." \
@@ -118,6 +126,7 @@ else
         refuse "The cluster does not respond, so it cannot shrink or change its groups. Start it" \
             "first with replicas=$old_replicas and these brokerGroups: $old_groups. $anew"
 fi
+check_founders "$(wc -l </tmp/nodes)"
 check_groups "$(recorded_groups)"
 add_groups
 remove_nodes

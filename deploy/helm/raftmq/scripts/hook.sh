@@ -7,6 +7,12 @@ refuse() {
     exit 1
 }
 
+# Helm may have stopped waiting for the Job after a change. Only that Job has CHANGE.
+check_current() {
+    [ -z "${CHANGE-}" ] || [ "$(cat /state/change 2>/dev/null || echo "$CHANGE")" = "$CHANGE" ] ||
+        refuse "A later change has begun, so this one ends here."
+}
+
 # await SECONDS WHAT COMMAND...: with 0 seconds, only the Job's deadline ends it.
 await() {
     end=$(($1 > 0 ? $(date +%s) + $1 : 0))
@@ -17,6 +23,7 @@ await() {
     until "$@"; do
         [ "$end" = 0 ] || [ "$(date +%s)" -lt "$end" ] || return 1
         sleep 2
+        check_current
     done
 }
 
@@ -43,6 +50,7 @@ surplus_nodes() {
 
 # Runs a command that starts an operation.
 change() {
+    check_current
     [ "$ACCEPT_WARNINGS" = false ] || set -- "$@" --yes
     raftmq "$@" --grace $((CLIENT_REFRESH + 5))
 }

@@ -1,5 +1,9 @@
 {{/* The pod of a node. The hooks compare its checksum to tell whether the pods will restart. */}}
 {{- define "raftmq.brokerPod" -}}
+{{ include "raftmq.pod" (list . "broker" (include "raftmq.ownBrokerPod" .)) }}
+{{- end }}
+
+{{- define "raftmq.ownBrokerPod" -}}
 {{- $labels := include "raftmq.labels" (list . "broker") -}}
 metadata:
   labels: {{ $labels }}
@@ -24,6 +28,7 @@ spec:
   initContainers:
     - name: find-rack
       {{- include "raftmq.container" . | nindent 6 }}
+      workingDir: /tmp
       command: {{ include "raftmq.script" (list . "find-rack.sh") }}
       env:
         - {name: HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
@@ -51,11 +56,13 @@ spec:
         httpGet: {path: /readyz, port: http}
         periodSeconds: 2
         timeoutSeconds: 5
+      {{- if gt (int .Values.replicas) 1 }}
       lifecycle:
         preStop:
           exec:
             # Kubernetes expands no variable here.
             command: [sh, -c, {{ .Files.Get "scripts/drain.sh" | toJson }}]
+      {{- end }}
       resources: {{ toJson .Values.resources }}
       volumeMounts:
         - {name: data, mountPath: /var/lib/raftmq}

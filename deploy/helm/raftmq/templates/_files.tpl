@@ -25,12 +25,12 @@ tls.server.trustCertPath=/etc/raftmq/tls/ca.crt
 {{- end }}
 {{- end }}
 
-{{/* Nothing here depends on `replicas`, so that scaling restarts no pod. */}}
+{{/* Nothing here changes with scaling, so that it restarts no pod. */}}
 {{- define "raftmq.brokerConf" -}}
 {{- $name := include "raftmq.name" . -}}
 {{- $domain := include "raftmq.domain" . -}}
 brokerClusterName={{ .Values.clusterName }}
-nodes={{ range $n := until 3 }}{{ if $n }};{{ end }}{{ add1 $n }}@{{ $name }}-{{ $n }}.{{ $domain }}:10911:20911{{ end }}
+nodes={{ range $n := until (include "raftmq.founders" . | int) }}{{ if $n }};{{ end }}{{ add1 $n }}@{{ $name }}-{{ $n }}.{{ $domain }}:10911:20911{{ end }}
 groups={{ join ";" .Values.brokerGroups }}
 namesrvAddr={{ include "raftmq.nameservers" . }}
 storePathRootDir=/var/lib/raftmq/broker

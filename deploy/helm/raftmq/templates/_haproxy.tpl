@@ -1,3 +1,10 @@
+{{/* A drained node gets no new connections, and hands its clients over itself. Only a node that
+     fails the second rule loses its sessions. */}}
+{{- define "raftmq.nodeCheck" -}}
+http-check expect error-status L7OKC ! rstring ": (drained|stopping)"
+http-check expect status 200
+{{- end }}
+
 {{/* A Service cannot choose pods by broker group, and not every node holds every group. HAProxy
      finds the pods in DNS, so that scaling does not restart it, and asks each for each group. */}}
 {{- define "raftmq.haproxyConf" -}}
@@ -10,6 +17,10 @@ resolvers cluster
     parse-resolv-conf
     accepted_payload_size 8192
     hold valid 2s
+    # While DNS fails, the known addresses stay; the checks tell which serve. 24d is the maximum.
+    {{- range list "timeout" "refused" "nx" "other" }}
+    hold {{ . }} 24d
+    {{- end }}
 
 defaults
     mode tcp
@@ -27,16 +38,23 @@ frontend health
     mode http
     bind :8404
     monitor-uri /healthz
+    # A proxy that starts while DNS fails knows no node, and must get no clients.
+    {{- range .Values.brokerGroups }}
+    acl serves nbsrv(group-{{ . }}) gt 0
+    {{- end }}
+    monitor fail unless serves
 {{ range $number, $group := .Values.brokerGroups }}
 listen group-{{ $group }}
     bind :{{ add 10911 (mul 10 $number) }}
     option httpchk GET /readyz/{{ $group }}
+    {{- include "raftmq.nodeCheck" . | nindent 4 }}
     server-template node 64 {{ $name }}.{{ $suffix }}:{{ add 10911 (mul 10 $number) }} port 10915
 {{ end }}
 {{- if .Values.external.host }}
 listen grpc
     bind :8081
     option httpchk GET /readyz
+    {{- include "raftmq.nodeCheck" . | nindent 4 }}
     server-template node 64 {{ $name }}.{{ $suffix }}:8081 port 10915
 
 listen nameserver

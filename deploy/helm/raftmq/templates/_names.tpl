@@ -15,6 +15,11 @@
 {{ include "raftmq.name" . }}.{{ .Release.Namespace }}.svc
 {{- end }}
 
+{{/* How many nodes found the cluster. Their pods always exist. */}}
+{{- define "raftmq.founders" -}}
+{{ min .Values.replicas 3 }}
+{{- end }}
+
 {{- define "raftmq.nameservers" -}}
 {{- $name := print (include "raftmq.name" .) "-nameserver" }}
 {{- range $ordinal := until (int .Values.nameserver.replicas) }}

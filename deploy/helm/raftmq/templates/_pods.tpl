@@ -26,7 +26,11 @@ securityContext:
   seccompProfile: {type: RuntimeDefault}
 nodeSelector: {{ toJson $values.placement.nodeSelector }}
 tolerations: {{ toJson $values.placement.tolerations }}
-{{- with $values.image.pullSecrets }}
+{{- $secrets := list }}
+{{- range concat (($values.global).imagePullSecrets | default list) $values.image.pullSecrets }}
+{{- if kindIs "map" . }}{{ $secrets = append $secrets .name }}{{ else }}{{ $secrets = append $secrets . }}{{ end }}
+{{- end }}
+{{- with uniq $secrets }}
 imagePullSecrets:
   {{- range . }}
   - name: {{ quote . }}
@@ -42,8 +46,17 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
+{{/* Takes (list $ IMAGE). global.imageRegistry replaces the image's own registry, if it names one. */}}
+{{- define "raftmq.image" -}}
+{{- with ((first .).Values.global).imageRegistry -}}
+{{ print (trimSuffix "/" .) "/" (regexReplaceAll "^(localhost|[^/]*[.:][^/]*)/" (last $) "") | quote }}
+{{- else -}}
+{{ quote (last $) }}
+{{- end }}
+{{- end }}
+
 {{- define "raftmq.container" -}}
-image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | quote }}
+image: {{ include "raftmq.image" (list . (print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion))) }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{ include "raftmq.confinement" . }}
 {{- end }}

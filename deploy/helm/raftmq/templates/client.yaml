@@ -7,5 +7,5 @@ metadata:
 data:
   NAMESRV_ADDR: {{ include "raftmq.nameservers" . | quote }}
   GRPC_ENDPOINT: {{ include "raftmq.name" . }}-grpc.{{ .Release.Namespace }}.svc:8081
-  # For the agent, which chooses among gateways itself. These three pods always exist.
-  GRPC_NODES: "{{ range $n := until 3 }}{{ if $n }};{{ end }}{{ include "raftmq.name" $ }}-{{ $n }}.{{ include "raftmq.domain" $ }}:8081{{ end }}"
+  # For the agent, which chooses among gateways itself.
+  GRPC_NODES: "{{ range $n := until (include "raftmq.founders" . | int) }}{{ if $n }};{{ end }}{{ include "raftmq.name" $ }}-{{ $n }}.{{ include "raftmq.domain" $ }}:8081{{ end }}"

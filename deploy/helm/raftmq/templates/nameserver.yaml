@@ -1,3 +1,33 @@
+{{- define "raftmq.nameserverPod" -}}
+metadata:
+  labels: {{ include "raftmq.labels" (list . "nameserver") }}
+  annotations:
+    raftmq/namesrv.conf: {{ include "raftmq.namesrvConf" . | toJson }}
+spec:
+  {{- include "raftmq.podSpec" (list . 990) | nindent 2 }}
+  {{- include "raftmq.spread" (list . "nameserver") | nindent 2 }}
+  terminationGracePeriodSeconds: 15
+  containers:
+    - name: nameserver
+      {{- include "raftmq.container" . | nindent 6 }}
+      command: [raftmq-nameserver, -c, /etc/raftmq/namesrv.conf]
+      ports:
+        - {name: http, containerPort: 9880}
+      readinessProbe:
+        httpGet: {path: /readyz, port: http}
+        periodSeconds: 2
+        timeoutSeconds: 5
+      livenessProbe:
+        httpGet: {path: /healthz, port: http}
+        timeoutSeconds: 5
+      resources: {{ toJson .Values.nameserver.resources }}
+      volumeMounts:
+        - {name: data, mountPath: /var/lib/raftmq}
+        - {name: files, mountPath: /etc/raftmq, readOnly: true}
+  volumes:
+    - {{ include "raftmq.filesVolume" (list . "nameserver") | indent 6 | trim }}
+{{- end }}
+
 {{- $name := print (include "raftmq.name" .) "-nameserver" }}
 {{- $labels := include "raftmq.labels" (list . "nameserver") -}}
 apiVersion: v1
@@ -28,31 +58,5 @@ spec:
   minReadySeconds: 10
   selector: {matchLabels: {{ $labels }}}
   template:
-    metadata:
-      labels: {{ $labels }}
-      annotations:
-        raftmq/namesrv.conf: {{ include "raftmq.namesrvConf" . | toJson }}
-    spec:
-      {{- include "raftmq.podSpec" (list . 990) | nindent 6 }}
-      {{- include "raftmq.spread" (list . "nameserver") | nindent 6 }}
-      terminationGracePeriodSeconds: 15
-      containers:
-        - name: nameserver
-          {{- include "raftmq.container" . | nindent 10 }}
-          command: [raftmq-nameserver, -c, /etc/raftmq/namesrv.conf]
-          ports:
-            - {name: http, containerPort: 9880}
-          readinessProbe:
-            httpGet: {path: /readyz, port: http}
-            periodSeconds: 2
-            timeoutSeconds: 5
-          livenessProbe:
-            httpGet: {path: /healthz, port: http}
-            timeoutSeconds: 5
-          resources: {{ toJson .Values.nameserver.resources }}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/raftmq}
-            - {name: files, mountPath: /etc/raftmq, readOnly: true}
-      volumes:
-        - {{ include "raftmq.filesVolume" (list . "nameserver") | indent 10 | trim }}
+    {{- include "raftmq.pod" (list . "nameserver" (include "raftmq.nameserverPod" .)) | nindent 4 }}
   {{- include "raftmq.claims" .Values.nameserver.storage | nindent 2 }}

@@ -1,3 +1,34 @@
+{{- define "raftmq.proxyPod" -}}
+metadata:
+  labels: {{ include "raftmq.labels" (list . "proxy") }}
+  annotations:
+    raftmq/haproxy.cfg: {{ include "raftmq.haproxyConf" . | toJson }}
+spec:
+  {{- include "raftmq.podSpec" (list . 99) | nindent 2 }}
+  {{- include "raftmq.spread" (list . "proxy") | nindent 2 }}
+  # Clients keep their connections, so a longer wait would not end them.
+  terminationGracePeriodSeconds: 5
+  containers:
+    - name: haproxy
+      image: {{ include "raftmq.image" (list . .Values.proxy.image) }}
+      {{- include "raftmq.confinement" . | nindent 6 }}
+      command: [haproxy, -db, -f, /config/haproxy.cfg]
+      readinessProbe:
+        httpGet: {path: /healthz, port: 8404}
+        periodSeconds: 2
+        timeoutSeconds: 5
+      resources: {{ toJson .Values.proxy.resources }}
+      volumeMounts:
+        - {name: config, mountPath: /config, readOnly: true}
+  volumes:
+    - name: config
+      projected:
+        sources:
+          - downwardAPI:
+              items:
+                - {path: haproxy.cfg, fieldRef: {fieldPath: "metadata.annotations['raftmq/haproxy.cfg']"}}
+{{- end }}
+
 {{- $name := include "raftmq.name" . }}
 {{- $labels := include "raftmq.labels" (list . "proxy") }}
 {{- if or .Values.stableAddress.enabled .Values.external.host -}}
@@ -13,34 +44,7 @@ spec:
   minReadySeconds: 3
   selector: {matchLabels: {{ $labels }}}
   template:
-    metadata:
-      labels: {{ $labels }}
-      annotations:
-        raftmq/haproxy.cfg: {{ include "raftmq.haproxyConf" . | toJson }}
-    spec:
-      {{- include "raftmq.podSpec" (list . 99) | nindent 6 }}
-      {{- include "raftmq.spread" (list . "proxy") | nindent 6 }}
-      # Clients keep their connections, so a longer wait would not end them.
-      terminationGracePeriodSeconds: 5
-      containers:
-        - name: haproxy
-          image: {{ quote .Values.proxy.image }}
-          {{- include "raftmq.confinement" . | nindent 10 }}
-          command: [haproxy, -db, -f, /config/haproxy.cfg]
-          readinessProbe:
-            httpGet: {path: /healthz, port: 8404}
-            periodSeconds: 2
-            timeoutSeconds: 5
-          resources: {{ toJson .Values.proxy.resources }}
-          volumeMounts:
-            - {name: config, mountPath: /config, readOnly: true}
-      volumes:
-        - name: config
-          projected:
-            sources:
-              - downwardAPI:
-                  items:
-                    - {path: haproxy.cfg, fieldRef: {fieldPath: "metadata.annotations['raftmq/haproxy.cfg']"}}
+    {{- include "raftmq.pod" (list . "proxy" (include "raftmq.proxyPod" .)) | nindent 4 }}
 {{- end }}
 {{- if .Values.stableAddress.enabled }}
 ---

@@ -9,8 +9,10 @@
 {{- if eq (toJson $plain) (dict "app.kubernetes.io/name" "raftmq" | toJson) }}
   {{- fail "the Service raftmq-client of the plain manifests would send its clients to this release: use another namespace" }}
 {{- end }}
-{{- if gt (int $v.replicationFactor) (int $v.replicas) }}
+{{- if gt (int $v.replicationFactor) (max $v.replicas 3) }}
   {{- fail "replicationFactor cannot exceed replicas" }}
+{{- else if and (eq (int $v.replicationFactor) 1) (gt (int $v.replicas) 1) }}
+  {{- fail "replicationFactor=1 needs replicas=1" }}
 {{- end }}
 {{- /* A group has one more member while a replica moves. */}}
 {{- if gt (mul (add1 $v.replicationFactor) (len (print $name "-63." (include "raftmq.domain" .) ":20911"))) 413 }}
