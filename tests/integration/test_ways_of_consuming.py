@@ -73,6 +73,10 @@ class WaysOfConsuming(Replies):
             self.create_by_send("Fresh", group)
             self.cluster.cli("topic", "delete", "Fresh")
             wait_for("the deletion", lambda: self.places("Fresh") == {})
+            # A topic spreads only if the record knows of no other holder. It takes each group's
+            # changes in their order, so it has heard of the deletions once these have spread.
+            for holder in GROUPS:
+                self.create_by_send(f"After-{group}-{holder}", holder)
 
     def test_a_send_undoes_no_choice_of_groups(self):
         self.cluster.cli("topic", "create", "Placed", "-b", B, "-q", 2)
