@@ -23,6 +23,8 @@ struct topic_history {
     struct topic_usage usage;
     uint64_t newest_size; /* Of usage.log, in the newest segment. */
     uint64_t horizon;
+    uint64_t import_end; /* Of imports.h, from feature level 5 on. */
+    uint64_t import_ms;
     bool feeds_lmq; /* It did before feature level 4. */
     struct list dirty;
     struct list growing; /* Linked while newest_size is not 0. */

@@ -4,6 +4,7 @@ import json
 import unittest
 
 from backups import config, now_ms, read, send, start_nodes, wait_archived
+from cluster import wait_for
 from operations import call
 from remoting import messages, pull, send_fields
 from test_backup_faults import BackupTest
@@ -87,6 +88,27 @@ class Topics(BackupTest):
             self.assertEqual((expected[0][0], len(expected) > 20), (name == "room-0", True))
             self.assertEqual(self.lite_topic("Whole", name), expected)
             self.assertEqual(self.lite_topic("ChatsCopy", name), expected)
+
+    def test_a_restore_renews_the_retention_of_its_own_topic_only(self):
+        cluster = self.start()
+        cluster.cli("topic", "create", "Brief", "-q", "1", "--retention", "3s")
+        self.send_archived(b"kept")
+
+        def expired(topic, count):
+            send(cluster, "T", b"the log goes on")
+            return int(self.ask(MIN_OFFSET, topic, queueId=0).fields["offset"]) == count
+
+        send(cluster, "Brief", b"before")
+        began_ms = now_ms()
+        cluster.cli("restore", "topic", "T", "--as", "Copy", "-c", config(cluster))
+        cluster.stop(1)
+        start_nodes(cluster)
+        send(cluster, "Brief", b"after")
+        wait_for("the other topic's retention", lambda: expired("Brief", 2))
+        kept_s = (now_ms() - began_ms) // 1000 + 2
+        cluster.cli("topic", "create", "Copy", "-q", "1", "--retention", f"{kept_s}s")
+        wait_for("the restored topic's retention", lambda: expired("Copy", 1))
+        self.assertGreaterEqual(now_ms() - began_ms, kept_s * 1000)
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
  * have died. Neither reads a pack, so a run expires as a whole. A topic without history and without
  * a retention of its own is left to CUT. */
 #include "broker/core/history/history_parts.h"
+#include "broker/machine/imports.h"
 #include "common/remoting/reserve_time.h"
 
 enum {
@@ -27,9 +28,11 @@ static bool may_expire(const struct broker *broker, const struct topic *topic)
 }
 
 /* Imported messages age from their import: the position from which on none of them is due. */
-static uint64_t foreign_bound(const struct machine *machine, uint64_t cutoff_ms)
+static uint64_t foreign_bound(const struct machine *machine, const struct topic *topic,
+                              uint64_t cutoff_ms)
 {
-    uint64_t end = history_foreign_end(machine);
+    const struct last_import last = topic_last_import(machine, topic);
+    uint64_t end = last.time_ms <= cutoff_ms ? 0 : last.end;
     uint64_t at = machine_cut_done(machine).position;
     struct machine_segment segment;
     while (at < end && machine_segment_find(machine, at / SEGMENT_SIZE, &segment) &&
@@ -98,7 +101,7 @@ static bool expire_topic(struct broker *broker, const struct topic *topic)
     uint64_t cutoff_ms = history_cutoff_ms(broker, kept_ms);
     uint64_t slack_ms =
         kept_ms / SLACK_DIVISOR < SLACK_MAX_MS ? kept_ms / SLACK_DIVISOR : SLACK_MAX_MS;
-    uint64_t bound = foreign_bound(machine, cutoff_ms);
+    uint64_t bound = foreign_bound(machine, topic, cutoff_ms);
     struct operation_history discard = {.id = topic->id, .number = topic->changed_index};
     struct buf data = {0};
     for (uint32_t i = 0; cutoff_ms != 0 && i < topic->queue_count; i++) {

@@ -91,8 +91,6 @@ bool history_place(const struct broker *broker, uint64_t *lineage);
 uint64_t topic_own_retention_ms(const struct broker *broker, const struct topic *topic);
 /* Must a message of the topic at this position have a pack before its segment goes? */
 bool history_keeps(const struct broker *broker, const struct topic *topic, uint64_t position);
-/* Below this position, a message's store time is not the time at which it was logged. */
-uint64_t history_foreign_end(const struct machine *machine);
 void history_wake(struct broker *broker, enum work_state *state);
 WARN_UNUSED enum status history_propose(struct broker *broker, enum operation_type type,
                                         const struct operation_history *operation,

@@ -52,13 +52,6 @@ bool history_place(const struct broker *broker, uint64_t *lineage)
     return !history_archives(broker) || (backup->lineage != 0 && backup->exclusive);
 }
 
-uint64_t history_foreign_end(const struct machine *machine)
-{
-    uint64_t imported = machine_mirror(machine)->import_end;
-    uint64_t refilled = machine_backup(machine)->refill_end;
-    return imported > refilled ? imported : refilled;
-}
-
 void history_wake(struct broker *broker, enum work_state *state)
 {
     *state = WORK_READY;

@@ -2,6 +2,7 @@
  * read once, in its own order. */
 #include "broker/core/history/pack_job.h"
 #include "broker/core/read/reader.h"
+#include "broker/machine/imports.h"
 #include "broker/machine/relocation.h"
 #include "common/remoting/message.h"
 
@@ -64,15 +65,6 @@ static void list_topics(struct pack_job *job)
     }
 }
 
-static uint64_t logged_ms_of(const struct machine *machine, const struct index_entry *entry)
-{
-    struct machine_segment segment;
-    return entry->position < history_foreign_end(machine) &&
-                   machine_segment_find(machine, entry->position / SEGMENT_SIZE, &segment)
-               ? segment.last_ms
-               : entry->store_time_ms;
-}
-
 /* STATUS_LIMIT: the pack is full. */
 static enum status plan_message(struct pack_job *job, const struct queue *queue,
                                 const struct index_entry *entry)
@@ -100,7 +92,7 @@ static enum status plan_message(struct pack_job *job, const struct queue *queue,
         return status;
     }
     const struct pack_place place = {queue->topic->id, queue->id, job->offset++,
-                                     logged_ms_of(machine, entry)};
+                                     topic_logged_ms(machine, queue->topic, entry)};
     const struct pack_entry packed = {.position = item.position,
                                       .origin = item.origin,
                                       .time_ms = item.time_ms,

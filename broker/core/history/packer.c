@@ -1,5 +1,6 @@
 /* The life of a pack job, and its last steps: seal, store, record. */
 #include "broker/core/history/pack_job.h"
+#include "broker/machine/imports.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -83,6 +84,12 @@ bool pack_job_is_full(const struct pack_job *job)
             pack_builder_run_count(builder) == PACK_RUNS_MAX);
 }
 
+static uint64_t import_end_of(const struct machine *machine, const struct pack_run *run)
+{
+    const struct topic *topic = machine_topic_by_id(machine, run->topic_id);
+    return topic == NULL ? 0 : topic_last_import(machine, topic).end;
+}
+
 bool pack_job_run_takes(const struct pack_job *job, uint32_t count, size_t size, uint64_t time_ms)
 {
     const struct pack_run *run = pack_builder_open_run(&job->builder);
@@ -90,7 +97,7 @@ bool pack_job_run_takes(const struct pack_job *job, uint32_t count, size_t size,
     return run != NULL && run->count + count <= PACK_BLOCK_MESSAGES_MAX &&
            run->block.size + size <= PACK_BLOCK_TARGET &&
            (job->order.class_ms == 0 || time_ms <= run->first_ms + span_ms ||
-            run->first_position < history_foreign_end(job->broker->machine));
+            run->first_position < import_end_of(job->broker->machine, run));
 }
 
 /* --- The last steps ----------------------------------------------------------------------- */

@@ -2,9 +2,8 @@
 
 #include "broker/core/config/live_settings.h"
 #include "broker/core/metadata/retention.h"
-#include "broker/machine/backup.h"
 #include "broker/machine/history.h"
-#include "broker/machine/mirror.h"
+#include "broker/machine/imports.h"
 #include "common/remoting/reserve_time.h"
 
 /* With `by_segment`, a message goes only when its whole segment does. */
@@ -21,14 +20,11 @@ static enum status queue_is_overdue(struct machine *machine, const struct queue 
         return status;
     }
     uint64_t number = entry.position / SEGMENT_SIZE;
-    // Imported messages age from their import.
-    bool imported = entry.position < machine_mirror(machine)->import_end ||
-                    entry.position < machine_backup(machine)->refill_end;
-    if ((by_segment || imported) && machine_segment_find(machine, number, &segment)) {
+    if (by_segment && machine_segment_find(machine, number, &segment)) {
         *due = segment.last_ms <= cutoff_ms &&
-               (!by_segment || number + RETENTION_SEGMENTS_MIN <= machine_segment_newest(machine));
+               number + RETENTION_SEGMENTS_MIN <= machine_segment_newest(machine);
     } else {
-        *due = entry.store_time_ms <= cutoff_ms;
+        *due = topic_logged_ms(machine, queue->topic, &entry) <= cutoff_ms;
     }
     return STATUS_OK;
 }

@@ -3,6 +3,7 @@
 
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/history_table.h"
+#include "broker/machine/imports.h"
 #include "broker/machine/lite.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/lives.h"
@@ -34,6 +35,7 @@ void apply_feature_level(struct machine *machine, const struct operation *operat
         }
         note_stale_commit(machine);
     }
+    bool reaches_5 = level >= FEATURE_LEVEL_5 && machine->feature_level < FEATURE_LEVEL_5;
     if (level > machine->feature_level) {
         machine->feature_level = level;
         machine->dirty_size += ROW_SIZE;
@@ -41,6 +43,9 @@ void apply_feature_level(struct machine *machine, const struct operation *operat
     if (reaches_4) {
         lives_begin(machine);
         senders_begin(machine);
+    }
+    if (reaches_5) {
+        imports_begin(machine);
     }
 }
 

@@ -3,6 +3,7 @@
  * The message keeps its store time. Its index entry has the highest time so far in its queue, so a
  * search by time finds the first message at or after that time although store times step back. */
 #include "broker/machine/foreign_halves.h"
+#include "broker/machine/imports.h"
 #include "broker/machine/mirror/mirror_internal.h"
 #include "broker/machine/queues/window.h"
 
@@ -91,6 +92,7 @@ static void append(struct machine *machine, const struct operation *operation, s
     mirror->bytes += size;
     mirror->last_store_ms = bounded_ms > mirror->last_store_ms ? bounded_ms : mirror->last_store_ms;
     mirror->import_end = position + size;
+    topic_note_import(machine, queue->topic, position + size);
     if ((uint64_t)message.physical_offset > mirror->source_end) {
         mirror->source_end = (uint64_t)message.physical_offset;
     }

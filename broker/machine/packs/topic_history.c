@@ -1,7 +1,7 @@
 /* The resident numbers of a topic's history, and the bytes that it takes.
  *
  *   topic  u64 bytes in the log, the store and the archive, u64 bytes in the newest segment,
- *          u64 horizon, u8 feeds an LMQ
+ *          u64 horizon, u8 feeds an LMQ; after an import at level 5, its u64 end and u64 time
  *   queue  (the key ends with the queue id) u64 local first offset, u64 packed end */
 #include "broker/machine/history_table.h"
 #include "broker/machine/machine_internal.h"
@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-enum { TOPIC_ROW_SIZE = 41, QUEUE_ROW_SIZE = 16 };
+enum { TOPIC_ROW_SIZE = 41, TOPIC_ROW_MAX = 57, QUEUE_ROW_SIZE = 16 };
 
 static struct topic_history *topic_history_of(struct topic *topic)
 {
@@ -172,7 +172,7 @@ void segment_usage_write(struct machine *machine, uint64_t number)
 
 /* --- Rows --------------------------------------------------------------------------------- */
 
-static struct slice topic_row(const struct topic_history *history, uint8_t row[TOPIC_ROW_SIZE])
+static struct slice topic_row(const struct topic_history *history, uint8_t row[TOPIC_ROW_MAX])
 {
     le64_put(row, history->usage.log);
     le64_put(row + 8, history->usage.store);
@@ -180,7 +180,9 @@ static struct slice topic_row(const struct topic_history *history, uint8_t row[T
     le64_put(row + 24, history->newest_size);
     le64_put(row + 32, history->horizon);
     row[40] = history->feeds_lmq;
-    return slice_of(row, TOPIC_ROW_SIZE);
+    le64_put(row + 41, history->import_end);
+    le64_put(row + 49, history->import_ms);
+    return slice_of(row, history->import_end == 0 ? TOPIC_ROW_SIZE : TOPIC_ROW_MAX);
 }
 
 static struct slice queue_row(const struct queue_history *history, uint8_t row[QUEUE_ROW_SIZE])
@@ -236,7 +238,7 @@ void topic_history_free(struct topic *topic)
 
 enum status topic_history_load(struct machine *machine, struct topic *topic, struct slice value)
 {
-    if (value.size != TOPIC_ROW_SIZE || value.data[40] > 1) {
+    if ((value.size != TOPIC_ROW_SIZE && value.size != TOPIC_ROW_MAX) || value.data[40] > 1) {
         return STATUS_CORRUPT;
     }
     struct topic_history *history = topic_history_of(topic);
@@ -245,6 +247,10 @@ enum status topic_history_load(struct machine *machine, struct topic *topic, str
     history->newest_size = le64_get(value.data + 24);
     history->horizon = le64_get(value.data + 32);
     history->feeds_lmq = value.data[40] != 0;
+    if (value.size == TOPIC_ROW_MAX) {
+        history->import_end = le64_get(value.data + 41);
+        history->import_ms = le64_get(value.data + 49);
+    }
     if (history->newest_size != 0) {
         list_append(&machine->packs->growing, &history->growing);
     }
@@ -267,7 +273,7 @@ void topic_histories_checkpoint(struct machine *machine, struct kv_batch *batch)
 {
     for (struct list *node; (node = list_pop(&machine->packs->dirty)) != NULL;) {
         const struct topic_history *history = CONTAINER_OF(node, struct topic_history, dirty);
-        uint8_t row[TOPIC_ROW_SIZE];
+        uint8_t row[TOPIC_ROW_MAX];
         struct key key = key_history_row(HISTORY_ROW_TOPIC, history->topic_id);
         kv_batch_put(batch, key_slice(&key), topic_row(history, row));
     }
@@ -276,9 +282,9 @@ void topic_histories_checkpoint(struct machine *machine, struct kv_batch *batch)
 /* Zeros count as no row: readers make these structs on one replica and not on another. */
 uint64_t topic_history_hash(const struct topic *topic)
 {
-    static const uint8_t zeros[TOPIC_ROW_SIZE];
+    static const uint8_t zeros[TOPIC_ROW_MAX];
     const struct topic_history *history = topic->history;
-    uint8_t row[TOPIC_ROW_SIZE];
+    uint8_t row[TOPIC_ROW_MAX];
     if (history == NULL) {
         return 0;
     }
