@@ -13,11 +13,12 @@ struct mirror_options {
     struct side_choice choice;
     int64_t rate_mib;
     bool standby;
+    bool leave_routes;
 };
 
 /* What the nodes need to read the source themselves. */
 static enum cli_exit describe_source(struct cli *cli, const struct cli *source, bool raftmq,
-                                     char **text)
+                                     bool leave_routes, char **text)
 {
     if (source->tls.verify_host) {
         return cli_fail(cli, CLI_USAGE,
@@ -37,6 +38,9 @@ static enum cli_exit describe_source(struct cli *cli, const struct cli *source, 
         json_object_set_new(json, "secretKey",
                             json_slice(name_slice(&source->credentials.secret_key)));
     }
+    if (leave_routes) {
+        json_object_set_new(json, "leaveRoutes", json_true());
+    }
     *text = json_dumps(json, JSON_COMPACT | JSON_SORT_KEYS);
     json_decref(json);
     free(trust);
@@ -44,10 +48,10 @@ static enum cli_exit describe_source(struct cli *cli, const struct cli *source, 
 }
 
 static enum cli_exit tell_source(struct cli *cli, struct mirror *mirror, const struct cli *source,
-                                 bool raftmq, struct mirror_wish wish)
+                                 bool raftmq, bool leave_routes, struct mirror_wish wish)
 {
     char *text = NULL;
-    enum cli_exit code = describe_source(cli, source, raftmq, &text);
+    enum cli_exit code = describe_source(cli, source, raftmq, leave_routes, &text);
     if (code == CLI_OK) {
         wish.source = slice_text(text);
         code = mirror_control(cli, mirror, wish);
@@ -137,7 +141,8 @@ static enum cli_exit run_start(struct cli *cli, const void *opaque, char **argum
         struct mirror mirror = {.group = side_find(&to, from.surveys[i].name)->broker};
         code = choose_rate(cli, &mirror, options->rate_mib, &wish.rate);
         if (code == CLI_OK) {
-            code = tell_source(cli, &mirror, &source, from.surveys[i].raftmq, wish);
+            code = tell_source(cli, &mirror, &source, from.surveys[i].raftmq, options->leave_routes,
+                               wish);
         }
         json_decref(mirror.status);
         if (code != CLI_OK && i > 0) {
@@ -168,7 +173,7 @@ static enum cli_exit replace_source(struct cli *cli, const struct mirror_options
         code = code == CLI_OK ? side_read(cli, &from, 0) : code;
     }
     if (code == CLI_OK) {
-        code = tell_source(cli, mirror, &source, strcmp(kind, "raftmq") == 0,
+        code = tell_source(cli, mirror, &source, strcmp(kind, "raftmq") == 0, options->leave_routes,
                            (struct mirror_wish){.action = "source"});
     }
     side_close(&from);
@@ -185,7 +190,8 @@ static enum cli_exit run_set(struct cli *cli, const void *opaque, char **argumen
     (void)arguments;
     bool names_more = source->credentials_file != NULL || source->tls.on ||
                       source->tls.trust_file != NULL || source->tls.certificate_file != NULL ||
-                      source->tls.key_file != NULL || source->tls.verify_host;
+                      source->tls.key_file != NULL || source->tls.verify_host ||
+                      options->leave_routes;
     if (source->nameservers == NULL && (names_more || options->rate_mib == RATE_UNCHANGED)) {
         return cli_fail(cli, CLI_USAGE,
                         "give --rate, or --source with all of the source's options");
@@ -228,6 +234,12 @@ static enum cli_exit run_status(struct cli *cli, const void *opaque, char **argu
     {                                                                                              \
         'r', "rate", CLI_NUMBER, "MIB", help, offsetof(struct mirror_options, rate_mib), 0, MIB    \
     }
+#define LEAVE_ROUTES_FLAG                                                                          \
+    {                                                                                              \
+        7, "leave-routes", CLI_SWITCH, NULL,                                                       \
+            "cut over even if the source's nameservers keep their routes",                         \
+            offsetof(struct mirror_options, leave_routes), 0, 0                                    \
+    }
 #define BROKER_FLAG                                                                                \
     SIDE_CHOICE_FLAG(struct mirror_options, 'b', "broker", "only this broker group", broker)
 
@@ -237,6 +249,7 @@ static const struct cli_flag start_flags[] = {
     RATE_FLAG("copy at most so many MiB a second per broker (default: as before, or 0: no limit)"),
     {6, "standby", CLI_SWITCH, NULL, "follow the whole log of a raftmq source",
      offsetof(struct mirror_options, standby), 0, 0},
+    LEAVE_ROUTES_FLAG,
     {0},
 };
 
@@ -244,6 +257,7 @@ static const struct cli_flag set_flags[] = {
     SOURCE_FLAGS(struct mirror_options),
     BROKER_FLAG,
     RATE_FLAG("copy at most so many MiB a second per broker; 0: no limit"),
+    LEAVE_ROUTES_FLAG,
     {0},
 };
 
@@ -268,7 +282,8 @@ const struct cli_command migrate_mirror_commands[] = {
      .verb = "set",
      .arguments = "",
      .summary = "Change the throttle of a copy, or how it reaches its source",
-     .notes = "--source replaces the nameservers, the credentials and the TLS options together.\n",
+     .notes = "--source replaces the nameservers, the credentials, the TLS options and\n"
+              "--leave-routes together.\n",
      .flags = set_flags,
      .defaults = &defaults,
      .options_size = sizeof defaults,

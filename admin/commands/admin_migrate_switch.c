@@ -13,6 +13,7 @@ enum {
     SILENCE_MAX_MS = 120000, /* Without a response of the group. */
     REASON_WAIT_MS = 5000,   /* The report of an abort follows its phase. */
     SOURCE_LOST_MS = 10000,
+    ROUTE_WAIT_MS = 30000, /* Includes an election, and a report by the new leader. */
     LINE_SIZE = 512,
 };
 
@@ -189,12 +190,61 @@ static enum cli_exit report_abort(struct cli *cli, struct mirror *mirror)
                     await_failure(cli, mirror).text);
 }
 
+static bool route_is(const struct mirror *mirror, const char *verdict)
+{
+    return strcmp(json_member_word(mirror_report(mirror), "route"), verdict) == 0;
+}
+
+/* By the last reports. A cut-over looks anew, so only a command that does not wait for it must go
+ * by them. */
+static enum cli_exit check_routes(struct switching *switching)
+{
+    for (size_t i = 0; i < switching->mirrors.count; i++) {
+        const struct mirror *mirror = &switching->mirrors.at[i];
+        const char *note = json_member_word(mirror_report(mirror), "routeNote");
+        if (mirror->phase != MIRROR_COPYING) {
+            continue;
+        }
+        if (route_is(mirror, "blocked") && switching->options->no_wait) {
+            return cli_fail(switching->cli, CLI_FAILED, "nothing was changed: %s: %s", mirror->name,
+                            note);
+        }
+        if (route_is(mirror, "left") && !switching->options->yes) {
+            output_line(switching->cli->err, "%s: %s", mirror->name, note);
+        }
+    }
+    return CLI_OK;
+}
+
+/* A report without a verdict is that of an earlier release. */
+static enum cli_exit await_route(struct cli *cli, struct mirror *mirror)
+{
+    uint64_t deadline_ms = now_ms() + ROUTE_WAIT_MS;
+    while (mirror->phase == MIRROR_DONE && !route_is(mirror, "taken") &&
+           !route_is(mirror, "left") && (mirror_report(mirror) == NULL || !route_is(mirror, ""))) {
+        if (now_ms() >= deadline_ms) {
+            return cli_fail(cli, CLI_FAILED, "the cut-over of %s is done, but %s", mirror->name,
+                            route_is(mirror, "pending")
+                                ? json_member_word(mirror_report(mirror), "routeNote")
+                                : "its route is not confirmed; see `raftmq migrate status`");
+        }
+        usleep(POLL_US);
+        mirror_refresh(cli, mirror);
+    }
+    if (route_is(mirror, "left")) {
+        output_line(cli->err, "%s: %s", mirror->name,
+                    json_member_word(mirror_report(mirror), "routeNote"));
+    }
+    return CLI_OK;
+}
+
 static enum cli_exit cut_over(struct switching *switching)
 {
     struct cli *cli = switching->cli;
     const struct switch_options *options = switching->options;
     bool first = true;
     enum cli_exit code = check_none_left_behind(switching, "nothing was changed: ");
+    code = code == CLI_OK ? check_routes(switching) : code;
     code = code != CLI_OK
                ? code
                : confirm_change(switching, mirror_phase_is_passive,
@@ -204,6 +254,7 @@ static enum cli_exit cut_over(struct switching *switching)
     for (size_t i = 0; code == CLI_OK && i < switching->mirrors.count; i++) {
         struct mirror *mirror = &switching->mirrors.at[i];
         if (!is_unfinished(mirror->phase)) {
+            code = options->no_wait ? CLI_OK : await_route(cli, mirror);
             continue;
         }
         // Producers retry at another broker, so one must be writable in the routes that they have.
@@ -218,6 +269,7 @@ static enum cli_exit cut_over(struct switching *switching)
             code = follow(cli, mirror);
             code =
                 code == CLI_OK && !has_switched(mirror->phase) ? report_abort(cli, mirror) : code;
+            code = code == CLI_OK ? await_route(cli, mirror) : code;
         }
     }
     return code == CLI_OK ? check_none_left_behind(switching, "the cut-over is done, but ") : code;

@@ -217,8 +217,8 @@ json_t *mirror_row(const struct mirror *mirror)
     static const char *const of_carried[] = {"halves", "delays", "pops"};
     static const char *const of_copy[] = {"master", "topics",         "queues",   "lagMessages",
                                           "lagMs",  "bytesPerSecond", "silentMs", "stalled"};
-    static const char *const of_report[] = {"step", "verifiedMessages", "pauseMs", "holders",
-                                            "verifiedIndex"};
+    static const char *const of_report[] = {"step",    "verifiedMessages", "pauseMs",
+                                            "holders", "verifiedIndex",    "route"};
     static const char *const of_standby[] = {"index", "messages", "halves", "delays"};
     const json_t *source = json_object_get(mirror->status, "source");
     const json_t *report = mirror_report(mirror);

@@ -37,6 +37,11 @@ enum lite_sweep_action {
     /* The queue that was born at `version`. STATUS_NOT_FOUND once it is gone; STATUS_STALE: repeat.
      */
     LITE_SWEEP_DELETE = 1,
+    /* Feature level 5, in a passive mirror: the first entries that lie below `offset` and were
+     * stored before `token`. With `number` 1, the queue goes if that empties it. STATUS_NOT_FOUND
+     * unless `version` is 0 or the time of its last message. Repeat it until the result is `gone`.
+     */
+    LITE_SWEEP_MIRROR = 2,
 };
 
 enum lite_sync_action {                    /* Numbered as in gRPC. */

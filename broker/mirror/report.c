@@ -168,7 +168,8 @@ void report_step(struct report *report, struct context *context, struct copy *co
 {
     const char *step = cutover_step_name(cutover);
     if (report->call.state == CALL_WAITING ||
-        (step == report->step && context->now_ms < report->sent_ms + PERIOD_MS)) {
+        (step == report->step && cutover->route.verdict == report->route &&
+         context->now_ms < report->sent_ms + PERIOD_MS)) {
         return;
     }
     if (report->step == NULL) {
@@ -185,6 +186,8 @@ void report_step(struct report *report, struct context *context, struct copy *co
                      : copier_progress(report, context, copy),
                  &writer);
     put_problems(report, context, copy, cutover->audit.users, &writer);
+    json_member_text(&writer, "route", slice_text(route_verdict_name(cutover->route.verdict)));
+    json_member_text(&writer, "routeNote", slice_text(cutover->route.text));
     json_member_int(&writer, "verifiedMessages", (int64_t)cutover->verifier.messages);
     if (!mirror_phase_is_passive(context->phase)) {
         static const char *const noted[] = {"pauseMs", "withoutTopic", "repeatedHalves"};
@@ -200,4 +203,5 @@ void report_step(struct report *report, struct context *context, struct copy *co
     buf_close(&body);
     report->sent_ms = context->now_ms;
     report->step = step;
+    report->route = cutover->route.verdict;
 }

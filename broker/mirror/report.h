@@ -11,6 +11,8 @@
  *   problems      Sentences about what fails now; the engine tries again
  *   addedBrokers  Those that the source's cluster has gained since the start: an address by name
  *   warnings      How much metadata is not copied, and "warning", a sentence about the first
+ *   route         At the source's nameservers: unknown, open, blocked or left, and after the switch
+ *                 pending or taken (links/route_watch.h). "routeNote" says why, or is empty
  *   verifiedMessages  Read again and compared by this leader, for the cut-over
  *   failure       Why the engine aborted the last cut-over; absent otherwise
  *   pauseMs       From the fence to the switch; absent before it, like the next two
@@ -37,6 +39,7 @@ struct report {
     uint64_t level_ms;   /* When there was last no lag. */
     uint64_t unsound_ms; /* When all topics and queues were last sound. */
     const char *step;
+    enum route_verdict route;
     struct mirror_figures figures; /* Those that the log does not have. */
 };
 

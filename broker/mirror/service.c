@@ -126,6 +126,8 @@ static void follow_view(struct mirror_service *service)
             group->members[group->member_count] = planned->members[group->member_count].client_host;
         }
         group->nameserver_count = settings->nameserver_count;
+        group->foreign_nameserver_count = settings->foreign_nameserver_count;
+        group->has_key = settings->security.key_required;
         memcpy(group->nameservers, settings->nameservers, sizeof group->nameservers);
     }
     engine_follow(&service->engine, groups, count);

@@ -225,6 +225,9 @@
         "[Mirrors](protocol.md#mirrors)",                                                          \
         "From the engine, to a raftmq source: lists half messages, delays, pops or offsets as "    \
         "records for CARRY")                                                                       \
+    SERVED(MIRROR_TRIM, 7211, HERE, ACL_DELETE, CLUSTER_RAW, NOTHING, 0, process_mirror_trim,      \
+        "[Mirrors](protocol.md#mirrors)",                                                          \
+        "From the engine: deletes the first messages of queues, as a raftmq source has")           \
     SERVED(LOG_READ, 7220, HERE, ACL_GET, CLUSTER_RAW, NOTHING, 0, process_log_read,               \
         "[Standbys](protocol.md#standbys)",                                                        \
         "From a standby's engine, to the source's leader: returns committed entries, or an "       \

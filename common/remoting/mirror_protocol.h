@@ -8,7 +8,7 @@
  * All requests are idempotent. Those of the engine name the mirror in FIELD_MIRROR, and fail with
  * STATUS_MIRROR_PHASE if that mirror has ended or is in a phase that does not allow them. Requests
  * over one connection to the leader apply in their order, so they may be pipelined. A follower
- * rejects STEP, IMPORT, CARRY and REPORT with STATUS_NOT_LEADER.
+ * rejects STEP, IMPORT, CARRY, TRIM and REPORT with STATUS_NOT_LEADER.
  *
  * Until the switch the group rejects clients' writes with STATUS_MIRRORING. The engine copies
  * metadata with the ordinary requests (17, 18, 200, 225, 401, 215, 207, PUT_USER), to which it adds
@@ -51,7 +51,8 @@
  * "secretKey", "tls" (boolean) and "tlsTrust" (path of a CA bundle on every node). It keeps
  * other members for the engine, and adds "bySuper" if the sender is a super user: only then may
  * the engine write super users and read secrets. With "external": true another program sends the
- * engine's requests, and SOURCE shows phase "none". Response: as STATUS. */
+ * engine's requests, and SOURCE shows phase "none". With "leaveRoutes": true a cut-over does not
+ * depend on the source's nameservers. Response: as STATUS. */
 
 /* MIRROR_STATUS:
  * From the leader; with ext here=true from any replica. Body:
@@ -108,7 +109,15 @@
  * ext topic, optionally. Body: [{"topic", "queueId", "first", "next", "since", "checksum"}] for
  * each queue that has begun. `checksum` is 16 hex digits: the sum of mirror_checksum() over the
  * offsets [since, next). Each also has "expiredMs": retention by age deletes what was stored
- * before. Without a topic, a page: ext more=true, and ext after continues. */
+ * before; and "lite" if its topic has lite topics. Without a topic, a page: ext more=true, and
+ * ext after continues. */
+
+/* MIRROR_TRIM:
+ * FIELD_MIRROR; ext topic. Body: for some of its queues, u32 queue and u64 new first offset.
+ * Without a body (feature level 5), the topic is the LMQ name of a lite queue. That loses its
+ * first entries below ext offset that were stored before ext before, and with ext delete=true it
+ * goes if none is left. With ext lastTime, as LITE_LIST gave it, nothing happens if it has grown.
+ * Response: ext more=true, or STATUS_STALE, if the request must be repeated. */
 
 /* MIRROR_CARRIED:
  * The half messages and delays that were carried and not withdrawn, as WITHDRAW records with

@@ -12,6 +12,7 @@
 #include "broker/machine/feature.h"
 #include "broker/machine/history.h"
 #include "broker/machine/lmq_feeds.h"
+#include "broker/machine/mirror.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/lite_names.h"
@@ -161,6 +162,15 @@ static void respond(struct broker *broker, struct lmq_pull *pull, int32_t code, 
     pull_free(pull);
 }
 
+/* A mirror imports queues side by side, so a message that it has deleted may lie above the horizon.
+ */
+static bool is_trimmed(const struct machine *machine, const struct message *message)
+{
+    const struct queue *queue = machine_queue_find(machine, message->topic, message->queue_id);
+    return (uint64_t)message->physical_offset < machine_mirror(machine)->import_end &&
+           queue != NULL && message->queue_offset < queue->offset_first;
+}
+
 /* An entry from before feature level 4 does not name its topic, but its message does. A topic of
  * that name which fed no LMQ back then is a later one. */
 static bool is_deleted(const struct machine *machine, const struct message *message, bool unfed)
@@ -168,7 +178,7 @@ static bool is_deleted(const struct machine *machine, const struct message *mess
     const struct topic *topic = machine_topic_find(machine, message->topic);
     return machine_feature_level(machine) >= FEATURE_LEVEL_4 &&
            (topic == NULL || (uint64_t)message->physical_offset < topic_horizon(topic) ||
-            (unfed && !topic_fed_lmqs(topic)));
+            (unfed && !topic_fed_lmqs(topic)) || is_trimmed(machine, message));
 }
 
 /* rocketmq-mqtt finds its offset by the place of its LMQ in one list, so both lists name only that.

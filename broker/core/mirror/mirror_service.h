@@ -70,6 +70,9 @@ enum status process_mirror_carry(struct broker *broker, struct request *request)
 enum status process_mirror_queues(struct broker *broker, struct request *request);
 enum status process_mirror_carried(struct broker *broker, struct request *request);
 
+/* process_trim.c */
+enum status process_mirror_trim(struct broker *broker, struct request *request);
+
 /* process_standby.c */
 enum status process_log_read(struct broker *broker, struct request *request);
 enum status process_standby(struct broker *broker, struct request *request);

@@ -306,6 +306,9 @@ static void put_queue(const struct broker *broker, const struct mirrored_queue *
     json_member_int(json, "expiredMs",
                     kept_ms == 0 || kept_ms > now_ms ? 0 : (int64_t)(now_ms - kept_ms));
     json_member_text(json, "checksum", slice_text(checksum));
+    if (lite_space_find(broker->machine, row->topic) != NULL) {
+        json_member_bool(json, "lite", true);
+    }
     json_end(json, '}');
 }
 

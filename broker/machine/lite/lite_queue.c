@@ -7,6 +7,7 @@
  * A queue that retention has emptied stays, with its cursors, or its next messages would have
  * offsets that its readers have passed. */
 #include "broker/machine/lite/lite_internal.h"
+#include "broker/machine/mirror.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
@@ -190,16 +191,25 @@ void lite_sweep_foresee(const struct machine *machine, struct lite_place place)
     }
 }
 
-/* Removes the first entries: any, or those whose messages are deleted. */
-static void trim(struct machine *machine, struct lite_place place, struct lite_queue *queue,
-                 bool all)
+/* The entries that go although their messages are not deleted. */
+struct doomed {
+    int64_t below;
+    uint64_t before_ms;
+};
+
+/* Removes the first entries that are doomed, or whose messages are deleted. False if there may be
+ * more of those. */
+static bool trim(struct machine *machine, struct lite_place place, struct lite_queue *queue,
+                 struct doomed doomed)
 {
     uint32_t count = 0;
     struct lite_entry front;
     // One by one, because this entry's earlier operations may have appended some.
     while (queue->first < queue->next &&
            found(machine, lite_entries_read(machine, place, queue->first, 1, &front)) &&
-           count < LITE_SWEEP_ROWS_MAX && (all || lite_entry_is_deleted(machine, place, &front))) {
+           count < LITE_SWEEP_ROWS_MAX &&
+           ((queue->first < doomed.below && front.entry.store_time_ms < doomed.before_ms) ||
+            lite_entry_is_deleted(machine, place, &front))) {
         struct key key = lite_key_entry(place, queue->first++);
         paged_delete(machine, key_slice(&key));
         lmq_feed_remove(machine, &front);
@@ -209,6 +219,7 @@ static void trim(struct machine *machine, struct lite_place place, struct lite_q
     if (queue->first < queue->next) {
         file_by_position(machine, place, queue, &front);
     }
+    return count < LITE_SWEEP_ROWS_MAX;
 }
 
 /* True if none is left. */
@@ -227,26 +238,42 @@ static bool delete_cursors(struct machine *machine, struct lite_place place)
     return true;
 }
 
+static bool is_meant(const struct machine *machine, const struct operation_lite *sweep,
+                     const struct lite_queue *queue)
+{
+    if (sweep->action != LITE_SWEEP_MIRROR) {
+        return sweep->action != LITE_SWEEP_DELETE || queue->born_position == sweep->version;
+    }
+    return machine->feature_level >= FEATURE_LEVEL_5 &&
+           mirror_phase_is_passive(machine->mirror.phase) &&
+           (sweep->version == 0 || queue->last_ms == sweep->version);
+}
+
 static enum status queue_sweep(struct machine *machine, const struct operation_lite *sweep,
                                bool *gone)
 {
     const struct lite_place place = {sweep->topic, sweep->names};
     struct lite_queue queue;
     bool deletes = sweep->action == LITE_SWEEP_DELETE;
+    bool mirrors = sweep->action == LITE_SWEEP_MIRROR;
     if (!found(machine, lite_queue_read(machine, place, &queue)) ||
-        (deletes && queue.born_position != sweep->version)) {
+        !is_meant(machine, sweep, &queue)) {
         return STATUS_NOT_FOUND;
     }
     // A second sweep in one entry would read rows that nobody has foreseen.
     if (queue.swept_index == machine->entry_index) {
-        return deletes ? STATUS_STALE : STATUS_NOT_FOUND;
+        return deletes || mirrors ? STATUS_STALE : STATUS_NOT_FOUND;
     }
     uint64_t idle_since_ms = queue.last_ms + machine_clock_steps_since(machine, queue.last_ms);
     bool expired =
         sweep->duration_ms > 0 && idle_since_ms + sweep->duration_ms <= machine->meta.clock_ms;
     queue.swept_index = machine->entry_index;
-    trim(machine, place, &queue, expired || deletes);
-    bool may_go = expired || deletes || machine->feature_level < FEATURE_LEVEL_4;
+    const struct doomed doomed = expired || deletes ? (struct doomed){INT64_MAX, UINT64_MAX}
+                                 : mirrors          ? (struct doomed){sweep->offset, sweep->token}
+                                                    : (struct doomed){0};
+    bool trimmed = trim(machine, place, &queue, doomed);
+    bool may_go = (mirrors && sweep->number == 1) || expired || deletes ||
+                  machine->feature_level < FEATURE_LEVEL_4;
     if (queue.first < queue.next || !may_go || !delete_cursors(machine, place)) {
         // Below level 4, an empty queue stays in the list until it is gone.
         if (queue.first == queue.next && queue.first_position != 0 &&
@@ -257,6 +284,7 @@ static enum status queue_sweep(struct machine *machine, const struct operation_l
         file_by_time(machine, place, &queue, idle_since_ms + 1);
         lite_queue_write(machine, place, &queue);
         lite_wake(machine, place, slice_text(""));
+        *gone = mirrors && trimmed && (queue.first < queue.next || !may_go);
         return STATUS_OK;
     }
     if (queue.first_position == 0) {

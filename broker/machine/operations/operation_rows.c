@@ -103,7 +103,7 @@ static bool lite_valid(enum operation_type type, const void *body)
     unsigned action_max = type == OPERATION_LITE_SYNC     ? LITE_SYNC_LEAVE
                           : type == OPERATION_LITE_SETTLE ? LITE_SETTLE_BURY
                           : type == OPERATION_LITE_SEEK   ? LITE_SEEK_COMMIT
-                          : type == OPERATION_LITE_SWEEP  ? LITE_SWEEP_DELETE
+                          : type == OPERATION_LITE_SWEEP  ? LITE_SWEEP_MIRROR
                                                           : 0;
     return text_fits(lite->topic, TOPIC_NAME_MAX) && text_fits(lite->names, SIZE_MAX) &&
            text_fits(lite->group, GROUP_NAME_MAX) && text_fits(lite->client, NAME_MAX_SIZE) &&

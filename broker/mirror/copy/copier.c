@@ -314,6 +314,7 @@ static void set_bounds(struct copier *copier, const struct sweep_slot *slot,
         return;
     }
     queue->swept_end = entry->offset_max;
+    queue->stated_first = entry->offset_min;
     queue->swept_first =
         entry->offset_min > queue->reader.gone ? entry->offset_min : queue->reader.gone;
     queue->swept_ms = entry->updated_ms;

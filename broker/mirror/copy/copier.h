@@ -30,8 +30,9 @@ struct copy_queue {
     uint64_t retry_ms;
     struct reader reader;
     int64_t cursor;
-    int64_t goal;        /* Of the catch-up that is under way; 0: reached. */
-    int64_t swept_first; /* At the source, by the last sweep. */
+    int64_t goal;         /* Of the catch-up that is under way; 0: reached. */
+    int64_t swept_first;  /* At the source, by the last sweep. */
+    int64_t stated_first; /* The same as the source states it, whatever gaps follow. */
     int64_t swept_end;
     int64_t swept_ms; /* The store time of its last message there; INT64_MAX: unknown. */
     bool unproven;    /* Nothing is copied until continuity.h has compared what is here. */

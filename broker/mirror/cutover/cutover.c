@@ -243,6 +243,13 @@ enum task step_check_raftmq_fence(struct cutover *cutover, enum fence_holder exp
                : task_fail(cutover->context, "%s", reasons[fence.holder]);
 }
 
+enum task step_check_route(struct cutover *cutover)
+{
+    return cutover->route.verdict == ROUTE_BLOCKED
+               ? task_fail(cutover->context, "%s", cutover->route.text)
+               : TASK_DONE;
+}
+
 enum task step_withdraw(struct cutover *cutover, bool all)
 {
     struct context *context = cutover->context;
@@ -308,6 +315,7 @@ void cutover_init(struct cutover *cutover, struct context *context, struct ledge
 void cutover_close(struct cutover *cutover)
 {
     end_attempt(cutover);
+    route_watch_close(&cutover->route);
     call_reset(&cutover->call);
     buf_close(&cutover->after);
     carrier_close(&cutover->carrier);
@@ -374,14 +382,27 @@ static void follow_phase(struct cutover *cutover)
             notes_changed(context);
         }
         context->unthrottled = attempt_has_fenced(cutover);
+        cutover->route_check = attempt_has_fenced(cutover) ? ROUTE_CHECK_DONE : ROUTE_CHECK_DUE;
         cutover->verifier.resume_ms = json_get_i64(attempt_notes(cutover), "verifiedMs", 0);
         step_enter(cutover, cutover->follower != NULL ? begin_standby(cutover) : CUTOVER_INSPECT);
     }
 }
 
+static enum task check_route_first(struct cutover *cutover)
+{
+    if (step_await(cutover, &cutover->route.rounds) != TASK_DONE) {
+        return TASK_WORKING;
+    }
+    cutover->route_check = ROUTE_CHECK_DONE;
+    return step_check_route(cutover);
+}
+
 /* After the switch, retention would make room by deleting what was just copied. */
 static enum task run_step(struct cutover *cutover)
 {
+    if (cutover->route_check == ROUTE_CHECK_DUE && cutover->context->phase == MIRROR_FENCING) {
+        return check_route_first(cutover);
+    }
     struct slice obstacle = json_get_text(cutover->ledger->status, "noRoom");
     obstacle = obstacle.size > 0 ? obstacle : source_loss(cutover->context);
     return obstacle.size > 0 && cutover->state < CUTOVER_SWITCH
@@ -393,6 +414,8 @@ void cutover_step(struct cutover *cutover)
 {
     struct context *context = cutover->context;
     follow_phase(cutover);
+    route_watch_step(&cutover->route, context, &cutover->copy->source,
+                     json_get_bool(cutover->ledger->status, "promoted", false));
     // After the final round, the records stay as they are.
     if (cutover->follower == NULL && !context->apache && cutover->state <= CUTOVER_CARRY) {
         standby_step(&cutover->standby, context, cutover->copy);

@@ -10,6 +10,7 @@
 #include "broker/mirror/cutover/readback.h"
 #include "broker/mirror/cutover/verifier.h"
 #include "broker/mirror/follow/audit.h"
+#include "broker/mirror/links/route_watch.h"
 #include "broker/mirror/pending/apache.h"
 #include "broker/mirror/pending/standby.h"
 
@@ -55,6 +56,8 @@ struct cutover {
     struct copy *copy;
     struct follower_engine *follower; /* Owned; NULL unless the group follows the source's log. */
     struct audit audit;
+    struct route_watch route;
+    enum { ROUTE_CHECK_DONE, ROUTE_CHECK_DUE } route_check; /* An attempt begins with it. */
     bool promoting;
     enum cutover_state state;
     /* Of the current state. */

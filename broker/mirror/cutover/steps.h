@@ -41,6 +41,8 @@ enum task step_read_raftmq_fence(struct cutover *cutover, struct source_fence *o
 enum task step_check_raftmq_fence(struct cutover *cutover, enum fence_holder expected);
 /* TASK_FAILED unless the last round of the metadata found this mirror's claim. */
 enum task step_check_claim(struct cutover *cutover);
+/* TASK_FAILED if the last look found that a nameserver of the source would keep its route. */
+enum task step_check_route(struct cutover *cutover);
 /* Withdraws all POP records, and the half messages and delays: `all`, or those that were lost. */
 enum task step_withdraw(struct cutover *cutover, bool all);
 void step_follow_offsets(struct cutover *cutover);

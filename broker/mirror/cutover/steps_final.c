@@ -112,7 +112,7 @@ enum task run_retire(struct cutover *cutover)
     if (cutover->stage == 0 && !late) {
         return step_advance_by(cutover, retire_source(cutover, true));
     }
-    // A raftmq source's nameservers may demand a cluster key that this cluster does not have.
+    // The routes of a raftmq source may be left on purpose; route_watch.h reports on them.
     if (cutover->stage == 1 && cutover->context->apache && !late) {
         return step_advance(cutover, has_route(cutover));
     }

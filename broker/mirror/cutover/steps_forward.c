@@ -93,6 +93,13 @@ static enum task check_offsets(struct cutover *cutover)
                : task;
 }
 
+/* Apache's retention is not repeated: a migration may be meant to keep more. */
+static enum task repeat_deletions(struct cutover *cutover)
+{
+    return cutover->context->apache ? TASK_DONE
+                                    : step_await(cutover, &cutover->copy->fronts.rounds);
+}
+
 /* --- Before the fence --------------------------------------------------------------------- */
 
 enum task run_inspect(struct cutover *cutover)
@@ -112,8 +119,8 @@ enum task run_inspect(struct cutover *cutover)
     if (cutover->stage == 2) {
         return step_advance_by(cutover, check_offsets(cutover));
     }
-    if (!context->apache) {
-        return step_enter(cutover, CUTOVER_CLEAR);
+    if (!context->apache) { // So that few deletions are left for the write pause.
+        return step_enter_after(cutover, repeat_deletions(cutover), CUTOVER_CLEAR);
     }
     draft_init(&draft, REQUEST_GET_BROKER_CONFIG);
     enum task task = step_ask_source(cutover, &draft, "read the source's settings");
@@ -190,6 +197,9 @@ enum task run_scan(struct cutover *cutover)
     // The source's timers wait from the hold on, so there is no going back to slow rounds.
     if ((!quick && cutover->held_until_ms == 0) || context->now_ms < cutover->held_until_ms) {
         return step_enter(cutover, CUTOVER_CATCH_UP);
+    }
+    if (step_check_route(cutover) == TASK_FAILED) {
+        return TASK_FAILED;
     }
     attempt_note(cutover, "verifiedMs", cutover->round_store_ms - CLOCK_MARGIN_MS);
     attempt_note_fence(cutover);
@@ -309,6 +319,8 @@ enum task run_drain(struct cutover *cutover)
         return step_advance_by(cutover, step_await(cutover, &cutover->copy->copier.catch_ups));
     case 2:
         return step_advance_by(cutover, step_await(cutover, &cutover->copy->continuity.rounds));
+    case 3:
+        return step_advance_by(cutover, repeat_deletions(cutover));
     default:
         return step_enter_after(cutover, step_reach(cutover, MIRROR_CARRYING), CUTOVER_CARRY);
     }

@@ -64,6 +64,9 @@ enum task run_audit(struct cutover *cutover)
     if (best != NULL && best->copy.fenced) {
         return task_fail(cutover->context, "the cut-over of another mirror has fenced the source");
     }
+    if (step_check_route(cutover) == TASK_FAILED) {
+        return TASK_FAILED;
+    }
     attempt_note_fence(cutover);
     return step_enter(cutover, CUTOVER_STOP);
 }

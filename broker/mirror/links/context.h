@@ -24,9 +24,11 @@ enum part {
     PART_CONTINUITY,
     PART_OFFSETS,
     PART_DROPPED,
+    PART_FRONTS,
     PART_PENDING,
     PART_VERIFY,
     PART_CUTOVER,
+    PART_ROUTE,
     PART_COUNT,
 };
 
@@ -52,7 +54,9 @@ struct mirror_group {
     size_t member_count;
     struct host members[MEMBERS_MAX]; /* Client addresses. */
     size_t nameserver_count;
+    size_t foreign_nameserver_count; /* They follow the others. */
     struct host nameservers[NAMESERVERS_MAX];
+    bool has_key; /* It registers at a raftmq source's nameservers with the cluster key. */
 };
 
 struct context {

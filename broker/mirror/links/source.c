@@ -1,5 +1,4 @@
 #include "broker/mirror/links/source.h"
-#include "common/remoting/body_route.h"
 
 #include <stdlib.h>
 
@@ -27,15 +26,20 @@ static void host_list_add(struct host_list *list, struct host host)
     }
 }
 
-static struct host_list host_list_parse(struct slice text)
+void host_list_add_text(struct host_list *list, struct slice text)
 {
-    struct host_list list = {0};
     while (text.size > 0) {
         struct host host;
         if (host_parse(text_split(&text, ';'), &host) == STATUS_OK) {
-            host_list_add(&list, host);
+            host_list_add(list, host);
         }
     }
+}
+
+static struct host_list host_list_parse(struct slice text)
+{
+    struct host_list list = {0};
+    host_list_add_text(&list, text);
     return list;
 }
 
@@ -49,6 +53,7 @@ void source_init(struct source *source, struct context *context, const json_t *d
     *source = (struct source){
         .nameservers = host_list_parse(json_get_text(description, "nameservers")),
         .trust = mem_copy_text(json_get_text(description, "tlsTrust")),
+        .leaves_routes = json_get_bool(description, "leaveRoutes", false),
         .nameserver.side = &source->side,
     };
     source->side = (struct side){
@@ -118,8 +123,8 @@ static void note_replicas(struct context *context, struct host_list listed)
     buf_close(&text);
 }
 
-/* False if the route has no master of the source. */
-static bool follow(struct source *source, struct context *context, const struct broker_data *broker)
+struct host_list source_note_listing(struct context *context, const struct broker_data *broker,
+                                     struct host *master)
 {
     struct host_list replicas = {0};
     for (size_t i = 0; i < broker->address_count && i < 2 * SOURCE_REPLICAS_MAX; i++) {
@@ -128,16 +133,25 @@ static bool follow(struct source *source, struct context *context, const struct 
             continue;
         }
         if (broker->addresses[i].id == 0) {
-            source->listed = host;
+            *master = host;
         }
         if (!host_is_own(context->group, host)) {
             host_list_add(&replicas, host);
         }
     }
+    if (mirror_phase_is_passive(context->phase)) {
+        note_replicas(context, replicas);
+    }
+    return replicas;
+}
+
+/* False if the route has no master of the source. */
+static bool follow(struct source *source, struct context *context, const struct broker_data *broker)
+{
+    const struct host_list replicas = source_note_listing(context, broker, &source->listed);
     if (!mirror_phase_is_passive(context->phase)) {
         return true;
     }
-    note_replicas(context, replicas);
     name_set(&source->cluster, broker->cluster);
     bool found = host_list_has(&replicas, source->listed);
     if (found && !source->pinned) {

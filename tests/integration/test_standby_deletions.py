@@ -1,0 +1,121 @@
+"""A mirror that polls serves no message that its raftmq source has deleted."""
+
+import time
+import unittest
+
+from backups import now_ms, send
+from cluster import wait_for
+from operations import call
+from remoting import messages, pull, send_fields
+from sites import A, TwoSites, site, wipe
+from tier import long_only
+
+LITE, LMQS = "__LITE_TOPIC", "INNER_MULTI_DISPATCH"
+MAX_OFFSET, MIN_OFFSET, DELETE_TOPIC = 30, 31, 215
+
+
+def bound(connection, code, topic, queue=0):
+    return int(call(connection, code, topic=topic, queueId=queue).fields["offset"])
+
+
+def served(cluster, topic, queue=0):
+    """What a consumer gets that begins at offset 0."""
+    found, offset = [], 0
+    with cluster.connect(A) as connection:
+        while offset < bound(connection, MAX_OFFSET, topic, queue):
+            frame = pull(connection, topic, queue, offset)
+            found += [message.body for message in messages(frame.body)]
+            offset = int(frame.fields["nextBeginOffset"])
+    return found
+
+
+class Deletions(TwoSites):
+    def wait_copied(self, count):
+        self.wait_row(A, "the messages", lambda row: row["messages"] == count)
+
+    def test_a_purge_and_retention_just_before_the_cut_over(self):
+        self.open_sites(site(), site())
+        first = self.first
+        for topic in "Purged", "Aged", "Kept":
+            first.create_topic(topic, 1)
+            send(first, topic, *[b"unread"] * 100)
+        self.manual.run("start")
+        self.wait_copied(300)
+        self.manual.run("abort --yes")
+        first.cli("topic", "create", "Aged", "-q", "1", "--retention", "1s")
+        wait_for("retention", lambda: not served(first, "Aged"))
+        first.cli("topic", "create", "Aged", "-q", "1", "--retention", "1h")
+        self.manual.run("start")
+        first.cli("topic", "purge", "Purged", "--all")
+        send(first, "Purged", b"later")
+        self.manual.run(f"cutover --yes -b {A}")
+        self.assertEqual([served(self.second, topic) for topic in ("Purged", "Aged", "Kept")],
+                         [[b"later"], [], [b"unread"] * 100])
+
+    def test_lite_topics_and_lmqs(self):
+        self.open_sites(site(level=5, nodes=1, groups=1), site(level=5, nodes=1, groups=1))
+        first = self.first
+        first.create_topic("T", 2)
+        first.create_topic("Other", 1)
+        first.cli("topic", "create", "Chats", "-q", "2", "-A", "+message.type=LITE")
+
+        def fill(body, count=1):
+            with first.connect(A) as old:
+                for queue in (0, 1) * count:
+                    old.send(send_fields("T", queue, {LMQS: "%LMQ%mixed"}), body)
+                    old.send(send_fields("Chats", queue, {LITE: f"room-{queue}"}), body)
+
+        # The mirror imports this backlog queue by queue, so in another order than it was sent.
+        send(first, "Other", b"other", **{LMQS: "%LMQ%mixed,%LMQ%gone,%LMQ%anew"})
+        send(first, "Other", *[b"many"] * 600, **{LMQS: "%LMQ%gone"})
+        fill(b"old", 3)
+        time.sleep(0.1)
+        moment = now_ms()
+        time.sleep(0.1)
+        fill(b"new")
+        self.manual.run("start")
+        self.wait_copied(617)
+        for topic in "T", "Chats":
+            first.cli("topic", "purge", topic, "--before", str(moment))
+        with first.connect(A) as old:
+            for name in "%LMQ%gone", "%LMQ%anew":
+                call(old, DELETE_TOPIC, topic=name)
+            wait_for("the sweeps", lambda: call(old, "RAFTMQ_LITE_LIST", topic="Chats").body.count(
+                b'"first":3') == 2)
+        send(first, "Other", b"again", **{LMQS: "%LMQ%anew"})
+        expected = {("T", 0): [b"new"], ("T", 1): [b"new"], ("%LMQ%gone", 0): [],
+                    ("%LMQ%anew", 0): [b"again"], ("%LMQ%mixed", 0): [b"new", b"new", b"other"],
+                    ("%LMQ%$Chats$room-0", 0): [b"new"], ("%LMQ%$Chats$room-1", 0): [b"new"]}
+        self.assertEqual({place: sorted(served(first, *place)) for place in expected}, expected)
+        self.manual.run("cutover --yes")
+        self.assertEqual({place: sorted(served(self.second, *place)) for place in expected},
+                         expected)
+        with self.second.connect(A) as new:
+            self.assertEqual(bound(new, MAX_OFFSET, "%LMQ%gone"), 0)
+            for room in "room-0", "room-1":  # Where a lite consumer begins.
+                self.assertEqual(bound(new, MIN_OFFSET, f"%LMQ%$Chats${room}"), 3)
+
+    @long_only
+    def test_a_promotion_has_the_purges_but_not_the_loss_of_the_source(self):
+        self.open_sites(site(nodes=1, groups=1), site(nodes=1, groups=1))
+        first = self.first
+        for topic in "Purged", "Kept":
+            first.create_topic(topic, 1)
+            send(first, topic, b"unread", **{LMQS: f"%LMQ%{topic}"})
+        self.manual.run("start")
+        self.wait_copied(2)
+        first.cli("topic", "purge", "Purged", "--all")
+        wait_for("the purge", lambda: not served(self.second, "Purged"))
+        wipe(first)
+        first.create_topic("Kept", 1)
+        send(first, "Kept", b"new")
+        first.cli("topic", "purge", "Kept", "--all")
+        self.wait_row(A, "the alarm", lambda row: "begun anew" in str(row["problems"]))
+        self.manual.run("promote --yes --force")
+        self.assertEqual(
+            [served(self.second, topic) for topic in ("%LMQ%Purged", "%LMQ%Kept", "Kept")],
+            [[], [b"unread"], [b"unread"]])
+
+
+if __name__ == "__main__":
+    unittest.main()
