@@ -68,17 +68,20 @@ class Deletions(TwoSites):
         # The mirror imports this backlog queue by queue, so in another order than it was sent.
         send(first, "Other", b"other", **{LMQS: "%LMQ%mixed,%LMQ%gone,%LMQ%anew"})
         send(first, "Other", *[b"many"] * 600, **{LMQS: "%LMQ%gone"})
+        doors = [f"%LMQ%door-{number:03}" for number in range(600)]  # Three pages of a listing.
+        for at in 0, 200, 400:
+            send(first, "Other", b"knock", **{LMQS: ",".join(doors[at:at + 200])})
         fill(b"old", 3)
         time.sleep(0.1)
         moment = now_ms()
         time.sleep(0.1)
         fill(b"new")
         self.manual.run("start")
-        self.wait_copied(617)
+        self.wait_copied(620)
         for topic in "T", "Chats":
             first.cli("topic", "purge", topic, "--before", str(moment))
         with first.connect(A) as old:
-            for name in "%LMQ%gone", "%LMQ%anew":
+            for name in "%LMQ%gone", "%LMQ%anew", *doors[::51]:
                 call(old, DELETE_TOPIC, topic=name)
             wait_for("the sweeps", lambda: call(old, "RAFTMQ_LITE_LIST", topic="Chats").body.count(
                 b'"first":3') == 2)
@@ -86,6 +89,8 @@ class Deletions(TwoSites):
         expected = {("T", 0): [b"new"], ("T", 1): [b"new"], ("%LMQ%gone", 0): [],
                     ("%LMQ%anew", 0): [b"again"], ("%LMQ%mixed", 0): [b"new", b"new", b"other"],
                     ("%LMQ%$Chats$room-0", 0): [b"new"], ("%LMQ%$Chats$room-1", 0): [b"new"]}
+        expected |= {(doors[number], 0): [b"knock"] if number % 51 else []
+                     for number in range(0, 600, 17)}
         self.assertEqual({place: sorted(served(first, *place)) for place in expected}, expected)
         self.manual.run("cutover --yes")
         self.assertEqual({place: sorted(served(self.second, *place)) for place in expected},

@@ -2,6 +2,7 @@
 #include "broker/machine/claims.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/imports.h"
 #include "broker/machine/items.h"
 #include "broker/machine/lite.h"
 #include "broker/machine/mirror.h"
@@ -479,6 +480,30 @@ static void test_a_standby_takes_no_imports_and_freezes_for_its_takeover(void **
     assert_int_equal(driver_apply(&driver).status, STATUS_MIRRORING);
 }
 
+static struct last_import last_import_of(const char *topic)
+{
+    return topic_last_import(driver.machine, machine_topic_find(driver.machine, slice_text(topic)));
+}
+
+static void test_from_level_5_on_each_topic_has_its_last_import(void **state)
+{
+    (void)state;
+    assert_int_equal(import(0, 1, ""), STATUS_OK);
+    uint64_t end = mirror()->import_end;
+    entry_put_feature_level(&driver.entry, FEATURE_LEVEL_5);
+    driver_apply(&driver);
+    assert_int_equal(last_import_of("orders").end, end);
+    const struct index_entry old = driver_read(&driver, "orders", 0, 0);
+    const struct topic *orders = machine_topic_find(driver.machine, slice_text("orders"));
+    assert_true(topic_logged_ms(driver.machine, orders, &old) > old.store_time_ms);
+
+    assert_int_equal(driver_put_topic(&driver, "other", 1).status, STATUS_OK);
+    assert_int_equal(import(1, 1, ""), STATUS_OK);
+    driver_restart_unchanged(&driver);
+    assert_int_equal(last_import_of("orders").end, mirror()->import_end);
+    assert_int_equal(last_import_of("other").end, 0);
+}
+
 #define MIRROR_TEST(test) cmocka_unit_test_setup_teardown(test, open_mirror, close_driver)
 
 int main(void)
@@ -493,6 +518,7 @@ int main(void)
         MIRROR_TEST(test_a_fence_has_an_owner_from_level_4_on),
         MIRROR_TEST(test_the_cluster_record_does_not_delete_a_mirrored_topic),
         MIRROR_TEST(test_old_store_times_are_found_by_time_and_by_key),
+        MIRROR_TEST(test_from_level_5_on_each_topic_has_its_last_import),
         MIRROR_TEST(test_a_gap_is_explicit_and_counted),
         MIRROR_TEST(test_an_empty_queue_begins_above_0_on_every_replica),
         MIRROR_TEST(test_a_lite_queue_keeps_its_offsets_while_it_keeps_its_order),
