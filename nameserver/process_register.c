@@ -19,6 +19,9 @@ static enum status read_changes(const struct command *command, struct registrati
 
 static void read_reach(const struct command *command, struct registration *out)
 {
+    if (command_text(command, "haServerAddr", NAME_MAX_SIZE, &out->ha_address) != STATUS_OK) {
+        out->ha_address = (struct slice){0}; // We have none to offer; others ask for it.
+    }
     command_find(command, FIELD_STABLE_ADDRESS, &out->stable_address);
     command_find(command, FIELD_EXTERNAL_ADDRESS, &out->external_address);
     out->cut_off = command_find(command, FIELD_CUT_OFF, &(struct slice){0});
@@ -53,10 +56,6 @@ enum status nameserver_register_broker(struct request *request)
         return STATUS_MALFORMED;
     }
     status = command_bool(command, "compressed", &compressed);
-    if (status == STATUS_OK && command_text(command, "haServerAddr", NAME_MAX_SIZE,
-                                            &registration.ha_address) != STATUS_OK) {
-        registration.ha_address = (struct slice){0}; // We have none to offer; others ask for it.
-    }
     read_reach(command, &registration);
     registration.lease_ms = lease_ms > 0 ? (uint64_t)lease_ms : 0;
     registration.drop_absent =
