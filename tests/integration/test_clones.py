@@ -86,7 +86,8 @@ class Clones(unittest.TestCase):
         self.assertEqual([self.count(key) for key in ("before", "production", "staging")],
                          [3, 3, 0])
         for node in cluster.founders:
-            self.assertNotRegex(cluster.log(node), r"another address|second node|rejected a replica")
+            self.assertNotRegex(cluster.log(node),
+                                r"another address|second node|rejected a replica")
         self.assertIn("`nodes` overrules the recorded address", cluster.log(1 + CLONE))
 
     def test_a_second_node_with_the_same_id_does_not_displace_the_first(self):
