@@ -17,6 +17,7 @@
 
 /* Far less than a membership lasts: the next change needs a report and a step of the driver. */
 enum { LOOK_US = 50 * SIM_MS };
+enum { FORCED_PERCENT = 85 }; /* The default of diskSpaceCleanForciblyRatio. */
 
 struct watched {
     uint64_t change_index; /* Of the last membership that was checked. */
@@ -335,7 +336,9 @@ static bool is_as_intended(const struct topology_group *entry, size_t group)
         return differs("%s has %u replicas, not the intended %u", entry->name.text, count,
                        entry->intended);
     }
-    if (entry->pinned != 0 && sim_group_leader(group) + 1 != entry->pinned) {
+    // A node whose disk is crowded leaves leadership to one that has space, pinned or not.
+    if (entry->pinned != 0 && sim_group_leader(group) + 1 != entry->pinned &&
+        sim_node_host(entry->pinned - 1U)->disk_faults.peak_percent < FORCED_PERCENT) {
         return differs("%s is pinned to node %u, which does not lead", entry->name.text,
                        entry->pinned);
     }
