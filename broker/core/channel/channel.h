@@ -63,10 +63,10 @@ struct overdraft {
 
 /* A channel's last send that was taken; see replication/late_sends.h. Zero: there was none. */
 struct last_send {
-    int64_t born_ms;          /* By the client's clock. */
-    int64_t clock_offset_ms;  /* Our wall clock at its arrival, less born_ms. */
-    int64_t rejected_born_ms; /* The born time of the first one that was rejected since. */
-    uint64_t rejected_ms;     /* Monotonic; 0: none was. */
+    int64_t born_ms;         /* By the client's clock. */
+    int64_t clock_offset_ms; /* Our wall clock at its arrival, less born_ms. */
+    bool born_varies;        /* Its sends have had different born times. */
+    uint64_t rejected_ms;    /* Monotonic time of the first rejection since; 0: none. */
 };
 
 /* Stands for the batch of an operation that was relayed: only the leader knows when it ends. */

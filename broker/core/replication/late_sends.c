@@ -39,7 +39,7 @@ void late_sends_tick(struct broker *broker)
 
 /* A host that was cut off gets the sends of that time when the clients' kernels retransmit them,
  * which can be a minute after its return. Only a send's born time shows that. A program may set any
- * born time, so all else must fit too, and a repeat of the send is taken. */
+ * born time, so all else must fit too, and a client that insists gets through. */
 static bool was_retransmitted(const struct broker *broker, const struct channel *channel,
                               uint64_t arrived_ms, int64_t born_ms, int64_t clock_offset_ms)
 {
@@ -50,10 +50,12 @@ static bool was_retransmitted(const struct broker *broker, const struct channel 
         return false;
     }
     uint64_t sent_ms = arrived_ms - (uint64_t)age_ms;
-    bool is_repeat = last->rejected_ms != 0 && (born_ms == last->rejected_born_ms ||
-                                                arrived_ms > last->rejected_ms + BACKLOG_MS);
-    return !is_repeat && channel->id < late->absent_channel && sent_ms <= late->absent_ms &&
-           born_ms > last->born_ms && (!broker_leads(broker) || sent_ms < broker->led_since_ms);
+    // The threads of a client may write their sends in another order than they made them.
+    bool is_next =
+        born_ms > last->born_ms || (last->born_varies && born_ms > last->born_ms - BACKLOG_MS);
+    bool is_repeat = last->rejected_ms != 0 && arrived_ms > last->rejected_ms + BACKLOG_MS;
+    return is_next && !is_repeat && channel->id < late->absent_channel &&
+           sent_ms <= late->absent_ms && (!broker_leads(broker) || sent_ms < broker->led_since_ms);
 }
 
 bool late_send_arrives(struct broker *broker, const struct request *request, int64_t born_ms)
@@ -68,10 +70,10 @@ bool late_send_arrives(struct broker *broker, const struct request *request, int
         (!broker_leads(broker) && arrived_ms < broker->proposer.late_sends.stale_before_ms) ||
         was_retransmitted(broker, request->channel, arrived_ms, born_ms, clock_offset_ms);
     if (!late) {
-        *last = (struct last_send){.born_ms = born_ms, .clock_offset_ms = clock_offset_ms};
+        bool varies = last->born_varies || (last->born_ms != 0 && born_ms != last->born_ms);
+        *last = (struct last_send){born_ms, clock_offset_ms, varies, 0};
     } else if (!request->to.oneway && last->rejected_ms == 0) {
         last->rejected_ms = now_ms;
-        last->rejected_born_ms = born_ms;
     }
     return late && !request->to.oneway;
 }

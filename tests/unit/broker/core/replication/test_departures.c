@@ -20,6 +20,17 @@ static void send_step(struct harness_pipe *pipe, const char *step, int32_t flag)
                  "e", "2", "f", "0", "g", "1700000000001", "h", "0", "i", "", NULL);
 }
 
+/* `born_ms` is by the harness's clock, from which the client's differs by `skew_ms`. */
+static void send_born(struct harness_pipe *pipe, const char *step, uint64_t born_ms,
+                      int64_t skew_ms, int32_t flag)
+{
+    char born[24];
+    snprintf(born, sizeof born, "%lld", (long long)born_ms + skew_ms);
+    harness_send(pipe, 310, 1, flag, slice_text(step), "a", "P", "b", "T", "c", "TBW102", "d", "4",
+                 "e", "2", "f", "0", "g", born, "h", "0", "i", "", NULL);
+    harness_commit(harness);
+}
+
 static void expect(struct harness_pipe *pipe, enum status status)
 {
     struct command response;
@@ -216,7 +227,7 @@ static void what_a_follower_reads_after_a_freeze_is_rejected(void **state)
     expect_stored(2, "logged");
     expect(client, STATUS_NO_LEADER);
     harness_advance(harness, 500);
-    send_step(client, "shipped", 0);
+    send_born(client, "shipped", harness->now_ms, 0, 0);
     expect_stored(3, "shipped");
     harness_disconnect(client);
 }
@@ -247,17 +258,6 @@ static void a_leader_that_still_leads_after_a_freeze_rejects_nothing(void **stat
     expect(witness, STATUS_OK);
 }
 
-/* `born_ms` is by the harness's clock, from which the client's differs by `skew_ms`. */
-static void send_born(struct harness_pipe *pipe, const char *step, uint64_t born_ms,
-                      int64_t skew_ms, int32_t flag)
-{
-    char born[24];
-    snprintf(born, sizeof born, "%lld", (long long)born_ms + skew_ms);
-    harness_send(pipe, 310, 1, flag, slice_text(step), "a", "P", "b", "T", "c", "TBW102", "d", "4",
-                 "e", "2", "f", "0", "g", born, "h", "0", "i", "", NULL);
-    harness_commit(harness);
-}
-
 /* The host takes no packets for 8 s. The client's kernel sends them again some time later. */
 static void lose_link(struct harness_replica *replica)
 {
@@ -279,18 +279,22 @@ static void a_send_that_waited_in_the_clients_kernel_is_rejected(void **state)
         struct harness_replica *replica = i % 2 == 0 ? follower : leader;
         int64_t skew_ms = skews_ms[i / 2];
         struct harness_pipe *client = harness_connect(replica, 5000);
-        send_born(client, "created", harness->now_ms, skew_ms, 0);
+        uint64_t lost_ms = harness->now_ms; // All of it happens within one millisecond.
+        send_born(client, "viewed", lost_ms - 5, skew_ms, 0);
         expect(client, STATUS_OK);
-        uint64_t lost_ms = harness->now_ms + 100;
+        send_born(client, "created", lost_ms, skew_ms, 0);
+        expect(client, STATUS_OK);
         lose_link(replica);
         send_born(client, "logged", lost_ms, skew_ms, COMMAND_FLAG_ONEWAY);
-        send_born(client, "paid", lost_ms + 1, skew_ms, 0);
-        expect(client, STATUS_NO_LEADER);
+        for (size_t key = 0; key < 3; key++) {
+            send_born(client, "paid", lost_ms - key / 2, skew_ms, 0);
+            expect(client, STATUS_NO_LEADER);
+        }
         send_born(client, "paid", lost_ms + 3000, skew_ms, 0);
         expect(client, STATUS_NO_LEADER);
         send_born(client, "shipped", harness->now_ms, skew_ms, 0);
         expect(client, STATUS_OK);
-        expect_stored(stored += 3, "shipped");
+        expect_stored(stored += 4, "shipped");
         harness_disconnect(client);
     }
 }
@@ -304,6 +308,7 @@ static void a_client_that_repeats_it_or_was_only_idle_gets_through(void **state)
     lose_link(follower);
     send_born(patient, "paid", lost_ms, 0, 0);
     expect(patient, STATUS_NO_LEADER);
+    harness_advance(harness, 1100);
     send_born(patient, "paid", lost_ms, 0, 0);
     expect(patient, STATUS_OK);
     send_born(idle, "other", harness->now_ms, 0, 0);
