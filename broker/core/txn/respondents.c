@@ -305,10 +305,20 @@ static uint64_t grace_ms_of(const struct broker *broker)
 /* A producer that was connected here before the half message came is not its restarted sender. It
  * may be another service whose sends all go to other broker groups. Of an earlier leader's half
  * message it may be the sender itself. Without a grace, the operator wants no second opinion. */
-static bool is_bystander(const struct broker *broker, const struct membership *member,
+static bool is_bystander(const struct inquiry *inquiry, const struct membership *member,
                          const struct transaction *transaction)
 {
-    uint64_t member_for_ms = clock_monotonic_ms(broker->ports->clock) - member->joined_ms;
+    const struct broker *broker = inquiry->broker;
+    uint64_t joined_ms = member->joined_ms;
+    // The same client joins anew through each follower that restarts.
+    LIST_FOREACH(at, &client_of(inquiry, member)->memberships)
+    {
+        const struct membership *direct = CONTAINER_OF(at, struct membership, in_channel);
+        if (direct->group == member->group && direct->joined_ms < joined_ms) {
+            joined_ms = direct->joined_ms;
+        }
+    }
+    uint64_t member_for_ms = clock_monotonic_ms(broker->ports->clock) - joined_ms;
     return grace_ms_of(broker) > 0 &&
            transaction->stored_ms >= broker->txn->respondents.led_since_ms &&
            transaction->stored_ms + member_for_ms > broker_now_ms(broker);
@@ -338,8 +348,7 @@ static struct census take_census(const struct inquiry *inquiry,
         if (may_decide(inquiry, member)) {
             enum rank rank = rank_of(inquiry, member);
             census.ranks[rank]++;
-            census.newcomers +=
-                rank == RANK_UNKNOWN && !is_bystander(inquiry->broker, member, transaction);
+            census.newcomers += rank == RANK_UNKNOWN && !is_bystander(inquiry, member, transaction);
             census.unheard += client != census.speaker && !has_denied(inquiry->poll, client);
         }
     }

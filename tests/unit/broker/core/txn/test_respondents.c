@@ -263,6 +263,10 @@ static void a_bystander_that_has_sent_nothing_cannot_roll_back(void **state)
     const struct producer *orders = start(ROLLBACK);
     run(5000);
     const struct half paid = orphan();
+    run(1000);
+    struct producer *again = connect_to(1, ROLLBACK); // That follower has restarted.
+    again->client = orders->client;
+    beat(again);
     run(5 * MINUTE_MS);
     assert_true(orders->checks > 2);
     assert_int_equal(find(&paid)->state, TRANSACTION_PENDING);
