@@ -278,15 +278,10 @@ static enum cli_exit move_unpinned(struct pinning *pinning, const char *why)
     const struct leader_move *move = pinning->move;
     struct cli *cli = pinning->cli;
     struct slice name = move->group->name;
-    if (move->target != 0 && balancer_would_undo(pinning, move->target)) {
-        return cli_fail(cli, CLI_FAILED,
-                        "%.*s: leadership would not stay on node %" PRId64
-                        ", because %s; --temporary moves it anyway, and `raftmq node drain` keeps "
-                        "it off a node",
-                        SLICE_ARGS(name), move->target, why);
-    }
+    bool returns = move->target == 0 ? !is_off(pinning, "leaderBalanceDelayMs")
+                                     : balancer_would_undo(pinning, move->target);
     enum cli_exit code = transfer(cli, move->group, move->target);
-    if (code == CLI_OK && !is_off(pinning, "leaderBalanceDelayMs") && move->target == 0) {
+    if (code == CLI_OK && returns) {
         return cli_fail(cli, CLI_OK,
                         "%.*s: leadership is not pinned and returns to the preferred node, because "
                         "%s; `raftmq node drain` keeps it off a node",

@@ -130,10 +130,12 @@ class DefaultCluster(unittest.TestCase):
 
 
 class OtherClusters(unittest.TestCase):
-    def check_refusal(self, cluster, reason):
+    def check_warning(self, cluster, reason):
         cluster.wait_ready()
-        self.assertIn(reason, cluster.cli("leader", "transfer", A, "-m", "2", expect=1))
-        self.assertEqual(cluster.status(1, A)["role"], "leader")
+        said = cluster.cli("leader", "transfer", A, "-m", "2")
+        self.assertIn("returns to the preferred node", said)
+        self.assertIn(reason, said)
+        cluster.wait_ready()
         cluster.cli("leader", "transfer", A, "-m", "1")
         self.assertIn("not pinned", cluster.cli("leader", "transfer", A))
         cluster.wait_ready()
@@ -153,7 +155,7 @@ class OtherClusters(unittest.TestCase):
 
     def test_without_a_record(self):
         with Cluster(groups=1, settings={"metadataPortOffset": 0}) as cluster:
-            self.check_refusal(cluster, "no record")
+            self.check_warning(cluster, "no record")
 
     @long_only
     def test_on_nodes_of_the_last_release(self):
@@ -161,14 +163,14 @@ class OtherClusters(unittest.TestCase):
         cluster.broker_program = released.program("raftmq-broker", 4)
         with cluster:
             wait_current(cluster)
-            self.check_refusal(cluster, "feature level 5")
+            self.check_warning(cluster, "feature level 5")
             self.assertIn("no pin", cluster.cli("leader", "transfer", "--undo"))
 
     @long_only
     def test_below_level_5_and_a_shortfall_from_then(self):
         with Cluster(groups=1, settings={"featureLevelMax": 4}) as cluster:
             wait_current(cluster)
-            self.check_refusal(cluster, "feature level 5")
+            self.check_warning(cluster, "feature level 5")
             cluster.cli_when_well("node", "remove", "3")
             self.assertNotIn("intendedReplicas", listed(cluster)[A])
             del cluster.settings["featureLevelMax"]
