@@ -42,8 +42,8 @@ static void adopt_count(struct driving *driving, struct topology_group *group)
     if (voters == 0 || sighting->report.changing || !node_set_equals(&members, &group->replicas)) {
         return;
     }
-    // One voter more may be a replacement under way. Two more are growth by `node add`.
-    if (group->intended == 0 || voters >= group->intended + 2U) {
+    // More voters may be replacements under way. Only from one to three is surely growth.
+    if (group->intended == 0 || (group->intended == 1 && voters == REPLICAS_USUAL)) {
         group->intended = (uint8_t)first_intent(driving->topology, group, voters);
         driving->changed = true;
     }

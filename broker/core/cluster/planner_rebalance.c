@@ -12,7 +12,7 @@ static bool is_movable(const struct planning *planning, const struct topology_gr
 }
 
 /* The replica that the group misses least: one that is down, shares a rack, or is on a busy node.
- * A pinned leader is the last. */
+ * A pinned leader that is up is the last. */
 static unsigned most_expendable(const struct planning *planning, const struct topology_group *group)
 {
     const struct topology *projected = planning->projected;
@@ -22,7 +22,7 @@ static unsigned most_expendable(const struct planning *planning, const struct to
     {
         bool down = !node_set_has(&planning->sightings->up, id);
         bool shares = placement_keeps_racks(projected, &group->replicas, id, 0);
-        unsigned rank = id == group->pinned ? 0 : 1 + 2 * (unsigned)down + shares;
+        unsigned rank = id == group->pinned && !down ? 0 : 1 + 2 * (unsigned)down + shares;
         unsigned score = rank * TOPOLOGY_GROUPS_MAX + placement_load(projected, id);
         if (score >= best_score) {
             best = id;

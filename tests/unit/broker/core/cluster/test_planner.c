@@ -463,7 +463,10 @@ static void only_commands_that_ask_for_a_count_change_it(void **state)
     set_voter(group, 1, false);
     assert_int_equal(gap_of(group).intended, 3);
     set_voter(group, 1, true);
-    set_voter(group, 5, true);
+    set_voter(group, 5, true); // Or two at once.
+    assert_int_equal(gap_of(group).intended, 3);
+    change((struct change){.action = CHANGE_REBALANCE, .replicas = 5});
+    settle();
     assert_int_equal(gap_of(group).intended, 5);
     change_group(CHANGE_MOVE, 5, 0);
     settle();
@@ -567,6 +570,18 @@ static void a_rebalance_leaves_pinned_replicas_and_a_pin_moves_no_other_leader(v
     }
 }
 
+static void a_pin_does_not_keep_a_replica_that_is_down(void **state)
+{
+    (void)state;
+    start_nodes(1, 3, 0);
+    add_groups(1);
+    topology->groups[1].pinned = 3;
+    node_set_put(&sightings.up, 3, false);
+    change((struct change){.action = CHANGE_REBALANCE, .replicas = 2});
+    assert_int_equal(topology->move_count, 1);
+    assert_int_equal(topology->moves[0].from, 3);
+}
+
 #define PLAN_TEST(test) cmocka_unit_test_setup_teardown(test, open_cluster, close_cluster)
 
 int main(void)
@@ -592,6 +607,7 @@ int main(void)
         PLAN_TEST(an_earlier_record_gets_a_count_from_its_traces),
         PLAN_TEST(a_pin_needs_level_5_in_the_record_and_the_group),
         PLAN_TEST(a_pin_yields_to_a_decommission_and_ends_with_the_replica),
+        PLAN_TEST(a_pin_does_not_keep_a_replica_that_is_down),
         PLAN_TEST(a_rebalance_leaves_pinned_replicas_and_a_pin_moves_no_other_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
