@@ -15,6 +15,7 @@
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/setting_changes.h"
 #include "broker/core/positions/positions.h"
+#include "broker/core/positions/reverts.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/block_fetch.h"
 #include "broker/core/read/pack_cache.h"
@@ -294,6 +295,7 @@ static void count_grown(struct broker *broker)
         rates_add(&broker->rates, RATE_BROKER_PUT_NUMS, name_slice(&broker->settings->cluster),
                   grown->messages);
     }
+    revert_on_stored(broker);
     pops_on_topic_grown(&broker->consume->pops, topic);
     broker->grown = (struct topic_growth){0};
 }

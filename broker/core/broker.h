@@ -201,6 +201,7 @@ struct broker {
     enum group_state group_state;  /* As of the last tick; active without a record. */
     uint32_t forks_under_way;      /* Proposed because of a revert (positions/reverts.h). */
     uint64_t restarted_ms;         /* Monotonic: when it opened with data; 0: it had none. */
+    bool stored_unforked;          /* Messages have come since it started, and before any fork. */
     bool went_back;                /* An unsafe recovery may have lost entries: a FORK is due. */
     bool readers_finished;         /* See untracked_readers.h. */
     bool tick_stepped;             /* The last tick took a step of a job that takes one in each. */

@@ -93,6 +93,8 @@ enum { WITHDRAW_GRACE_MAX_S = 86400 };
  * an earlier leader of that lineage and epoch stated a later one. */
 #define FIELD_APPLIED "raftmqApplied"
 #define FIELD_WENT_BACK "raftmqWentBack"
+/* In the response to ACCEPT_REVERT: messages were stored between the restart and the first fork. */
+#define FIELD_TOO_LATE "tooLate"
 /* In a nameserver's response about routes: another may know better, for one of these reasons. */
 #define FIELD_DOUBT "raftmqDoubt"
 #define DOUBT_EMPTY "empty"

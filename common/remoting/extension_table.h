@@ -32,7 +32,8 @@
         "Makes this replica the only member, or stops waiting for an absent voter")                \
     SERVED(ACCEPT_REVERT, 7105, LEADER, ACL_UPDATE, CLUSTER, MESSAGES, 0, process_accept_revert,   \
         "",                                                                                        \
-        "Logs a [fork](decisions/0098-a-fork-corrects-its-consumers.md)")                          \
+        "Logs a [fork](decisions/0098-a-fork-corrects-its-consumers.md). Returns `tooLate` if "   \
+        "messages were stored since the restart, before any fork")                                 \
     SERVED(TXN_LIST, 7110, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_txn_list,                 \
         "`state`, `producerGroup`, `max`, `after`",                                                \
         "Returns `transactions[]` and `more`. With the state `contradicted`, each has "            \

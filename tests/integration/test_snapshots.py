@@ -109,8 +109,23 @@ class Snapshots(unittest.TestCase):
         self.lose_messages()
         send(self.cluster, "T", *NEW)
         self.cluster.wait_ready()
-        self.assertIn("broker-c", self.cluster.cli("cluster", "accept-revert"))
+        self.assertIn("offset reset", self.cluster.cli("cluster", "accept-revert", expect=5))
         self.assertEqual(self.read(self.consumers[1]), NEW)
+
+    def test_an_operator_says_it_in_time(self):
+        self.lose_messages()
+        self.cluster.wait_ready()
+        self.assertIn("broker-c", self.cluster.cli("cluster", "accept-revert"))
+        self.assert_late_consumer_skips_nothing()
+        self.cluster.cli("cluster", "accept-revert")
+
+    def test_a_group_that_is_newer_than_the_snapshots_shows_it(self):
+        self.lose_messages()
+        newer = Running("Newer", "T")
+        newer.position = self.consumers[0].position
+        self.read(newer)
+        self.wait_noticed("position")
+        self.assert_late_consumer_skips_nothing()
 
 
 if __name__ == "__main__":

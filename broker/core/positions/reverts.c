@@ -4,6 +4,7 @@
 #include "broker/machine/feature.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 
 enum {
     FORK_SIZE_ABOUT = 64,
@@ -23,13 +24,34 @@ static bool has_just_forked(const struct broker *broker)
     return forked_ms != 0 && broker_now_ms(broker) < forked_ms + AFTERMATH_MS;
 }
 
+static bool has_just_restarted(const struct broker *broker)
+{
+    return broker->restarted_ms != 0 &&
+           clock_monotonic_ms(broker->ports->clock) - broker->restarted_ms < AFTERMATH_MS;
+}
+
+void revert_on_stored(struct broker *broker)
+{
+    broker->stored_unforked = broker->stored_unforked ||
+                              (machine_clock_ms(broker->machine) >= broker->started_ms &&
+                               machine_group_fork(broker->machine).time_ms < broker->started_ms);
+}
+
 static void on_forked(struct broker *broker, const struct waiter *waiter,
                       const struct operation *operation, const struct operation_result *result)
 {
     broker->forks_under_way--;
-    if (waiter->to.channel_id != 0) {
-        reply_with_status(broker, waiter, operation, result);
+    if (waiter->to.channel_id == 0) {
+        return;
     }
+    if (result->status != STATUS_OK || !broker->stored_unforked) {
+        reply_with_status(broker, waiter, operation, result);
+        return;
+    }
+    struct command response;
+    reply_init(&response, &waiter->to, 0);
+    command_add(&response, FIELD_TOO_LATE, slice_text("true"));
+    broker_reply(broker, &waiter->to, &response);
 }
 
 /* A deposed leader may be told that its successor's log is longer. Its FORK ends with its term. */
@@ -60,16 +82,19 @@ void revert_note(struct broker *broker, const char *witness)
  * from this group. Its timer commits before its next heartbeat tells a restarted node what it is.
  */
 static bool was_given(const struct broker *broker, const struct request *request,
-                      const struct position *at)
+                      const struct position *at, bool has_offset)
 {
     const struct client_group *joined = channel_consumes_in(at->channel, at->group);
     if (joined == NULL) {
         return request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET &&
-               broker->restarted_ms != 0 &&
-               clock_monotonic_ms(broker->ports->clock) - broker->restarted_ms < AFTERMATH_MS;
+               has_just_restarted(broker) && has_offset;
     }
-    return joined->message_model == MODEL_CLUSTERING &&
-           (joined->consume_type == CONSUME_PASSIVELY || at->puller.lite);
+    // A position that the group has not stored may be from a deleted topic or another cluster.
+    if (!has_offset || joined->message_model != MODEL_CLUSTERING) {
+        return joined->consume_type == CONSUME_PASSIVELY && has_just_restarted(broker) &&
+               position_watch_id(broker, at->topic) == 0;
+    }
+    return joined->consume_type == CONSUME_PASSIVELY || at->puller.lite;
 }
 
 /* A follower, or a leader with a slow disk, may be behind what another replica has served. */
@@ -88,9 +113,13 @@ bool revert_holds_back(struct broker *broker, const struct request *request,
     }
     const struct queue *queue = machine_queue_find(broker->machine, at->topic, at->queue_id);
     int64_t stored = -1;
-    if (queue == NULL || at->offset <= queue->offset_next || !can_fork(broker) ||
-        !machine_offset_find(broker->machine, at->group, at->topic, at->queue_id, &stored) ||
-        stored > queue->offset_next || !was_given(broker, request, at) || has_just_forked(broker)) {
+    if (queue == NULL || at->offset <= queue->offset_next || !can_fork(broker)) {
+        return false;
+    }
+    bool has_offset =
+        machine_offset_find(broker->machine, at->group, at->topic, at->queue_id, &stored);
+    if (stored > queue->offset_next || !was_given(broker, request, at, has_offset) ||
+        has_just_forked(broker)) {
         return false;
     }
     if (knows_every_message(broker)) {

@@ -17,6 +17,9 @@ void revert_note(struct broker *broker, const char *witness);
 bool revert_holds_back(struct broker *broker, const struct request *request,
                        const struct position *at);
 
+/* On every replica, when an entry has added messages to a queue. */
+void revert_on_stored(struct broker *broker);
+
 /* RAFTMQ_ACCEPT_REVERT */
 enum status process_accept_revert(struct broker *broker, struct request *request);
 
