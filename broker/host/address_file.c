@@ -12,8 +12,8 @@ static const char *path_of(const struct settings *settings, char path[PATH_SIZE]
     return path;
 }
 
-void address_file_open(const struct settings *settings, const struct topology *stored,
-                       const struct log *log, struct address_book *book)
+enum status address_file_open(const struct settings *settings, const struct topology *stored,
+                              const struct log *log, struct address_book *book)
 {
     char path[PATH_SIZE];
     struct buf text = {0};
@@ -21,15 +21,32 @@ void address_file_open(const struct settings *settings, const struct topology *s
                              ? STATUS_NOT_FOUND
                              : file_read(path_of(settings, path), ADDRESS_BOOK_TEXT_MAX, &text);
     memset(book, 0, sizeof *book);
+    // Once it has joined, such a node may list the others' new addresses.
+    if (stored == NULL && settings->listed_count == 0 && settings->node_count > 1) {
+        log_error(log, "`groups` is empty",
+                  "a node without groups joins an existing cluster, and until then lists only "
+                  "itself in `nodes`");
+        return STATUS_REFUSED;
+    }
     status = status == STATUS_OK ? address_book_decode(buf_slice(&text), book) : status;
     buf_close(&text);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         log_warn(log, "cannot read the last addresses", "file=%s: %s; writing it again", path,
                  status_text(status));
     }
+    unsigned unlisted = stored == NULL ? 0 : address_book_find_unlisted(book, settings, stored);
+    if (unlisted != 0) {
+        char recorded[HOST_TEXT_SIZE];
+        log_error(log, "`nodes` has only new addresses, and lacks a member",
+                  "node=%u recorded=%s; add every node to `nodes`, with the address that it has "
+                  "now; a copy of a cluster would otherwise disturb the original",
+                  unlisted, host_text(stored->nodes[unlisted].raft_host, recorded));
+        return STATUS_REFUSED;
+    }
     if (address_book_update(book, settings, stored) && stored != NULL) {
         address_file_store(settings, book, log);
     }
+    return STATUS_OK;
 }
 
 void address_file_store(const struct settings *settings, const struct address_book *book,

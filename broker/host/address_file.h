@@ -7,10 +7,12 @@
 #define ADDRESS_FILE "raftmq.addresses"
 
 /* Reads the book, brings it up to date with `nodes` and writes it back. Without a topology in
- * `stored`, it begins a new one and writes nothing. Failures are logged, and *book is valid anyway.
- */
-void address_file_open(const struct settings *settings, const struct topology *stored,
-                       const struct log *log, struct address_book *book);
+ * `stored`, it begins a new one and writes nothing. A failure of the file is logged, and *book is
+ * valid anyway. Errors (logged): STATUS_REFUSED  see address_book_find_unlisted(); nothing is
+ * written. */
+WARN_UNUSED enum status address_file_open(const struct settings *settings,
+                                          const struct topology *stored, const struct log *log,
+                                          struct address_book *book);
 
 /* Durable and atomic. A failure is logged. */
 void address_file_store(const struct settings *settings, const struct address_book *book,

@@ -494,12 +494,13 @@ static void start_thread(struct steward *steward, bool eager)
     ASSERT(failed == 0);
 }
 
-/* `topology` may be NULL. */
-static void open_addresses(struct steward *steward, struct topology *topology)
+/* `topology` may be NULL. Errors as address_file_open(). */
+static enum status open_addresses(struct steward *steward, struct topology *topology)
 {
-    address_file_open(steward->settings, topology, &steward->log, &steward->addresses);
-    if (topology == NULL) {
-        return;
+    enum status status =
+        address_file_open(steward->settings, topology, &steward->log, &steward->addresses);
+    if (status != STATUS_OK || topology == NULL) {
+        return status;
     }
     const struct node_set replaced =
         address_book_apply(&steward->addresses, steward->settings, topology);
@@ -512,10 +513,11 @@ static void open_addresses(struct steward *steward, struct topology *topology)
                  host_text(topology->nodes[id].raft_host, configured),
                  host_text(steward->addresses.nodes[id].overruled, recorded));
     }
+    return STATUS_OK;
 }
 
-/* Errors (logged): as directory_owner_check() and restored_from_load(). The node has a view in any
- * case. */
+/* Errors (logged): as directory_owner_check(), restored_from_load() and address_file_open(). The
+ * node has a view in any case. */
 static enum status load_topology(struct steward *steward, bool unused)
 {
     const struct settings *settings = steward->settings;
@@ -543,7 +545,7 @@ static enum status load_topology(struct steward *steward, bool unused)
                   settings->store_path.text);
     }
     if (status == STATUS_OK) {
-        open_addresses(steward, topology);
+        status = open_addresses(steward, topology);
     }
     node_replicas_aim(steward->replicas, topology);
     return status;

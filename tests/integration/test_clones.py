@@ -3,10 +3,12 @@
 import contextlib
 import re
 import shutil
+import subprocess
 import unittest
 from pathlib import Path
 
 from cluster import wait_for
+from tier import long_only
 from written_cluster import WrittenCluster
 
 CLONE = 10  # Clone N has the address and the files of node N + CLONE.
@@ -89,6 +91,41 @@ class Clones(unittest.TestCase):
             self.assertNotRegex(cluster.log(node),
                                 r"another address|second node|rejected a replica")
         self.assertIn("`nodes` overrules the recorded address", cluster.log(1 + CLONE))
+
+    @long_only
+    def test_a_copy_must_list_the_nodes_that_joined(self):
+        cluster = self.cluster
+        members = (1, 2, 4)
+        cluster.join(4)
+        wait_for("node 4", lambda: "to node 4" in cluster.cli(
+            "node", "decommission", 3, "--dry-run", expect=None))
+        cluster.cli("node", "decommission", 3, "--yes", "--grace", 0)
+        cluster.stop(3)
+        for node in members:
+            self.clone(node, 1, 2, 3, 4)
+        self.send("production")
+        for node in members:
+            cluster.stop(node)
+        founder = (cluster.files / cluster.host(1) / "broker.conf").read_text()
+        ports = re.search(r"(?m)^nodes *=.*?(:\d+:\d+)", founder)[1]
+        listed = ";".join(f"{node}@{cluster.host(node + CLONE)}{ports}" for node in members)
+        for node in members:
+            path = cluster.files / cluster.host(node + CLONE) / "broker.conf"
+            done = subprocess.run(cluster.node_arguments(node + CLONE), capture_output=True,
+                                  text=True, timeout=60, check=False)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn("add every node to `nodes`", done.stderr)
+            path.write_text(re.sub(r"(?m)^nodes *=.*", f"nodes={listed}", path.read_text()))
+        for node in 1, 2:
+            cluster.start_nameserver(node + CLONE)
+        for node in members:
+            cluster.start(node + CLONE)
+        for node in members:
+            cluster.start(node)
+        with cluster.staging():
+            self.send("staging")
+        cluster.wait_well()
+        self.assertEqual([self.count(key) for key in ("production", "staging")], [3, 0])
 
     def test_a_second_node_with_the_same_id_does_not_displace_the_first(self):
         cluster = self.cluster

@@ -302,12 +302,6 @@ static enum status place_base(struct settings *settings)
                              "this node has no group: nodeId must be in `nodes` (%s)",
                              config_origin(settings->config, "nodes"));
     }
-    if (settings->listed_count == 0 && settings->node_count > 1) {
-        return config_reject(settings->config, "groups",
-                             "a node without groups joins an existing cluster, and lists only "
-                             "itself in `nodes` (%s)",
-                             config_origin(settings->config, "nodes"));
-    }
     settings->base = (struct group_settings){.member_count = 1, .members = {*self}};
     return place_replica(settings, &settings->base, 0);
 }

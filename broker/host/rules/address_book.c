@@ -4,6 +4,41 @@
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 
+#define NAMESERVER_WORD "nameserver"
+
+static size_t nameservers_kept(const struct address_book *book, const struct nameserver_list *now)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < book->nameservers.count; i++) {
+        kept += nameserver_list_has(now, book->nameservers.hosts[i]);
+    }
+    return kept;
+}
+
+unsigned address_book_find_unlisted(const struct address_book *book,
+                                    const struct settings *settings, const struct topology *stored)
+{
+    unsigned unlisted = 0;
+    unsigned moved = 0;
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        const struct member_settings *listed = settings_node(settings, id);
+        if (stored->nodes[id].state != NODE_ACTIVE && id != settings->node_id) {
+            continue;
+        }
+        if (listed == NULL) {
+            unlisted = unlisted == 0 ? id : unlisted;
+        } else if (host_equals(listed->raft_host, stored->nodes[id].raft_host) ||
+                   host_equals(listed->raft_host, book->nodes[id].configured)) {
+            return 0;
+        } else {
+            moved++;
+        }
+    }
+    const struct nameserver_list now = settings_nameservers(settings);
+    bool has_new_nameservers = book->nameservers.count > 0 && nameservers_kept(book, &now) == 0;
+    return moved > 1 || has_new_nameservers ? unlisted : 0;
+}
+
 bool address_book_update(struct address_book *book, const struct settings *settings,
                          const struct topology *stored)
 {
@@ -13,7 +48,10 @@ bool address_book_update(struct address_book *book, const struct settings *setti
     bool may_be_edited =
         stored != NULL &&
         (has_book || !host_equals(own, stored->nodes[settings->node_id].raft_host));
-    bool changed = false;
+    const struct nameserver_list nameservers = settings_nameservers(settings);
+    bool changed = nameservers.count != book->nameservers.count ||
+                   nameservers_kept(book, &nameservers) != nameservers.count;
+    book->nameservers = nameservers;
     for (uint64_t id = 1; id <= NODE_ID_MAX; id++) {
         const struct member_settings *listed = settings_node(settings, id);
         const struct host configured = listed == NULL ? (struct host){0} : listed->raft_host;
@@ -68,14 +106,26 @@ void address_book_encode(const struct address_book *book, struct buf *out)
         }
         buf_put_u8(out, '\n');
     }
+    for (size_t i = 0; i < book->nameservers.count; i++) {
+        buf_put_text(out, NAMESERVER_WORD " ");
+        host_format(book->nameservers.hosts[i], out);
+        buf_put_u8(out, '\n');
+    }
 }
 
 static bool decode_line(struct slice line, struct address_book *book)
 {
     struct slice word;
     int64_t id = 0;
-    if (!config_next_item(&line, ' ', &word) || !decimal_parse(word, &id) || id < 1 ||
-        id > NODE_ID_MAX) {
+    if (!config_next_item(&line, ' ', &word)) {
+        return false;
+    }
+    if (slice_equals_text(word, NAMESERVER_WORD)) {
+        struct nameserver_list *list = &book->nameservers;
+        return list->count < NAMESERVERS_MAX && config_next_item(&line, ' ', &word) &&
+               host_parse(word, &list->hosts[list->count++]) == STATUS_OK;
+    }
+    if (!decimal_parse(word, &id) || id < 1 || id > NODE_ID_MAX) {
         return false;
     }
     struct address_entry *entry = &book->nodes[id];

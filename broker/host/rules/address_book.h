@@ -8,9 +8,9 @@
 #ifndef BROKER_HOST_RULES_ADDRESS_BOOK_H
 #define BROKER_HOST_RULES_ADDRESS_BOOK_H
 
-#include "broker/core/config/settings.h"
+#include "broker/core/config/settings_nameservers.h"
 
-enum { ADDRESS_BOOK_TEXT_MAX = NODE_ID_MAX * (2 * HOST_TEXT_SIZE + 8) };
+enum { ADDRESS_BOOK_TEXT_MAX = (NODE_ID_MAX + NAMESERVERS_MAX) * (2 * HOST_TEXT_SIZE + 16) };
 
 /* Raft addresses, by node id. Port 0: none. Zero is the book of a node that has none. */
 struct address_book {
@@ -18,7 +18,15 @@ struct address_book {
         struct host configured;
         struct host overruled;
     } nodes[NODE_ID_MAX + 1];
+    struct nameserver_list nameservers;
 };
+
+/* Before address_book_update(). If every node in `nodes` has a new address, this host may be a
+ * clone, which must not dial the recorded address of a node that `nodes` lacks. Returns such a
+ * node, or 0. Where `nodes` lists no other node, only a wholly new namesrvAddr tells a clone from a
+ * move. */
+unsigned address_book_find_unlisted(const struct address_book *book,
+                                    const struct settings *settings, const struct topology *stored);
 
 /* At a start: brings the book up to date with `nodes`. `stored` is the node's topology, or NULL.
  * Returns whether the book has changed. */
@@ -29,7 +37,8 @@ bool address_book_update(struct address_book *book, const struct settings *setti
 struct node_set address_book_apply(const struct address_book *book, const struct settings *settings,
                                    struct topology *topology);
 
-/* Appends a line for each node: its id, its configured address, and the overruled one if any. */
+/* Appends a line for each node: its id, its configured address, and the overruled one if any.
+ * A line for each nameserver follows. */
 void address_book_encode(const struct address_book *book, struct buf *out);
 /* Errors: STATUS_MALFORMED; the book is empty then. */
 WARN_UNUSED enum status address_book_decode(struct slice text, struct address_book *book);

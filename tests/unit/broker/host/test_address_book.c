@@ -50,6 +50,7 @@ static int setup(void **state)
 {
     (void)state;
     memset(&book, 0, sizeof book);
+    memset(&stored, 0, sizeof stored);
     record(1, "a");
     record(2, "b");
     record(3, "c");
@@ -101,6 +102,31 @@ static void without_a_book_only_a_node_with_a_new_address_overrules(void **state
     expect("x", "y", "z");
 }
 
+/* Node 1 is about to start with these settings. */
+static unsigned unlisted_with(const char *nodes, const char *nameservers)
+{
+    const char *const keys[] = {nodes, nameservers, "nodeId=1"};
+    settings_close(&settings);
+    assert_int_equal(settings_load(&settings, NULL, keys, 3, NULL), STATUS_OK);
+    return address_book_find_unlisted(&book, &settings, &stored);
+}
+
+static void a_clone_must_list_every_member(void **state)
+{
+    (void)state;
+    const char *same = "namesrvAddr=127.0.0.1:9876;n:9876";
+    const char *other = "namesrvAddr=n:9876";
+    record(4, "joined");
+    stored.nodes[1].state = stored.nodes[2].state = stored.nodes[4].state = NODE_ACTIVE;
+    assert_int_equal(unlisted_with("nodes=1@x:1000:2000;2@y:1000:2000;3@c:1000:2000", same), 4);
+    assert_int_equal(unlisted_with("nodes=1@x:1000:2000;2@y:1000:2000;4@w:1000:2000", same), 0);
+    assert_int_equal(unlisted_with("nodes=1@x:1000:2000;2@b:1000:2000", other), 0);
+    // A node that has joined lists only itself.
+    assert_int_equal(unlisted_with("nodes=1@x:1000:2000", other), 2);
+    assert_int_equal(unlisted_with("nodes=1@x:1000:2000", same), 0);
+    assert_int_equal(unlisted_with("nodes=1@a:1000:2000", other), 0);
+}
+
 static void a_corrupt_book_is_empty(void **state)
 {
     (void)state;
@@ -119,6 +145,7 @@ int main(void)
         TEST(a_clone_goes_by_its_nodes_also_after_its_record_has_half_followed),
         TEST(nodes_that_moved_are_followed_although_nodes_is_outdated),
         TEST(without_a_book_only_a_node_with_a_new_address_overrules),
+        TEST(a_clone_must_list_every_member),
         TEST(a_corrupt_book_is_empty),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
