@@ -238,6 +238,22 @@ static enum cli_exit await_route(struct cli *cli, struct mirror *mirror)
     return CLI_OK;
 }
 
+static void tell_of_paused_retention(struct switching *switching)
+{
+    for (size_t i = 0; i < switching->mirrors.count; i++) {
+        const struct mirror *mirror = &switching->mirrors.at[i];
+        const char *kind = json_member_word(json_object_get(mirror->status, "source"), "kind");
+        if (mirror->phase == MIRROR_COPYING && strcmp(kind, "raftmq") == 0 &&
+            !json_is_true(json_object_get(mirror->status, "standby")) &&
+            json_is_true(json_object_get(mirror->status, "retentionPaused"))) {
+            output_line(switching->cli->err,
+                        "%s: retentionPaused is set, so messages that the source has deleted stay "
+                        "here, and consumers may get them",
+                        mirror->name);
+        }
+    }
+}
+
 static enum cli_exit cut_over(struct switching *switching)
 {
     struct cli *cli = switching->cli;
@@ -245,6 +261,7 @@ static enum cli_exit cut_over(struct switching *switching)
     bool first = true;
     enum cli_exit code = check_none_left_behind(switching, "nothing was changed: ");
     code = code == CLI_OK ? check_routes(switching) : code;
+    tell_of_paused_retention(switching);
     code = code != CLI_OK
                ? code
                : confirm_change(switching, mirror_phase_is_passive,

@@ -1,13 +1,16 @@
-"""A mirror that polls serves no message that its raftmq source has deleted."""
+"""A mirror that polls repeats its raftmq source's deletions in a planned cut-over, and only then."""
 
+import shutil
+import signal
 import time
 import unittest
+from pathlib import Path
 
 from backups import now_ms, send
 from cluster import wait_for
 from operations import call
 from remoting import messages, pull, send_fields
-from sites import A, TwoSites, site, wipe
+from sites import A, TwoSites, site
 from tier import long_only
 
 LITE, LMQS = "__LITE_TOPIC", "INNER_MULTI_DISPATCH"
@@ -51,6 +54,7 @@ class Deletions(TwoSites):
         self.manual.run(f"cutover --yes -b {A}")
         self.assertEqual([served(self.second, topic) for topic in ("Purged", "Aged", "Kept")],
                          [[b"later"], [], [b"unread"] * 100])
+        self.assertIn("messages=200 ", "".join(map(self.second.log, self.second.nodes)))
 
     def test_lite_topics_and_lmqs(self):
         self.open_sites(site(level=5, nodes=1, groups=1), site(level=5, nodes=1, groups=1))
@@ -100,26 +104,83 @@ class Deletions(TwoSites):
             for room in "room-0", "room-1":  # Where a lite consumer begins.
                 self.assertEqual(bound(new, MIN_OFFSET, f"%LMQ%$Chats${room}"), 3)
 
+    def open_small_sites(self, **settings):
+        second = site(level=5, nodes=1, groups=1)
+        second.settings.update(settings)
+        self.open_sites(site(level=5, nodes=1, groups=1), second)
+        self.first.create_topic("T", 1)
+
+    def copy_one(self):
+        send(self.first, "T", b"only", **{LMQS: "%LMQ%dev"})
+        self.manual.run("start")
+        self.wait_copied(1)
+
+    def assert_kept(self):
+        self.assertEqual([served(self.second, topic) for topic in ("T", "%LMQ%dev")],
+                         [[b"only"]] * 2)
+
+    def test_paused_retention_keeps_what_the_source_has_purged(self):
+        self.open_small_sites(retentionPaused="true")
+        self.copy_one()
+        self.first.cli("topic", "purge", "T", "--all")
+        output = self.manual.run("cutover --yes")
+        self.assert_kept()
+        self.assertIn("retentionPaused", output)
+
+    def test_the_lmqs_of_a_topic_that_the_source_lacks_stay(self):
+        self.open_small_sites()
+        self.copy_one()
+        self.manual.run("abort --yes")
+        with self.first.connect(A) as old:
+            for topic in "T", "%LMQ%dev":
+                call(old, DELETE_TOPIC, topic=topic)
+        self.manual.run("start")
+        self.manual.run("cutover --yes", (0, 1))
+        self.assert_kept()
+
     @long_only
-    def test_a_promotion_has_the_purges_but_not_the_loss_of_the_source(self):
-        self.open_sites(site(nodes=1, groups=1), site(nodes=1, groups=1))
+    def test_neither_the_copy_nor_a_promotion_repeats_a_purge(self):
+        self.open_small_sites()
+        self.copy_one()
+        self.manual.run("abort --yes")
+        self.first.cli("topic", "purge", "T", "--all")
+        self.manual.run("start")
+        time.sleep(12)  # Longer than any of the engine's periods.
+        self.first.kill(1)
+        self.manual.run("promote --yes --force")
+        self.assert_kept()
+
+    @long_only
+    def test_a_source_that_went_back_to_a_snapshot_deletes_nothing(self):
+        self.open_small_sites()
         first = self.first
-        for topic in "Purged", "Kept":
-            first.create_topic(topic, 1)
-            send(first, topic, b"unread", **{LMQS: f"%LMQ%{topic}"})
+        first.create_topic("Purged", 1)
+        send(first, "Purged", b"unread")
+        disk, snapshot = Path(first.directory, "node-1"), Path(first.directory, "snapshot")
+        first.stop(1)
+        shutil.copytree(disk, snapshot)
+        first.start(1)
+        first.wait_ready()
+        send(first, "T", b"only", **{LMQS: "%LMQ%dev"})
         self.manual.run("start")
         self.wait_copied(2)
+        self.second.stop(1)
+        first.stop(1)
+        shutil.rmtree(disk)
+        snapshot.rename(disk)
+        first._end("nameserver-0", signal.SIGTERM)
+        first.start_nameserver(0)
+        first.start(1)
+        first.wait_ready()
+        for _ in range(200):
+            send(first, "T", b"other")
         first.cli("topic", "purge", "Purged", "--all")
-        wait_for("the purge", lambda: not served(self.second, "Purged"))
-        wipe(first)
-        first.create_topic("Kept", 1)
-        send(first, "Kept", b"new")
-        first.cli("topic", "purge", "Kept", "--all")
-        self.wait_row(A, "the alarm", lambda row: "begun anew" in str(row["problems"]))
-        self.manual.run("promote --yes --force")
-        self.assertEqual(
-            [served(self.second, topic) for topic in ("%LMQ%Purged", "%LMQ%Kept", "Kept")],
-            [[], [b"unread"], [b"unread"]])
+        self.second.start(1)
+        self.second.wait_leader(A)
+        self.wait_row(A, "the alarm", lambda row: "no longer continues" in str(row["problems"]))
+        self.manual.run("cutover --yes", (1,))
+        self.assert_kept()
+        self.assertEqual(served(self.second, "Purged"), [b"unread"])
 
 
 if __name__ == "__main__":

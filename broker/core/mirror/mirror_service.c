@@ -215,6 +215,7 @@ void mirror_describe(const struct broker *broker, enum mirror_detail detail, str
         put_report(broker, mirror, &json);
         char why[NO_ROOM_TEXT_SIZE];
         json_member_text(&json, "noRoom", slice_text(retention_halts_copy(broker, why) ? why : ""));
+        json_member_bool(&json, "retentionPaused", live_retention_paused(&broker->live));
     }
     if (phase != MIRROR_NONE && detail != MIRROR_FOR_OPERATORS) {
         json_member_text(&json, "notes", buf_slice(&mirror->notes));

@@ -12,7 +12,7 @@ static void on_trimmed(struct broker *broker, const struct waiter *waiter,
                        const struct operation *operation, const struct operation_result *result)
 {
     struct command response;
-    // A lite queue that has gone or grown meanwhile is left to the engine's next round.
+    // A lite queue that has gone or grown meanwhile stays as it is.
     bool passed = result->status == STATUS_NOT_FOUND;
     if (result->status != STATUS_OK && !passed) {
         broker_reply_status(broker, &waiter->to, result->status, NULL);

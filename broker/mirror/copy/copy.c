@@ -14,7 +14,6 @@ void copy_close(struct copy *copy, struct context *context)
 {
     ASSERT(copy->scans.slots == 0);
     source_life_close(&copy->life);
-    fronts_close(&copy->fronts);
     dropped_close(&copy->dropped);
     offsets_release(&copy->offsets);
     continuity_close(&copy->continuity);
@@ -25,7 +24,6 @@ void copy_close(struct copy *copy, struct context *context)
 
 void copy_halt(struct copy *copy, struct context *context)
 {
-    fronts_close(&copy->fronts);
     dropped_close(&copy->dropped);
     continuity_close(&copy->continuity);
     metadata_close(&copy->metadata);
@@ -83,9 +81,6 @@ void copy_step(struct copy *copy, struct context *context, int64_t rate)
     if (copy->metadata.rounds.completed > 0) {
         continuity_step(&copy->continuity, context, &copy->copier);
         copy_offsets(copy, context);
-    }
-    if (copy->metadata.rounds.completed > 0 && !context->apache) {
-        fronts_step(&copy->fronts, context, &copy->copier, &copy->life.rounds);
     }
     if (copy->offsets.rounds.completed > 0) {
         dropped_step(&copy->dropped, context, &copy->metadata, &copy->offsets, &copy->copier,

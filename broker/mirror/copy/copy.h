@@ -4,7 +4,6 @@
 
 #include "broker/mirror/copy/continuity.h"
 #include "broker/mirror/copy/dropped.h"
-#include "broker/mirror/copy/fronts.h"
 #include "broker/mirror/copy/metadata.h"
 #include "broker/mirror/copy/offsets.h"
 #include "broker/mirror/copy/source_life.h"
@@ -18,7 +17,6 @@ struct copy {
     struct offsets offsets;
     uint64_t life_ticket; /* For the offsets. */
     struct dropped dropped;
-    struct fronts fronts;
     /* For reads other than the copier's: verification, and the scans of system topics. */
     struct flow scans;
     int64_t credit; /* Bytes that the throttle allows now; negative after a burst. */

@@ -98,6 +98,8 @@ static void end_attempt(struct cutover *cutover)
     fence_close(&cutover->fence);
     fence_note_close(&cutover->note);
     verifier_close(&cutover->verifier);
+    fronts_close(&cutover->fronts);
+    problem_clear(cutover->context, PART_FRONTS);
     readback_close(&cutover->readback);
     outcomes_close(&cutover->outcomes);
     cutover->copy->offsets.held = false;

@@ -6,6 +6,7 @@
 
 #include "broker/mirror/cutover/fence.h"
 #include "broker/mirror/cutover/fence_note.h"
+#include "broker/mirror/cutover/fronts.h"
 #include "broker/mirror/cutover/outcomes.h"
 #include "broker/mirror/cutover/readback.h"
 #include "broker/mirror/cutover/verifier.h"
@@ -56,6 +57,7 @@ struct cutover {
     struct copy *copy;
     struct follower_engine *follower; /* Owned; NULL unless the group follows the source's log. */
     struct audit audit;
+    struct fronts fronts;
     struct route_watch route;
     enum { ROUTE_CHECK_DONE, ROUTE_CHECK_DUE } route_check; /* An attempt begins with it. */
     bool promoting;

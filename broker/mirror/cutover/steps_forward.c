@@ -93,13 +93,6 @@ static enum task check_offsets(struct cutover *cutover)
                : task;
 }
 
-/* Apache's retention is not repeated: a migration may be meant to keep more. */
-static enum task repeat_deletions(struct cutover *cutover)
-{
-    return cutover->context->apache ? TASK_DONE
-                                    : step_await(cutover, &cutover->copy->fronts.rounds);
-}
-
 /* --- Before the fence --------------------------------------------------------------------- */
 
 enum task run_inspect(struct cutover *cutover)
@@ -119,8 +112,8 @@ enum task run_inspect(struct cutover *cutover)
     if (cutover->stage == 2) {
         return step_advance_by(cutover, check_offsets(cutover));
     }
-    if (!context->apache) { // So that few deletions are left for the write pause.
-        return step_enter_after(cutover, repeat_deletions(cutover), CUTOVER_CLEAR);
+    if (!context->apache) {
+        return step_enter(cutover, CUTOVER_CLEAR);
     }
     draft_init(&draft, REQUEST_GET_BROKER_CONFIG);
     enum task task = step_ask_source(cutover, &draft, "read the source's settings");
@@ -178,6 +171,11 @@ enum task run_compare(struct cutover *cutover)
 enum task run_scan(struct cutover *cutover)
 {
     struct context *context = cutover->context;
+    if (cutover->stage == 1) {
+        return step_enter_after(cutover,
+                                fronts_plan(&cutover->fronts, context, &cutover->copy->copier),
+                                CUTOVER_CATCH_UP);
+    }
     enum task task = carry_pending(cutover, false);
     if (task != TASK_DONE) {
         return task;
@@ -188,6 +186,9 @@ enum task run_scan(struct cutover *cutover)
         (cutover->rounds >= ROUNDS_BEFORE_ANY && cutover->catch_up_ms <= 2 * QUICK_ROUND_MS);
     if (quick && attempt_lacks_claim(cutover)) {
         return step_enter(cutover, CUTOVER_CLAIM);
+    }
+    if (quick && !context->apache && cutover->fronts.state == FRONTS_IDLE) {
+        return step_advance(cutover, true);
     }
     if (quick && context->apache && cutover->held_until_ms == 0) {
         return step_enter(cutover, json_object_get(attempt_notes(cutover), "members") == NULL
@@ -319,8 +320,6 @@ enum task run_drain(struct cutover *cutover)
         return step_advance_by(cutover, step_await(cutover, &cutover->copy->copier.catch_ups));
     case 2:
         return step_advance_by(cutover, step_await(cutover, &cutover->copy->continuity.rounds));
-    case 3:
-        return step_advance_by(cutover, repeat_deletions(cutover));
     default:
         return step_enter_after(cutover, step_reach(cutover, MIRROR_CARRYING), CUTOVER_CARRY);
     }
@@ -395,20 +394,30 @@ static enum task announce_switch(struct cutover *cutover)
     return task == TASK_FAILED && ++cutover->tries < NOTE_TRIES_MAX ? TASK_WORKING : task;
 }
 
+/* It comes last, so that a cut-over that fails a check has deleted nothing. Apache's retention is
+ * not repeated: a migration may be meant to keep more. */
+static enum task repeat_deletions(struct cutover *cutover)
+{
+    return fronts_trim(&cutover->fronts, cutover->context, &cutover->copy->copier,
+                       json_get_bool(cutover->ledger->status, "retentionPaused", false));
+}
+
 enum task run_confirm(struct cutover *cutover)
 {
     bool noted = json_object_get(attempt_notes(cutover), "noted") != NULL;
-    if (cutover->stage == 0 || (cutover->stage == 3 && noted)) {
+    if (attempt_has_claimed(cutover) && step_check_claim(cutover) == TASK_FAILED) {
+        return TASK_FAILED;
+    }
+    if (cutover->stage == 0 || (cutover->stage == 2 && !cutover->context->apache) ||
+        (cutover->stage == 3 && noted)) {
         return step_advance_by(cutover, check_fence(cutover));
     }
-    if (cutover->stage == 1 && cutover->context->apache) {
-        return step_advance_by(cutover, confirm_position(cutover));
+    if (cutover->stage == 1) {
+        return step_advance_by(cutover, cutover->context->apache ? confirm_position(cutover)
+                                                                 : repeat_deletions(cutover));
     }
     if (cutover->stage == 2 && noted) {
         return step_advance_by(cutover, announce_switch(cutover));
-    }
-    if (attempt_has_claimed(cutover) && step_check_claim(cutover) == TASK_FAILED) {
-        return TASK_FAILED;
     }
     attempt_note_pause(cutover);
     return step_enter(cutover, CUTOVER_SWITCH);

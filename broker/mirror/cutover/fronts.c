@@ -1,7 +1,9 @@
-#include "broker/mirror/copy/fronts.h"
+#include "broker/mirror/cutover/fronts.h"
 #include "common/remoting/lite_names.h"
 
-enum { PERIOD_MS = 10000, LITE_PAGE = 256, LMQ_NAME_SIZE = 2 * NAME_MAX_SIZE + 16 };
+#include <inttypes.h>
+
+enum { LITE_PAGE = 256, LMQ_NAME_SIZE = 2 * NAME_MAX_SIZE + 16 };
 
 static const char what[] = "repeat the source's deletions";
 
@@ -23,6 +25,7 @@ void fronts_close(struct fronts *fronts)
     replace(&fronts->own, NULL);
     replace(&fronts->theirs, NULL);
     replace(&fronts->trims, NULL);
+    *fronts = (struct fronts){0};
 }
 
 static void enter(struct fronts *fronts, struct context *context, enum fronts_state state)
@@ -44,30 +47,41 @@ static json_t *take_json(struct fronts *fronts, struct context *context)
     return json;
 }
 
-/* --- Ordinary queues ---------------------------------------------------------------------- */
-
 /* Its offsets mean the same messages on both sides. */
 static bool continues(const struct copy_queue *queue)
 {
     return queue != NULL && queue->health != QUEUE_DIVERGED && !queue->unproven;
 }
 
-/* The rows of a topic are adjacent, so its trim is the last one. */
-static void plan_queue(struct fronts *fronts, const json_t *row, int64_t first)
+/* --- Ordinary queues ---------------------------------------------------------------------- */
+
+static void plan_queues(struct fronts *fronts, struct copier *copier)
 {
-    json_t *topic = json_object_get(row, "topic");
-    json_t *trim = json_array_get(fronts->trims, json_array_size(fronts->trims) - 1);
-    if (!json_equal(json_object_get(trim, "topic"), topic)) {
-        trim = json_pack("{s:O, s:[]}", "topic", topic, "queues");
-        json_array_append_new(fronts->trims, trim);
+    const struct copy_topic *topic = NULL;
+    json_t *queues = NULL;
+    COPIER_FOREACH(queue, copier)
+    {
+        int64_t first =
+            queue->stated_first < queue->sum.next ? queue->stated_first : queue->sum.next;
+        if (!continues(queue) || first <= queue->sum.first) {
+            continue;
+        }
+        if (topic != queue->topic) {
+            topic = queue->topic;
+            queues = json_array();
+            json_array_append_new(fronts->trims, json_pack("{s:s, s:o}", "topic", topic->name.text,
+                                                           "queues", queues));
+        }
+        json_array_append_new(queues, json_pack("{s:i, s:I}", "id", queue->reader.queue_id, "first",
+                                                (json_int_t)first));
+        fronts->messages += first - queue->sum.first;
     }
-    json_array_append_new(
-        json_object_get(trim, "queues"),
-        json_pack("{s:O, s:I}", "id", json_object_get(row, "queueId"), "first", (json_int_t)first));
 }
 
-/* True after the last page. */
-static bool list_queues(struct fronts *fronts, struct context *context, struct copier *copier)
+/* --- Lite queues -------------------------------------------------------------------------- */
+
+/* Finds the topics that have lite queues. True after the last page. */
+static bool list_spaces(struct fronts *fronts, struct context *context, const struct copier *copier)
 {
     struct draft draft;
     draft_init(&draft, REQUEST_RAFTMQ_MIRROR_QUEUES);
@@ -80,28 +94,25 @@ static bool list_queues(struct fronts *fronts, struct context *context, struct c
     for (size_t i = 0; i < json_array_size(page); i++) {
         const json_t *row = json_array_get(page, i);
         json_t *topic = json_object_get(row, "topic");
-        const struct copy_queue *queue =
-            copier_find(copier, json_get_text(row, "topic"), json_get_i64(row, "queueId", -1));
-        if (!continues(queue)) {
-            continue;
-        }
-        int64_t next = json_get_i64(row, "next", 0);
-        int64_t first = queue->stated_first < next ? queue->stated_first : next;
-        if (first > json_get_i64(row, "first", 0)) {
-            plan_queue(fronts, row, first);
-        }
-        size_t count = json_array_size(fronts->spaces);
-        if (json_get_bool(row, "lite", false) &&
-            !json_equal(json_array_get(fronts->spaces, count - 1), topic)) {
-            json_array_append(fronts->spaces, topic);
+        const json_t *last = json_array_get(fronts->spaces, json_array_size(fronts->spaces) - 1);
+        if (continues(copier_find(copier, json_get_text(row, "topic"),
+                                  json_get_i64(row, "queueId", -1)))) {
+            if (json_get_bool(row, "lite", false) && !json_equal(last, topic)) {
+                json_array_append(fronts->spaces, topic);
+            }
+        } else if (!fronts->keeps_lmqs &&
+                   json_get_i64(row, "next", 0) > json_get_i64(row, "first", 0)) {
+            // Any LMQ may hold messages of this queue, of which the mirror has the only copy.
+            fronts->keeps_lmqs = true;
+            log_warn(context->ports->log, "the cut-over repeats no deletion of LMQs",
+                     "group=%s; the source lacks messages of the topic %s",
+                     context->group->name.text, json_string_value(topic));
         }
     }
     json_decref(page);
     context->again = true;
     return !call_turn_page(&fronts->call, &fronts->after);
 }
-
-/* --- Lite queues -------------------------------------------------------------------------- */
 
 static struct slice space_of(const struct fronts *fronts)
 {
@@ -132,7 +143,7 @@ static json_t *list_lite(struct fronts *fronts, struct context *context, struct 
     json_t *rows = NULL;
     if (fronts->call.status == STATUS_TOPIC_UNKNOWN) {
         end_space(fronts);
-        enter(fronts, context, FRONTS_CONFIRMING);
+        enter(fronts, context, FRONTS_LISTING_LITE);
     } else {
         json_t *page = take_json(fronts, context);
         rows = json_incref(json_object_get(page, "liteTopics"));
@@ -189,6 +200,7 @@ static bool plan_lite(struct fronts *fronts, struct context *context, const json
                                     (json_int_t)before_ms, "lastTime",
                                     (json_int_t)(kept > 0 ? 0 : json_get_i64(own, "lastTime", 0)),
                                     "delete", theirs == NULL));
+    fronts->entries += count_of(own) - kept;
     return true;
 }
 
@@ -228,11 +240,15 @@ static void compare_lite(struct fronts *fronts, struct context *context)
         buf_put_slice(&fronts->cursor,
                       json_get_text(json_array_get(fronts->own, fronts->compared - 1), "name"));
     }
-    enter(fronts, context, FRONTS_CONFIRMING);
+    enter(fronts, context, FRONTS_LISTING_LITE);
 }
 
 static void list_own_lite(struct fronts *fronts, struct context *context)
 {
+    if (json_array_size(fronts->spaces) == 0) {
+        enter(fronts, context, FRONTS_PLANNED);
+        return;
+    }
     json_t *rows = list_lite(fronts, context, &context->home, buf_slice(&fronts->cursor));
     if (rows != NULL) {
         replace(&fronts->own, rows);
@@ -305,48 +321,23 @@ static bool run_trims(struct fronts *fronts, struct context *context, const stru
     return fronts->trimmed == count;
 }
 
-static void end_trims(struct fronts *fronts, struct context *context)
-{
-    json_array_clear(fronts->trims);
-    fronts->trimmed = 0;
-    if (json_array_size(fronts->spaces) > 0) {
-        enter(fronts, context, FRONTS_LISTING_LITE);
-        return;
-    }
-    fronts_close(fronts);
-    problem_clear(context, PART_FRONTS);
-    fronts->state = FRONTS_IDLE;
-    rounds_end(context, &fronts->rounds, PERIOD_MS);
-}
-
-static void begin_round(struct fronts *fronts, struct context *context)
-{
-    bool awaited = fronts->rounds.wanted > fronts->rounds.completed;
-    if ((awaited || context->phase == MIRROR_COPYING) && rounds_begin(context, &fronts->rounds)) {
-        fronts->trims = json_array();
-        fronts->spaces = json_pack("[s]", LMQ_PREFIX);
-        enter(fronts, context, FRONTS_SWEEPING);
-    }
-}
-
-void fronts_step(struct fronts *fronts, struct context *context, struct copier *copier,
-                 struct rounds *life)
+enum task fronts_plan(struct fronts *fronts, struct context *context, const struct copier *copier)
 {
     if (part_rests(context, PART_FRONTS)) {
-        return;
+        return TASK_WORKING;
     }
     switch (fronts->state) {
     case FRONTS_IDLE:
-        begin_round(fronts, context);
-        break;
-    case FRONTS_SWEEPING:
-        if (rounds_await(context, &copier->sweeps, &fronts->ticket)) {
-            enter(fronts, context, FRONTS_LISTING);
-        }
+        fronts->trims = json_array();
+        fronts->spaces = json_array();
+        enter(fronts, context, FRONTS_LISTING);
         break;
     case FRONTS_LISTING:
-        if (list_queues(fronts, context, copier)) {
-            enter(fronts, context, FRONTS_CONFIRMING);
+        if (list_spaces(fronts, context, copier)) {
+            if (!fronts->keeps_lmqs) {
+                json_array_append_new(fronts->spaces, json_string(LMQ_PREFIX));
+            }
+            enter(fronts, context, FRONTS_LISTING_LITE);
         }
         break;
     case FRONTS_LISTING_LITE:
@@ -355,15 +346,44 @@ void fronts_step(struct fronts *fronts, struct context *context, struct copier *
     case FRONTS_COMPARING_LITE:
         compare_lite(fronts, context);
         break;
-    case FRONTS_CONFIRMING:
-        if (json_array_size(fronts->trims) == 0 || rounds_await(context, life, &fronts->ticket)) {
-            enter(fronts, context, FRONTS_TRIMMING);
-        }
-        break;
+    case FRONTS_PLANNED:
     case FRONTS_TRIMMING:
-        if (run_trims(fronts, context, copier)) {
-            end_trims(fronts, context);
-        }
-        break;
+        problem_clear(context, PART_FRONTS);
+        return TASK_DONE;
     }
+    return TASK_WORKING;
+}
+
+static void begin_trims(struct fronts *fronts, struct context *context, struct copier *copier,
+                        bool paused)
+{
+    plan_queues(fronts, copier);
+    if (json_array_size(fronts->trims) > 0) {
+        log_warn(context->ports->log,
+                 paused ? "keeping what the source has deleted, because retentionPaused is set"
+                        : "deleting what the source has deleted",
+                 "group=%s messages=%" PRId64 " liteEntriesAtMost=%" PRId64,
+                 context->group->name.text, fronts->messages, fronts->entries);
+    }
+    if (paused) {
+        json_array_clear(fronts->trims);
+    }
+    enter(fronts, context, FRONTS_TRIMMING);
+}
+
+enum task fronts_trim(struct fronts *fronts, struct context *context, struct copier *copier,
+                      bool paused)
+{
+    if (fronts->state < FRONTS_PLANNED) { // An earlier leader has fenced the source.
+        (void)fronts_plan(fronts, context, copier);
+        return TASK_WORKING;
+    }
+    if (fronts->state == FRONTS_PLANNED) {
+        begin_trims(fronts, context, copier, paused);
+    }
+    if (part_rests(context, PART_FRONTS) || !run_trims(fronts, context, copier)) {
+        return TASK_WORKING;
+    }
+    problem_clear(context, PART_FRONTS);
+    return TASK_DONE;
 }
