@@ -27,7 +27,8 @@ securityContext:
 nodeSelector: {{ toJson $values.placement.nodeSelector }}
 tolerations: {{ toJson $values.placement.tolerations }}
 {{- $secrets := list }}
-{{- range concat (($values.global).imagePullSecrets | default list) $values.image.pullSecrets }}
+{{- $global := ($values.global).imagePullSecrets }}
+{{- range concat (kindIs "slice" $global | ternary $global list) $values.image.pullSecrets }}
 {{- if kindIs "map" . }}{{ $secrets = append $secrets .name }}{{ else }}{{ $secrets = append $secrets . }}{{ end }}
 {{- end }}
 {{- with uniq $secrets }}
@@ -46,10 +47,13 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{/* Takes (list $ IMAGE). global.imageRegistry replaces the image's own registry, if it names one. */}}
+{{/* Takes (list $ IMAGE). global.imageRegistry replaces the image's own registry, if it names another.
+A parent chart shares `global`, so a value of another type there is not meant for this chart. */}}
 {{- define "raftmq.image" -}}
-{{- with ((first .).Values.global).imageRegistry -}}
-{{ print (trimSuffix "/" .) "/" (regexReplaceAll "^(localhost|[^/]*[.:][^/]*)/" (last $) "") | quote }}
+{{- $registry := ((first .).Values.global).imageRegistry -}}
+{{- $prefix := print (trimSuffix "/" (toString $registry)) "/" -}}
+{{- if and $registry (kindIs "string" $registry) (not (hasPrefix $prefix (last .))) -}}
+{{ print $prefix (regexReplaceAll "^(localhost|[^/]*[.:][^/]*)/" (last $) "") | quote }}
 {{- else -}}
 {{ quote (last $) }}
 {{- end }}
