@@ -186,15 +186,18 @@ static enum cli_exit run_set(struct cli *cli, const void *opaque, char **argumen
     const struct mirror_options *options = opaque;
     const struct source_options *source = &options->source;
     const struct mirror_wish throttle = {.action = "throttle", .rate = options->rate_mib * MIB};
+    const struct mirror_wish leave = {.action = "source",
+                                      .source = slice_text(MIRROR_LEAVE_ROUTES)};
     struct mirrors mirrors;
     (void)arguments;
     bool names_more = source->credentials_file != NULL || source->tls.on ||
                       source->tls.trust_file != NULL || source->tls.certificate_file != NULL ||
-                      source->tls.key_file != NULL || source->tls.verify_host ||
-                      options->leave_routes;
-    if (source->nameservers == NULL && (names_more || options->rate_mib == RATE_UNCHANGED)) {
-        return cli_fail(cli, CLI_USAGE,
-                        "give --rate, or --source with all of the source's options");
+                      source->tls.key_file != NULL || source->tls.verify_host;
+    if (source->nameservers == NULL &&
+        (names_more || (options->rate_mib == RATE_UNCHANGED && !options->leave_routes))) {
+        return cli_fail(
+            cli, CLI_USAGE,
+            "give --rate, --leave-routes, or --source with all of the source's options");
     }
     enum cli_exit code = mirrors_open(cli, options->choice.broker, &mirrors);
     if (code == CLI_OK && mirrors.count == 0) {
@@ -205,7 +208,11 @@ static enum cli_exit run_set(struct cli *cli, const void *opaque, char **argumen
         if (mirror->phase == MIRROR_FINISHED && options->choice.broker == NULL) {
             continue;
         }
-        code = source->nameservers == NULL ? CLI_OK : replace_source(cli, options, mirror);
+        if (source->nameservers != NULL) {
+            code = replace_source(cli, options, mirror);
+        } else if (options->leave_routes) {
+            code = mirror_control(cli, mirror, leave);
+        }
         if (code == CLI_OK && options->rate_mib != RATE_UNCHANGED) {
             code = mirror_control(cli, mirror, throttle);
         }

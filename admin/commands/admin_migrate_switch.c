@@ -209,7 +209,7 @@ static enum cli_exit check_routes(struct switching *switching)
             return cli_fail(switching->cli, CLI_FAILED, "nothing was changed: %s: %s", mirror->name,
                             note);
         }
-        if (route_is(mirror, "left") && !switching->options->yes) {
+        if (!route_is(mirror, "blocked") && note[0] != '\0' && !switching->options->yes) {
             output_line(switching->cli->err, "%s: %s", mirror->name, note);
         }
     }
@@ -231,9 +231,9 @@ static enum cli_exit await_route(struct cli *cli, struct mirror *mirror)
         usleep(POLL_US);
         mirror_refresh(cli, mirror);
     }
-    if (route_is(mirror, "left")) {
-        output_line(cli->err, "%s: %s", mirror->name,
-                    json_member_word(mirror_report(mirror), "routeNote"));
+    const char *note = json_member_word(mirror_report(mirror), "routeNote");
+    if (note[0] != '\0') {
+        output_line(cli->err, "%s: %s", mirror->name, note);
     }
     return CLI_OK;
 }

@@ -54,6 +54,9 @@
  * engine's requests, and SOURCE shows phase "none". With "leaveRoutes": true a cut-over does not
  * depend on the source's nameservers. Response: as STATUS. */
 
+/* As the whole body of the action "source", it keeps the rest of the source as it is. */
+#define MIRROR_LEAVE_ROUTES "{\"leaveRoutes\":true}"
+
 /* MIRROR_STATUS:
  * From the leader; with ext here=true from any replica. Body:
  *
@@ -61,7 +64,7 @@
  *    "stop", "promoted", "standby", "source": {"kind", "nameservers", "accessKey", "tls"},
  *    "messages", "bytes", "gaps", "gapMessages", "droppedMessages", "lastStoreMs",
  *    "carried": {"halves", "delays", "pops"}, "fence": "none" | "fenced" | "replaced",
- *    "report": the engine's latest or null, "reportAgeMs", "noRoom"}
+ *    "report": the engine's latest or null, "reportAgeMs", "noRoom", "retentionPaused"}
  *
  * "noRoom" is empty, or says why the copy of an Apache broker waits and must not be switched to.
  * In phase "none" it has only brokerName, phase and fence. Times are the log's. */

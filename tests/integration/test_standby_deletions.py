@@ -176,7 +176,7 @@ class Deletions(TwoSites):
             send(first, "T", b"other")
         first.cli("topic", "purge", "Purged", "--all")
         self.second.start(1)
-        self.second.wait_leader(A)
+        self.second.wait_ready()
         self.wait_row(A, "the alarm", lambda row: "no longer continues" in str(row["problems"]))
         self.manual.run("cutover --yes", (1,))
         self.assert_kept()

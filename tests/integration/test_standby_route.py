@@ -1,11 +1,11 @@
-"""A planned switch takes the route at every nameserver of the first site, or does not fence."""
+"""A planned switch takes the route at the nameservers of the first site, or does not fence."""
 
 import json
 import secrets
 import signal
 import unittest
 
-from cluster import Cluster
+from cluster import Cluster, wait_for
 from manual import DEGRADED, Manual
 from operations import call
 from sites import A, TwoSites, site
@@ -78,7 +78,7 @@ class Routes(TwoSites):
     def test_the_source_of_a_mirror_that_polls_rotates_its_key(self):
         self.rotate_and_switch("start", nodes=1, groups=1)
 
-    def test_a_nameserver_that_the_mirror_was_not_told_of_or_cannot_reach(self):
+    def test_a_nameserver_that_the_mirror_was_not_told_of(self):
         self.open_with_one_key(nameservers=2, nodes=1, groups=1)
         first = self.first
         one, other = first.namesrv.split(";")
@@ -87,17 +87,25 @@ class Routes(TwoSites):
         self.wait_row(A, "the copy", lambda row: row.get("holders"))
         self.assert_refused(other, "migrate set")
         self.manual.run(f"set --source {first.namesrv}")
-        first._end("nameserver-1", signal.SIGTERM)
-        self.assert_refused(other, "cannot reach")
-        first.start_nameserver(1)
         self.assert_switches()
+
+    def test_one_dead_nameserver_of_two_is_only_noted(self):
+        self.open_with_one_key(nameservers=2, nodes=1, groups=1)
+        first = self.first
+        self.start("start --standby")
+        first._end("nameserver-1", signal.SIGTERM)
+        self.assertIn(f"{first.namesrv.split(';')[1]} does not respond",
+                      self.manual.run("cutover --yes"))
+        first.start_nameserver(1)
+        wait_for("the route", lambda: first.routed_leader(A, 1) == self.second.address(1, A), 40)
 
     @long_only
     def test_routes_that_are_left_on_purpose(self):
         self.open_with_one_key(nodes=1, groups=1)
         self.start("start --standby")
         self.restart(self.first, secrets.token_hex(32) + "\n")
-        self.manual.run(f"set --source {self.first.namesrv} --leave-routes")
+        self.assert_refused("`raftmq migrate set --leave-routes`")
+        self.manual.run("set --leave-routes")
         self.assertIn("own nameservers", self.manual.run("cutover --yes"))
 
     @long_only

@@ -7,7 +7,9 @@
 #include "common/base/utf8.h"
 #include "common/remoting/body_mirror.h"
 
+#include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 static void reply_rejected(struct broker *broker, const struct waiter *waiter,
                            const struct operation *operation, enum status status)
@@ -132,6 +134,29 @@ static enum status take_source(const struct broker *broker, struct request *requ
                            : request_fail(request, STATUS_INVALID_ARGUMENT, "%s", trouble);
 }
 
+/* An operator's command cannot repeat the known source, because it is not shown the secret. */
+static enum status leave_routes(const struct broker *broker, struct request *request,
+                                struct operation_mirror *operation, struct buf *text)
+{
+    const struct slice known = buf_slice(&machine_mirror(broker->machine)->source);
+    json_t *source =
+        known.size == 0 ? NULL : json_loadb((const char *)known.data, known.size, 0, NULL);
+    char *changed = json_object_set_new(source, "leaveRoutes", json_true()) == 0
+                        ? json_dumps(source, JSON_COMPACT | JSON_SORT_KEYS)
+                        : NULL;
+    json_decref(source);
+    if (changed == NULL) {
+        return request_fail(request, STATUS_MIRROR_PHASE, "%s has no source",
+                            broker->group->name.text);
+    }
+    buf_put_slice(text, slice_text(changed));
+    free(changed);
+    operation->data = buf_slice(text);
+    return text->size <= MIRROR_SOURCE_MAX
+               ? STATUS_OK
+               : request_fail(request, STATUS_INVALID_ARGUMENT, "the source is too large");
+}
+
 static uint8_t action_named(const struct command *command)
 {
     static const char *const names[] = {
@@ -191,7 +216,10 @@ enum status process_mirror_control(struct broker *broker, struct request *reques
             ? check_standby(broker, request)
             : STATUS_OK;
     if (status == STATUS_OK && has_source) {
-        status = take_source(broker, request, &operation, standby, &source);
+        status = operation.action == MIRROR_SET_SOURCE &&
+                         slice_equals_text(command->body, MIRROR_LEAVE_ROUTES)
+                     ? leave_routes(broker, request, &operation, &source)
+                     : take_source(broker, request, &operation, standby, &source);
     }
     enum operation_type type =
         standby && operation.action == MIRROR_START ? OPERATION_STANDBY : OPERATION_MIRROR;

@@ -78,28 +78,43 @@ static void conclude_left(struct route_watch *watch)
              "cluster key; after the switch, clients must ask this cluster's own nameservers");
 }
 
+/* It may be down for good, and a switch is most needed when a site is failing. */
+static void conclude_with_silent(struct route_watch *watch, enum route_verdict verdict,
+                                 struct host silent)
+{
+    char address[HOST_TEXT_SIZE];
+    if (silent.port == 0) {
+        conclude(watch, verdict, "%s", "");
+        return;
+    }
+    conclude(watch, verdict,
+             "the source's nameserver %s does not respond; if it runs, it keeps its route until "
+             "this cluster can reach it",
+             host_text(silent, address));
+}
+
 static void judge_before(struct route_watch *watch, struct context *context,
                          const struct host_list *nameservers)
 {
     char address[HOST_TEXT_SIZE];
-    size_t worst = 0;
-    bool closed = false;
+    struct host found[NAMESERVER_OPEN + 1] = {0}; /* One nameserver for each finding. */
     for (size_t i = 0; i < nameservers->count; i++) {
-        worst = watch->findings[i] < watch->findings[worst] ? i : worst;
-        closed = closed || watch->findings[i] == NAMESERVER_CLOSED;
-        if (watch->findings[i] == NAMESERVER_OPEN) {
-            note(context, "routeOpen");
-        }
+        found[watch->findings[i]] = nameservers->hosts[i];
     }
-    host_text(nameservers->hosts[worst], address);
+    bool admitted = found[NAMESERVER_OPEN].port != 0;
+    bool closed = found[NAMESERVER_CLOSED].port != 0;
+    if (admitted) {
+        note(context, "routeOpen");
+    }
+    host_text(found[closed ? NAMESERVER_CLOSED : NAMESERVER_SILENT], address);
     if (closed && !is_noted(context, "routeOpen")) {
         conclude_left(watch);
-    } else if (watch->findings[worst] == NAMESERVER_SILENT) {
+    } else if (!closed && !admitted) {
         conclude(watch, ROUTE_BLOCKED,
                  "cannot reach the source's nameserver %s to take the route there; start it, or "
                  "let this cluster reach it" OR_LEAVE,
                  address);
-    } else if (watch->findings[worst] == NAMESERVER_CLOSED) {
+    } else if (closed) {
         conclude(watch, ROUTE_BLOCKED,
                  "the source's nameserver %s would keep its route, because it does not accept this "
                  "cluster's key; give both sites the same cluster key" OR_LEAVE,
@@ -110,7 +125,7 @@ static void judge_before(struct route_watch *watch, struct context *context,
                  "that with `raftmq migrate set --source`, or to foreignNamesrvAddr" OR_LEAVE,
                  host_text(watch->unnamed, address));
     } else {
-        conclude(watch, ROUTE_OPEN, "%s", "");
+        conclude_with_silent(watch, ROUTE_OPEN, found[NAMESERVER_SILENT]);
     }
 }
 
@@ -121,9 +136,16 @@ static void judge_after(struct route_watch *watch, struct context *context,
     const struct host_list replicas = source_replicas(context);
     bool lenient = promoted || is_noted(context, "routeTaken");
     char address[HOST_TEXT_SIZE];
+    struct host silent = {0};
+    bool taken = false;
     for (size_t i = 0; i < nameservers->count; i++) {
-        if (!host_is_own(context->group, watch->masters[i]) &&
-            (!lenient || host_list_has(&replicas, watch->masters[i]))) {
+        taken = taken || host_is_own(context->group, watch->masters[i]);
+    }
+    for (size_t i = 0; i < nameservers->count; i++) {
+        if (taken && watch->findings[i] == NAMESERVER_SILENT) {
+            silent = nameservers->hosts[i];
+        } else if (!host_is_own(context->group, watch->masters[i]) &&
+                   (!lenient || host_list_has(&replicas, watch->masters[i]))) {
             conclude(watch, ROUTE_PENDING,
                      "the source's nameserver %s %s; check that it accepts this cluster's key, and "
                      "restart it, or point its clients at this cluster's own nameservers",
@@ -135,7 +157,7 @@ static void judge_after(struct route_watch *watch, struct context *context,
         }
     }
     note(context, "routeTaken");
-    conclude(watch, ROUTE_TAKEN, "%s", "");
+    conclude_with_silent(watch, ROUTE_TAKEN, silent);
 }
 
 static void end_round(struct route_watch *watch, struct context *context)

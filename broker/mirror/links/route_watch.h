@@ -38,7 +38,7 @@ struct route_watch {
     struct host unnamed;  /* A nameserver of the source that the mirror lacks; port 0: none. */
     uint64_t switched_ms; /* When it first looked after the switch. */
     enum route_verdict verdict;
-    char text[PROBLEM_TEXT_SIZE / 2]; /* Why it is blocked, left or pending. */
+    char text[PROBLEM_TEXT_SIZE / 2]; /* The reason for the verdict, a note, or empty. */
 };
 
 void route_watch_close(struct route_watch *watch);
