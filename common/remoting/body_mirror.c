@@ -52,20 +52,30 @@ static int put_text(const char *text, size_t size, void *out)
     return 0;
 }
 
-bool mirror_origin_restate(struct slice text, bool by_super, struct buf *out)
+static bool restate_flag(struct slice text, const char *key, bool set, struct buf *out)
 {
     struct body body = {0};
     json_t *root;
     size_t before = out->size;
     bool restated = body_parse(text, MIRROR_SOURCE_MAX, &body, &root) == STATUS_OK;
     if (restated) {
-        json_object_del(root, "bySuper");
-        restated = (!by_super || json_object_set_new(root, "bySuper", json_true()) == 0) &&
+        json_object_del(root, key);
+        restated = (!set || json_object_set_new(root, key, json_true()) == 0) &&
                    json_dump_callback(root, put_text, out, JSON_COMPACT) == 0;
     }
     out->size = restated ? out->size : before;
     body_close(&body);
     return restated;
+}
+
+bool mirror_origin_restate(struct slice text, bool by_super, struct buf *out)
+{
+    return restate_flag(text, "bySuper", by_super, out);
+}
+
+bool mirror_origin_leave_routes(struct slice text, struct buf *out)
+{
+    return restate_flag(text, "leaveRoutes", true, out);
 }
 
 bool json_object_restate(struct slice text, struct buf *out)

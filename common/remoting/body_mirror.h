@@ -27,6 +27,8 @@ const char *mirror_origin_decode(struct slice text, struct body *body, struct mi
 /* Appends the source as strict JSON, with the mark `by_super` whatever the text says. False, and
  * nothing is appended, if it is no object. */
 bool mirror_origin_restate(struct slice text, bool by_super, struct buf *out);
+/* The same, but it sets "leaveRoutes" and keeps "bySuper". */
+bool mirror_origin_leave_routes(struct slice text, struct buf *out);
 
 /* Appends the text as strict JSON; false, and nothing is appended, if it is no object. */
 bool json_object_restate(struct slice text, struct buf *out);

@@ -1,4 +1,4 @@
-"""A mirror that polls repeats its raftmq source's deletions in a planned cut-over, and only then."""
+"""A mirror that polls repeats its raftmq source's deletions only in a planned cut-over."""
 
 import shutil
 import signal

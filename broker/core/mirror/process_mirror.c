@@ -7,9 +7,7 @@
 #include "common/base/utf8.h"
 #include "common/remoting/body_mirror.h"
 
-#include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 static void reply_rejected(struct broker *broker, const struct waiter *waiter,
                            const struct operation *operation, enum status status)
@@ -139,18 +137,10 @@ static enum status leave_routes(const struct broker *broker, struct request *req
                                 struct operation_mirror *operation, struct buf *text)
 {
     const struct slice known = buf_slice(&machine_mirror(broker->machine)->source);
-    json_t *source =
-        known.size == 0 ? NULL : json_loadb((const char *)known.data, known.size, 0, NULL);
-    char *changed = json_object_set_new(source, "leaveRoutes", json_true()) == 0
-                        ? json_dumps(source, JSON_COMPACT | JSON_SORT_KEYS)
-                        : NULL;
-    json_decref(source);
-    if (changed == NULL) {
+    if (known.size == 0 || !mirror_origin_leave_routes(known, text)) {
         return request_fail(request, STATUS_MIRROR_PHASE, "%s has no source",
                             broker->group->name.text);
     }
-    buf_put_slice(text, slice_text(changed));
-    free(changed);
     operation->data = buf_slice(text);
     return text->size <= MIRROR_SOURCE_MAX
                ? STATUS_OK
