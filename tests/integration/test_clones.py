@@ -7,7 +7,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from cluster import wait_for
+from cluster import Cluster, wait_for
 from tier import long_only
 from written_cluster import WrittenCluster
 
@@ -147,6 +147,16 @@ class Clones(unittest.TestCase):
         self.assertEqual(self.count("after"), 3)
         for node in cluster.founders:
             self.assertNotIn("another address", cluster.log(node))
+
+
+class NewNode(unittest.TestCase):
+    def test_one_without_groups_may_not_list_others_before_it_has_joined(self):
+        cluster = Cluster(settings={"groups": ""})
+        self.addCleanup(shutil.rmtree, cluster.directory)
+        done = subprocess.run(cluster.node_arguments(1), capture_output=True, text=True,
+                              timeout=60, check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("until then lists only itself", done.stderr)
 
 
 if __name__ == "__main__":

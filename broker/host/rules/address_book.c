@@ -23,6 +23,8 @@ unsigned address_book_find_unlisted(const struct address_book *book,
     for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
         const struct member_settings *listed = settings_node(settings, id);
         if (stored->nodes[id].state != NODE_ACTIVE && id != settings->node_id) {
+            moved += listed != NULL && book->nodes[id].configured.port != 0 &&
+                     !host_equals(listed->raft_host, book->nodes[id].configured);
             continue;
         }
         if (listed == NULL) {

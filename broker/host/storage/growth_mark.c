@@ -56,7 +56,8 @@ static void find_places(const struct settings *settings, struct places *places)
 /* With other nodes in its file, it learns from them about all but a group that has grown. */
 static bool has_grown(const struct settings *settings, const struct topology *topology)
 {
-    bool grown = settings->node_count == 1 && topology_has_others(topology, settings->node_id);
+    bool grown = (settings->node_count == 1 || settings->listed_count == 0) &&
+                 topology_has_others(topology, settings->node_id);
     for (size_t i = 0; i < settings->group_count; i++) {
         const struct topology_group *group =
             topology_group_named(topology, name_slice(&settings->groups[i].name));

@@ -226,12 +226,18 @@ static bool clone_has_given_up(void)
     return given_up;
 }
 
-/* A clone whose `nodes` has new addresses for all members must not dial the cluster at all. Any
- * other is turned away while its original runs. Then neither takes the original's place. */
+static bool clone_has_ended(void)
+{
+    return !sim_clone_up();
+}
+
+/* A clone whose `nodes` has new addresses for all members must not dial the cluster at all, and
+ * one that lacks a member must not start. Any other is turned away while its original runs. Then
+ * neither takes the original's place. */
 static void clone_node(void)
 {
     enum sim_clone_edit edit = (enum sim_clone_edit)sim_draw(SIM_FAULT, SIM_CLONE_EDITS);
-    bool is_apart = edit == SIM_CLONE_ALL_ADDRESSES && story.last_id == story.founders;
+    bool is_apart = edit == SIM_CLONE_ALL_ADDRESSES;
     story.cloned = story_any_of(&story.members);
     sim_trace(sim_node_host(story.cloned - 1)->name, "is cloned", edit, is_apart);
     story_power(story.cloned, false);
@@ -248,6 +254,9 @@ static void clone_node(void)
     for (uint64_t steps = sim_between(SIM_FAULT, 10, 80); steps > 0; steps--) {
         story_pass(100 * SIM_MS);
         (void)clone_has_given_up();
+    }
+    if (is_apart && story.last_id != story.founders) {
+        story_await(clone_has_ended, "the clone to refuse its `nodes`");
     }
     story_power(story.cloned, true);
     settle();

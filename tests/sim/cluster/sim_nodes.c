@@ -525,9 +525,14 @@ void sim_clone_power(bool on)
     struct node *clone = &cluster.clone;
     if (on) {
         sim_process_start(clone->host, node_main, clone, on_node_death, clone);
-    } else {
+    } else if (sim_clone_up()) {
         sim_process_kill(clone->host->process, SIM_KILL);
     }
+}
+
+bool sim_clone_up(void)
+{
+    return cluster.clone.host->process != NULL;
 }
 
 bool sim_clone_view(size_t group, struct replica_view *view)

@@ -49,6 +49,7 @@ enum sim_clone_edit {
  * one clone at a time, and it does not restart by itself. */
 void sim_clone_make(size_t node, enum sim_clone_edit edit);
 void sim_clone_power(bool on);
+bool sim_clone_up(void);
 /* As sim_node_view(). */
 struct replica_view;
 bool sim_clone_view(size_t group, struct replica_view *view);

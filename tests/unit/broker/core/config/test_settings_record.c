@@ -68,7 +68,11 @@ static void a_node_without_groups_founds_nothing(void **state)
     settings_close(&settings);
     assert_int_not_equal(LOAD(&settings, "groups=", "metadataPortOffset=0"), STATUS_OK);
     assert_int_not_equal(LOAD(&settings, "groups=", "featureLevelMax=2"), STATUS_OK);
-    assert_int_not_equal(LOAD(&settings, "groups=", "nodes=1@a:10:20;2@b:10:20"), STATUS_OK);
+    // Whether it may list others depends on whether it has joined, which only its data shows.
+    assert_int_equal(LOAD(&settings, "groups=", "nodes=1@a:10:20;2@b:10:20"), STATUS_OK);
+    founders = settings_founders(&settings);
+    assert_int_equal(node_set_count(&founders), 0);
+    settings_close(&settings);
 }
 
 static void released_configurations_that_leave_no_room_have_no_record(void **state)
