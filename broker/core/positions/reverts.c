@@ -136,5 +136,8 @@ enum status process_accept_revert(struct broker *broker, struct request *request
                             "its consumers; restart them");
     }
     enum status status = propose_fork(broker, request->to);
+    if (status == STATUS_REHEARSED && broker->stored_unforked) {
+        request_add_text(request, FIELD_TOO_LATE, slice_text("true"));
+    }
     return status == STATUS_OK ? STATUS_PENDING : status;
 }
