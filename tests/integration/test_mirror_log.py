@@ -206,7 +206,8 @@ class MirrorLog(unittest.TestCase):
         self.wait_routed()
         self.assertEqual(self.engine.put("T", 0, 106, [], expect=1).fields["status"], MIRROR_PHASE)
         self.engine.id = None
-        for group, offset in (("G", "103"), ("Ahead", "106")):
+        # G has popped up to 103. A consumer that pulls begins with what is not acknowledged.
+        for group, offset in (("G", "101"), ("Ahead", "106")):
             self.assertEqual(self.engine.ask("QUERY_CONSUMER_OFFSET", {
                 "topic": "T", "queueId": 0, "consumerGroup": group}).fields["offset"], offset)
         sent = self.engine.ask(310, send_fields("T", 0, {"UNIQ_KEY": "own"}), b"own").fields
