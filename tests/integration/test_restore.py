@@ -65,7 +65,7 @@ class Restore(unittest.TestCase):
         for node in cluster.nodes:
             cluster.start(node)
         cluster.wait_leader(HEALTHY)
-        recover, rebalance = page_commands()
+        recover, _, rebalance = page_commands()  # The second is for a single replica.
         wait_for("the restored replica to register", lambda: cluster.address(1, RESTORED) in
                  cluster.cli("cluster", "status", "-b", RESTORED, expect=None))
         cluster.cli(*recover.split())

@@ -125,7 +125,7 @@ class Steward(unittest.TestCase):
         with cluster.connect("broker-a") as connection:
             self.assertEqual(json.loads(connection.invoke(TOPOLOGY).body)["revision"], 5)
         wait_for("the deletions", lambda: sorted(os.listdir(self.path()))
-                 == ["broker-a", "lock", "topology.json"])
+                 == ["broker-a", "lock", "raftmq.addresses", "topology.json"])
         self.publish(6, group("broker-a", 0, left=[1]))
         self.assertFalse(os.path.exists(self.path("broker-a")))
         self.assertEqual(len(os.listdir(self.path("raftmq.quarantine"))), 1, "the only copy")
