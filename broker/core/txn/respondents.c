@@ -11,6 +11,8 @@
 /* Beyond these limits a rollback does not count, so the transaction is checked again. */
 enum { POLLS_MAX = 8192, DENIERS_MAX = 64 };
 
+enum { CAUTIOUS_GRACE_MS = 60000 }; /* Just below the default of transactionRollbackGrace. */
+
 enum poll_state {
     POLL_TO_PASS_ON, /* The next producer is yet to be asked. */
     POLL_ASKED,      /* Nothing is left to do until a producer answers. */
@@ -304,7 +306,8 @@ static uint64_t grace_ms_of(const struct broker *broker)
 
 /* A producer that was connected here before the half message came is not its restarted sender. It
  * may be another service whose sends all go to other broker groups. Of an earlier leader's half
- * message it may be the sender itself. Without a grace, the operator wants no second opinion. */
+ * message it may be the sender itself. An operator who has shortened the grace wants quick
+ * rollbacks, also from an instance that only checks. */
 static bool is_bystander(const struct inquiry *inquiry, const struct membership *member,
                          const struct transaction *transaction)
 {
@@ -319,7 +322,7 @@ static bool is_bystander(const struct inquiry *inquiry, const struct membership 
         }
     }
     uint64_t member_for_ms = clock_monotonic_ms(broker->ports->clock) - joined_ms;
-    return grace_ms_of(broker) > 0 &&
+    return grace_ms_of(broker) >= CAUTIOUS_GRACE_MS &&
            transaction->stored_ms >= broker->txn->respondents.led_since_ms &&
            transaction->stored_ms + member_for_ms > broker_now_ms(broker);
 }

@@ -282,6 +282,17 @@ static void a_bystander_that_has_sent_nothing_cannot_roll_back(void **state)
     assert_int_equal(find(&failed)->state, TRANSACTION_ROLLED_BACK);
 }
 
+static void with_a_short_grace_an_instance_that_only_checks_rolls_back(void **state)
+{
+    (void)state;
+    harness_configure(harness, "transactionRollbackGrace=5000");
+    start(ROLLBACK);
+    run(5000);
+    const struct half half = orphan();
+    run(MINUTE_MS);
+    assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
+}
+
 static void a_producer_of_other_topics_may_commit(void **state)
 {
     (void)state;
@@ -488,6 +499,7 @@ int main(void)
         TEST(a_producer_that_restarts_late_still_commits),
         TEST(what_only_producers_of_other_topics_deny_is_left_to_an_operator),
         TEST(a_bystander_that_has_sent_nothing_cannot_roll_back),
+        TEST(with_a_short_grace_an_instance_that_only_checks_rolls_back),
         TEST(a_producer_of_other_topics_may_commit),
         TEST(after_a_failover_a_denial_passes_the_check_on),
         TEST(a_rollback_counts_once_every_producer_has_said_so),
