@@ -285,7 +285,7 @@ static void a_bystander_that_has_sent_nothing_cannot_roll_back(void **state)
 static void with_a_short_grace_an_instance_that_only_checks_rolls_back(void **state)
 {
     (void)state;
-    harness_configure(harness, "transactionRollbackGrace=5000");
+    harness_leader(harness)->settings.transaction_rollback_grace_ms = 5000;
     start(ROLLBACK);
     run(5000);
     const struct half half = orphan();
