@@ -155,8 +155,7 @@ enum status process_end_transaction(struct broker *broker, struct request *reque
         return STATUS_OK;
     }
     const struct transaction *denied = is_denial(&end) ? find_open(broker, &end) : NULL;
-    if (denied != NULL && denied->topic != NULL &&
-        !respondents_take_denial(broker, request->channel, denied)) {
+    if (denied != NULL && !respondents_take_denial(broker, request->channel, denied)) {
         return STATUS_OK;
     }
     if (is_denial(&end) && machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {

@@ -33,7 +33,7 @@ struct inquiry {
     const struct broker *broker;
     const struct client_group *producers; /* NULL if none is connected. */
     struct slice group;
-    struct slice topic;
+    struct slice topic;           /* Empty: it is deleted, so nothing tells the producers apart. */
     const struct poll *poll;      /* Its deniers are left out; or NULL. */
     const struct channel *sender; /* Or NULL. */
 };
@@ -141,6 +141,9 @@ static const struct channel *client_of(const struct inquiry *inquiry,
 
 static enum rank rank_of_channel(const struct inquiry *inquiry, const struct channel *channel)
 {
+    if (inquiry->topic.size == 0) {
+        return RANK_UNKNOWN;
+    }
     return half_senders_rank(&inquiry->broker->txn->senders, channel, inquiry->group,
                              inquiry->topic);
 }
@@ -157,7 +160,8 @@ static enum rank rank_of(const struct inquiry *inquiry, const struct membership 
 /* Anyone may join a producer group, but a check shows the message and invites a decision. */
 static bool may_decide(const struct inquiry *inquiry, const struct membership *member)
 {
-    return access_allows_topic(inquiry->broker, &member->channel->principal,
+    return inquiry->topic.size == 0 ||
+           access_allows_topic(inquiry->broker, &member->channel->principal,
                                REQUEST_END_TRANSACTION, ACL_PUB, inquiry->topic);
 }
 
@@ -322,7 +326,7 @@ static bool is_bystander(const struct inquiry *inquiry, const struct membership 
         }
     }
     uint64_t member_for_ms = clock_monotonic_ms(broker->ports->clock) - joined_ms;
-    return grace_ms_of(broker) >= CAUTIOUS_GRACE_MS &&
+    return inquiry->topic.size > 0 && grace_ms_of(broker) >= CAUTIOUS_GRACE_MS &&
            transaction->stored_ms >= broker->txn->respondents.led_since_ms &&
            transaction->stored_ms + member_for_ms > broker_now_ms(broker);
 }
@@ -375,8 +379,10 @@ static bool is_too_soon(const struct broker *broker, const struct transaction *t
 bool respondents_take_denial(struct broker *broker, const struct channel *speaker,
                              const struct transaction *transaction)
 {
-    ASSERT(broker_leads(broker) && transaction->topic != NULL);
-    struct inquiry inquiry = inquiry_of(broker, transaction, name_slice(&transaction->topic->name));
+    ASSERT(broker_leads(broker));
+    struct slice topic =
+        transaction->topic == NULL ? slice_text("") : name_slice(&transaction->topic->name);
+    struct inquiry inquiry = inquiry_of(broker, transaction, topic);
     inquiry.poll = poll_find(broker, transaction->position);
     const struct census census = take_census(&inquiry, transaction, speaker);
     bool unanimous =

@@ -293,6 +293,22 @@ static void with_a_short_grace_an_instance_that_only_checks_rolls_back(void **st
     assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
 }
 
+static void the_deletion_of_its_topic_lets_no_single_rollback_count(void **state)
+{
+    (void)state;
+    const struct producer *orders = start_sender_of("O", ROLLBACK);
+    struct producer *payments = start_sender_of("T", UNKNOWN);
+    const struct half half = orphan();
+    harness_send(orders->pipe, 215, 3, COMMAND_FLAG_ONEWAY, NO_BODY, "topic", "T", NULL);
+    harness_commit(harness);
+    assert_null(find(&half)->topic);
+    end(orders, &half, ROLLBACK, "true");
+    assert_int_equal(find(&half)->notes.provisional_ms, 0);
+    payments->answer = ROLLBACK;
+    run(2 * MINUTE_MS);
+    assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
+}
+
 static void a_producer_of_other_topics_may_commit(void **state)
 {
     (void)state;
@@ -500,6 +516,7 @@ int main(void)
         TEST(what_only_producers_of_other_topics_deny_is_left_to_an_operator),
         TEST(a_bystander_that_has_sent_nothing_cannot_roll_back),
         TEST(with_a_short_grace_an_instance_that_only_checks_rolls_back),
+        TEST(the_deletion_of_its_topic_lets_no_single_rollback_count),
         TEST(a_producer_of_other_topics_may_commit),
         TEST(after_a_failover_a_denial_passes_the_check_on),
         TEST(a_rollback_counts_once_every_producer_has_said_so),
