@@ -89,8 +89,10 @@ static bool was_given(const struct broker *broker, const struct request *request
         return request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET &&
                has_just_restarted(broker) && has_offset;
     }
-    // A position that the group has not stored may be from a deleted topic or another cluster.
-    if (!has_offset || joined->message_model != MODEL_CLUSTERING) {
+    if (joined->message_model != MODEL_CLUSTERING) { // Its file may be from another cluster.
+        return false;
+    }
+    if (!has_offset) { // Its position may be from a deleted topic.
         return joined->consume_type == CONSUME_PASSIVELY && has_just_restarted(broker) &&
                position_watch_id(broker, at->topic) == 0;
     }
