@@ -46,14 +46,22 @@ class Clones(unittest.TestCase):
         """The broker groups that have a message with that key."""
         return len({row["broker"] for row in self.cluster.json("message", "query", "T", key) or []})
 
-    def clone(self, node, *moved):
-        """Copy a node's disk and files, with new addresses for the nodes in `moved`."""
+    def clone(self, nodes, moved):
+        """Copy the nodes at one moment, with new addresses for the nodes in `moved`. A later copy
+        could hold entries of a term that the earlier ones go on to use for others."""
         cluster = self.cluster
-        cluster.stop(node)
-        shutil.copytree(Path(cluster.directory, f"node-{node}"),
-                        Path(cluster.directory, f"node-{node + CLONE}"))
-        cluster.start(node)
+        for node in nodes:
+            cluster.stop(node)
+        for node in nodes:
+            shutil.copytree(Path(cluster.directory, f"node-{node}"),
+                            Path(cluster.directory, f"node-{node + CLONE}"))
+            self.copy_files(node, moved)
+        for node in nodes:
+            cluster.start(node)
         cluster.wait_well()
+
+    def copy_files(self, node, moved):
+        cluster = self.cluster
         files = shutil.copytree(cluster.files / cluster.host(node),
                                 cluster.files / cluster.host(node + CLONE))
         for path in files.glob("*.conf"):
@@ -65,8 +73,7 @@ class Clones(unittest.TestCase):
 
     def test_a_staging_copy_never_dials_production(self):
         cluster = self.cluster
-        for node in cluster.founders:
-            self.clone(node, *cluster.founders)
+        self.clone(cluster.founders, cluster.founders)
         self.send("production")
         cluster.stop(1)  # Its place is free, as if it had moved.
         for node in cluster.founders:
@@ -101,8 +108,7 @@ class Clones(unittest.TestCase):
             "node", "decommission", 3, "--dry-run", expect=None))
         cluster.cli("node", "decommission", 3, "--yes", "--grace", 0)
         cluster.stop(3)
-        for node in members:
-            self.clone(node, 1, 2, 3, 4)
+        self.clone(members, (1, 2, 3, 4))
         self.send("production")
         for node in members:
             cluster.stop(node)
@@ -129,7 +135,7 @@ class Clones(unittest.TestCase):
 
     def test_a_second_node_with_the_same_id_does_not_displace_the_first(self):
         cluster = self.cluster
-        self.clone(3, 3)
+        self.clone([3], [3])
         self.send("production")
         cluster.start(3 + CLONE)
         wait_for("the copy to give up all four groups",
