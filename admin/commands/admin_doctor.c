@@ -4,6 +4,8 @@
 #include "admin/cluster/record_obstacles.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/cluster/route_health.h"
+#include "admin/findings/application.h"
+#include "admin/findings/finding.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/remoting/codes.h"
@@ -230,7 +232,13 @@ static bool examine(struct doctor *doctor, json_t *groups)
     findings_compare(doctor->findings, "version", doctor->versions, "Finish the rolling upgrade.");
     findings_compare(doctor->findings, "settings", doctor->settings,
                      "Use the same value on all nodes, or behavior changes when the leader does.");
-    return report(cli, doctor->findings);
+    bool problem = false;
+    for (size_t i = 0; i < json_array_size(doctor->findings); i++) {
+        problem |= json_object_get(json_array_get(doctor->findings, i), "remedy") != NULL;
+    }
+    application_findings(cli, groups, doctor->findings);
+    findings_conclude(doctor->findings);
+    return report(cli, doctor->findings) && problem;
 }
 
 static enum cli_exit run_doctor(struct cli *cli, const void *options, char **arguments)

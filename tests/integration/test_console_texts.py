@@ -69,7 +69,7 @@ class Texts(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.pages = {path.name: texts_of(path.read_text())
-                     for path in CONSOLE.glob("*.js") if path.name != DICTIONARY}
+                     for path in CONSOLE.glob("*.js") if not path.name.startswith("zh")}
         menu = re.findall(r"</svg>([^<]+)", (CONSOLE / "index.html").read_text())
         cls.used = set(menu).union(*(tagged for tagged, _ in cls.pages.values()))
 

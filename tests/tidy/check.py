@@ -105,7 +105,7 @@ LEVELS = {
                      "consume", "manage mirror"],
     "raft-glue/": ["disk", "log", "state", "wire", "replica", "net"],
     "client/": ["include", "runtime", "message net", "producer consumer pop"],
-    "admin/": ["format", "cluster", "agent bench migrate", "commands"],
+    "admin/": ["format", "cluster", "findings", "agent bench migrate", "commands"],
 }
 # Here one header of the parent declares the functions of many sub-folders, so includes prove
 # little: a sub-folder may also call only itself and lower levels, and never the parent's files.

@@ -14,3 +14,4 @@ raftmq_unit_test(admin/cluster/dead_letters LINK raftmq_admin SOURCES ${ANSWER_S
 raftmq_unit_test(admin/cluster/findings LINK raftmq_admin)
 raftmq_unit_test(admin/agent/conduct LINK raftmq_admin)
 raftmq_unit_test(admin/agent/replicas LINK raftmq_admin)
+raftmq_unit_test(admin/findings/finding LINK raftmq_admin)
