@@ -46,3 +46,8 @@ uint64_t epoch_after(uint64_t known, uint64_t wall_ms)
 {
     return seconds_of(wall_ms) > known ? seconds_of(wall_ms) : known + 1;
 }
+
+uint64_t epoch_of_recovery(uint64_t known, uint64_t wall_ms)
+{
+    return epoch_after(known, wall_ms + 1000);
+}

@@ -32,5 +32,8 @@ uint64_t epoch_first_term(uint64_t epoch);
 uint64_t epoch_wall_ms(uint64_t epoch);
 /* An epoch above `known`. The time orders recoveries that know nothing of each other. */
 uint64_t epoch_after(uint64_t known, uint64_t wall_ms);
+/* The same, and above every birth until now. The replica that an operator recovers may have
+ * stopped before its group got an id, and must outrank that id although it has never seen it. */
+uint64_t epoch_of_recovery(uint64_t known, uint64_t wall_ms);
 
 #endif

@@ -182,7 +182,7 @@ static uint64_t next_epoch(const struct group_data *data)
 {
     uint64_t own = epoch_of(directory_owner_read(data->settings, &data->group->name).term);
     uint64_t recorded = lineage_since(data->recorded);
-    return epoch_after(own > recorded ? own : recorded, clock_wall_ms(clock_system()));
+    return epoch_of_recovery(own > recorded ? own : recorded, clock_wall_ms(clock_system()));
 }
 
 enum status group_data_recover_alone(struct group_data *data)

@@ -571,6 +571,18 @@ static void terms_compare_only_within_a_lineage(void **state)
     route_table_free(table);
 }
 
+static void a_recovery_outranks_a_birth_in_the_same_second(void **state)
+{
+    (void)state;
+    const uint64_t born = 1700000000000;
+    uint64_t recovered = epoch_first_term(epoch_of_recovery(0, born + 500));
+    struct route_table *table = route_table_new();
+    assert_int_equal(register_lineage(table, "h:3", 0, born + 1000, recovered), STATUS_OK);
+    assert_int_equal(register_lineage(table, "h:1", 0, born, 3), STATUS_STALE);
+    assert_master(table, "a", "h:3");
+    route_table_free(table);
+}
+
 static void register_follower(struct route_table *table, const char *broker, const char *address,
                               int64_t id, bool cut_off, uint64_t now_ms)
 {
@@ -639,6 +651,7 @@ int main(void)
         cmocka_unit_test(a_wiped_permission_holds_until_a_changed_registration),
         cmocka_unit_test(topics_are_deleted_by_cluster_or_everywhere),
         cmocka_unit_test(terms_compare_only_within_a_lineage),
+        cmocka_unit_test(a_recovery_outranks_a_birth_in_the_same_second),
         cmocka_unit_test(lists_tell_units_and_system_names),
         cmocka_unit_test(what_is_too_much_or_malformed_is_refused_whole),
         cmocka_unit_test(queues_entered_by_hand_need_a_known_broker),
