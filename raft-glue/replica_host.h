@@ -216,7 +216,9 @@ struct replica_member_view {
     struct host client_host; /* Port 0: not known yet. */
     enum replica_member_role role;
     bool connected;
-    bool draining; /* Wants no leadership. */
+    const char *link_trouble; /* link_trouble_word(), or NULL. */
+    bool resyncing;           /* From this replica. */
+    bool draining;            /* Wants no leadership. */
     bool short_of_space;
     uint64_t match_index;    /* Leader only. */
     uint64_t match_position; /* Of that entry in our log; 0 if it is not there. */

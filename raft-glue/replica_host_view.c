@@ -46,6 +46,8 @@ static void view_member(const struct replica_host *host, const struct replica_kn
         member->feature_level = replica_peers_feature_level(host->peers, id);
         member->draining = replica_peers_draining(host->peers, id);
         member->connected = replica_peers_connected(host->peers, id);
+        member->link_trouble = link_trouble_word(replica_peers_trouble(host->peers, id));
+        member->resyncing = replica_peers_resyncing(host->peers, id);
         view_report(host, member);
     }
     if (replica_address_parse(known->server.address, &member->raft_host) != STATUS_OK) {

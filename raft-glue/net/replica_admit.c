@@ -11,6 +11,7 @@
 enum {
     ROUND_MS = 100,         /* Between two rounds of questions. */
     COMPLAIN_ROUNDS = 50,   /* After so many, say who is missing; and again. */
+    USUAL_ROUNDS = 10,      /* A start that nothing hinders takes fewer. */
     EXCHANGE_MAX = 64,      /* Connections at once, both ways. */
     EXCHANGE_ROUNDS = 20,   /* An exchange that lasts longer is given up. */
     EXCHANGE_BUFFER = 2048, /* A hello or an answer. */
@@ -29,6 +30,7 @@ struct admit {
     struct list exchanges;
     size_t exchange_count;
     struct host advertised[ADMISSION_PEERS_MAX]; /* In the peers' own hellos; port 0: none. */
+    struct link_attempts attempts[ADMISSION_PEERS_MAX];
     unsigned rounds;
     unsigned complained;
     uint64_t rejecter; /* A member whose last response showed that our configurations differ. */
@@ -70,6 +72,18 @@ static void finish(struct exchange *exchange)
         dial_cancel(&exchange->dial);
         uv_close((uv_handle_t *)&exchange->stream.tcp, on_exchange_closed);
     }
+}
+
+/* Ends an exchange, and remembers how it went if this side was asking. */
+static void conclude(struct exchange *exchange, enum link_trouble outcome)
+{
+    struct admit *admit = exchange->admit;
+    for (size_t i = 0; !exchange->closing && i < admit->admission->peer_count; i++) {
+        if (admit->admission->peers[i].server.id == exchange->asked) {
+            link_attempts_note(&admit->attempts[i], outcome);
+        }
+    }
+    finish(exchange);
 }
 
 static struct exchange *new_exchange(struct admit *admit, uint64_t asked)
@@ -249,7 +263,7 @@ static void take(struct exchange *exchange)
             note_rejection(exchange->admit, exchange->asked, probe.answer);
             admission_answer(exchange->admit->admission, exchange->asked, &probe);
             decide(exchange->admit);
-            finish(exchange);
+            conclude(exchange, link_trouble_of_answer(probe.answer));
         }
     }
     if (status != STATUS_OK && status != STATUS_PENDING) {
@@ -270,7 +284,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf)
     (void)buf;
     struct exchange *exchange = stream->data;
     if (size < 0) {
-        finish(exchange);
+        conclude(exchange, LINK_TROUBLE_HANDSHAKE);
     } else if (size > 0 && !exchange->closing) {
         exchange->in_size += (size_t)size;
         take(exchange);
@@ -299,7 +313,7 @@ static void on_said(uv_write_t *write, int status)
 {
     struct exchange *exchange = write->data;
     if (status != 0) {
-        finish(exchange);
+        conclude(exchange, LINK_TROUBLE_HANDSHAKE);
     }
 }
 
@@ -309,7 +323,7 @@ static void on_connected(uv_connect_t *connect, int status)
     struct admit *admit = exchange->admit;
     const struct replica_admit_options *options = admit->options;
     if (status != 0 || exchange->closing) {
-        finish(exchange);
+        conclude(exchange, LINK_TROUBLE_UNREACHABLE);
         return;
     }
     struct hello hello = {
@@ -345,7 +359,7 @@ static void ask(struct admit *admit, const struct admission_peer *peer, struct h
     exchange->at = host;
     if (dial_start(&exchange->dial, &exchange->connect, &exchange->stream.tcp, host,
                    admit->options->log, on_connected) != 0) {
-        finish(exchange);
+        conclude(exchange, LINK_TROUBLE_UNREACHABLE);
     }
 }
 
@@ -370,6 +384,19 @@ static void complain(struct admit *admit)
     }
 }
 
+static void tell_contacts(const struct admit *admit)
+{
+    const struct replica_admit_options *options = admit->options;
+    struct admit_contact contacts[ADMISSION_PEERS_MAX];
+    for (size_t i = 0; i < admit->admission->peer_count; i++) {
+        contacts[i] = (struct admit_contact){admit->admission->peers[i].server.id,
+                                             admit->attempts[i].lasting};
+    }
+    if (options->on_waiting != NULL && admit->rounds > USUAL_ROUNDS) {
+        options->on_waiting(options->context, contacts, admit->admission->peer_count);
+    }
+}
+
 static void on_round(uv_timer_t *timer)
 {
     struct admit *admit = timer->data;
@@ -378,7 +405,7 @@ static void on_round(uv_timer_t *timer)
     {
         struct exchange *exchange = CONTAINER_OF(node, struct exchange, queue);
         if (admit->rounds > exchange->born + EXCHANGE_ROUNDS) {
-            finish(exchange);
+            conclude(exchange, LINK_TROUBLE_UNREACHABLE);
         }
     }
     decide(admit);
@@ -386,6 +413,7 @@ static void on_round(uv_timer_t *timer)
         return;
     }
     complain(admit);
+    tell_contacts(admit);
     for (size_t i = 0; i < admit->admission->peer_count; i++) {
         ask(admit, &admit->admission->peers[i], admit->advertised[i]);
     }

@@ -6,8 +6,14 @@
 #define RAFT_GLUE_NET_REPLICA_ADMIT_H
 
 #include "common/base/log.h"
+#include "raft-glue/net/link_trouble.h"
 #include "raft-glue/replica/replica_admission.h"
 #include "raft-glue/replica_host.h"
+
+struct admit_contact {
+    uint64_t id;
+    enum link_trouble trouble;
+};
 
 struct replica_admit_options {
     uv_loop_t *loop; /* Run until it is decided; other handles on it are served meanwhile. */
@@ -28,6 +34,9 @@ struct replica_admit_options {
     bool set_aside; /* There was data here: we begin no group, and tell nobody that we are blank. */
     uint32_t listen_ms;   /* For calls from an earlier life, before a group is founded. */
     const bool *canceled; /* Looked at after each event. */
+    /* Called several times a second once the wait is longer than a usual start. May be NULL. */
+    void (*on_waiting)(void *context, const struct admit_contact *contacts, size_t count);
+    void *context;
 };
 
 /* Blocks. The decision is never WAIT; *admission is what it rests on.

@@ -105,6 +105,13 @@ void link_lost(struct link *link)
     }
 }
 
+/* An attempt to connect has failed, or an open link has ended. */
+static void link_failed(struct link *link, enum link_trouble trouble)
+{
+    link_attempts_note(&link->attempts, link->state == LINK_OPEN ? LINK_TROUBLE_NONE : trouble);
+    link_lost(link);
+}
+
 void link_renew(struct link *link)
 {
     disconnect(link);
@@ -131,7 +138,7 @@ static void on_refusal(struct link *link, enum hello_answer answer)
                   link->member.id, hello_answer_text(answer));
     }
     link->refusal = (int)answer;
-    link_lost(link);
+    link_failed(link, link_trouble_of_answer(answer));
 }
 
 static void on_answer(struct link *link, const struct link_connection *connection)
@@ -148,6 +155,7 @@ static void on_answer(struct link *link, const struct link_connection *connectio
         return;
     }
     link->refusal = HELLO_WELCOME;
+    link->attempts = (struct link_attempts){0};
     link->backoff_ms = BACKOFF_MIN_MS;
     link->state = LINK_OPEN;
     if (!host_equals(link->member.raft_host, link->dialed)) {
@@ -180,7 +188,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf)
     }
     connection->answer_size += size > 0 ? (size_t)size : 0;
     if (size < 0 || connection->answer_size > HELLO_ANSWER_SIZE) {
-        link_lost(link);
+        link_failed(link, LINK_TROUBLE_HANDSHAKE);
         return;
     }
     if (connection->answer_size == HELLO_ANSWER_SIZE) {
@@ -192,7 +200,7 @@ static void on_hello_written(uv_write_t *write, int status)
 {
     struct link_connection *connection = write->data;
     if (status != 0 && connection->link != NULL) {
-        link_lost(connection->link);
+        link_failed(connection->link, LINK_TROUBLE_HANDSHAKE);
     }
 }
 
@@ -204,7 +212,7 @@ static void on_connected(uv_connect_t *connect, int status)
         return;
     }
     if (status != 0) {
-        link_lost(link);
+        link_failed(link, LINK_TROUBLE_UNREACHABLE);
         return;
     }
     struct replica_peers *peers = link->peers;
@@ -244,7 +252,7 @@ static void on_timer(uv_timer_t *timer)
 {
     struct link *link = timer->data;
     if (link->state != LINK_DOWN) {
-        link_lost(link); // Connecting or greeting took too long.
+        link_failed(link, LINK_TROUBLE_UNREACHABLE); // Connecting or greeting took too long.
         return;
     }
     struct replica_peers *peers = link->peers;
@@ -264,6 +272,6 @@ static void on_timer(uv_timer_t *timer)
     uv_timer_start(&link->timer, on_timer, CONNECT_TIMEOUT_MS, 0);
     if (dial_start(&connection->dial, &connection->connect, &connection->stream.tcp, link->dialed,
                    peers->options.log, on_connected) != 0) {
-        link_lost(link);
+        link_failed(link, LINK_TROUBLE_UNREACHABLE);
     }
 }

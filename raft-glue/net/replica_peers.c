@@ -318,6 +318,24 @@ bool replica_peers_connected(const struct replica_peers *peers, uint64_t id)
     return link != NULL && link->state == LINK_OPEN;
 }
 
+enum link_trouble replica_peers_trouble(const struct replica_peers *peers, uint64_t id)
+{
+    const struct link *link = peers_link_to(peers, id);
+    return link == NULL ? LINK_TROUBLE_NONE : link->attempts.lasting;
+}
+
+bool replica_peers_resyncing(const struct replica_peers *peers, uint64_t id)
+{
+    LIST_FOREACH(node, &peers->incoming)
+    {
+        const struct incoming *incoming = CONTAINER_OF(node, struct incoming, queue);
+        if (incoming->state == INCOMING_FETCH && incoming->from == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct incoming *peers_link_from(const struct replica_peers *peers, uint64_t id)
 {
     LIST_FOREACH(node, &peers->incoming)

@@ -10,6 +10,7 @@
 #define RAFT_GLUE_NET_REPLICA_PEERS_H
 
 #include "raft-glue/net/fetch_server.h"
+#include "raft-glue/net/link_trouble.h"
 #include "raft-glue/net/shared_links.h"
 #include "raft-glue/replica/replica.h"
 #include "raft-glue/replica_host.h"
@@ -102,6 +103,9 @@ void replica_peers_renew_from(struct replica_peers *peers, uint64_t id);
 
 /* Is our link to this member up? */
 bool replica_peers_connected(const struct replica_peers *peers, uint64_t id);
+enum link_trouble replica_peers_trouble(const struct replica_peers *peers, uint64_t id);
+/* Whether that server is copying this replica's data. */
+bool replica_peers_resyncing(const struct replica_peers *peers, uint64_t id);
 
 /* The feature level that a server advertised on its open link to us; 0 without such a link, since
  * the server may come back as another release. */

@@ -74,7 +74,8 @@ struct link {
     struct link_connection *connection;
     uv_timer_t timer; /* Backoff while down, limit while connecting. */
     uint32_t backoff_ms;
-    int refusal;         /* The last one that was logged, so that each is logged once. */
+    int refusal; /* The last one that was logged, so that each is logged once. */
+    struct link_attempts attempts;
     struct list pending; /* Messages behind a load, in order. */
     size_t pending_count;
     size_t writing_bytes;

@@ -1,0 +1,37 @@
+#include "raft-glue/net/link_trouble.h"
+
+void link_attempts_note(struct link_attempts *attempts, enum link_trouble outcome)
+{
+    attempts->lasting = outcome == attempts->last ? outcome : LINK_TROUBLE_NONE;
+    attempts->last = outcome;
+}
+
+enum link_trouble link_trouble_of_answer(enum hello_answer answer)
+{
+    switch (answer) {
+    case HELLO_OTHER_RECEIVER:
+        return LINK_TROUBLE_NODE_ID;
+    case HELLO_OTHER_CLUSTER:
+        return LINK_TROUBLE_CLUSTER;
+    case HELLO_OTHER_GROUP:
+        return LINK_TROUBLE_GROUPS;
+    case HELLO_OTHER_MEMBERS:
+        return LINK_TROUBLE_NODES;
+    default:
+        return LINK_TROUBLE_NONE;
+    }
+}
+
+const char *link_trouble_word(enum link_trouble trouble)
+{
+    static const char *const words[] = {
+        [LINK_TROUBLE_NONE] = "",
+        [LINK_TROUBLE_UNREACHABLE] = "unreachable",
+        [LINK_TROUBLE_HANDSHAKE] = "handshake",
+        [LINK_TROUBLE_NODE_ID] = "nodeId",
+        [LINK_TROUBLE_CLUSTER] = "brokerClusterName",
+        [LINK_TROUBLE_GROUPS] = "groups",
+        [LINK_TROUBLE_NODES] = "nodes",
+    };
+    return words[trouble];
+}
