@@ -310,6 +310,37 @@ void tls_free(struct tls *tls)
     free(tls);
 }
 
+static void renew_or_keep(struct tls *tls, uint64_t now_ms)
+{
+    char why[TLS_WHY_SIZE];
+    if (!renew(tls, now_ms, why)) {
+        log_error(tls->options.log, "TLS keeps the previous certificates", "%s", why);
+    }
+}
+
+static uint64_t expiry_of(const X509 *certificate)
+{
+    struct tm end;
+    time_t seconds = ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1 ? timegm(&end) : 0;
+    return seconds > 0 ? (uint64_t)seconds * 1000 : 1;
+}
+
+uint64_t tls_expiry_ms(struct tls *tls, uint64_t now_ms)
+{
+    if (tls == NULL || !is_set(tls->options.certificate_file)) {
+        return 0;
+    }
+    renew_or_keep(tls, now_ms);
+    STACK_OF(X509) *chain = NULL;
+    uint64_t first_ms = expiry_of(SSL_CTX_get0_certificate(tls->context));
+    SSL_CTX_get0_chain_certs(tls->context, &chain);
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        uint64_t ms = expiry_of(sk_X509_value(chain, i));
+        first_ms = ms < first_ms ? ms : first_ms;
+    }
+    return first_ms;
+}
+
 /* --- Sessions ----------------------------------------------------------------------------- */
 
 bool tls_may_begin(struct tls *tls, uint64_t now_ms)
@@ -353,10 +384,7 @@ void tls_session_move(struct tls_session *session, const struct tls *to)
 
 struct tls_session *tls_session_new(struct tls *tls, uint64_t now_ms)
 {
-    char why[TLS_WHY_SIZE];
-    if (!renew(tls, now_ms, why)) {
-        log_error(tls->options.log, "TLS keeps the previous certificates", "%s", why);
-    }
+    renew_or_keep(tls, now_ms);
     if (tls->http2) {
         SSL_CTX_set_alpn_select_cb(tls->context, select_http2, NULL);
     }

@@ -52,6 +52,10 @@ WARN_UNUSED enum status tls_new(const struct tls_options *options, struct tls **
 /* After its sessions. NULL is harmless. */
 void tls_free(struct tls *tls);
 
+/* When the first certificate of our chain expires, in milliseconds since the epoch; 0 without a
+ * certificate file, or for NULL. Reads changed files first, as a session at this time would. */
+uint64_t tls_expiry_ms(struct tls *tls, uint64_t now_ms);
+
 /* Make a client offer, or a server select, the ALPN protocol h2. */
 void tls_offer_http2(struct tls *tls);
 

@@ -29,6 +29,18 @@ enum status group_tls_open(struct group_tls *tls, const struct settings *setting
     return status;
 }
 
+void group_tls_tick(struct group_tls *tls, uint64_t loop_ms)
+{
+    enum { PERIOD_MS = 5000 };
+    if (loop_ms >= tls->expiry_due_ms) {
+        uint64_t server_ms = tls_expiry_ms(tls->accepted, loop_ms);
+        uint64_t client_ms = tls_expiry_ms(tls->made, loop_ms);
+        bool client_first = client_ms != 0 && (server_ms == 0 || client_ms < server_ms);
+        tls->expiry_ms = client_first ? client_ms : server_ms;
+        tls->expiry_due_ms = loop_ms + PERIOD_MS;
+    }
+}
+
 struct tls *group_tls_to_leader(const struct group_tls *tls)
 {
     return tls->disabled ? tls->node.client : group_tls_to_nameserver(tls);

@@ -11,6 +11,8 @@ struct group_tls {
     bool disabled;        /* `accepted` takes the cluster key only. */
     struct tls *made;     /* Of those that the node makes; NULL: they are not encrypted. */
     struct node_tls node;
+    uint64_t expiry_ms;     /* The earlier tls_expiry_ms() of `accepted` and `made`; 0: none. */
+    uint64_t expiry_due_ms; /* Loop time at which to look again. */
 };
 
 /* The contexts belong to `tls` until group_tls_close(), which also accepts a failed open.
@@ -18,6 +20,8 @@ struct group_tls {
 WARN_UNUSED enum status group_tls_open(struct group_tls *tls, const struct settings *settings,
                                        const struct log *log);
 void group_tls_close(struct group_tls *tls);
+/* Keeps expiry_ms current. */
+void group_tls_tick(struct group_tls *tls, uint64_t loop_ms);
 /* For connections to the leader, which like this node may be set to take no TLS; NULL: none. */
 struct tls *group_tls_to_leader(const struct group_tls *tls);
 struct tls *group_tls_to_nameserver(const struct group_tls *tls);
