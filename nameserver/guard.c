@@ -21,9 +21,25 @@ struct change {
     struct buf frame;
 };
 
+/* The address is the connection's, so that nobody can send `raftmq doctor` to a third host. */
+static void note_caller(struct connection *connection, const struct command *command)
+{
+    struct nameserver *nameserver = connection->nameserver;
+    struct host address = conn_peer(connection->conn);
+    int64_t port = 0;
+    if (command_i64(command, FIELD_CLIENT_PORT, false, &port) == STATUS_OK && port > 0 &&
+        port <= UINT16_MAX) {
+        address.port = (uint32_t)port;
+        callers_note(&nameserver->callers, address, clock_monotonic_ms(nameserver->options.clock));
+    }
+}
+
 static void respond(struct connection *connection, const struct command *command)
 {
     struct command response;
+    if (command->code == REQUEST_GET_BROKER_CLUSTER_INFO) {
+        note_caller(connection, command);
+    }
     nameserver_answer(connection->nameserver, command, conn_id(connection->conn), connection->view,
                       &response);
     if (!conn_out_affordable(connection->conn, response.body.size)) {

@@ -1,6 +1,7 @@
 #include "nameserver/monitor.h"
 
 #include "common/http/prometheus.h"
+#include "common/net/tls.h"
 #include "nameserver/nameserver_internal.h"
 
 enum { SAMPLE_MS = 500, STALLED_MS = 5000 };
@@ -11,6 +12,8 @@ static void sample(uv_timer_t *timer)
     monitor->brokers = route_table_broker_count(monitor->nameserver->routes);
     monitor->topics = route_table_topic_count(monitor->nameserver->routes);
     monitor->connections = monitor->nameserver->connection_count;
+    monitor->certificate_expiry_ms =
+        tls_expiry_ms(monitor->nameserver->tls, uv_now(monitor->nameserver->options.loop));
     monitor->sampled_ms = clock_monotonic_ms(clock_system());
 }
 
@@ -25,6 +28,10 @@ static void put_metrics(const struct nameserver_monitor *monitor, struct buf *ou
     prometheus_sample(&writer, monitor->topics);
     prometheus_family(&writer, "raftmq_nameserver_connections", "Open connections.");
     prometheus_sample(&writer, monitor->connections);
+    prometheus_family(
+        &writer, "raftmq_certificate_expiry_timestamp_seconds",
+        "When the first of the node's TLS certificates expires; 0 without a certificate file.");
+    prometheus_sample(&writer, monitor->certificate_expiry_ms / 1000);
     buf_close(&writer.labels);
 }
 

@@ -15,6 +15,7 @@ struct nameserver_monitor {
     _Atomic uint64_t brokers;
     _Atomic uint64_t topics;
     _Atomic uint64_t connections;
+    _Atomic uint64_t certificate_expiry_ms;
 };
 
 /* Errors: as http_server_start(). */

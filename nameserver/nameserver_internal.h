@@ -6,6 +6,7 @@
 #include "common/net/listener.h"
 #include "common/net/rpc.h"
 #include "common/remoting/audit.h"
+#include "nameserver/callers.h"
 #include "nameserver/kv_config.h"
 #include "nameserver/nameserver.h"
 #include "nameserver/route_table.h"
@@ -52,6 +53,7 @@ struct nameserver {
     uint64_t started_ms;
     struct route_table *routes;
     struct kv_config *kv;
+    struct callers callers;
     struct list connections; /* struct connection */
     size_t connection_count;
     struct buf body;    /* Of the answer being made. */

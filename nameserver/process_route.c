@@ -1,4 +1,5 @@
 /* Questions about routes, and what operators change in them. */
+#include "common/net/tls.h"
 #include "common/remoting/extension.h"
 #include "nameserver/nameserver_internal.h"
 
@@ -41,9 +42,24 @@ enum status nameserver_route(struct request *request)
     return STATUS_OK;
 }
 
+/* For `raftmq doctor`. */
+static void add_diagnosis(struct request *request)
+{
+    struct nameserver *nameserver = request->nameserver;
+    struct buf *texts = &nameserver->scratch;
+    uint64_t expiry_ms = tls_expiry_ms(nameserver->tls, uv_now(nameserver->options.loop));
+    buf_reserve(texts, (CALLERS_MAX + 1) * HOST_TEXT_SIZE);
+    callers_list(&nameserver->callers, request->now_ms, texts);
+    command_add(request->response, FIELD_CALLERS, buf_slice(texts));
+    command_add_i64(request->response, FIELD_EXPIRY, (int64_t)expiry_ms, texts);
+}
+
 enum status nameserver_cluster_info(struct request *request)
 {
     struct slice direct;
+    if (command_find(request->command, FIELD_CALLERS, &(struct slice){0})) {
+        add_diagnosis(request);
+    }
     bool as_registered = command_find(request->command, FIELD_DIRECT, &direct);
     enum route_view view = as_registered ? VIEW_DIRECT : request->view;
     if (command_find(request->command, FIELD_SERVING, &(struct slice){0})) {

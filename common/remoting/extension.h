@@ -95,6 +95,12 @@ enum { WITHDRAW_GRACE_MAX_S = 86400 };
 #define FIELD_WENT_BACK "raftmqWentBack"
 /* In the response to ACCEPT_REVERT: messages were stored between the restart and the first fork. */
 #define FIELD_TOO_LATE "tooLate"
+/* In a node's GET_BROKER_CLUSTER_INFO: its first client port. */
+#define FIELD_CLIENT_PORT "raftmqClientPort"
+/* In another GET_BROKER_CLUSTER_INFO: the response is to have this field with the addresses of
+ * those nodes, and FIELD_EXPIRY with the time at which the nameserver's certificate expires. */
+#define FIELD_CALLERS "raftmqCallers"
+#define FIELD_EXPIRY "raftmqCertificateExpiry"
 /* In a nameserver's response about routes: another may know better, for one of these reasons. */
 #define FIELD_DOUBT "raftmqDoubt"
 #define DOUBT_EMPTY "empty"

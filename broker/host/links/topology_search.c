@@ -5,6 +5,8 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
+#include <stdio.h>
+
 static void on_topology(void *context, const struct command *response)
 {
     struct topology_search *search = context;
@@ -77,7 +79,10 @@ void topology_search_step(struct topology_search *search)
     struct command request;
     const struct nameserver_list list = settings_nameservers(settings);
     struct host nameserver = list.hosts[search->nameserver_turn++ % list.count];
+    char port[12];
+    snprintf(port, sizeof port, "%u", settings->base.members[0].client_host.port);
     command_init_request(&request, REQUEST_GET_BROKER_CLUSTER_INFO, 0);
+    command_add(&request, FIELD_CLIENT_PORT, slice_text(port));
     search->waiting = true;
     peer_calls_ask(search->to_nameservers, nameserver, &request, on_cluster_info, search);
 }
