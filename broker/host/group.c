@@ -128,6 +128,7 @@ static void init_data(struct group_host *host)
         .loop = &host->loop,
         .log = &host->log,
         .tls = &host->tls.node,
+        .client_tls = &host->tls,
         .settings = host->settings,
         .group = host->group,
         .directory = host->directory,
@@ -289,6 +290,7 @@ void group_on_tick(uv_timer_t *timer)
     ticks_pace_heartbeats(host);
     replica_host_send_reports(host->replica);
     group_access_tick(host, now);
+    group_tls_tick(&host->tls, uv_now(&host->loop));
     group_look_at_disk(host, now);
     group_watch_faults(host, now);
     group_look_at_fitness(host, now);

@@ -50,6 +50,8 @@ struct group_sample {
     bool retention_blocked;
     bool retention_paused;
     bool name_taken;
+    bool drained;
+    uint64_t certificate_expiry_ms; /* Since the epoch; 0: there is no certificate file. */
 };
 
 /* Published about once a second. Read each table with series_next(). */

@@ -272,7 +272,8 @@ class Cluster:
         return wait_for(f"a leader of {group}", led, seconds)
 
     def listens(self, node, group):
-        with self.open(self.address(node, group)):
+        with self.open(self.address(node, group)) as connection:
+            connection.invoke(STATUS, expect=None)  # A replica that is not open listens too.
             return True
 
     def wait_first_start(self):

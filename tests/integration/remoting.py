@@ -95,6 +95,8 @@ class Connection:
             if frame.flag & RESPONSE and frame.opaque == opaque:
                 break
             self.unasked.append(frame)
+        if frame.code != 0 and frame.fields.get("fault") == "not open":
+            raise ConnectionError(frame.remark)
         if expect is not None and frame.code != expect:
             raise RemotingError(frame.code, frame.remark)
         return frame

@@ -9,6 +9,7 @@
 #include "broker/machine/contradictions.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
+#include "broker/machine/mirror.h"
 #include "broker/machine/relocation.h"
 #include "common/base/config.h"
 #include "common/remoting/json_text.h"
@@ -112,6 +113,8 @@ static void put_members(struct json_writer *json, const struct broker *broker,
         put_host(json, "raftAddr", member->raft_host);
         json_member_bool(json, "draining", member->draining);
         json_member_bool(json, "connected", member->connected);
+        json_member_text(json, "linkTrouble", slice_text(member->link_trouble));
+        json_member_bool(json, "resyncing", member->resyncing);
         json_member_int(json, "featureLevelSupported", member->feature_level);
         json_member_int(json, "matchIndex", (int64_t)member->match_index);
         json_member_int(json, "lastContactMsAgo", (int64_t)member->last_contact_ms_ago);
@@ -193,6 +196,7 @@ static void put_resources(struct json_writer *json, const struct group_host *hos
     json_member_int(json, "storeScrubPasses", (int64_t)host->scrub.passes);
     json_member_int(json, "storeScrubbedBytes", (int64_t)host->scrub.bytes);
     json_member_int(json, "rejectedConnections", (int64_t)host->clients.rejected);
+    json_member_int(json, "certificateExpiryTime", (int64_t)host->tls.expiry_ms);
     if (host->obstacle.kind != NULL) {
         json_member_text(json, "recordObstacle", slice_text(host->obstacle.kind));
         json_member_text(json, "recordObstacleText", slice_text(host->obstacle.text));
@@ -259,10 +263,14 @@ void group_describe(const struct broker *broker, const struct replica_host *repl
     put_node_addresses(&json, CONTAINER_OF(broker, struct group_host, broker)->view,
                        broker->self->id);
     put_gateway(&json, broker);
+    if (broker->group->external_host.port != 0) {
+        put_host(&json, "externalAddr", broker->group->external_host);
+    }
     put_members(&json, broker, &view);
     put_counters(&json, broker);
     put_rounds(&json, CONTAINER_OF(broker, struct group_host, broker));
     claimer_describe(broker, &json);
+    json_member_bool(&json, "mirrors", machine_mirror(broker->machine)->phase != MIRROR_NONE);
     json_member_int(&json, "clientConnections", (int64_t)connection_count);
     json_member_int(&json, "dataRequests", (int64_t)broker->traffic.data_requests);
     json_member_int(&json, "featureLevel", machine_feature_level(broker->machine));

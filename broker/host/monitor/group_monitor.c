@@ -122,6 +122,8 @@ static void publish_sample(struct group_host *host, uint64_t now)
         .disk_hangs = group_disk_hangs(host),
         .disk_slow = host->faults.disk.slow,
         .name_taken = group_name_holder(host) != NULL,
+        .drained = host->membership.drained,
+        .certificate_expiry_ms = host->tls.expiry_ms,
         .clock_skew = broker->timekeeper.skewed,
         .log_time_ahead_ms = timekeeper_log_lead_ms(broker),
         .retention_blocked = broker->retention.blocked,

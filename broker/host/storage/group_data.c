@@ -3,6 +3,7 @@
 #include "broker/host/storage/directory_owner.h"
 #include "broker/host/storage/group_data_internal.h"
 #include "broker/host/storage/group_removal.h"
+#include "broker/host/storage/start_notice.h"
 #include "broker/host/storage/store_image.h"
 #include "broker/host/storage/tree.h"
 #include "common/base/config.h"
@@ -261,6 +262,7 @@ static enum status admit(struct group_data *data, const struct directory *direct
     char *error = NULL;
     char damaged[GROUP_PATH_SIZE];
     group_data_path(data, "damaged/log", damaged);
+    struct start_notice notice = {.data = data};
     struct replica_admit_options options = {
         .loop = data->loop,
         .tls = data->tls,
@@ -281,9 +283,12 @@ static enum status admit(struct group_data *data, const struct directory *direct
         .listen_ms =
             data->group->member_count == 1 && !data->members_recorded ? FOUNDING_WAIT_MS : 0,
         .canceled = data->canceled,
+        .on_waiting = start_notice_update,
+        .context = &notice,
     };
     group_data_tell_wait(data);
     enum status status = replica_admit(&options, &admission, &decision, &error);
+    start_notice_close(&notice);
     if (error != NULL) {
         log_error(data->log, "cannot contact the other members", "%s", error);
         free(error);

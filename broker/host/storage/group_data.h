@@ -24,6 +24,7 @@ struct group_data {
     uv_loop_t *loop;
     const struct log *log;
     struct node_tls *tls; /* NULL: there is no cluster key. */
+    const struct group_tls *client_tls;
     const struct settings *settings;
     const struct group_settings *group;
     const char *directory; /* <storePathRootDir>/<group> */

@@ -1,0 +1,25 @@
+/* While a replica with an empty disk waits for the other members, its client port tells whom it
+ * cannot reach, and why. Loop thread only.
+ *
+ * The port stays closed during a resync: a load balancer that only checks for an open port would
+ * send clients there for hours, while the other replicas could serve them. */
+#ifndef BROKER_HOST_STORAGE_START_NOTICE_H
+#define BROKER_HOST_STORAGE_START_NOTICE_H
+
+#include "broker/host/storage/closed_port.h"
+#include "broker/host/storage/group_data.h"
+#include "raft-glue/net/replica_admit.h"
+
+/* The owner sets `data`, and zeroes the rest. */
+struct start_notice {
+    const struct group_data *data;
+    struct closed_port port;
+    struct buf body;
+};
+
+/* For replica_admit_options.on_waiting; the context is the notice. */
+void start_notice_update(void *context, const struct admit_contact *contacts, size_t count);
+
+void start_notice_close(struct start_notice *notice);
+
+#endif
