@@ -1,7 +1,7 @@
 #include "admin/cluster/leader_pin.h"
 
-#include "admin/cluster/findings.h"
 #include "admin/cluster/replica_status.h"
+#include "admin/cluster/shared_settings.h"
 #include "admin/cluster/tolerance.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
@@ -141,7 +141,7 @@ static void read_settings(struct pinning *pinning)
     command_init_request(&request, REQUEST_GET_BROKER_CONFIG, 1);
     if (cli_call(&pinning->quiet, json_member_word(pinning->status, "leader"), &request, &reply) &&
         reply.command.code == RESPONSE_SUCCESS) {
-        pinning->settings = findings_shared_settings(reply.command.body);
+        pinning->settings = shared_settings(reply.command.body);
     }
     cli_reply_close(&reply);
 }

@@ -2,6 +2,7 @@
 
 #include "admin/cluster/tolerance.h"
 #include "admin/format/output.h"
+#include "common/base/clock.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/topology.h"
@@ -21,7 +22,8 @@ static void members_add(struct members *members, struct slice address);
 static void members_close(struct members *members);
 static json_t *replica_row(struct cli *cli, const struct broker_data *group, const char *address);
 static void add_unlisted(struct members *members, const json_t *rows);
-static json_t *replica_status(struct cli *cli, const char *address, const char **health);
+static json_t *replica_status(struct cli *cli, const char *address, const char **health,
+                              json_t *row);
 static void rows_compare(json_t *group, json_t *rows);
 
 static json_t *ask_group(struct cli *cli, const struct broker_data *group)
@@ -45,11 +47,22 @@ static json_t *ask_group(struct cli *cli, const struct broker_data *group)
     return result;
 }
 
+/* A graver fault hides a lost link in the group's health. */
+static bool lacks_link(const json_t *group)
+{
+    const json_t *rows = json_object_get(group, "replicas");
+    bool lacks = row_health(group) == HEALTH_LINK_DOWN;
+    for (size_t i = 0; row_health(group) != HEALTH_OK && i < json_array_size(rows); i++) {
+        lacks |= replica_misses_link(rows, json_array_get(rows, i));
+    }
+    return lacks;
+}
+
 /* Asks again while a link is down, for as long as *patience_ms lasts. */
 static json_t *settled_status(struct cli *cli, const struct broker_data *group, int *patience_ms)
 {
     json_t *status = ask_group(cli, group);
-    while (*patience_ms > 0 && row_health(status) == HEALTH_LINK_DOWN) {
+    while (*patience_ms > 0 && lacks_link(status)) {
         usleep(RELINK_POLL_MS * 1000);
         *patience_ms -= RELINK_POLL_MS;
         json_decref(status);
@@ -77,9 +90,8 @@ static bool has_text(const json_t *texts, const char *text)
     return false;
 }
 
-/* group_status() of the group that has a replica at this address. */
-static json_t *group_status_at(struct cli *cli, const char *name, const json_t *sibling,
-                               const char *address)
+json_t *group_status_at(struct cli *cli, const char *name, const json_t *sibling,
+                        const char *address)
 {
     const char *cluster = json_string_value(json_object_get(sibling, "cluster"));
     struct broker_address only = {.address = slice_text(address)};
@@ -159,7 +171,7 @@ static bool has_group(const json_t *groups, struct slice name)
 
 json_t *node_groups_status(struct cli *cli, const char *address, const char **trouble)
 {
-    json_t *status = replica_status(cli, address, trouble);
+    json_t *status = replica_status(cli, address, trouble, NULL);
     const char *own = json_string_value(json_object_get(status, "group"));
     if (own == NULL) {
         json_decref(status);
@@ -208,7 +220,8 @@ json_t *groups_status(struct cli *cli, const struct brokers *brokers, const char
 }
 
 /* Ask one replica. A new object, or NULL and in *health what the row shall say. */
-static json_t *replica_status(struct cli *cli, const char *address, const char **health)
+static json_t *replica_status(struct cli *cli, const char *address, const char **health,
+                              json_t *row)
 {
     struct command request;
     struct cli_reply reply = {0};
@@ -223,6 +236,7 @@ static json_t *replica_status(struct cli *cli, const char *address, const char *
             *health = slice_equals_text(fault, health_word(HEALTH_DISK_FULL))
                           ? health_word(HEALTH_DISK_FULL)
                           : health_word(HEALTH_NOT_OPEN);
+            json_object_set_new(row, "starting", json_parse(reply.command.body));
         }
         if (reply.command.code == RESPONSE_SUCCESS) {
             status = json_parse(reply.command.body);
@@ -296,7 +310,7 @@ static bool has_responded(const json_t *rows, const json_t *member)
 static void add_unlisted(struct members *members, const json_t *rows)
 {
     for (size_t r = 0; r < json_array_size(rows); r++) {
-        const json_t *status = json_object_get(json_array_get(rows, r), "status");
+        const json_t *status = replica_report(json_array_get(rows, r));
         size_t i;
         const json_t *member;
         json_array_foreach(json_object_get(status, "members"), i, member)
@@ -343,7 +357,8 @@ static json_t *replica_row(struct cli *cli, const struct broker_data *group, con
 {
     const char *health;
     json_t *row = json_pack("{s:o, s:s}", "group", json_slice(group->name), "address", address);
-    json_t *status = replica_status(cli, address, &health);
+    json_t *status = replica_status(cli, address, &health, row);
+    json_object_set_new(row, "askedTime", json_integer((json_int_t)clock_wall_ms(clock_system())));
     json_object_set_new(row, "health", json_string(health));
     if (status == NULL) {
         return row;
@@ -360,6 +375,23 @@ static json_t *replica_row(struct cli *cli, const struct broker_data *group, con
     json_object_set_new(row, "health", json_string(own_health(status)));
     json_object_set_new(row, "status", status);
     return row;
+}
+
+void replica_ask_again(struct cli *cli, json_t *row)
+{
+    const struct broker_data group = {.name = slice_text(json_member_word(row, "group"))};
+    json_t *fresh = replica_row(cli, &group, json_member_word(row, "address"));
+    if (json_object_get(fresh, "status") != NULL) {
+        copy(row, "status", fresh, "status");
+        copy(row, "askedTime", fresh, "askedTime");
+    }
+    json_decref(fresh);
+}
+
+const json_t *replica_report(const json_t *row)
+{
+    const json_t *status = json_object_get(row, "status");
+    return status != NULL ? status : json_object_get(row, "starting");
 }
 
 static json_int_t integer(const json_t *row, const char *key)

@@ -12,10 +12,22 @@
  *
  *   group, cluster, leader (address or absent), term, health, healthy,
  *   replicas: [{group, memberId, address, role, term, commit, applied, last, lag, clients, version,
- *               health}], each with the replica's whole answer as "status"
+ *               health, askedTime}], each with the replica's whole answer as "status". One that
+ *               waits for the other members before it opens has "starting" instead
  *
  * health is "ok" or what is wrong. lag: entries behind the leader's last. */
 json_t *group_status(struct cli *cli, const struct broker_data *group);
+
+/* group_status() of the group that has a replica at this address. The cluster's name is taken from
+ * `sibling`, which may be NULL. */
+json_t *group_status_at(struct cli *cli, const char *name, const json_t *sibling,
+                        const char *address);
+
+/* Renews the "status" of a row, if its replica still responds. */
+void replica_ask_again(struct cli *cli, json_t *row);
+
+/* The "status" or the "starting" of a row, borrowed; NULL if it has neither. */
+const json_t *replica_report(const json_t *row);
 
 /* group_status() of all groups, or of the one that a --broker option names, in a new array by name.
  * With all come those of which nothing is up, as unhealthy and without replicas: the nameserver

@@ -79,6 +79,16 @@ bool replica_is_cut_off(const json_t *rows, const json_t *leader, const json_t *
     return cut && is_voter(view_of(leader, row));
 }
 
+bool replica_misses_link(const json_t *rows, const json_t *row)
+{
+    bool misses = false;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *view = view_of(row, json_array_get(rows, i));
+        misses |= is_voter(view) && json_is_false(json_object_get(view, "connected"));
+    }
+    return misses;
+}
+
 /* The voters that could acknowledge an entry, each once. */
 static size_t find_working(const json_t *rows, const json_t *leader,
                            const json_t *working[MEMBERS_MAX])

@@ -19,6 +19,8 @@ bool replica_declines(const json_t *row, const json_t *leader);
 bool replica_follows(const json_t *row, const json_t *leader);
 /* Whether a voter that responds is cut off from the leader, or from a voter that is not. */
 bool replica_is_cut_off(const json_t *rows, const json_t *leader, const json_t *row);
+/* Whether it has no link to a voter that responds. */
+bool replica_misses_link(const json_t *rows, const json_t *row);
 
 /* Sets the group's "voters" and "failuresTolerated": how many more voters may fail, whichever they
  * are, with a majority left that one of them can lead. `leader` may be NULL. */

@@ -3,9 +3,9 @@
 #include "admin/cluster/fan_out.h"
 #include "admin/cluster/member_change.h"
 #include "admin/cluster/operations.h"
-#include "admin/cluster/record_findings.h"
 #include "admin/cluster/record_nodes.h"
 #include "admin/cluster/replica_status.h"
+#include "admin/findings/of_record.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/base/decimal.h"
@@ -259,9 +259,9 @@ static enum cli_exit warn_of_shortfall(struct cli *cli, const struct broker_data
     const json_t *finding;
     json_array_foreach(findings, i, finding)
     {
-        if (json_object_get(finding, "remedy") != NULL) {
-            output_line(cli->out, "warning: %s: %s", json_member_word(finding, "subject"),
-                        json_member_word(finding, "detail"));
+        if (strcmp(json_member_word(finding, "status"), "problem") == 0) {
+            output_line(cli->out, "warning: %s. %s", json_member_word(finding, "detail"),
+                        json_member_word(finding, "remedy"));
             *warned = true;
         }
     }

@@ -1,6 +1,6 @@
 /* raftmq cluster restart: one node after the other, by the operator's own command. */
-#include "admin/cluster/record_findings.h"
 #include "admin/cluster/replica_status.h"
+#include "admin/findings/of_record.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/base/config_syntax.h"

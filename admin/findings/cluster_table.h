@@ -1,12 +1,318 @@
-/* What can be wrong with a cluster. finding.h explains the columns. */
+/* What can be wrong with a cluster. finding.h explains the columns, and template.h the texts. The
+ * console has the same texts in Chinese, in zh-cluster.js. */
 #ifndef ADMIN_FINDINGS_CLUSTER_TABLE_H
 #define ADMIN_FINDINGS_CLUSTER_TABLE_H
 
 #define CLUSTER_FINDINGS(X)                                                                        \
-    X(NODE_DOWN, "node-down", PROBLEM, "address", "node {node} is down", "Start it.")              \
-    X(NO_LEADER, "no-leader", CRITICAL, "health", "{group} has no leader",                         \
-      "Start a majority of its nodes.")
+    /* Nodes and their links */                                                                    \
+    X(NODE_DOWN, "node-down", PROBLEM, "address",                                                  \
+      "node {node} ({host}) is down[ since {sinceTime}][; {awaited} cannot start without it][; "   \
+      "no leader in {stopped}][; one more failure stops {fragile}][; further failures that its "   \
+      "broker groups survive: {tolerated}]",                                                       \
+      "Start it, or check its address and the firewall.[ If it is lost for good, run `raftmq "     \
+      "node decommission {node}`.{formed}][ Only if a majority is lost for good, first run "       \
+      "`raftmq broker-group unsafe-recover` for {stopped}.]")                                      \
+    X(NODE_ABSENT, "node-absent", WARNING, "node",                                                 \
+      "node {node} ({host}) [has not joined yet{invited}][does not report to the cluster "         \
+      "record{joined}]",                                                                           \
+      "Start it, or remove it with `raftmq node decommission {node}`.")                            \
+    X(NODE_OBSTRUCTED, "node-obstructed", PROBLEM, "node", "node {node} reports: {error}",         \
+      "Correct the cause; the node tries again by itself.")                                        \
+    X(NODE_UNCHECKED, "node-unchecked", PROBLEM, "host",                                           \
+      "node {node} could not be checked: {error}",                                                 \
+      "Upgrade the node if it does not support the request; check its disk if the request timed"   \
+      " out.")                                                                                     \
+    X(NODE_DRAINED, "node-drained", WARNING, "node",                                               \
+      "node {node} ({host}) is drained, and leads none of {groups}",                               \
+      "After the maintenance, run `raftmq node drain {node} --undo`.")                             \
+    X(NODE_ID_WRONG, "node-id-wrong", PROBLEM, "raft link",                                        \
+      "the process at {host} should be node {node}, but has [nodeId={actual}][another "            \
+      "nodeId{unknown}]",                                                                          \
+      "Set nodeId={node} there, or correct `nodes`, and restart it.")                              \
+    X(NODE_ID_TAKEN, "node-id-taken", PROBLEM, "health",                                           \
+      "the process at {host} is a copy of node {node}, which runs elsewhere",                      \
+      "Stop this copy of the node, or give it its own `nodes` and namesrvAddr.")                   \
+    X(LINK_DOWN, "link-down", PROBLEM, "raft link",                                                \
+      "nodes that run have no Raft link[ to or from node {suspect}]: {links}",                     \
+      "Open ports {ports} in the firewall between the nodes, and check `nodes` and "               \
+      "raftListenAddress.")                                                                        \
+    X(KEY_MISMATCH, "key-mismatch", PROBLEM, "raft link",                                          \
+      "[node {suspect} has another cluster key than the others][the nodes have different "         \
+      "cluster keys{general}]; these links fail in the handshake: {links}",                        \
+      "Copy the same key file to all nodes, compare clusterKeyPath and clusterKeyMode, and "       \
+      "restart the nodes whose settings you changed.")                                             \
+    X(MEMBERS_DISAGREE, "members-disagree", PROBLEM, "raft link",                                  \
+      "the nodes reject each other because their setting `{setting}` differs[ on node "            \
+      "{suspect}]: {links}",                                                                       \
+      "Give all nodes the same `{setting}`, and restart those that you changed.")                  \
+    X(VERSIONS_DIFFER, "versions-differ", PROBLEM, "version",                                      \
+      "the nodes run different versions: {values}", "Finish the rolling upgrade.")                 \
+    X(SETTINGS_DIFFER, "settings-differ", PROBLEM, "settings",                                     \
+      "{setting} differs between the nodes: {values}",                                             \
+      "Use the same value on all nodes, or behavior changes when the leader does.")                \
+    X(CERTIFICATE_EXPIRING, "certificate-expiring", WARNING, "certificate",                        \
+      "the TLS certificate of {hosts} expires at {expiryTime}, in {leftMs}",                       \
+      "Replace the certificate and its key. No restart is needed.")                                \
+    X(CERTIFICATE_EXPIRED, "certificate-expired", PROBLEM, "certificate",                          \
+      "the TLS certificate of {hosts} expired at {expiryTime}, so peers that verify it cannot "    \
+      "connect",                                                                                   \
+      "Replace the certificate and its key. No restart is needed.")                                \
+    X(CLOCK_SKEW, "clock-skew", PROBLEM, "clock",                                                  \
+      "the clock of node {node} is [{aheadMs} ahead of][{behindMs} behind] [the group's "          \
+      "time{inGroup}][this machine{here}]",                                                        \
+      "Run NTP on every node[ and on this machine{here}]: delays, leases and retention follow "    \
+      "the clocks of a majority.")                                                                 \
+    X(DESCRIPTORS_SCARCE, "descriptors-scarce", PROBLEM, "descriptors",                            \
+      "node {node} uses {open} of {limit} file descriptors, and allows {connections} "             \
+      "connections",                                                                               \
+      "Raise the open file limit (LimitNOFILE, ulimit -n) or lower maxConnections, and restart "   \
+      "the node.")                                                                                 \
+    /* Broker groups and replicas */                                                               \
+    X(NO_LEADER, "no-leader", CRITICAL, "health",                                                  \
+      "no leader in {groups}; clients are not served there",                                       \
+      "If it lasts longer than an election, start a majority of the nodes and read their logs.")   \
+    X(REPLICA_CLOSED, "replica-closed", PROBLEM, "address",                                        \
+      "node {node} ({host}) runs, but its replica of {groups} is not open[, and waits for the "    \
+      "other members{waiting}]",                                                                   \
+      "If it lasts, read the node's log.")                                                         \
+    X(REPLICA_RECOVERING, "replica-recovering", PROBLEM, "health",                                 \
+      "node {node} is recovering its replica of {groups} from the others",                         \
+      "Keep the other nodes running. copyBytesPerSecond limits the speed.")                        \
+    X(REPLICA_BEHIND, "replica-behind", PROBLEM, "health",                                         \
+      "node {node} is behind the leader in {groups}, by {entries} entries",                        \
+      "If it does not catch up, check its disk and its network.")                                  \
+    X(WAITING_FOR_NODE, "waiting-for-node", PROBLEM, "health",                                     \
+      "node {waiter} has lost the end of its log of {groups}, and does not vote until it hears "   \
+      "from node {node}",                                                                          \
+      "Start node {node}. If it is lost for good, run `raftmq broker-group accept-loss` for "      \
+      "{groups}.")                                                                                 \
+    X(DATA_CORRUPT, "data-corrupt", PROBLEM, "health",                                             \
+      "node {node} has found corrupt data in {groups}",                                            \
+      "Keep the other nodes running, so that it repairs itself, and check its disk.")              \
+    X(UNDER_REPLICATED, "under-replicated", PROBLEM, "replicas",                                   \
+      "{groups}: {present} of {intended} replicas[; an operation is moving them{moving}][; two "   \
+      "voters stop if either fails{pair}]",                                                        \
+      "Add a node if need be, and run `raftmq cluster rebalance`. To keep fewer replicas, give "   \
+      "it --replicas.")                                                                            \
+    X(OVER_REPLICATED, "over-replicated", NOTE, "replicas",                                        \
+      "{groups}: {present} replicas, of which only {intended} are restored after a loss",          \
+      "`raftmq cluster rebalance --replicas` sets that number.")                                   \
+    X(TWO_VOTERS, "two-voters", WARNING, "replicas",                                               \
+      "{groups}: two voters, which stop if either fails",                                          \
+      "Add a third node, and run `raftmq cluster rebalance --replicas 3`.")                        \
+    X(LEADER_PINNED, "leader-pinned", NOTE, "leader",                                              \
+      "{groups}: leadership is pinned to node {node}[, which does not lead now{elsewhere}]",       \
+      "`raftmq leader transfer {groups} --undo` ends that.")                                       \
+    X(FREQUENT_ELECTIONS, "frequent-elections", WARNING, "leader",                                 \
+      "the leader of {groups} timed out at least {count} times within 15 minutes",                 \
+      "Relieve the starved host or network, or raise electionTimeoutMs.")                          \
+    X(LOG_TIME_AHEAD, "log-time-ahead", WARNING, "clock",                                          \
+      "{groups}: the log's time is {aheadMs} ahead of the clocks and runs at half speed",          \
+      "Run NTP on every node. Delays and leases last twice as long until the clocks have caught"   \
+      " up.")                                                                                      \
+    X(COMMITS_WAITING, "commits-waiting", WARNING, "transactions",                                 \
+      "{groups}: {count} transactions are not visible yet: {error}",                               \
+      "Act on that reason. They become visible by themselves once it is gone.")                    \
+    X(COMMITS_HALTED, "commits-halted", WARNING, "transactions",                                   \
+      "{groups}: {count} committed transactions wait for an operator, because their topic was "    \
+      "deleted or a duplicate cannot be ruled out",                                                \
+      "See `raftmq txn list --state expired`.")                                                    \
+    /* Nameservers and the addresses that clients get */                                           \
+    X(NAMESERVER_DOWN, "nameserver-down", PROBLEM, "nameserver",                                   \
+      "the nameserver at {address} does not respond: {error}",                                     \
+      "Start the nameserver, or correct its address and the firewall.")                            \
+    X(NOTHING_REGISTERED, "nothing-registered", CRITICAL, "nameserver",                            \
+      "no broker is registered at {addresses}",                                                    \
+      "Start the nodes. If they run, compare their namesrvAddr and cluster key with the "          \
+      "nameservers', and ask one of them: `raftmq doctor --node HOST`.")                           \
+    X(NO_ROUTE, "no-route", PROBLEM, "nameserver",                                                 \
+      "the nameserver at {address} does not list the leader of {groups}",                          \
+      "Check the network between them, the nodes' namesrvAddr and the cluster key, or restart "    \
+      "each nameserver that logs `deposed leader`.")                                               \
+    X(NAME_TAKEN, "name-taken", PROBLEM, "health",                                                 \
+      "{groups}: not registered, because {holder} has this name",                                  \
+      "Rename the broker group, or stop the other broker and restart the nodes, or set "           \
+      "takeOverRouteFrom.")                                                                        \
+    X(ADDRESS_UNREACHABLE, "address-unreachable", PROBLEM, "address",                              \
+      "node {node} runs, but {groups} cannot be reached from here at {addresses}",                 \
+      "Open these ports, or advertise an address that clients can reach (nodes, "                  \
+      "externalAddress).")                                                                         \
+    X(ROUTE_UNREACHABLE, "route-unreachable", PROBLEM, "route",                                    \
+      "clients are sent to {addresses} for {groups}, where no replica of it responds",             \
+      "Check the node or load balancer at that address (nodes, stableAddress, externalAddress).")  \
+    X(OTHER_ADDRESS_UNREACHABLE, "other-address-unreachable", WARNING, "route",                    \
+      "clients get {addresses} from the setting {setting}, and cannot be served there from here",  \
+      "If this machine is where such clients run, open these ports, or correct the setting.")      \
+    X(NOT_RAFTMQ, "not-raftmq", PROBLEM, "address",                                                \
+      "the server at {addresses}, which is listed for {groups}, is no raftmq broker",              \
+      "Ignore this during a migration from Apache RocketMQ. Otherwise, give the two clusters "     \
+      "separate nameservers.")                                                                     \
+    X(STATUS_DENIED, "status-denied", PROBLEM, "access", "access denied[ by {addresses}]",         \
+      "Give credentials of a user with Get on the cluster.")                                       \
+    /* Disks and retention */                                                                      \
+    X(DISK_FULL, "disk-full", PROBLEM, "health", "the disk of node {node} is full",                \
+      "Free disk space there, or lower the retention. The node resumes by itself.")                \
+    X(DISK_FILLING, "disk-filling", PROBLEM, "disk",                                               \
+      "the disk of node {node} is {percent}% used, with {freeMiB} MiB free",                       \
+      "Add disk space, or lower fileReservedTime or logSizeMax and reload.")                       \
+    X(DISK_OVER_RATIO, "disk-over-ratio", WARNING, "disk",                                         \
+      "node {node}: disk over ratio (diskSpaceCleanForciblyRatio)",                                \
+      "Add disk space, or shorten the retention, before messages are deleted early.")              \
+    X(DISK_SLOW, "disk-slow", PROBLEM, "fsync",                                                    \
+      "the disk of node {node} is slow[: a sync takes {syncMs}][, and the node declines "          \
+      "leadership{declines}]",                                                                     \
+      "Find what else uses that disk, or move storePathRootDir to a local SSD: every send waits"   \
+      " for an fsync.")                                                                            \
+    X(DISK_FAILING, "disk-failing", PROBLEM, "fsync",                                              \
+      "the disk of node {node} does not work[: it does not complete a sync{hangs}][: reads of "    \
+      "the store do not return{stalls}][: a test write failed: {error}]",                          \
+      "Check the disk and the permissions of storePathRootDir, or replace the disk.")              \
+    X(RETENTION_BLOCKED, "retention-blocked", PROBLEM, "health",                                   \
+      "{groups}: retention is blocked, so the disks keep filling",                                 \
+      "Add disk space[, or set fileReservedTimeMs={freeingAge}ms and reload, which deletes all "   \
+      "messages older than {freeingMs}].")                                                         \
+    X(RETENTION_PAUSED, "retention-paused", WARNING, "retention",                                  \
+      "{groups}: retention is paused, so the disks keep filling",                                  \
+      "`raftmq config set retentionPaused=false` resumes it.")                                     \
+    X(DELETED_EARLY, "deleted-early", WARNING, "retention",                                        \
+      "{groups}: {count} messages were deleted early because disks were full[, last at "           \
+      "{lastTime}]",                                                                               \
+      "Add disk space, or shorten the retention. `raftmq topic usage` shows the large topics.")    \
+    /* The archive and mirrors */                                                                  \
+    X(ARCHIVE_FAILING, "archive-failing", PROBLEM, "health",                                       \
+      "{groups}: archive failing[ since {sinceTime}][: {error}]",                                  \
+      "Correct the cause. `raftmq backup status` shows how far the backup has come.")              \
+    X(BACKUP_BEHIND, "backup-behind", PROBLEM, "health", "{groups}: backup behind[ by {lagMs}]",   \
+      "Check `raftmq backup status`, the archive's speed, and archiveBytesPerSecond.")             \
+    X(HISTORY_UNREADABLE, "history-unreadable", WARNING, "archive",                                \
+      "node {node} cannot read the history of {groups}, which is in an archive",                   \
+      "Set archiveUrl on that node, and restart it.")                                              \
+    X(MIRROR_STALLED, "mirror-stalled", WARNING, "mirror", "the mirror of {groups} has stalled",   \
+      "`raftmq migrate status` shows why.")                                                        \
+    /* The cluster record */                                                                       \
+    X(RECORD_MISSING, "record-missing", PROBLEM, "metadata",                                       \
+      "node {node}: no cluster record: {error}",                                                   \
+      "Correct the cause, or set metadataPortOffset=0 on all nodes to do without a record. "       \
+      "Without one, the cluster cannot be scaled, and users miss broker groups that are down or"   \
+      " new.")                                                                                     \
+    X(RECORD_NO_LEADER, "record-no-leader", PROBLEM, "metadata",                                   \
+      "raftmq.metadata: no leader that the brokers can reach; clients are served, but the "        \
+      "topology cannot change",                                                                    \
+      "Start its nodes (raftmq broker-group list). If they run, check their logs, metadata "       \
+      "ports and certificates. If most are lost for good, run `raftmq broker-group "               \
+      "unsafe-recover raftmq.metadata`.")                                                          \
+    X(RECORD_VOTER_LOST, "record-voter-lost", PROBLEM, "metadata",                                 \
+      "raftmq.metadata: its voter on node {node} [is down{down}][is cut off from the leader, or"   \
+      " far behind{cut}]",                                                                         \
+      "Start that node, or open the metadata ports between the nodes. Decommission it if it is "   \
+      "gone for good.")                                                                            \
+    X(RECORD_DRIFT, "record-drift", NOTE, "drift",                                                 \
+      "{groups}: [it is behind the record{behind}][it does not report to the record, which "       \
+      "needs feature level 3 and the metadata group's ports{silent}]; pending changes: {count}",   \
+      "If it lasts, read the log of the group's leader.")                                          \
+    X(RECORD_REJECTED, "record-rejected", PROBLEM, "drift",                                        \
+      "{groups}: it rejected {count} changes from the record",                                     \
+      "The log of the group's leader gives the reason.")                                           \
+    X(USER_DIFFERS, "user-differs", PROBLEM, "conflict",                                           \
+      "{name}: this user differs between broker groups",                                           \
+      "Copy the users from the broker group that is right: `raftmq user sync`.")                   \
+    X(ITEM_DIFFERS, "item-differs", NOTE, "conflict",                                              \
+      "[{name}: this {kind} differs][{count} more differ] between broker groups",                  \
+      "This may be intended, as after `topic create -b`.")                                         \
+    X(OPERATION_RUNNING, "operation-running", NOTE, "operation",                                   \
+      "[operation {id}: {kind} {name} is {state}, moves left: {moves}][raftmq.metadata{own}][; "   \
+      "waiting for {waitsFor}]",                                                                   \
+      "`raftmq operation list` shows the progress.")
 
-#define CLUSTER_FOLDS(X) X(NO_LEADER, NODE_DOWN, "group")
+#define CLUSTER_FOLDS(X)                                                                           \
+    X(NO_LEADER, NODE_DOWN, "groups")                                                              \
+    X(NO_LEADER, WAITING_FOR_NODE, "groups")                                                       \
+    X(NO_LEADER, DISK_FULL, "groups")                                                              \
+    X(NO_LEADER, DISK_FAILING, "groups")                                                           \
+    X(NO_LEADER, DATA_CORRUPT, "groups")                                                           \
+    X(NO_LEADER, REPLICA_RECOVERING, "groups")                                                     \
+    X(NO_LEADER, REPLICA_CLOSED, "groups")                                                         \
+    X(NO_LEADER, ADDRESS_UNREACHABLE, "groups")                                                    \
+    X(NO_LEADER, LINK_DOWN, "groups")                                                              \
+    X(NO_LEADER, KEY_MISMATCH, "groups")                                                           \
+    X(NO_LEADER, MEMBERS_DISAGREE, "groups")                                                       \
+    X(NO_LEADER, NODE_ID_WRONG, "groups")                                                          \
+    X(REPLICA_CLOSED, NODE_DOWN, "groups")                                                         \
+    X(REPLICA_CLOSED, LINK_DOWN, "groups")                                                         \
+    X(REPLICA_CLOSED, KEY_MISMATCH, "groups")                                                      \
+    X(REPLICA_CLOSED, MEMBERS_DISAGREE, "groups")                                                  \
+    X(REPLICA_CLOSED, NODE_ID_WRONG, "groups")                                                     \
+    X(NOTHING_REGISTERED, NODE_DOWN, NULL)                                                         \
+    X(NOTHING_REGISTERED, REPLICA_CLOSED, NULL)                                                    \
+    X(NOTHING_REGISTERED, NO_LEADER, NULL)                                                         \
+    X(NOTHING_REGISTERED, LINK_DOWN, NULL)                                                         \
+    X(NOTHING_REGISTERED, KEY_MISMATCH, NULL)                                                      \
+    X(NOTHING_REGISTERED, MEMBERS_DISAGREE, NULL)                                                  \
+    X(NOTHING_REGISTERED, NODE_ID_WRONG, NULL)                                                     \
+    X(LINK_DOWN, NODE_ID_WRONG, NULL)                                                              \
+    X(KEY_MISMATCH, NODE_ID_WRONG, NULL)                                                           \
+    X(MEMBERS_DISAGREE, NODE_ID_WRONG, NULL)                                                       \
+    X(REPLICA_BEHIND, DISK_FULL, "node")                                                           \
+    X(REPLICA_BEHIND, DISK_FAILING, "node")                                                        \
+    X(REPLICA_BEHIND, DISK_SLOW, "node")                                                           \
+    X(REPLICA_BEHIND, DATA_CORRUPT, "node")                                                        \
+    X(REPLICA_BEHIND, LINK_DOWN, "node")                                                           \
+    X(REPLICA_BEHIND, KEY_MISMATCH, "node")                                                        \
+    X(REPLICA_RECOVERING, DISK_FULL, "node")                                                       \
+    X(REPLICA_RECOVERING, DISK_FAILING, "node")                                                    \
+    X(REPLICA_RECOVERING, DISK_SLOW, "node")                                                       \
+    X(REPLICA_RECOVERING, DATA_CORRUPT, "node")                                                    \
+    X(REPLICA_RECOVERING, LINK_DOWN, "node")                                                       \
+    X(REPLICA_RECOVERING, KEY_MISMATCH, "node")                                                    \
+    X(REPLICA_BEHIND, REPLICA_RECOVERING, "node")                                                  \
+    X(DISK_SLOW, DISK_FAILING, "node")                                                             \
+    X(NODE_UNCHECKED, DISK_FAILING, "node")                                                        \
+    X(DISK_FAILING, DISK_FULL, "node")                                                             \
+    X(DISK_FILLING, DISK_FULL, "node")                                                             \
+    X(DISK_FILLING, RETENTION_BLOCKED, "node")                                                     \
+    X(DISK_OVER_RATIO, DISK_FULL, "node")                                                          \
+    X(DISK_OVER_RATIO, RETENTION_BLOCKED, "node")                                                  \
+    X(DISK_OVER_RATIO, DISK_FILLING, "node")                                                       \
+    X(DISK_FULL, RETENTION_BLOCKED, "node")                                                        \
+    X(TWO_VOTERS, UNDER_REPLICATED, "groups")                                                      \
+    X(BACKUP_BEHIND, ARCHIVE_FAILING, "groups")                                                    \
+    X(ROUTE_UNREACHABLE, NODE_DOWN, "addresses")                                                   \
+    X(ROUTE_UNREACHABLE, ADDRESS_UNREACHABLE, "addresses")                                         \
+    X(ROUTE_UNREACHABLE, REPLICA_CLOSED, "addresses")                                              \
+    X(ROUTE_UNREACHABLE, REPLICA_RECOVERING, "addresses")                                          \
+    X(ROUTE_UNREACHABLE, NOT_RAFTMQ, "addresses")                                                  \
+    X(ROUTE_UNREACHABLE, STATUS_DENIED, "addresses")                                               \
+    X(ROUTE_UNREACHABLE, DISK_FULL, "addresses")                                                   \
+    X(NO_ROUTE, NAME_TAKEN, "groups")                                                              \
+    X(COMMITS_WAITING, NODE_DOWN, NULL)                                                            \
+    X(COMMITS_WAITING, NO_LEADER, NULL)                                                            \
+    X(COMMITS_WAITING, LINK_DOWN, NULL)                                                            \
+    X(COMMITS_WAITING, KEY_MISMATCH, NULL)                                                         \
+    X(COMMITS_WAITING, MEMBERS_DISAGREE, NULL)                                                     \
+    X(COMMITS_WAITING, NODE_ID_WRONG, NULL)                                                        \
+    X(NODE_ABSENT, NODE_DOWN, "node")                                                              \
+    X(NODE_ABSENT, REPLICA_CLOSED, "node")                                                         \
+    X(NODE_ABSENT, REPLICA_RECOVERING, "node")                                                     \
+    X(NODE_ABSENT, LINK_DOWN, "node")                                                              \
+    X(NODE_ABSENT, KEY_MISMATCH, "node")                                                           \
+    X(NODE_ABSENT, NODE_ID_WRONG, "node")                                                          \
+    X(RECORD_VOTER_LOST, NODE_DOWN, "node")                                                        \
+    X(RECORD_VOTER_LOST, REPLICA_CLOSED, "node")                                                   \
+    X(RECORD_VOTER_LOST, REPLICA_RECOVERING, "node")                                               \
+    X(RECORD_VOTER_LOST, LINK_DOWN, "node")                                                        \
+    X(RECORD_VOTER_LOST, KEY_MISMATCH, "node")                                                     \
+    X(RECORD_VOTER_LOST, NODE_ID_WRONG, "node")                                                    \
+    X(NODE_ABSENT, RECORD_VOTER_LOST, "node")                                                      \
+    X(RECORD_NO_LEADER, NODE_DOWN, "node")                                                         \
+    X(RECORD_NO_LEADER, LINK_DOWN, "node")                                                         \
+    X(RECORD_NO_LEADER, KEY_MISMATCH, "node")                                                      \
+    X(RECORD_MISSING, NODE_DOWN, NULL)                                                             \
+    X(RECORD_MISSING, LINK_DOWN, NULL)                                                             \
+    X(RECORD_MISSING, KEY_MISMATCH, NULL)                                                          \
+    X(RECORD_MISSING, MEMBERS_DISAGREE, NULL)                                                      \
+    X(RECORD_MISSING, NODE_ID_WRONG, NULL)                                                         \
+    X(RECORD_DRIFT, NODE_DOWN, "groups")                                                           \
+    X(RECORD_DRIFT, NO_LEADER, "groups")                                                           \
+    X(RECORD_DRIFT, LINK_DOWN, "groups")
 
 #endif

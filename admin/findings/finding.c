@@ -3,6 +3,7 @@
 #include "admin/findings/template.h"
 #include "admin/format/output.h"
 
+#include <stdarg.h>
 #include <string.h>
 
 static const struct {
@@ -30,7 +31,7 @@ static const struct {
 
 static const char *const severity_words[] = {"critical", "problem", "warning", "note"};
 
-static bool has_code(const json_t *finding, enum finding_code code)
+bool finding_has_code(const json_t *finding, enum finding_code code)
 {
     return strcmp(json_member_word(finding, "code"), rows[code].code) == 0;
 }
@@ -77,7 +78,8 @@ static json_t *find(const json_t *findings, enum finding_code code, const json_t
     json_t *finding;
     json_array_foreach(findings, i, finding)
     {
-        if (has_code(finding, code) && json_equal(json_object_get(finding, "subject"), subject)) {
+        if (finding_has_code(finding, code) &&
+            json_equal(json_object_get(finding, "subject"), subject)) {
             return finding;
         }
     }
@@ -104,6 +106,19 @@ void finding_add(json_t *findings, enum finding_code code, const char *subject, 
     }
     json_decref(evidence);
     json_decref(name);
+}
+
+void finding_passed(json_t *findings, const char *check, const char *subject, const char *format,
+                    ...)
+{
+    char detail[1024];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(detail, sizeof detail, format, args);
+    va_end(args);
+    json_array_append_new(findings, json_pack("{s:s, s:o, s:s, s:o}", "check", check, "subject",
+                                              json_slice(slice_text(subject)), "status", "ok",
+                                              "detail", json_slice(slice_text(detail))));
 }
 
 static bool share(const json_t *symptom, const json_t *cause, const char *key)
@@ -146,10 +161,11 @@ static bool fold(const json_t *candidates, const json_t *finding)
 {
     bool explained = false;
     for (size_t f = 0; f < OUTPUT_COUNT(folds); f++) {
-        size_t count = has_code(finding, folds[f].symptom) ? json_array_size(candidates) : 0;
+        size_t count =
+            finding_has_code(finding, folds[f].symptom) ? json_array_size(candidates) : 0;
         for (size_t i = 0; i < count; i++) {
             json_t *cause = json_array_get(candidates, i);
-            if (has_code(cause, folds[f].cause) &&
+            if (finding_has_code(cause, folds[f].cause) &&
                 (folds[f].key == NULL || share(finding, cause, folds[f].key))) {
                 absorb(cause, finding);
                 explained = true;

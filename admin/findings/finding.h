@@ -8,12 +8,14 @@
  *   evidence         names, numbers and lists, from which the texts are made in any language
  *   detail, remedy   the row's texts, filled with the evidence (template.h)
  *   symptoms         the codes that were folded into it, if any
+ *   measured         true if only `doctor` can find it, and not the status
  *   check, status    as `doctor` has always printed them: a broad kind, and "ok" or "problem" */
 #ifndef ADMIN_FINDINGS_FINDING_H
 #define ADMIN_FINDINGS_FINDING_H
 
 #include "admin/findings/application_table.h"
 #include "admin/findings/cluster_table.h"
+#include "common/base/check.h"
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -44,6 +46,12 @@ enum { FINDING_LIST_MAX = 64 }; /* A list in the evidence grows no further. */
 /* Takes `evidence`, an object. If the list has this code and subject already, the two are merged:
  * lists are united, and other members keep their first value. */
 void finding_add(json_t *findings, enum finding_code code, const char *subject, json_t *evidence);
+
+bool finding_has_code(const json_t *finding, enum finding_code code);
+
+/* Appends a check of `doctor` that has found nothing: {check, subject, status, detail}. */
+void finding_passed(json_t *findings, const char *check, const char *subject, const char *format,
+                    ...) PRINTF_LIKE(4, 5);
 
 /* Folds symptoms into their causes, and puts the most severe first. */
 void findings_conclude(json_t *findings);

@@ -51,7 +51,7 @@ class WrongClock(unittest.TestCase):
             cluster.disks[1].clock_offset_s = 4 * DAY
             self.assert_nothing_happens(cluster)
             self.assertLess(abs(store_time_error(cluster)), 30)
-            cluster.wait_for_status("clock skew", "member 1: the clock is 34560", "ahead of")
+            cluster.wait_for_status("clock skew", "the clock of node 1 is ", "ahead of")
             self.assertIn("clock skew", cluster.cli("doctor", expect=None))
             cluster.cli("node", "ready", cluster.address(1, GROUP))
 
@@ -65,7 +65,7 @@ class WrongClock(unittest.TestCase):
 
             cluster.start(3)
             cluster.disks[1].clock_offset_s = -4 * DAY
-            cluster.wait_for_status("member 1: the clock is 34", "behind")
+            cluster.wait_for_status("the clock of node 1 is ", "behind")
             self.assertLess(abs(store_time_error(cluster)), 30)
 
             cluster.disks[1].clock_offset_s = 0
@@ -91,7 +91,7 @@ class WrongClock(unittest.TestCase):
 
             cluster.disks[1].clock_offset_s = 0
             cluster.restart()
-            cluster.wait_for_status("the log's time is 34")
+            cluster.wait_for_status("the log's time is 3d 23h")
             with cluster.connect(GROUP) as connection:
                 due = int((time.time() + HOUR) * 1000)
                 connection.send(send_fields("Later", 0, {"TIMER_DELIVER_MS": due}), b"in an hour")

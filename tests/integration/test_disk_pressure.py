@@ -5,6 +5,7 @@ import os
 import unittest
 
 from cluster import wait_for
+from findings import expect_finding
 from remoting import message_position, pull, read_queue, send_fields
 from rounds import wait_rounds
 from store_faults import FaultyCluster, flip_byte
@@ -100,8 +101,7 @@ class DiskPressure(unittest.TestCase):
         cluster.restart()
         wait_for("every replica to have the count", lambda: all(
             cluster.field(node, "earlyDeletedMessages") == count for node in cluster.nodes))
-        self.assertIn(f"{count} messages were deleted early",
-                      cluster.cli("cluster", "status", expect=None))
+        expect_finding(cluster, "deleted-early", says=f"{count} messages were deleted early")
 
 
 class Relocation(unittest.TestCase):

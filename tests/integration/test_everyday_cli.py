@@ -153,15 +153,14 @@ class Everyday(unittest.TestCase):
             cluster.kill(3)
             down = cluster.address(3, "broker-a")
             cluster.cli("node", "ready", down, expect=4)
-            wait_for("the record", lambda: "voter on node 3 is down" in cluster.cli(
-                "cluster", "status", expect=5))
+            wait_for("the record", lambda: "record-voter-lost" in cluster.cli(
+                "cluster", "status", "-ojson", expect=5))
             found = json.loads(cluster.cli("doctor", "-ojson", expect=5))
             problems = {(row["check"], row["subject"]) for row in found if "remedy" in row}
             # The disk and the limits of the machine under test may be problems too.
             machine = {"disk", "fsync", "descriptors"}
             self.assertEqual({problem for problem in problems if problem[0] not in machine}, {
-                ("address", down), ("health", "broker-a"), ("route", "broker-a"),
-                ("raft link", f"127.0.0.1:{cluster.node_ports[3] + 1}"),
-                ("settings", "transactionCheckMax"), ("metadata", "raftmq.metadata")})
+                ("address", "node 3"), ("health", "broker-a"), ("route", "broker-a"),
+                ("settings", "transactionCheckMax")})
             self.assertEqual({row["check"] for row in found if row["subject"] == "node 1"},
                              machine | {"clock"})

@@ -84,9 +84,9 @@ class HiddenFaults(unittest.TestCase):
 
         self.firewall("add", 3, "20910-20931", 1, 2)
         self.wait_groups("link down", 0)
-        self.wait_says("cluster status", DEGRADED, "its voter on node 3 is cut off")
+        self.wait_says("cluster status", DEGRADED, "no Raft link to or from node 3")
         self.firewall("del", 3, "20910-20931", 1)
-        self.wait_says("cluster status", DEGRADED, "member 3: no Raft link to 10.77.0.12")
+        self.wait_says("cluster status", DEGRADED, "no Raft link: ", "3 -> 2 (10.77.0.12")
         self.wait_groups("link down", 0)
         self.firewall("del", 3, "20910-20931", 2)
         self.wait_whole()

@@ -8,6 +8,7 @@ import unittest
 
 from archives import DirectoryArchive
 from cluster import wait_for
+from findings import expect_finding
 from mirroring import Mirror, essence
 from operations import call
 from remoting import messages, pull, read_queue
@@ -200,8 +201,7 @@ class InAnArchive(History, unittest.TestCase):
         cluster.kill(3)
         cluster.node_settings[3].update(archiveUrl="", archiveKeyFile="")
         cluster.start(3)
-        wait_for("a warning", lambda: f"{A}, member 3: cannot read the group's history"
-                 in cluster.cli("cluster", "status", expect=None))
+        expect_finding(cluster, "history-unreadable", says=f"node 3 cannot read the history of {A}")
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ import json
 import unittest
 
 from cluster import wait_for
+from findings import expect_finding
 from one_cluster import OneCluster
 from operations import call, end, send_half, wait_for_level
 from remoting import message_position, messages, read_queue, send_fields
@@ -133,7 +134,7 @@ class Twins(OneCluster):
         wait_for("the expiry", lambda: self.shown(A)["state"] == "expired")
         self.assertRegex(self.cluster.cli("txn", "show", self.name(A)),
                          "(?s)its topic was deleted.*body +body")
-        self.assertIn("wait for an operator", self.cluster.cli("cluster", "status", expect=None))
+        expect_finding(self.cluster, "commits-halted", says="wait for an operator")
         self.cluster.create_topic(self.topic, 1)
         self.assertEqual(self.visible(), [A])
 
@@ -145,6 +146,7 @@ class Twins(OneCluster):
         wait_for("the reason", lambda: f"broker group {C}" in self.shown(A)["why"])
         self.assertIn(f"broker group {C}", self.cluster.cli("txn", "list", "--broker", A))
         self.assertRegex(self.cluster.cli("txn", "show", self.name(A)), "next check +-")
+        expect_finding(self.cluster, "commits-waiting", says=f"broker group {C}")
         self.restart(f"{A};{B};{C}")
         self.cluster.wait_ready()
         self.assertEqual(self.visible(), [C])

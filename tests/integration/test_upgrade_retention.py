@@ -6,6 +6,7 @@ from pathlib import Path
 
 import released
 from cluster import FEATURE_LEVEL, wait_for
+from findings import expect_finding
 from operations import end, send_half
 from remoting import read_queue, send_fields
 from rounds import TIMERS_PER_SECOND, wait_rounds
@@ -84,7 +85,7 @@ class FromSecondRelease(unittest.TestCase):
             self.assertEqual((deleted(cluster), bodies(cluster)), (0, [b"old"]))
             cluster.cli("node", "ready", cluster.address(1, GROUP))  # It still serves consumers.
 
-            cluster.wait_for_status("set fileReservedTimeMs=")
+            expect_finding(cluster, "retention-blocked", says="set fileReservedTimeMs=")
             advice = cluster.cli("cluster", "status", expect=None).split(" set ")[1].split()[0]
             cluster.reload(advice)
             wait_for("free space", lambda: cluster.field(1, "logFirstPosition"))

@@ -1,7 +1,9 @@
 /* The thresholds of `raftmq doctor`. */
 #include "tests/support/test.h"
 
-#include "admin/cluster/findings.h"
+#include "admin/cluster/shared_settings.h"
+#include "admin/findings/of_hosts.h"
+#include "common/base/buf.h"
 
 /* Judge a healthy node's response with some members replaced. */
 static void assert_problems(const char *changes, int64_t received_ms, const char *expected)
@@ -12,7 +14,8 @@ static void assert_problems(const char *changes, int64_t received_ms, const char
     json_t *findings = json_array();
     struct buf problems = {0};
     assert_int_equal(json_object_update_new(host, json_loads(changes, 0, NULL)), 0);
-    findings_add_host(findings, "node 1", host, 10000, received_ms);
+    host_judge(findings, &(struct sighting){.node = 1, .name = "broker-a"}, host, 10000,
+               received_ms);
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *finding = json_array_get(findings, i);
         if (json_object_get(finding, "remedy") != NULL) {
@@ -57,8 +60,8 @@ static void a_slow_network_is_not_clock_skew(void **state)
 static void nodes_on_one_host_may_have_their_own_ports(void **state)
 {
     (void)state;
-    json_t *shared = findings_shared_settings(
-        slice_text("grpcServerPort=8081\nhttpPort=1\nlistenPort=2\nportStep=10\n"));
+    json_t *shared =
+        shared_settings(slice_text("grpcServerPort=8081\nhttpPort=1\nlistenPort=2\nportStep=10\n"));
     assert_int_equal(json_object_size(shared), 1);
     assert_non_null(json_object_get(shared, "portStep"));
     json_decref(shared);

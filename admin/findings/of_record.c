@@ -1,10 +1,11 @@
-#include "admin/cluster/record_findings.h"
+#include "admin/findings/of_record.h"
 
-#include "admin/cluster/findings.h"
-#include "admin/cluster/intent_findings.h"
 #include "admin/cluster/operations.h"
 #include "admin/cluster/tolerance.h"
+#include "admin/findings/of_intent.h"
+#include "admin/findings/survey.h"
 #include "admin/format/output.h"
+#include "common/base/health.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 
@@ -23,6 +24,26 @@ static bool has_id(const json_t *ids, json_int_t id)
     return found;
 }
 
+static void add_on_node(json_t *findings, enum finding_code code, json_int_t id, json_t *evidence)
+{
+    char name[32];
+    snprintf(name, sizeof name, "node %lld", id);
+    json_object_set_new(evidence, "node", json_integer(id));
+    finding_add(findings, code, name, evidence);
+}
+
+/* Its replicas, if it has any, are judged with their groups. */
+static json_t *describe_absence(const struct topology_node *node)
+{
+    char host[HOST_TEXT_SIZE];
+    char *colon = strrchr(host_text(node->client_host, host), ':');
+    if (colon != NULL) {
+        *colon = '\0';
+    }
+    return json_pack("{s:s, s:b}", "host", host, node->state == NODE_INVITED ? "invited" : "joined",
+                     true);
+}
+
 /* True if a voter of the metadata group is down. */
 static bool judge_nodes(const struct record *record, json_t *findings)
 {
@@ -33,7 +54,6 @@ static bool judge_nodes(const struct record *record, json_t *findings)
     const json_t *node;
     json_array_foreach(json_object_get(record->status, "nodes"), i, node)
     {
-        char name[32];
         json_int_t id = json_member_number(node, "id");
         enum node_state state =
             id >= 1 && id <= NODE_ID_MAX ? record->topology->nodes[id].state : NODE_REMOVED;
@@ -42,20 +62,16 @@ static bool judge_nodes(const struct record *record, json_t *findings)
         if (state == NODE_REMOVED || (up ? problem[0] == '\0' : !settled)) {
             continue;
         }
-        snprintf(name, sizeof name, "node %lld", id);
         if (up) {
-            findings_add(findings, "node", name,
-                         "Correct the cause; the node tries again by itself.", "%s", problem);
-        } else { // Its replicas, if it has any, are judged with their groups.
-            findings_add(findings, "node", name, NULL,
-                         "%s; start it, or remove it with `raftmq node decommission %lld`",
-                         state == NODE_INVITED ? "has not joined yet" : "does not report", id);
+            add_on_node(findings, FINDING_NODE_OBSTRUCTED, id,
+                        json_pack("{s:s}", "error", problem));
+        } else {
+            add_on_node(findings, FINDING_NODE_ABSENT, id,
+                        describe_absence(&record->topology->nodes[id]));
         }
         if (has_id(json_object_get(metadata, "voters"), id) &&
             !has_id(json_object_get(metadata, "healthy"), id)) {
-            findings_add(findings, "metadata", METADATA_GROUP,
-                         "Start that node, or decommission it if it is gone for good.",
-                         "its voter on %s is down", name);
+            add_on_node(findings, FINDING_RECORD_VOTER_LOST, id, json_pack("{s:b}", "down", true));
             voter_down = true;
         }
     }
@@ -94,8 +110,7 @@ static bool judge_links(struct cli *cli, struct record *record, json_t *findings
         id = find_cut_voter(record);
     }
     if (id != 0) {
-        findings_add(findings, "metadata", METADATA_GROUP, findings_health_remedy(HEALTH_LINK_DOWN),
-                     "its voter on node %lld is cut off from the leader, or far behind", id);
+        add_on_node(findings, FINDING_RECORD_VOTER_LOST, id, json_pack("{s:b}", "cut", true));
     }
     return id != 0;
 }
@@ -110,17 +125,20 @@ static void judge_operations(const struct record *record, json_t *findings)
         }
         char name[32];
         json_t *row = operation_row(record, operation);
-        const char *waits = json_member_word(row, "waitsFor");
         snprintf(name, sizeof name, "operation %u", operation->id);
-        findings_add(findings, "operation", name, NULL, "%s %s is %s, moves left: %lld%s%s",
-                     json_member_word(row, "kind"), json_member_word(row, "subject"),
-                     json_member_word(row, "state"), json_member_number(row, "movesLeft"),
-                     waits[0] != '\0' ? "; waiting for " : "", waits);
+        finding_add(findings, FINDING_OPERATION_RUNNING, name,
+                    json_pack("{s:i, s:s, s:s, s:s, s:I, s:s}", "id", (int)operation->id, "kind",
+                              json_member_word(row, "kind"), "name",
+                              json_member_word(row, "subject"), "state",
+                              json_member_word(row, "state"), "moves",
+                              json_member_number(row, "movesLeft"), "waitsFor",
+                              json_member_word(row, "waitsFor")));
         json_decref(row);
     }
     const char *waits = record_wait_text(record, 0);
     if (waits[0] != '\0') {
-        findings_add(findings, "operation", METADATA_GROUP, NULL, "waiting for %s", waits);
+        finding_add(findings, FINDING_OPERATION_RUNNING, METADATA_GROUP,
+                    json_pack("{s:b, s:s}", "own", true, "waitsFor", waits));
     }
 }
 
@@ -133,17 +151,16 @@ static void judge_conflicts(const struct record *record, json_t *findings)
     json_array_foreach(named, i, conflict)
     {
         const char *kind = json_member_word(conflict, "kind");
-        findings_add(findings, "conflict", json_member_word(conflict, "name"),
-                     strcmp(kind, "user") == 0
-                         ? "Copy the users from the broker group that is right: raftmq user sync."
-                         : NULL,
-                     "this %s differs between broker groups", kind);
+        const char *name = json_member_word(conflict, "name");
+        finding_add(findings,
+                    strcmp(kind, "user") == 0 ? FINDING_USER_DIFFERS : FINDING_ITEM_DIFFERS, name,
+                    json_pack("{s:s, s:s}", "name", name, "kind", kind));
     }
     json_int_t more = json_member_number(record->status, "userConflicts") +
                       json_member_number(record->status, "otherConflicts") -
                       (json_int_t)json_array_size(named);
     if (more > 0) {
-        findings_add(findings, "conflict", "others", NULL, "%lld more differ", more);
+        finding_add(findings, FINDING_ITEM_DIFFERS, "others", json_pack("{s:I}", "count", more));
     }
 }
 
@@ -162,17 +179,14 @@ static void judge_drift(const struct record *record, const json_t *group, json_t
                     json_is_true(json_object_get(record->status, "settled"));
     json_object_update_new(summary, json_pack("{s:s, s:I, s:I}", "sync", sync, "pendingChanges",
                                               pending, "rejectedChanges", rejected));
+    bool silent = expected && strcmp(sync, "silent") == 0;
     if (rejected > 0) {
-        findings_add(findings, "drift", name, "The log of the group's leader gives the reason.",
-                     "it rejected %lld changes from the record", rejected);
-    } else if (expected && strcmp(sync, "silent") == 0) {
-        findings_add(findings, "drift", name, NULL,
-                     "it does not report to the record, which needs feature level 3 and the "
-                     "metadata group's ports; pending changes: %lld",
-                     pending);
+        finding_on_group(findings, FINDING_RECORD_REJECTED, name,
+                         json_pack("{s:I}", "count", rejected));
     } else if (pending > 0 || (expected && strcmp(sync, "current") != 0)) {
-        findings_add(findings, "drift", name, NULL,
-                     "it is behind the record; pending changes: %lld", pending);
+        finding_on_group(
+            findings, FINDING_RECORD_DRIFT, name,
+            json_pack("{s:I, s:b}", "count", pending, silent ? "silent" : "behind", true));
     }
 }
 
@@ -186,9 +200,9 @@ static const char *judge_record(struct cli *cli, struct record *record, json_t *
     if (record_call(cli, record, &request, cli->on_behalf == NULL ? ELECTION_MS : 0, &reply) ==
             CLI_OK &&
         record_take_status(record, reply.command.body)) {
-        findings_add(findings, "record", METADATA_GROUP, NULL, "revision %llu; node %lld leads",
-                     (unsigned long long)record->topology->revision,
-                     json_member_number(record->status, "leaderId"));
+        finding_passed(findings, "record", METADATA_GROUP, "revision %llu; node %lld leads",
+                       (unsigned long long)record->topology->revision,
+                       json_member_number(record->status, "leaderId"));
         bool cut = judge_links(cli, record, findings);
         health = judge_nodes(record, findings) || cut ? health_word(HEALTH_REPLICA_DOWN)
                                                       : health_word(HEALTH_OK);
@@ -196,15 +210,16 @@ static const char *judge_record(struct cli *cli, struct record *record, json_t *
         judge_conflicts(record, findings);
     } else if (reply.response != NULL && response_status(&reply.command) == STATUS_NO_LEADER) {
         health = health_word(HEALTH_NO_LEADER);
-        findings_add(findings, "metadata", METADATA_GROUP,
-                     "Start its nodes (raftmq broker-group list). If they run, check their logs, "
-                     "metadata ports and certificates. If most are lost for good, run "
-                     "raftmq broker-group unsafe-recover " METADATA_GROUP ".",
-                     "no leader that the brokers can reach; clients are served, but the topology "
-                     "cannot change");
+        json_t *nodes = json_array();
+        NODE_SET_FOREACH(id, &record->topology->groups[0].replicas)
+        {
+            json_array_append_new(nodes, json_integer(id));
+        }
+        finding_add(findings, FINDING_RECORD_NO_LEADER, METADATA_GROUP,
+                    json_pack("{s:o}", "node", nodes));
     } else {
-        findings_add(findings, "metadata", METADATA_GROUP, NULL, "no status through %s",
-                     record->address);
+        finding_passed(findings, "metadata", METADATA_GROUP, "no status through %s",
+                       record->address);
     }
     cli_reply_close(&reply);
     return health;

@@ -1,6 +1,6 @@
-/* What `cluster status` and `doctor` say about the cluster record. */
-#ifndef ADMIN_CLUSTER_RECORD_FINDINGS_H
-#define ADMIN_CLUSTER_RECORD_FINDINGS_H
+/* The findings about the cluster record. */
+#ifndef ADMIN_FINDINGS_OF_RECORD_H
+#define ADMIN_FINDINGS_OF_RECORD_H
 
 #include "admin/cli.h"
 
@@ -10,9 +10,8 @@
  * {state, metadataHealth} and, if the metadata group responded, {sync, pendingChanges,
  * rejectedChanges}. It is also judged by intent_findings().
  *
- * Appends to `findings` (findings.h); nothing for a cluster without a record. Those that need no
- * attention have the check "record". True if a metadata group lacks its leader or a voter. Reports
- * no failure. */
+ * Appends to `findings` (finding.h); nothing for a cluster without a record. True if a metadata
+ * group lacks its leader or a voter. Reports no failure. */
 bool record_findings(const struct cli *cli, json_t *groups, json_t *findings);
 
 /* Only intent_findings(), for each group that a record has. Reports no failure. */

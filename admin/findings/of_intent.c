@@ -1,16 +1,16 @@
-#include "admin/cluster/intent_findings.h"
+#include "admin/findings/of_intent.h"
 
-#include "admin/cluster/findings.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/cluster/tolerance.h"
+#include "admin/findings/survey.h"
 #include "admin/format/output.h"
 #include "common/remoting/group_intent.h"
 
 static void add_pin(const struct topology_group *group, bool holds, json_t *findings)
 {
-    findings_add(findings, "leader", group->name.text, NULL,
-                 "leadership is pinned to node %u%s; `raftmq leader transfer %s --undo` ends that",
-                 group->pinned, holds ? "" : ", which does not lead now", group->name.text);
+    finding_add(findings, FINDING_LEADER_PINNED, group->name.text,
+                json_pack("{s:[s], s:i, s:b}", "groups", group->name.text, "node",
+                          (int)group->pinned, "elsewhere", !holds));
 }
 
 static void add_count(const struct topology *topology, const struct topology_group *recorded,
@@ -21,18 +21,13 @@ static void add_count(const struct topology *topology, const struct topology_gro
         moves |= topology->moves[i].group == recorded->number;
     }
     json_object_set_new(group, "missingReplicas", json_integer(gap->missing));
-    if (gap->missing > 0) {
-        findings_add(findings, "replicas", recorded->name.text,
-                     findings_health_remedy(HEALTH_UNDER_REPLICATED),
-                     "it has %u of %u replicas; %s", gap->intended - gap->missing, gap->intended,
-                     moves ? "an operation is moving them"
-                           : "`raftmq cluster rebalance` restores them, or accepts fewer with "
-                             "--replicas");
-    } else if (gap->surplus > 0 && !moves) {
-        findings_add(findings, "replicas", recorded->name.text, NULL,
-                     "it has %u replicas, and only %u are restored after a loss; `raftmq cluster "
-                     "rebalance --replicas` sets that number",
-                     gap->intended + gap->surplus, gap->intended);
+    int present = (int)gap->intended + (int)gap->surplus - (int)gap->missing;
+    if (gap->missing > 0 || (gap->surplus > 0 && !moves)) {
+        finding_on_group(findings,
+                         gap->missing > 0 ? FINDING_UNDER_REPLICATED : FINDING_OVER_REPLICATED,
+                         recorded->name.text,
+                         json_pack("{s:i, s:i, s:b, s:b}", "present", present, "intended",
+                                   (int)gap->intended, "moving", moves, "pair", present == 2));
     }
     if (gap->missing > 0 && row_health(group) == HEALTH_OK) {
         json_object_set_new(group, "health", json_string(health_word(HEALTH_UNDER_REPLICATED)));

@@ -1,29 +1,31 @@
-#include "admin/cluster/record_obstacles.h"
+#include "admin/findings/of_missing_record.h"
 
-#include "admin/cluster/findings.h"
 #include "admin/cluster/replica_status.h"
+#include "admin/findings/survey.h"
 #include "admin/format/output.h"
 #include "common/base/feature_level.h"
+#include "common/remoting/topology.h"
 
 #include <string.h>
 
-#define REMEDY                                                                                     \
-    "Correct the cause, or set metadataPortOffset=0 on all nodes to do without a record. Without " \
-    "one, the cluster cannot be scaled, and users miss broker groups that are down or new."
-
 /* Counts the nodes with this kind of obstacle, and reports them unless `findings` is NULL. */
-static size_t find(const json_t *nodes, const char *kind, json_t *findings, const char *remedy)
+static size_t find(const json_t *nodes, const char *kind, json_t *findings)
 {
     size_t count = 0;
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *status = json_object_get(json_array_get(nodes, i), "status");
         bool has = strcmp(json_member_word(status, "recordObstacle"), kind) == 0;
-        char name[32];
         count += has;
         if (has && findings != NULL) {
-            snprintf(name, sizeof name, "node %lld", json_member_number(status, "memberId"));
-            findings_add(findings, "metadata", name, remedy, "no cluster record: %s",
-                         json_member_word(status, "recordObstacleText"));
+            // All nodes tell of a silence, each with its own ports.
+            const char *text = json_member_word(status, "recordObstacleText");
+            json_int_t node = json_member_number(status, "memberId");
+            char name[32] = METADATA_GROUP;
+            if (strcmp(kind, "silence") != 0) {
+                snprintf(name, sizeof name, "node %lld", node);
+            }
+            finding_add(findings, FINDING_RECORD_MISSING, name,
+                        json_pack("{s:[I], s:s}", "node", node, "error", text));
         }
     }
     return count;
@@ -37,13 +39,13 @@ static bool judge_cluster(const json_t *groups, json_t *findings)
         upgraded &=
             json_member_number(json_array_get(groups, i), "featureLevel") >= FEATURE_LEVEL_3;
     }
-    size_t neighbours = find(nodes, "neighbour", findings, REMEDY);
-    size_t faults = find(nodes, "fault", findings, REMEDY);
+    size_t neighbours = find(nodes, "neighbour", findings);
+    size_t faults = find(nodes, "fault", findings);
     // The others wait for a node that has just started.
     bool silent =
-        json_array_size(nodes) > 0 && find(nodes, "silence", NULL, NULL) == json_array_size(nodes);
-    if (upgraded && neighbours + faults == 0) {
-        find(nodes, "silence", findings, silent ? REMEDY : NULL);
+        json_array_size(nodes) > 0 && find(nodes, "silence", NULL) == json_array_size(nodes);
+    if (upgraded && neighbours + faults == 0 && silent) {
+        find(nodes, "silence", findings);
     }
     json_decref(nodes);
     return upgraded && neighbours == 0 && (faults > 0 || silent);
@@ -62,7 +64,7 @@ static const char *cluster_of(const json_t *group)
     return name;
 }
 
-bool record_obstacle_findings(const json_t *groups, json_t *findings)
+bool missing_record_findings(const json_t *groups, json_t *findings)
 {
     json_t *clusters = json_object();
     bool degraded = false;

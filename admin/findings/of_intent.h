@@ -1,6 +1,6 @@
-/* What the status and `doctor` say about the difference between a broker group and its intent. */
-#ifndef ADMIN_CLUSTER_INTENT_FINDINGS_H
-#define ADMIN_CLUSTER_INTENT_FINDINGS_H
+/* The findings about the difference between a broker group and its intent. */
+#ifndef ADMIN_FINDINGS_OF_INTENT_H
+#define ADMIN_FINDINGS_OF_INTENT_H
 
 #include "common/remoting/topology.h"
 
@@ -8,7 +8,7 @@
 
 /* `group` is a result of group_status(). It gets "intendedReplicas" and "pinnedLeader" if the
  * topology has them, and with a leader "missingReplicas". If that is above 0, a healthy group
- * becomes under-replicated. Appends to `findings` (findings.h). Pure. */
+ * becomes under-replicated. Appends to `findings` (finding.h). Pure. */
 void intent_findings(const struct topology *topology, json_t *group, json_t *findings);
 
 /* The same for the metadata group, which has only a pin. */

@@ -1,0 +1,164 @@
+#include "admin/findings/diagnosis.h"
+
+#include "admin/cluster/replica_status.h"
+#include "admin/findings/application.h"
+#include "admin/findings/of_addresses.h"
+#include "admin/findings/of_hosts.h"
+#include "admin/findings/of_links.h"
+#include "admin/findings/of_missing_record.h"
+#include "admin/findings/of_nameservers.h"
+#include "admin/findings/of_nodes.h"
+#include "admin/findings/of_record.h"
+#include "admin/findings/of_replicas.h"
+#include "admin/format/output.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+
+enum {
+    GLANCE_MS = 1000,  /* How long the status waits for a nameserver. */
+    CALLERS_TRIED = 6, /* Each may be long gone, and cost a timeout. */
+};
+
+json_t *diagnosis_survey_node(struct cli *cli, const char *address)
+{
+    const char *trouble;
+    json_t *groups = node_groups_status(cli, address, &trouble);
+    if (groups != NULL || health_parse(trouble) != HEALTH_NOT_OPEN) {
+        return groups != NULL ? groups : json_array();
+    }
+    // All groups of a first start wait for the same reason, so one stands for them.
+    json_t *group = group_status_at(cli, "", NULL, address);
+    const json_t *report = replica_report(json_array_get(json_object_get(group, "replicas"), 0));
+    if (json_object_set(group, "group", json_object_get(report, "group")) != 0) {
+        json_decref(group);
+        return json_array();
+    }
+    return json_pack("[o]", group);
+}
+
+/* Nothing is registered, but nodes may run and wait for each other. */
+static void survey_callers(const struct cli *cli, const json_t *callers, json_t *seen)
+{
+    struct cli quiet = cli_quiet(cli);
+    for (size_t i = 0;
+         i < json_array_size(callers) && i < CALLERS_TRIED && json_array_size(seen) == 0; i++) {
+        json_t *groups =
+            diagnosis_survey_node(&quiet, json_string_value(json_array_get(callers, i)));
+        json_array_extend(seen, groups);
+        json_decref(groups);
+    }
+}
+
+/* No nameserver lists such a group, but the other groups of its nodes know where it should be. */
+static void survey_unlisted(struct cli *cli, json_t *seen)
+{
+    for (size_t i = 0; i < json_array_size(seen); i++) {
+        const json_t *group = json_array_get(seen, i);
+        const char *name = json_member_word(group, "group");
+        json_t *found = NULL;
+        SIGHTING_FOREACH(at, seen)
+        {
+            const char *address = json_member_word(json_object_get(at.report, "nodeAddrs"), name);
+            if (found == NULL && row_health(group) == HEALTH_SILENT && address[0] != '\0') {
+                found = group_status_at(cli, name, at.report, address);
+            }
+        }
+        if (found != NULL) {
+            json_array_set_new(seen, i, found);
+        }
+    }
+}
+
+/* A host that froze a moment ago seems alive to peers that were asked before its timeout. */
+static void confirm_hearsay(struct cli *cli, json_t *seen)
+{
+    SIGHTING_FOREACH(at, seen)
+    {
+        for (size_t i = 0; i < json_array_size(at.rows) && replica_is_heard(&at); i++) {
+            json_t *peer = json_array_get(at.rows, i);
+            if (json_object_get(peer, "status") != NULL) {
+                replica_ask_again(cli, peer);
+            }
+        }
+    }
+}
+
+static void mirror_findings(struct cli *cli, const json_t *groups, json_t *findings)
+{
+    struct command request;
+    command_init_request(&request, REQUEST_RAFTMQ_MIRROR_STATUS, 1);
+    SIGHTING_FOREACH(at, groups)
+    {
+        struct cli_reply reply = {0};
+        bool asks = at.row == group_leader_row(at.group) &&
+                    json_is_true(json_object_get(at.report, "mirrors"));
+        json_t *status = asks && cli_call(cli, at.address, &request, &reply)
+                             ? json_parse(reply.command.body)
+                             : NULL;
+        if (json_is_true(json_object_get(json_object_get(status, "report"), "stalled"))) {
+            finding_on_group(findings, FINDING_MIRROR_STALLED, at.name, json_object());
+        }
+        json_decref(status);
+        cli_reply_close(&reply);
+    }
+}
+
+struct diagnosis diagnose(struct cli *cli, json_t *groups, enum diagnosis_scope scope)
+{
+    struct diagnosis diagnosis = {.findings = json_array()};
+    json_t *findings = diagnosis.findings;
+    struct cli quiet = cli_quiet(cli);
+    json_t *callers = NULL;
+    if (scope == DIAGNOSE_GROUPS) {
+        record_intent_findings(cli, groups, findings);
+    } else {
+        struct cli brief = quiet;
+        brief.timeout_ms =
+            scope == DIAGNOSE_HOSTS || cli->timeout_ms < GLANCE_MS ? cli->timeout_ms : GLANCE_MS;
+        callers = nameserver_findings(&brief, groups, findings);
+        diagnosis.record_degraded = record_findings(cli, groups, findings);
+        diagnosis.record_degraded |= missing_record_findings(groups, findings);
+    }
+    json_t *seen = json_deep_copy(groups);
+    survey_callers(cli, callers, seen);
+    survey_unlisted(&quiet, seen);
+    confirm_hearsay(&quiet, seen);
+    node_findings(seen, findings);
+    link_findings(seen, findings);
+    replica_findings(seen, findings);
+    version_findings(seen, findings);
+    mirror_findings(&quiet, seen, findings);
+    if (scope >= DIAGNOSE_CLUSTER) {
+        application_findings(cli, groups, findings);
+    }
+    if (scope == DIAGNOSE_HOSTS) {
+        size_t first = json_array_size(findings);
+        address_findings(cli, seen, findings);
+        host_findings(cli, seen, findings);
+        for (size_t i = first; i < json_array_size(findings); i++) {
+            json_t *finding = json_array_get(findings, i);
+            if (json_object_get(finding, "code") != NULL) {
+                json_object_set_new(finding, "measured", json_true());
+            }
+        }
+    }
+    findings_conclude(findings);
+    json_decref(seen);
+    json_decref(callers);
+    return diagnosis;
+}
+
+void diagnosis_print(FILE *out, const json_t *findings)
+{
+    size_t i;
+    const json_t *finding;
+    json_array_foreach(findings, i, finding)
+    {
+        if (json_object_get(finding, "code") != NULL) {
+            output_line(out, "%s", "");
+            output_line(out, "%s: %s [%s]", json_member_word(finding, "severity"),
+                        json_member_word(finding, "detail"), json_member_word(finding, "code"));
+            output_line(out, "  %s", json_member_word(finding, "remedy"));
+        }
+    }
+}

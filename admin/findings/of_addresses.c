@@ -1,0 +1,152 @@
+#include "admin/findings/of_addresses.h"
+
+#include "admin/cluster/replica_status.h"
+#include "admin/findings/survey.h"
+#include "admin/format/output.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+
+#include <netdb.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { RESTART_MS = 2500 };
+
+/* A wrong port or load balancer may lead to a replica of another group. */
+static bool serves_group(struct cli *cli, const char *address, const char *group)
+{
+    struct command request;
+    struct cli_reply reply = {0};
+    command_init_request(&request, REQUEST_RAFTMQ_STATUS, 1);
+    json_t *status =
+        cli_call(cli, address, &request, &reply) ? json_parse(reply.command.body) : NULL;
+    bool serves = strcmp(json_member_word(status, "group"), group) == 0;
+    json_decref(status);
+    cli_reply_close(&reply);
+    return serves;
+}
+
+static bool accepts_connection(const char *host, const char *port, uint32_t timeout_ms)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    const struct timeval limit = {timeout_ms / 1000, (suseconds_t)(timeout_ms % 1000) * 1000};
+    struct addrinfo *found;
+    bool accepts = false;
+    if (getaddrinfo(host, port, &hints, &found) != 0) {
+        return false;
+    }
+    for (const struct addrinfo *at = found; at != NULL && !accepts; at = at->ai_next) {
+        int fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        if (fd >= 0) {
+            accepts = setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) == 0 &&
+                      connect(fd, at->ai_addr, at->ai_addrlen) == 0;
+            close(fd);
+        }
+    }
+    freeaddrinfo(found);
+    return accepts;
+}
+
+static bool is_replica(const json_t *group, const char *address)
+{
+    const json_t *rows = json_object_get(group, "replicas");
+    bool found = false;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        found |=
+            strcmp(json_member_word(row, "address"), address) == 0 && replica_report(row) != NULL;
+    }
+    return found;
+}
+
+/* The route's address is a load balancer's if stableAddress is set. Every broker group has a topic
+ * with its own name. */
+static void check_route(struct cli *cli, const json_t *status, json_t *findings)
+{
+    const char *group = json_member_word(status, "group");
+    struct route route;
+    struct host host;
+    char address[HOST_TEXT_SIZE];
+    const struct broker_data *broker =
+        route_find(cli, group, &route) == CLI_OK ? route_broker(&route, slice_text(group)) : NULL;
+    if (broker != NULL && broker_host(broker, &host)) {
+        if (is_replica(status, host_text(host, address)) || serves_group(cli, address, group)) {
+            finding_passed(findings, "route", group, "%s is reachable", address);
+        } else {
+            finding_add(findings, FINDING_ROUTE_UNREACHABLE, group,
+                        json_pack("{s:[s], s:[s]}", "addresses", address, "groups", group));
+        }
+    }
+    route_close(&route);
+}
+
+static void report(const char *setting, const char *address, bool reachable, json_t *findings)
+{
+    if (reachable) {
+        finding_passed(findings, "route", setting, "%s is reachable", address);
+    } else {
+        finding_add(findings, FINDING_OTHER_ADDRESS_UNREACHABLE, setting,
+                    json_pack("{s:s, s:[s]}", "setting", setting, "addresses", address));
+    }
+}
+
+/* `tried` has the addresses that were tried, and the hosts that failed, as its keys. */
+static void check_external(struct cli *cli, const struct sighting *at, json_t *tried,
+                           json_t *findings)
+{
+    const char *address = json_member_word(at->report, "externalAddr");
+    const char *colon = strrchr(address, ':');
+    if (colon == NULL || json_object_get(tried, address) != NULL ||
+        json_object_getn(tried, address, (size_t)(colon - address)) != NULL) {
+        return;
+    }
+    bool reachable = serves_group(cli, address, at->name);
+    json_object_setn_new(tried, address, reachable ? strlen(address) : (size_t)(colon - address),
+                         json_true());
+    if (reachable || serves_group(cli, at->address, at->name)) {
+        report("externalAddress", address, reachable, findings);
+    }
+}
+
+/* Routes name a gateway by its node's host. */
+static void check_gateway(struct cli *cli, const struct sighting *at, json_t *tried,
+                          json_t *findings)
+{
+    const char *colon = strrchr(json_member_word(at->report, "grpcAddress"), ':');
+    char address[HOST_TEXT_SIZE + 8];
+    char host[HOST_TEXT_SIZE];
+    snprintf(address, sizeof address, "%s%s", at->host, colon != NULL ? colon : "");
+    if (colon == NULL || json_object_get(tried, address) != NULL) {
+        return;
+    }
+    bool bracketed = at->host[0] == '[';
+    snprintf(host, sizeof host, "%.*s", (int)strcspn(at->host + bracketed, "]"),
+             at->host + bracketed);
+    json_object_set_new(tried, address, json_true());
+    bool reachable = accepts_connection(host, colon + 1, cli->timeout_ms);
+    if (!reachable) { // A node that starts or stops serves its replicas a moment longer than this.
+        usleep(RESTART_MS * 1000);
+        reachable = accepts_connection(host, colon + 1, cli->timeout_ms);
+    }
+    if (reachable || serves_group(cli, at->address, at->name)) {
+        report("grpcServerPort", address, reachable, findings);
+    }
+}
+
+void address_findings(const struct cli *cli, const json_t *groups, json_t *findings)
+{
+    struct cli quiet = cli_quiet(cli);
+    json_t *tried = json_object();
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        const json_t *group = json_array_get(groups, i);
+        if (group_leader_row(group) != NULL) {
+            check_route(&quiet, group, findings);
+        }
+    }
+    SIGHTING_FOREACH(at, groups)
+    {
+        check_external(&quiet, &at, tried, findings);
+        check_gateway(&quiet, &at, tried, findings);
+    }
+    json_decref(tried);
+}

@@ -1,0 +1,147 @@
+#include "admin/findings/of_nodes.h"
+
+#include "admin/cluster/replica_status.h"
+#include "admin/format/output.h"
+
+#include <string.h>
+
+enum { HEARD_MS = 1500 }; /* Several heartbeats, and less than a request's timeout. */
+
+/* What the other replicas of its group know of a silent one. */
+struct hearsay {
+    bool heard;
+    bool resyncing;
+    bool awaited;          /* One of them cannot open without it. */
+    json_int_t contact_ms; /* Their last one with it, since the epoch; 0: none. */
+};
+
+static struct hearsay ask_peers(const struct sighting *silent)
+{
+    struct hearsay said = {0};
+    size_t i;
+    const json_t *row;
+    json_array_foreach(silent->rows, i, row)
+    {
+        const json_t *member = report_member(replica_report(row), silent->node);
+        const json_t *ago = json_object_get(member, "lastContactMsAgo");
+        said.resyncing |= json_is_true(json_object_get(member, "resyncing"));
+        said.awaited |= member != NULL && json_object_get(row, "starting") != NULL;
+        if (json_is_integer(ago) && json_integer_value(ago) >= 0) {
+            json_int_t contact_ms = json_member_number(row, "askedTime") - json_integer_value(ago);
+            said.contact_ms = contact_ms > said.contact_ms ? contact_ms : said.contact_ms;
+            said.heard |= json_is_true(json_object_get(member, "connected")) &&
+                          json_integer_value(ago) < HEARD_MS;
+        }
+    }
+    return said;
+}
+
+bool replica_is_heard(const struct sighting *silent)
+{
+    return silent->report == NULL && ask_peers(silent).heard;
+}
+
+/* Separately configured clusters share nameservers and node ids. */
+static bool is_same_node(const struct sighting *a, const struct sighting *b)
+{
+    return a->node == b->node && strcmp(a->host, b->host) == 0;
+}
+
+static bool node_runs(const struct sighting *silent)
+{
+    bool runs = false;
+    SIGHTING_FOREACH(at, silent->groups)
+    {
+        if (is_same_node(&at, silent)) {
+            struct hearsay said = ask_peers(&at);
+            runs |= row_health(at.row) != HEALTH_UNREACHABLE || said.heard || said.resyncing;
+        }
+    }
+    return runs;
+}
+
+/* Since when the node is down, and what that leaves of its broker groups. */
+static json_t *describe_outage(const struct sighting *down)
+{
+    json_t *evidence = json_pack("{s:[], s:[], s:[], s:[s]}", "awaited", "stopped", "fragile",
+                                 "addresses", down->address);
+    json_int_t since_ms = 0;
+    json_int_t tolerated = INT32_MAX;
+    SIGHTING_FOREACH(at, down->groups)
+    {
+        if (!is_same_node(&at, down)) {
+            continue;
+        }
+        struct hearsay said = ask_peers(&at);
+        json_int_t spare = json_member_number(at.group, "failuresTolerated");
+        const char *fate = group_leader_row(at.group) != NULL ? (spare == 0 ? "fragile" : "")
+                           : said.awaited                     ? "awaited"
+                                                              : "stopped";
+        json_array_append_new(json_object_get(evidence, fate), json_string(at.name));
+        since_ms = said.contact_ms > since_ms ? said.contact_ms : since_ms;
+        tolerated = spare < tolerated ? spare : tolerated;
+    }
+    json_object_set_new(evidence, "formed",
+                        json_boolean(json_array_size(json_object_get(evidence, "awaited")) == 0));
+    if (since_ms > 0) {
+        json_object_set_new(evidence, "sinceTime", json_integer(since_ms));
+    }
+    if (tolerated > 0) {
+        json_object_set_new(evidence, "tolerated", json_integer(tolerated));
+    }
+    return evidence;
+}
+
+static json_t *addressed(const struct sighting *at)
+{
+    return json_pack("{s:[s], s:[s]}", "addresses", at->address, "groups", at->name);
+}
+
+static void judge_silence(const struct sighting *at, json_t *findings)
+{
+    struct hearsay said = ask_peers(at);
+    if (at->node == 0) {
+        finding_add(findings, FINDING_ROUTE_UNREACHABLE, at->name, addressed(at));
+    } else if (said.resyncing) {
+        finding_on_node(findings, FINDING_REPLICA_RECOVERING, at, addressed(at));
+    } else if (said.heard) {
+        finding_on_node(findings, FINDING_ADDRESS_UNREACHABLE, at, addressed(at));
+    } else if (node_runs(at)) {
+        finding_on_node(findings, FINDING_REPLICA_CLOSED, at, addressed(at));
+    } else {
+        finding_on_node(findings, FINDING_NODE_DOWN, at, describe_outage(at));
+    }
+}
+
+static void judge_absence(const struct sighting *at, json_t *findings)
+{
+    switch (row_health(at->row)) {
+    case HEALTH_DENIED:
+        finding_add(findings, FINDING_STATUS_DENIED, "cluster", addressed(at));
+        break;
+    case HEALTH_FOREIGN:
+        finding_add(findings, FINDING_NOT_RAFTMQ, at->name, addressed(at));
+        break;
+    case HEALTH_DISK_FULL:
+        finding_on_node(findings, FINDING_DISK_FULL, at, addressed(at));
+        break;
+    case HEALTH_NOT_OPEN:
+        finding_on_node(findings, FINDING_REPLICA_CLOSED, at,
+                        json_pack("{s:[s], s:b}", "addresses", at->address, "waiting", true));
+        break;
+    default:
+        judge_silence(at, findings);
+    }
+}
+
+void node_findings(const json_t *groups, json_t *findings)
+{
+    SIGHTING_FOREACH(at, groups)
+    {
+        if (json_object_get(at.row, "status") == NULL) {
+            judge_absence(&at, findings);
+        } else if (strcmp(json_member_word(at.report, "group"), at.name) != 0) {
+            finding_add(findings, FINDING_ROUTE_UNREACHABLE, at.name, addressed(&at));
+        }
+    }
+}

@@ -1,0 +1,182 @@
+// The findings about the cluster in Chinese, by code: the text, and the remedy.
+
+/** @type {Record<string, [string, string]>} */
+export const CLUSTER_FINDINGS = {
+  "node-down": [
+    "节点 {node}（{host}）已停止[，始于 {sinceTime}][；缺少它，{awaited} 无法启动][；{stopped} 没有 Leader][；再有一个节点故障，{fragile} 就会停止][；其 Broker 组还能承受的故障数：{tolerated}]",
+    "启动该节点，或检查其地址和防火墙。[如果它已永久丢失，请运行 `raftmq node decommission {node}`。{formed}][仅当多数节点已永久丢失时，才先对 {stopped} 运行 `raftmq broker-group unsafe-recover`。]"],
+  "node-absent": [
+    "节点 {node}（{host}）[尚未加入{invited}][没有向集群记录汇报{joined}]",
+    "启动它，或用 `raftmq node decommission {node}` 将其移除。"],
+  "node-obstructed": [
+    "节点 {node} 报告：{error}",
+    "排除原因后，节点会自动重试。"],
+  "node-unchecked": [
+    "无法检查节点 {node}：{error}",
+    "如果节点不支持该请求，请升级；如果请求超时，请检查其磁盘。"],
+  "node-drained": [
+    "节点 {node}（{host}）已排空，不担任 {groups} 的 Leader",
+    "维护结束后，运行 `raftmq node drain {node} --undo`。"],
+  "node-id-wrong": [
+    "{host} 上的进程应为节点 {node}，但它的 nodeId [是 {actual}][不同{unknown}]",
+    "在该主机上设置 nodeId={node}，或更正 `nodes`，然后重启。"],
+  "node-id-taken": [
+    "{host} 上的进程是节点 {node} 的克隆，而该节点正在别处运行",
+    "停止这个克隆，或为它配置单独的 `nodes` 和 namesrvAddr。"],
+  "link-down": [
+    "运行中的节点之间没有 Raft 连接[，均涉及节点 {suspect}]：{links}",
+    "在节点之间的防火墙上开放端口 {ports}，并检查 `nodes` 和 raftListenAddress。"],
+  "key-mismatch": [
+    "[节点 {suspect} 的集群密钥与其他节点不同][各节点的集群密钥不同{general}]；以下连接握手失败：{links}",
+    "将同一个密钥文件复制到所有节点，比较 clusterKeyPath 和 clusterKeyMode，并重启修改过配置的节点。"],
+  "members-disagree": [
+    "节点之间相互拒绝，因为[节点 {suspect} 的]配置项 `{setting}` 不一致：{links}",
+    "为所有节点设置相同的 `{setting}`，并重启修改过的节点。"],
+  "versions-differ": [
+    "各节点运行的版本不同：{values}",
+    "完成滚动升级。"],
+  "settings-differ": [
+    "各节点的 {setting} 不同：{values}",
+    "在所有节点上使用相同的值，否则行为会随 Leader 的切换而改变。"],
+  "certificate-expiring": [
+    "{hosts} 的 TLS 证书将于 {expiryTime} 过期，还剩 {leftMs}",
+    "更换证书及其私钥，无需重启。"],
+  "certificate-expired": [
+    "{hosts} 的 TLS 证书已于 {expiryTime} 过期，校验证书的对端无法连接",
+    "更换证书及其私钥，无需重启。"],
+  "clock-skew": [
+    "节点 {node} 的时钟比[ Broker 组的时间{inGroup}][本机{here}][快 {aheadMs}][慢 {behindMs}]",
+    "在所有节点[和本机{here}]上运行 NTP：延时、租约和保留期都以多数节点的时钟为准。"],
+  "descriptors-scarce": [
+    "节点 {node} 已使用 {limit} 个文件描述符中的 {open} 个，并允许 {connections} 个连接",
+    "提高打开文件数上限（LimitNOFILE、ulimit -n）或降低 maxConnections，然后重启节点。"],
+  "no-leader": [
+    "{groups} 没有 Leader，无法为客户端提供服务",
+    "如果持续时间超过一次选举，请启动多数节点并查看其日志。"],
+  "replica-closed": [
+    "节点 {node}（{host}）正在运行，但其 {groups} 副本尚未打开[，正在等待其他成员{waiting}]",
+    "如果持续如此，请查看该节点的日志。"],
+  "replica-recovering": [
+    "节点 {node} 正在从其他节点恢复其 {groups} 副本",
+    "保持其他节点运行。恢复速度受 copyBytesPerSecond 限制。"],
+  "replica-behind": [
+    "节点 {node} 在 {groups} 中落后 Leader  {entries} 条日志",
+    "如果它追不上，请检查其磁盘和网络。"],
+  "waiting-for-node": [
+    "节点 {waiter} 丢失了 {groups} 日志的末尾，在收到节点 {node} 的消息之前不参与投票",
+    "启动节点 {node}。如果它已永久丢失，请对 {groups} 运行 `raftmq broker-group accept-loss`。"],
+  "data-corrupt": [
+    "节点 {node} 在 {groups} 中发现了损坏的数据",
+    "保持其他节点运行以便它自我修复，并检查其磁盘。"],
+  "under-replicated": [
+    "{groups}：应有 {intended} 个副本，现有 {present} 个[；有操作正在迁移副本{moving}][；两个投票成员中任何一个故障都会导致停止{pair}]",
+    "必要时添加节点，然后运行 `raftmq cluster rebalance`。如要保留较少的副本，请加上 --replicas。"],
+  "over-replicated": [
+    "{groups}：有 {present} 个副本，丢失后只会恢复到 {intended} 个",
+    "可用 `raftmq cluster rebalance --replicas` 设置该数量。"],
+  "two-voters": [
+    "{groups}：只有两个投票成员，任何一个故障都会导致停止",
+    "添加第三个节点，并运行 `raftmq cluster rebalance --replicas 3`。"],
+  "leader-pinned": [
+    "{groups}： Leader 已固定在节点 {node}[，但该节点目前不是 Leader {elsewhere}]",
+    "用 `raftmq leader transfer {groups} --undo` 取消固定。"],
+  "frequent-elections": [
+    "{groups} 的 Leader 在 15 分钟内至少超时 {count} 次",
+    "缓解主机或网络的过载，或调大 electionTimeoutMs。"],
+  "log-time-ahead": [
+    "{groups}：日志时间比时钟快 {aheadMs}，正以半速前进",
+    "在所有节点上运行 NTP。在时钟追上之前，延时和租约的时长会加倍。"],
+  "commits-waiting": [
+    "{groups}：{count} 个事务尚不可见：{error}",
+    "请处理该原因。原因消除后，它们会自动变为可见。"],
+  "commits-halted": [
+    "{groups}：{count} 个已提交的事务在等待运维人员处理，因为其主题已被删除，或无法排除重复",
+    "参见 `raftmq txn list --state expired`。"],
+  "nameserver-down": [
+    "{address} 上的 NameServer 没有响应：{error}",
+    "启动该 NameServer，或更正其地址和防火墙。"],
+  "nothing-registered": [
+    "{addresses} 上没有任何 Broker 注册",
+    "启动各节点。如果它们已在运行，请将其 namesrvAddr 和集群密钥与 NameServer 比较，并直接询问其中一个节点：`raftmq doctor --node HOST`。"],
+  "no-route": [
+    "{address} 上的 NameServer 没有列出 {groups} 的 Leader",
+    "检查两者之间的网络、节点的 namesrvAddr 和集群密钥，或重启日志中出现 `deposed leader` 的 NameServer。"],
+  "name-taken": [
+    "{groups}：未能注册，因为 {holder} 已使用该名称",
+    "重命名该 Broker 组，或停止另一个 Broker 并重启节点，或设置 takeOverRouteFrom。"],
+  "address-unreachable": [
+    "节点 {node} 正在运行，但从这里无法通过 {addresses} 访问 {groups}",
+    "开放这些端口，或公布客户端可以访问的地址（nodes、externalAddress）。"],
+  "route-unreachable": [
+    "客户端会被引导到 {addresses} 访问 {groups}，但那里没有该组的副本响应",
+    "检查该地址上的节点或负载均衡器（nodes、stableAddress、externalAddress）。"],
+  "other-address-unreachable": [
+    "客户端通过配置项 {setting} 得到地址 {addresses}，但从这里无法在该地址获得服务",
+    "如果这类客户端运行在本机，请开放这些端口，或更正该配置项。"],
+  "not-raftmq": [
+    "{addresses} 上的服务器被列为 {groups}，但它不是 raftmq Broker",
+    "如果正在从 Apache RocketMQ 迁移，可以忽略。否则，请为两个集群使用不同的 NameServer。"],
+  "status-denied": [
+    "访问被[ {addresses} ]拒绝",
+    "请提供对集群拥有 Get 权限的用户的凭据。"],
+  "disk-full": [
+    "节点 {node} 的磁盘已满",
+    "释放该节点的磁盘空间，或缩短保留期。节点会自动恢复。"],
+  "disk-filling": [
+    "节点 {node} 的磁盘已使用 {percent}%，剩余 {freeMiB} MiB",
+    "增加磁盘空间，或调低 fileReservedTime 或 logSizeMax 并重新加载。"],
+  "disk-over-ratio": [
+    "节点 {node}：磁盘使用率超过阈值（diskSpaceCleanForciblyRatio）",
+    "请在消息被提前删除之前增加磁盘空间，或缩短保留期。"],
+  "disk-slow": [
+    "节点 {node} 的磁盘很慢[：一次同步耗时 {syncMs}][，该节点因此不担任 Leader {declines}]",
+    "查明还有什么在使用该磁盘，或将 storePathRootDir 迁到本地 SSD：每次发送都要等待 fsync。"],
+  "disk-failing": [
+    "节点 {node} 的磁盘无法工作[：同步一直没有完成{hangs}][：对存储的读取没有返回{stalls}][：测试写入失败：{error}]",
+    "检查磁盘和 storePathRootDir 的权限，或更换磁盘。"],
+  "retention-blocked": [
+    "{groups}：保留期清理受阻，磁盘将持续增长",
+    "增加磁盘空间[，或设置 fileReservedTimeMs={freeingAge}ms 并重新加载，这会删除所有早于 {freeingMs} 的消息]。"],
+  "retention-paused": [
+    "{groups}：保留期清理已暂停，磁盘将持续增长",
+    "用 `raftmq config set retentionPaused=false` 恢复。"],
+  "deleted-early": [
+    "{groups}：因磁盘已满，{count} 条消息被提前删除[，最近一次在 {lastTime}]",
+    "增加磁盘空间，或缩短保留期。`raftmq topic usage` 可以显示占用较大的主题。"],
+  "archive-failing": [
+    "{groups}：归档失败[，始于 {sinceTime}][：{error}]",
+    "请排除原因。`raftmq backup status` 可以显示备份的进度。"],
+  "backup-behind": [
+    "{groups}：备份落后[ {lagMs}]",
+    "检查 `raftmq backup status`、归档的速度以及 archiveBytesPerSecond。"],
+  "history-unreadable": [
+    "节点 {node} 无法读取 {groups} 位于归档中的历史消息",
+    "在该节点上设置 archiveUrl 并重启。"],
+  "mirror-stalled": [
+    "{groups} 的镜像已停滞",
+    "`raftmq migrate status` 可以显示原因。"],
+  "record-missing": [
+    "节点 {node}：没有集群记录：{error}",
+    "排除原因，或在所有节点上设置 metadataPortOffset=0 以不使用集群记录。没有它，集群无法扩缩容，停机或新建的 Broker 组也得不到用户的变更。"],
+  "record-no-leader": [
+    "raftmq.metadata：没有 Broker 能访问的 Leader；客户端仍可使用，但拓扑无法变更",
+    "启动它的节点（raftmq broker-group list）。如果它们已在运行，请检查其日志、元数据端口和证书。如果多数已永久丢失，请运行 `raftmq broker-group unsafe-recover raftmq.metadata`。"],
+  "record-voter-lost": [
+    "raftmq.metadata：它在节点 {node} 上的投票成员[已停止{down}][与 Leader 断开，或落后太多{cut}]",
+    "启动该节点，或开放节点之间的元数据端口。如果它已永久丢失，请将其下线。"],
+  "record-drift": [
+    "{groups}：[落后于集群记录{behind}][没有向集群记录汇报，这需要特性级别 3 以及元数据组的端口{silent}]；待处理的变更：{count}",
+    "如果持续如此，请查看该组 Leader 的日志。"],
+  "record-rejected": [
+    "{groups}：拒绝了集群记录的 {count} 项变更",
+    "该组 Leader 的日志给出了原因。"],
+  "user-differs": [
+    "{name}：该用户在各 Broker 组之间不一致",
+    "从正确的 Broker 组复制用户：`raftmq user sync`。"],
+  "item-differs": [
+    "[{name}（{kind}）][另有 {count} 项]在各 Broker 组之间不一致",
+    "这可能是有意为之，例如使用了 `topic create -b`。"],
+  "operation-running": [
+    "[操作 {id}：{kind} {name} 的状态为 {state}，剩余迁移数：{moves}][raftmq.metadata{own}][；正在等待 {waitsFor}]",
+    "`raftmq operation list` 可以显示进度。"],
+};
