@@ -2,8 +2,11 @@
 
 import json
 import re
+import subprocess
 import unittest
 from pathlib import Path
+
+from cluster import BINARIES
 
 CONSOLE = Path(__file__).resolve().parents[2] / "broker" / "http" / "console"
 DICTIONARY = "zh.js"
@@ -90,6 +93,19 @@ class Texts(unittest.TestCase):
         for key, text in table("TEXTS"):
             self.assertEqual(set(re.findall(r"\{(\d*)\}", text)),
                              {str(n) for n in range(key.count("{}"))}, key)
+
+    def test_each_finding_has_a_translation_with_the_same_evidence(self):
+        def places(templates):
+            return set(re.findall(r"\{(\w+)\}", "".join(templates)))
+
+        listed = subprocess.check_output([f"{BINARIES}/raftmq", "doctor", "--list", "-ojson"])
+        chinese = {}
+        for path in CONSOLE.glob("zh-*.js"):
+            body = re.search(r" = (\{\n.*),\n\};", path.read_text(), re.S)[1]
+            chinese |= json.loads(re.sub(r"(?m)^ *//.*", "", body) + "}")
+        self.assertEqual({code: places(templates) for code, templates in chinese.items()},
+                         {row["code"]: places([row["text"], row["remedy"]])
+                          for row in json.loads(listed)})
 
 
 if __name__ == "__main__":

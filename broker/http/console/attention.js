@@ -1,99 +1,91 @@
-// What needs an operator's attention, for the top of the overview.
+// The findings of the status and of doctor, for the top of the overview.
 import { ApiError, explain, get } from "./api.js";
+import { wordsOf } from "./findings.js";
 import { t } from "./language.js";
-import { healthText } from "./replicas.js";
-import { badge, capitalize, card, count, every, h, href, plural, sum, update } from "./ui.js";
+import { badge, card, every, h, href, update } from "./ui.js";
 
-const SHOWN = 3; // Of each kind.
-const LAG_MIN = 100;
-const REFRESH_MS = 30000;
+const DOCTOR_MS = 30000;
 
-/** @typedef {{tone: Tone, kind: string, text: string, target?: string, detail?: string}} Concern */
+/** @type {Record<Finding["severity"], [string, Tone]>} */
+const SEVERITIES = {
+  critical: [t`Critical`, "bad"], problem: [t`Problem`, "bad"],
+  warning: [t`Warning`, "warn"], note: [t`Note`, ""],
+};
+const ORDER = Object.keys(SEVERITIES);
 
-/** @param {BrokerGroup[]} groups @returns {Concern[]} */
-function ofStatus(groups) {
-  const expired = sum(groups.map((group) => group.expired ?? 0));
-  /** @type {Concern[]} */
-  const concerns = groups.filter((group) => !group.healthy).map((group) => ({
-    tone: group.leader ? "warn" : "bad", kind: t`Replicas`, target: href("nodes"),
-    text: `${group.group}: ${healthText(group.health).toLowerCase()}`,
-  }));
-  if (expired > 0) {
-    concerns.push({
-      tone: "bad", kind: t`Transactions`, text: plural(expired, t`expired transaction`),
-      target: href("transactions", "", { state: "expired" }), detail: t`The broker has stopped checking.`,
-    });
+/** The page on which an operator can act. @param {Finding} finding */
+function targetOf({ code, check, evidence }) {
+  const group = String(evidence.group ?? "");
+  const state = code === "transactions-contradicted" ? "contradicted"
+    : ["transactions-expired", "commits-halted"].includes(code) ? "expired" : "pending";
+  if (check === "transactions" || code.startsWith("transactions-") || evidence.producerGroup) {
+    return href("transactions", "", { state });
   }
-  const contradicted = sum(groups.map((group) => group.contradicted ?? 0));
-  if (contradicted > 0) {
-    concerns.push({
-      tone: "bad", kind: t`Transactions`, text: plural(contradicted, t`contradicted transaction`),
-      target: href("transactions", "", { state: "contradicted" }), detail: t`A producer disagrees with the final outcome.`,
-    });
-  }
-  return concerns;
+  if (check !== "application") return evidence.node || evidence.groups ? href("nodes") : "";
+  return group ? href(code === "dead-letters" ? "dead-letters" : "groups", group) : "";
 }
 
-/** @type {Record<string, () => Promise<Concern[]>>} */
-const CHECKS = {
-  async [t`Lag`]() {
-    const { items } = await get("group/list", { sort: "lag", limit: SHOWN });
-    return items.filter(({ lag = 0 }) => lag >= LAG_MIN).map(({ group, lag, online }) => ({
-      tone: "warn", kind: t`Lag`, text: t`${group} is ${count(lag)} messages behind`,
-      target: href("groups", group), detail: online ? "" : t`No consumer is connected.`,
-    }));
-  },
-  async [t`Dead letters`]() {
-    const { items } = await get("dlq/list");
-    return items.sort((a, b) => b.letters - a.letters).slice(0, SHOWN).map(({ group, letters, exact }) => ({
-      tone: "warn", kind: t`Dead letters`, target: href("dead-letters", group),
-      text: exact ? t`${group} has ${plural(letters, t`dead letter`)}` : t`${group} has up to ${plural(letters, t`dead letter`)}`,
-    }));
-  },
-  async [t`Doctor`]() {
-    const { items } = await get("doctor");
-    return items.filter(({ check, status }) => status === "problem" && check !== "health")
-      .map(({ check, subject, detail, remedy }) => ({
-        tone: "warn", kind: t`Doctor`, text: `${capitalize(check)}, ${subject}: ${detail}`, detail: remedy,
-      }));
-  },
-};
+/** Commands stand between backquotes. @param {string} text */
+const withCode = (text) => text.split("`").map((part, index) => index % 2 ? h("code", {}, part) : part);
 
-/** @param {Concern} concern */
-const row = ({ tone, kind, text, target, detail }) => h("li", {}, h("span", {}, badge(kind, tone)),
-  h("div", "wrap", target ? h("a", { href: target }, text) : text, detail && h("small", {}, detail)));
+/** @param {string} label @param {Tone} tone @param {...(Node | string)} content */
+const row = (label, tone, ...content) =>
+  h("li", {}, h("span", {}, badge(label, tone)), h("div", "wrap", ...content));
 
-/** The checks run one by one after the page has appeared. @param {AbortSignal} signal */
+/** @param {Finding} finding */
+function findingRow(finding) {
+  const { detail, remedy } = wordsOf(finding);
+  const target = targetOf(finding);
+  const element = row(...SEVERITIES[finding.severity], target ? h("a", { href: target }, detail) : detail,
+    h("small", {}, ...withCode(remedy)));
+  element.title = finding.code;
+  return element;
+}
+
+/** @param {Finding} finding */
+const keyOf = ({ code, subject }) => `${code}/${subject}`;
+
+/** Doctor runs after the page has appeared. @param {AbortSignal} signal */
 export function attention(signal) {
   const list = h("ul", "concerns");
-  /** @type {Map<string, Concern[]>} */
-  const found = new Map();
-  /** @param {string} name @param {Concern[]} concerns */
-  function note(name, concerns) {
-    if (JSON.stringify(found.get(name)) === JSON.stringify(concerns)) return;
-    found.set(name, concerns);
-    const names = ["status", ...Object.keys(CHECKS)];
-    const rows = names.flatMap((each) => found.get(each) ?? []).map(row);
-    if (found.size < names.length) rows.push(h("li", "muted", t`Checking…`));
-    update(list, ...rows.length > 0 ? rows : [row({
-      tone: "good", kind: t`All clear`, text: t`No lag, dead letters, expired transactions or findings of doctor.`,
-    })]);
+  /** @type {Finding[]} */
+  let current = [];
+  /** @type {Finding[] | undefined} Those that the status cannot find. */
+  let measured;
+  /** @type {HTMLElement | undefined} */
+  let failure;
+
+  function draw() {
+    const all = [...new Map([...measured ?? [], ...current].map((each) => [keyOf(each), each])).values()];
+    const rows = all.sort((a, b) => ORDER.indexOf(a.severity) - ORDER.indexOf(b.severity)).map(findingRow);
+    if (failure) rows.push(failure);
+    else if (!measured) rows.push(h("li", "muted", t`Checking…`));
+    if (rows.length === 0) rows.push(row(t`All clear`, "good", t`Nothing is wrong with the cluster or its applications.`));
+    // Rebuilding unchanged rows would drop a text selection or a click in progress.
+    if (rows.map((each) => each.textContent).join("") !== list.textContent) update(list, ...rows);
   }
-  async function check() {
-    for (const [name, run] of Object.entries(CHECKS)) {
-      if (signal.aborted) return;
-      // Doctor measures every disk, so it runs again only to see whether its findings have gone.
-      if (name === t`Doctor` && found.get(name)?.length === 0) continue;
-      note(name, await run().catch((error) => [{
-        tone: /** @type {Tone} */ (error instanceof ApiError && error.status === 403 ? "" : "warn"),
-        kind: name, text: t`This could not be checked.`, detail: explain(error),
-      }]));
+
+  async function measure() {
+    // Doctor measures every disk, so it runs again only to see whether its findings have gone.
+    if (measured?.length === 0) return;
+    try {
+      const { items } = await get("doctor");
+      measured = /** @type {Finding[]} */ (items.filter((each) => each.measured));
+      failure = undefined;
+    } catch (error) {
+      failure = row(t`Doctor`, error instanceof ApiError && error.status === 403 ? "" : "warn",
+        t`This could not be checked.`, h("small", {}, explain(error)));
     }
+    draw();
   }
-  check().then(() => every(REFRESH_MS, signal, check));
+
+  measure().then(() => every(DOCTOR_MS, signal, measure));
   return {
     element: card(t`Needs attention`, list),
     /** @param {BrokerGroup[]} groups */
-    show: (groups) => note("status", ofStatus(groups)),
+    show(groups) {
+      current = groups.flatMap((group) => group.findings ?? []);
+      draw();
+    },
   };
 }

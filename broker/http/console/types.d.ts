@@ -51,7 +51,14 @@ interface Replica {
 interface BrokerGroup {
   group: string; health: string; healthy: boolean; replicas: Replica[];
   leader?: string; term?: number; pending?: number; expired?: number; contradicted?: number;
-  pinnedLeader?: number;
+  pinnedLeader?: number; findings?: Finding[];
+}
+
+type Evidence = Record<string, string | number | boolean | (string | number)[]>;
+
+interface Finding {
+  code: string; severity: "critical" | "problem" | "warning" | "note"; check: string; subject: string;
+  evidence: Evidence; detail: string; remedy: string; measured?: boolean;
 }
 
 interface Transaction {
@@ -159,7 +166,7 @@ interface Results {
   "txn/show": Transaction;
   "cluster/history": TrafficHistory;
   "cluster/record": ClusterRecord;
-  "doctor": Page<{ check: string; subject: string; status: string; detail: string; remedy?: string }>;
+  "doctor": Page<Partial<Finding>>;
   "user/list": Page<User>;
   "user/rights": { rights: string[] };
   "acl/list": Page<Right>;
