@@ -42,6 +42,13 @@ static void respond(struct connection *connection, const struct command *command
     }
     nameserver_answer(connection->nameserver, command, conn_id(connection->conn), connection->view,
                       &response);
+    struct slice topic;
+    if (command->code == REQUEST_GET_ROUTEINFO_BY_TOPIC &&
+        response.code == RESPONSE_TOPIC_NOT_EXIST && !conn_has_cluster_key(connection->conn) &&
+        command_find(command, "topic", &topic)) {
+        missing_topics_note(&connection->nameserver->mishaps, topic, conn_peer(connection->conn),
+                            clock_monotonic_ms(connection->nameserver->options.clock));
+    }
     if (!conn_out_affordable(connection->conn, response.body.size)) {
         command_init_response(&response, command, 0);
         response_set_status(&response, STATUS_OVERLOADED, (struct slice){0});

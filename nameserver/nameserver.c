@@ -287,6 +287,7 @@ static void finish_if_closed(struct nameserver *nameserver)
         rpc_close(nameserver->rpc);
     }
     route_table_free(nameserver->routes);
+    mishaps_close(&nameserver->mishaps);
     kv_config_free(nameserver->kv);
     tls_free(nameserver->tls);
     buf_close(&nameserver->body);

@@ -8,6 +8,7 @@
 #include "common/remoting/audit.h"
 #include "nameserver/callers.h"
 #include "nameserver/kv_config.h"
+#include "nameserver/missing_topics.h"
 #include "nameserver/nameserver.h"
 #include "nameserver/route_table.h"
 
@@ -45,6 +46,7 @@ struct nameserver {
     struct list brokers; /* struct connection of a registrar; the last was heard last. */
     struct rpc *rpc;     /* NULL until first used. */
     struct audit_limit denials;
+    struct mishaps mishaps; /* See missing_topics.h. */
     struct listener listener;
     struct listener external; /* Port 0: not open. */
     uv_timer_t scanner;

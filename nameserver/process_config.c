@@ -107,6 +107,13 @@ enum status nameserver_update_config(struct request *request)
 
 enum status nameserver_get_config(struct request *request)
 {
-    config_print(request->nameserver->options.settings, &request->nameserver->body);
-    return STATUS_OK;
+    struct nameserver *nameserver = request->nameserver;
+    bool applications = false;
+    enum status status = command_bool(request->command, FIELD_APPLICATIONS, &applications);
+    if (applications) {
+        missing_topics_report(&nameserver->mishaps, request->now_ms, &nameserver->body);
+    } else {
+        config_print(nameserver->options.settings, &nameserver->body);
+    }
+    return status;
 }

@@ -88,6 +88,7 @@ void broker_close(struct broker *broker)
     channels_close(&broker->channels);
     rates_close(&broker->rates);
     traffic_close(&broker->traffic);
+    mishaps_close(&broker->mishaps);
     access_free(broker->access);
     broker->access = NULL;
     services_free(broker);

@@ -28,6 +28,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/random.h"
+#include "common/remoting/mishaps.h"
 #include "common/remoting/topology.h"
 #include "raft-glue/replica_machine.h"
 
@@ -172,6 +173,7 @@ struct broker {
     struct timekeeper timekeeper;
     struct rates rates;
     struct traffic traffic;
+    struct mishaps mishaps; /* See channel/client_mishaps.h. */
     struct day_totals day_totals;
     struct broker_counters counters;
     /* Processes a request again that has waited; see dispatch.h, which is above all services. */
@@ -189,6 +191,7 @@ struct broker {
     struct lite_service *lite;
     struct positions *positions;
     struct consume_state *consume;
+    struct progress_watch *progress_watch;
     struct manage_state *manage;
     struct mirror_service *mirror;
 

@@ -2,6 +2,7 @@
 
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
+#include "broker/core/channel/client_mishaps.h"
 #include "broker/core/channel/command_copy.h"
 #include "broker/core/channel/request_bounds.h"
 #include "broker/core/channel/request_fields.h"
@@ -354,6 +355,9 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
         }
         broker_reply(broker, &request.to, &request.response);
     } else if (status != STATUS_PENDING) {
+        if (request.channel != NULL) {
+            client_mishap_rejected(broker, &request, status);
+        }
         broker_reply_status(broker, &request.to, status, request.remark);
     }
     buf_close(&request.body);

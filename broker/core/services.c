@@ -9,6 +9,7 @@
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/metadata/metadata_service.h"
 #include "broker/core/mirror/mirror_service.h"
+#include "broker/core/observe/observe_service.h"
 #include "broker/core/positions/positions.h"
 #include "broker/core/produce/produce_service.h"
 #include "broker/core/quota/quotas.h"
@@ -63,10 +64,14 @@ static const struct service handover = {NULL, NULL, NULL, handover_tick, NULL,
                                         NULL, NULL, NULL, NULL};
 
 /* The first two release requests that have waited, so that the others finish them in this turn. */
-const struct service *const services[] = {
-    &cluster_service,   &quotas,           &read_service, &txn_service, &produce_service,
-    &positions_service, &consume_service,  &lite,         &mirror,      &history,
-    &manage_service,    &metadata_service, &nudges,       &handover,    NULL};
+const struct service *const services[] = {&cluster_service, &quotas,
+                                          &read_service,    &txn_service,
+                                          &produce_service, &positions_service,
+                                          &consume_service, &lite,
+                                          &mirror,          &history,
+                                          &manage_service,  &metadata_service,
+                                          &nudges,          &handover,
+                                          &observe_service, NULL};
 
 void services_free(struct broker *broker)
 {
@@ -86,6 +91,8 @@ void services_free(struct broker *broker)
     broker->consume = NULL;
     free(broker->metadata);
     broker->metadata = NULL;
+    free(broker->progress_watch);
+    broker->progress_watch = NULL;
     free(broker->manage);
     broker->manage = NULL;
 }

@@ -14,10 +14,11 @@
 // clang-format off
 #define EXTENSION_TABLE(SERVED, OTHER)                                                             \
     SERVED(STATUS, 7100, HERE, ACL_GET, CLUSTER, NOTHING, REQ_IN_RECORD, process_status,           \
-        "`hash`",                                                                                  \
+        "`hash` or `applications`",                                                                \
         "Returns the replica's `status` object of `raftmq cluster status -o json`. With "          \
         "`hash=true` it reads the whole state and adds `stateHash`, which is zero if the store"    \
-        " cannot be read")                                                                         \
+        " cannot be read. With `applications=true` it returns only `observations` of "             \
+        "applications' mistakes")                                                                  \
     SERVED(TRANSFER, 7101, LEADER, ACL_UPDATE, CLUSTER, NOTHING, REQ_IN_RECORD, process_transfer,  \
         "`target` (0: the best)",                                                                  \
         "Responds once the target leads. It records no pin")                                       \

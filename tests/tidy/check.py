@@ -102,7 +102,7 @@ LEVELS = {
     "broker/mirror/": ["links", "copy", "pending follow", "cutover"],
     "broker/core/": ["config", "channel", "access", "replication read", "stats", "quota",
                      "history", "metadata txn", "cluster", "produce positions", "lite",
-                     "consume", "manage mirror"],
+                     "consume observe", "manage mirror"],
     "raft-glue/": ["disk", "log", "state", "wire", "replica", "net"],
     "client/": ["include", "runtime", "message net", "producer consumer pop"],
     "admin/": ["format", "cluster", "findings", "agent bench migrate", "commands"],

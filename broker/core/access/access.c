@@ -4,6 +4,7 @@
 #include "broker/core/access/resources.h"
 #include "broker/core/access/user_record.h"
 #include "broker/core/broker.h"
+#include "broker/core/channel/client_mishaps.h"
 #include "broker/machine/users.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
@@ -352,6 +353,27 @@ static bool is_implied(const struct broker *broker, const struct request *reques
     return allows(broker, principal, command->code, other);
 }
 
+/* Tools ask for other rights too, and their users see the denial. */
+static bool is_of_application(const struct channel *channel, unsigned actions)
+{
+    return channel->from_gateway ||
+           (actions != 0 && (actions & ~(unsigned)(ACL_PUB | ACL_SUB)) == 0);
+}
+
+/* A name that is no user's may be a secret in the wrong field, so it is not kept. */
+static void note_credentials(struct broker *broker, const struct request *request)
+{
+    struct slice name = {0};
+    bool is_signed = command_find(request->command, FIELD_ACCESS_KEY, &name) && name.size > 0;
+    const struct acl_user *user = is_signed ? access_find_user(broker, name) : NULL;
+    client_mishap(broker, request->channel,
+                  (struct mishap_event){.kind = OBSERVED_CREDENTIALS_REJECTED,
+                                        .key = !is_signed     ? "unsigned"
+                                               : user == NULL ? "unknownUser"
+                                                              : "user",
+                                        .name = user == NULL ? slice_text("") : name});
+}
+
 static bool check_resource(struct resource_visitor *visitor, enum resource_type type,
                            struct slice name)
 {
@@ -361,6 +383,10 @@ static bool check_resource(struct resource_visitor *visitor, enum resource_type 
     if (!allows(check->broker, &request->channel->principal, request->command->code, need) &&
         !is_implied(check->broker, request, need)) {
         describe_denial(need, request->remark, sizeof request->remark);
+        if (is_of_application(request->channel, visitor->actions) && type != RESOURCE_CLUSTER) {
+            client_mishap_denied(check->broker, request->channel, need.type == RESOURCE_TOPIC,
+                                 need.name, acl_action_name(need.actions));
+        }
         return false;
     }
     if (check->detail != NULL && type != RESOURCE_CLUSTER &&
@@ -382,6 +408,10 @@ static enum status check_client(struct broker *broker, struct request *request, 
     }
     bool enabled = broker->settings->security.authentication;
     enum status status = enabled ? authenticate(broker, request) : STATUS_OK;
+    if (status == STATUS_DENIED && is_of_application(request->channel, actions) &&
+        (rule != ON_QUESTION || request->channel->from_gateway)) {
+        note_credentials(broker, request);
+    }
     if (status != STATUS_OK || (!enabled && detail == NULL)) {
         return status;
     }

@@ -183,8 +183,8 @@ struct client_group *channels_group(const struct channels *channels, enum member
     return node == NULL ? NULL : CONTAINER_OF(node, struct client_group, node);
 }
 
-static struct membership *membership_find(const struct channel *channel,
-                                          const struct client_group *group)
+struct membership *channel_membership(const struct channel *channel,
+                                      const struct client_group *group)
 {
     // Either may have thousands, of which a heartbeat looks each up.
     if (group->member_count < channel->membership_count) {
@@ -236,7 +236,7 @@ enum status channels_join(struct channels *channels, struct channel *channel, en
     if (group == NULL) {
         return STATUS_LIMIT;
     }
-    struct membership *membership = membership_find(channel, group);
+    struct membership *membership = channel_membership(channel, group);
     *joined = membership == NULL;
     if (membership == NULL) {
         if (channel->membership_count >= MEMBERSHIPS_PER_CHANNEL_MAX ||
@@ -270,7 +270,7 @@ bool channels_leave(struct channels *channels, struct channel *channel, enum mem
                     struct slice group_name, channels_changed_cb *changed, void *context)
 {
     struct client_group *group = channels_group(channels, kind, group_name);
-    struct membership *membership = group == NULL ? NULL : membership_find(channel, group);
+    struct membership *membership = group == NULL ? NULL : channel_membership(channel, group);
     if (membership == NULL) {
         return false;
     }

@@ -10,6 +10,7 @@
 
 #include "broker/core/channel/access_rule.h"
 #include "broker/core/channel/handover.h"
+#include "broker/core/channel/member_habits.h"
 #include "broker/core/channel/message_filter.h"
 #include "broker/core/channel/shares.h"
 #include "common/base/map.h"
@@ -22,7 +23,7 @@ enum {
     REMOTE_CHANNELS_MAX = 65536, /* Behind one forwarding replica. */
     CLIENT_GROUPS_MAX = 65536,
     MEMBERSHIPS_PER_CHANNEL_MAX = 4096,
-    MEMBERSHIPS_MAX = 512 * 1024, /* Of all channels, 320 bytes each. */
+    MEMBERSHIPS_MAX = 512 * 1024, /* Of all channels, 360 bytes each. */
     SUBSCRIPTIONS_PER_GROUP_MAX = 1024,
     SUBSCRIPTIONS_SIZE_MAX = 64 * 1024 * 1024, /* Bytes, of all groups: some 130,000 by tags. */
     HEARTBEAT_KEPT_MAX = 64 * 1024,
@@ -99,6 +100,7 @@ struct channel {
     enum channel_place place;
     struct handover handover;
     uint64_t failed_logins;
+    uint64_t consumed_ms;   /* Monotonic time of its last pull or commit. */
     size_t promised;        /* Bytes of responses that are being prepared; see response_room.h. */
     bool stalled;           /* Of a remote one: its replica says that the client does not read. */
     struct list in_stalled; /* In the relay's list of those that the leader was told of. */
@@ -127,9 +129,10 @@ struct membership {
     struct client_group *group;
     struct channel *channel;
     struct name client_id;
-    uint64_t joined_ms; /* Monotonic time of the first heartbeat, */
-    uint64_t seen_ms;   /* and of the last. */
-    bool untold;        /* A notice found no room, see consumer_notices.c. */
+    uint64_t joined_ms;          /* Monotonic time of the first heartbeat, */
+    uint64_t seen_ms;            /* and of the last. */
+    bool untold;                 /* A notice found no room, see consumer_notices.c. */
+    struct member_habits habits; /* Of a consumer. */
 };
 
 /* What a consumer group subscribes to: one table per group, the last writer wins. */
@@ -221,6 +224,10 @@ WARN_UNUSED enum status channels_join(struct channels *channels, struct channel 
                                       enum member_kind kind, struct slice group,
                                       struct slice client_id, uint64_t now_ms,
                                       struct client_group **out, bool *joined);
+
+/* NULL if the channel is no member of it. */
+struct membership *channel_membership(const struct channel *channel,
+                                      const struct client_group *group);
 
 /* Leave; true if it was a member. The group is freed when empty. */
 bool channels_leave(struct channels *channels, struct channel *channel, enum member_kind kind,

@@ -106,6 +106,10 @@
     FIXED(uint64_t, channel_expiry_ms,                                                             \
         "channelExpiredTimeout", CONFIG_MS, "120000", 1000, HOUR_MS,                               \
         "Time without a heartbeat after which a client is unregistered.")                          \
+    FIXED(uint64_t, finding_delay_ms,                                                              \
+        "findingDelayMs", CONFIG_MS, "60000", 1000, HOUR_MS,                                       \
+        "Time without progress after which a queue or transaction is reported, and for which a "   \
+        "rejected request stays reported. Lag is reported after five times as long.")              \
     FIXED(uint64_t, register_period_ms,                                                            \
         "registerNameServerPeriod", CONFIG_MS, "10000", 1000, MINUTE_MS,                           \
         "Interval between registrations with the nameservers.")                                    \

@@ -163,6 +163,7 @@ enum status process_update_offset(struct broker *broker, struct request *request
     }
     if (channel_consumes_in(request->channel, place.group) !=
         NULL) { // A stuck consumer reports, but does not pull.
+        request->channel->consumed_ms = clock_monotonic_ms(broker->ports->clock);
         queue_owner_note(&broker->traffic, place.group,
                          machine_queue_find(broker->machine, place.topic, place.queue_id),
                          request->channel->id);

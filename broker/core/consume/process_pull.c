@@ -333,6 +333,7 @@ enum status process_pull(struct broker *broker, struct request *request)
     if (status != STATUS_OK) {
         return status;
     }
+    request->channel->consumed_ms = clock_monotonic_ms(broker->ports->clock);
     queue_owner_note(&broker->traffic, header.group,
                      machine_queue_find(broker->machine, header.topic, header.queue_id),
                      request->channel->id);

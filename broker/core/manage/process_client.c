@@ -6,6 +6,7 @@
 #include "broker/core/manage/process_client.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/channel/client_mishaps.h"
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/manage/processors.h"
@@ -88,7 +89,25 @@ static bool join_producers(struct broker *broker, struct channel *channel,
     return true;
 }
 
-/* The same. Sets *new_topic if the retry topic of the group is yet to be created. */
+/* Each join makes all members divide the queues anew, unless they pop or broadcast. */
+static void note_member(struct broker *broker, struct membership *member, bool joined)
+{
+    enum consume_mode mode = member->habits.mode;
+    struct slice group = name_slice(&member->group->name);
+    if (!joined || member->channel->via != NULL || !broker_leads(broker) ||
+        mode == CONSUMES_BY_POP || mode == CONSUMES_BY_BROADCAST || group_is_system(group)) {
+        return;
+    }
+    struct mishap *joins = client_mishap(
+        broker, member->channel,
+        (struct mishap_event){.kind = OBSERVED_CONSUMERS_CHURN, .key = "group", .name = group});
+    if (joins != NULL && member->group->member_count > joins->peak) {
+        joins->peak = member->group->member_count;
+    }
+}
+
+/* The same as join_producers(). Sets *new_topic if the retry topic of the group is yet to be
+ * created. */
 static bool join_consumer(struct broker *broker, struct channel *channel,
                           const struct heartbeat *heartbeat, const struct consumer_data *data,
                           uint64_t now, struct name *new_topic)
@@ -110,6 +129,9 @@ static bool join_consumer(struct broker *broker, struct channel *channel,
                       heartbeat->client_id, now, &group, &joined) != STATUS_OK) {
         return false;
     }
+    struct membership *member = channel_membership(channel, group);
+    member_habits_update(&member->habits, data, !heartbeat->without_subscriptions, now);
+    note_member(broker, member, joined);
     group->consume_type = data->consume_type;
     group->message_model = data->message_model;
     group->consume_from = data->consume_from;

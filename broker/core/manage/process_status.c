@@ -2,6 +2,7 @@
  * appliedIndex, for comparing replicas; that reads the whole store. */
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
+#include "broker/core/observe/observe_service.h"
 #include "broker/core/read/read_service.h"
 
 #include <inttypes.h>
@@ -68,7 +69,13 @@ static void on_hashed(struct broker *broker, struct store_job *job, enum status 
 enum status process_status(struct broker *broker, struct request *request)
 {
     bool hash = false;
-    enum status status = command_bool(request->command, "hash", &hash);
+    bool applications = false;
+    enum status status = command_bool(request->command, FIELD_APPLICATIONS, &applications);
+    if (status == STATUS_OK && applications) {
+        observe_report(broker, &request->body);
+        return STATUS_OK;
+    }
+    status = status == STATUS_OK ? command_bool(request->command, "hash", &hash) : status;
     if (status != STATUS_OK || !hash) {
         broker->ports->describe(broker->ports->context, &request->body);
         return status;

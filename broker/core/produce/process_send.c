@@ -5,6 +5,7 @@
  * Source: SendMessageProcessor, AbstractSendMessageProcessor.msgCheck, HookUtils, MessageDecoder.
  */
 #include "broker/core/broker.h"
+#include "broker/core/channel/client_mishaps.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/hidden_lmq.h"
 #include "broker/core/metadata/queue_drains.h"
@@ -249,6 +250,12 @@ static enum status check_queue(struct broker *broker, struct request *request, s
                        : request_fail(request, STATUS_TOPIC_UNKNOWN,
                                       "%.*s is an LMQ; send to a topic, and name it in %s",
                                       SLICE_ARGS(header->topic), PROPERTY_MULTI_DISPATCH);
+        }
+        if (!slice_starts_with(header->topic, "%")) { // It is judged later.
+            client_mishap(broker, request->channel,
+                          (struct mishap_event){.kind = OBSERVED_TOPIC_MISTYPED,
+                                                .key = "topic",
+                                                .name = header->topic});
         }
         read_count = send->created.read_queue_count;
         write_count = send->created.write_queue_count;

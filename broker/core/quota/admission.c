@@ -1,5 +1,6 @@
 /* Whether a request is within its quotas, and what happens to it if not. */
 #include "broker/core/broker.h"
+#include "broker/core/channel/client_mishaps.h"
 #include "broker/core/quota/accounts.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/relay.h"
@@ -103,6 +104,17 @@ static enum status describe(struct broker *broker, struct request *request, enum
 {
     const struct subject *subject = obstacle.subject;
     subject_note_rejection(broker, subject);
+    if (!broker->proposer.rehearsing) {
+        const char *key = subject->scope == QUOTA_USER    ? "user"
+                          : subject->scope == QUOTA_TOPIC ? "topic"
+                                                          : "group";
+        client_mishap(broker, request->channel,
+                      (struct mishap_event){.kind = OBSERVED_QUOTA_EXCEEDED,
+                                            .key = key,
+                                            .name = subject->name,
+                                            .label_key = "limits",
+                                            .label = quota_limit_name(obstacle.limit)});
+    }
     return request_fail(request, status, "quota exceeded: %s=%" PRId64 " of %s %.*s on %s",
                         quota_limit_name(obstacle.limit), subject_limit(subject, obstacle.limit),
                         quota_scope_name(subject->scope), SLICE_ARGS(subject->name),

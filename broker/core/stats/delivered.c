@@ -50,6 +50,24 @@ double delivered_per_second(const struct broker *broker, struct slice group, str
     return any ? view.minute.per_second : 0;
 }
 
+void delivered_last_minute(const struct broker *broker, struct slice group, struct slice topic,
+                           uint64_t *given, uint64_t *failed)
+{
+    uint8_t key[PAIR_SIZE_MAX];
+    struct slice both = key_of(group, topic, key);
+    struct rate_view view;
+    *given = rates_find(&broker->rates, RATE_GROUP_GET_NUMS, both, &view) ? view.minute.sum : 0;
+    *failed = rates_find(&broker->rates, RATE_GROUP_BACK_NUMS, both, &view) ? view.minute.sum : 0;
+}
+
+bool delivered_nothing(const struct broker *broker, struct slice group, struct slice topic)
+{
+    uint8_t key[PAIR_SIZE_MAX];
+    struct rate_view view;
+    return broker->rates.by_key.count < RATES_MAX &&
+           !rates_find(&broker->rates, RATE_GROUP_GET_NUMS, key_of(group, topic, key), &view);
+}
+
 bool delivered_topic_left(const struct broker *broker, struct slice group, struct slice topic)
 {
     const struct client_group *consumers =

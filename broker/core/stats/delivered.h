@@ -17,6 +17,13 @@ void delivered_count_back(struct broker *broker, struct slice group, struct slic
 /* How many messages a second a group was given of a topic, in the last minute. */
 double delivered_per_second(const struct broker *broker, struct slice group, struct slice topic);
 
+/* How many it was given in the last minute, and how many it sent back. */
+void delivered_last_minute(const struct broker *broker, struct slice group, struct slice topic,
+                           uint64_t *given, uint64_t *failed);
+
+/* Is it certain that this replica has given it none in the last day? */
+bool delivered_nothing(const struct broker *broker, struct slice group, struct slice topic);
+
 /* Does the group run, and consume other topics now? What it left there is not waited for. */
 bool delivered_topic_left(const struct broker *broker, struct slice group, struct slice topic);
 

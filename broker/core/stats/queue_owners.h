@@ -13,4 +13,8 @@ void queue_owner_note(struct traffic *traffic, struct slice group, const struct 
 /* The id of a channel, which may have closed since; 0 if none is known. */
 uint64_t queue_owner(const struct traffic *traffic, struct slice group, const struct queue *queue);
 
+/* How often an owner was noted; it wraps. */
+uint32_t queue_owner_touches(const struct traffic *traffic, struct slice group,
+                             const struct queue *queue);
+
 #endif

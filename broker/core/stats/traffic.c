@@ -30,6 +30,7 @@ struct entry {
     struct entry_key key;
     struct queue_progress progress;
     uint64_t owner; /* See queue_owners.h. */
+    uint32_t touches;
 };
 
 static void evict_oldest(struct traffic *traffic)
@@ -110,9 +111,18 @@ void queue_owner_note(struct traffic *traffic, struct slice group, const struct 
                       uint64_t channel_id)
 {
     if (queue != NULL) {
-        CONTAINER_OF(traffic_progress(traffic, group, queue), struct entry, progress)->owner =
-            channel_id;
+        struct entry *entry =
+            CONTAINER_OF(traffic_progress(traffic, group, queue), struct entry, progress);
+        entry->owner = channel_id;
+        entry->touches++;
     }
+}
+
+uint32_t queue_owner_touches(const struct traffic *traffic, struct slice group,
+                             const struct queue *queue)
+{
+    const struct entry *entry = find(traffic, key_of(group, queue));
+    return entry == NULL ? 0 : entry->touches;
 }
 
 uint64_t queue_owner(const struct traffic *traffic, struct slice group, const struct queue *queue)

@@ -17,6 +17,7 @@ struct half_sender {
     uint64_t channel_id;
     uint64_t host_key;
     bool has_host;           /* It is in by_host: no newer connection has its address and port. */
+    uint64_t sent;           /* Half messages. */
     struct buf destinations; /* struct destination */
 };
 
@@ -104,6 +105,7 @@ void half_senders_note(struct half_senders *senders, const struct channel *chann
     if (sender == NULL) {
         sender = sender_new(senders, channel);
     }
+    sender->sent++;
     if (destination_count(sender) < DESTINATIONS_MAX &&
         rank_for(sender, destination) != RANK_SAME_TOPIC) {
         buf_put(&sender->destinations, &destination, sizeof destination);
@@ -126,6 +128,67 @@ struct channel *half_senders_find(const struct half_senders *senders,
 {
     const struct half_sender *sender = find_by_host(senders, host_key_of(host));
     return sender == NULL ? NULL : channels_find(channels, sender->channel_id);
+}
+
+/* The best rank that `sender` has for a topic to which `other` has sent in that group. */
+static enum rank rank_beside(const struct half_sender *sender, const struct half_sender *other,
+                             uint64_t group)
+{
+    const struct destination *known = (const struct destination *)other->destinations.data;
+    enum rank best = RANKS;
+    for (size_t i = 0; i < destination_count(other); i++) {
+        enum rank rank = known[i].group == group ? rank_for(sender, known[i]) : RANKS;
+        best = rank < best ? rank : best;
+    }
+    return best;
+}
+
+bool half_senders_find_unrelated(const struct half_senders *senders,
+                                 const struct client_group *producers, size_t *steps,
+                                 struct unrelated_senders *found)
+{
+    enum { SENDERS_MAX = 64, DESTINATIONS_COMPARED_MAX = 16 };
+    struct side {
+        const struct channel *channel;
+        const struct half_sender *sender;
+    } sides[SENDERS_MAX];
+    uint64_t group = map_hash(name_slice(&producers->name));
+    size_t count = 0;
+    *steps += producers->member_count;
+    LIST_FOREACH(at, &producers->members)
+    {
+        const struct channel *channel = CONTAINER_OF(at, struct membership, in_group)->channel;
+        const struct half_sender *sender = find_by_channel(senders, channel->id);
+        if (sender == NULL || rank_beside(sender, sender, group) == RANKS) {
+            continue;
+        }
+        if (count == SENDERS_MAX || destination_count(sender) > DESTINATIONS_COMPARED_MAX) {
+            return false;
+        }
+        sides[count++] = (struct side){channel, sender};
+    }
+    // Move those that are connected with the first one to the front.
+    size_t related = count > 0;
+    for (size_t i = 0; i < related; i++) {
+        for (size_t k = related; k < count; k++) {
+            *steps += destination_count(sides[i].sender);
+            if (rank_beside(sides[k].sender, sides[i].sender, group) == RANK_SAME_TOPIC) {
+                struct side moved = sides[k];
+                sides[k] = sides[related];
+                sides[related++] = moved;
+            }
+        }
+    }
+    if (related == count) {
+        return false;
+    }
+    uint64_t sent[2] = {0};
+    for (size_t i = 0; i < count; i++) {
+        sent[i >= related] += sides[i].sender->sent / destination_count(sides[i].sender);
+    }
+    *found = (struct unrelated_senders){sides[0].channel, sides[related].channel,
+                                        sent[0] < sent[1] ? sent[0] : sent[1]};
+    return true;
 }
 
 void half_senders_sweep(struct half_senders *senders, const struct channels *channels)

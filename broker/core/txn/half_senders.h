@@ -37,6 +37,18 @@ enum rank half_senders_rank(const struct half_senders *senders, const struct cha
 struct channel *half_senders_find(const struct half_senders *senders,
                                   const struct channels *channels, struct host host);
 
+/* Two members of a producer group that no chain of common topics connects. */
+struct unrelated_senders {
+    const struct channel *one;
+    const struct channel *other;
+    uint64_t samples; /* Half messages per topic, of the side that has sent fewer. */
+};
+
+/* False if there are none, or too many members to tell. Adds its work to *steps. */
+bool half_senders_find_unrelated(const struct half_senders *senders,
+                                 const struct client_group *producers, size_t *steps,
+                                 struct unrelated_senders *found);
+
 /* Forget the connections that have closed. Takes time in proportion to all that have sent. */
 void half_senders_sweep(struct half_senders *senders, const struct channels *channels);
 

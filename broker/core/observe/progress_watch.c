@@ -1,0 +1,220 @@
+#include "broker/core/observe/progress_watch.h"
+
+#include "broker/core/broker.h"
+#include "broker/core/stats/delivered.h"
+#include "broker/core/stats/queue_owners.h"
+#include "broker/machine/backlog.h"
+#include "common/remoting/body_heartbeat.h"
+#include "common/remoting/names.h"
+
+#include <stdlib.h>
+
+enum {
+    QUEUES_PER_TICK = 1024,
+    PASSES_PER_DELAY = 30,
+    WATCHED_SIZE_MAX = LIMITS_PICK(8192, 16) * 1024, /* Further pairs are not watched. */
+};
+
+static size_t size_of(int32_t queue_count)
+{
+    return sizeof(struct pair_watch) + (size_t)queue_count * sizeof(struct queue_watch);
+}
+
+static void forget(struct progress_watch *watch, struct pair_watch *pair)
+{
+    watch->size -= size_of(pair->queue_count);
+    map_remove(&watch->pairs, &pair->node);
+    free(pair);
+}
+
+void progress_watch_clear(struct progress_watch *watch)
+{
+    MAP_FOREACH(node, &watch->pairs)
+    {
+        forget(watch, CONTAINER_OF(node, struct pair_watch, node));
+    }
+    map_close(&watch->pairs);
+    buf_close(&watch->cursor);
+    *watch = (struct progress_watch){0};
+}
+
+/* One visit of the scan. */
+struct look {
+    struct broker *broker;
+    struct slice group;
+    const struct topic *topic;
+    uint64_t now_ms;
+    uint64_t delay_ms;
+    bool locks; /* Several members divide the queues, and at least one of them is orderly. */
+};
+
+static int64_t offset_of(const struct look *look, int32_t queue_id)
+{
+    int64_t offset = -1;
+    return machine_offset_find(look->broker->machine, look->group, name_slice(&look->topic->name),
+                               queue_id, &offset)
+               ? offset
+               : -1;
+}
+
+static bool is_overtaken(const struct look *look)
+{
+    for (int32_t id = 0; id < look->topic->read_queue_count; id++) {
+        int64_t first = look->topic->queues[id].offset_first;
+        int64_t offset = first > 0 ? offset_of(look, id) : -1;
+        if (offset >= 0 && offset < first) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_unmatched_filter(const struct look *look, const struct client_group *members)
+{
+    struct slice topic = name_slice(&look->topic->name);
+    const struct subscription *subscription =
+        members == NULL ? NULL : client_group_subscription(members, topic);
+    const struct message_filter *filter = subscription == NULL ? NULL : subscription->filter;
+    return filter != NULL && (filter->sql != NULL || !filter->tags.all) &&
+           delivered_nothing(look->broker, look->group, topic);
+}
+
+static void watch_offset(const struct look *look, struct pair_watch *pair,
+                         const struct queue *queue)
+{
+    struct queue_watch *watch = &pair->queues[queue->id];
+    uint64_t now_ms = look->now_ms;
+    uint64_t age_ms = watch->mark_ms == 0 ? 0 : now_ms - watch->mark_ms;
+    int64_t offset = offset_of(look, queue->id);
+    if (offset != watch->offset) {
+        pair->moved_ms = now_ms;
+        pair->caught_up_ms = age_ms >= look->delay_ms / 2 ? now_ms : pair->caught_up_ms;
+        pair->skipped += watch->offset >= 0 && offset > watch->offset ? offset - watch->offset : 0;
+        watch->offset = offset;
+        watch->still_ms = 0;
+    }
+    if ((offset < 0 ? queue->offset_first : offset) >= queue->offset_next) {
+        watch->mark_ms = watch->still_ms = 0;
+        watch->was_late = false;
+        return;
+    }
+    watch->still_ms = watch->still_ms == 0 ? now_ms : watch->still_ms;
+    if (watch->mark_ms == 0 || offset >= watch->mark) {
+        watch->was_late = age_ms >= LAG_DELAYS * look->delay_ms;
+        watch->mark = queue->offset_next;
+        watch->mark_ms = now_ms;
+    }
+}
+
+static void watch_owner(const struct look *look, struct queue_watch *watch,
+                        const struct queue *queue)
+{
+    const struct broker *broker = look->broker;
+    uint32_t touches = queue_owner_touches(&broker->traffic, look->group, queue);
+    watch->touched_ms = touches == watch->touches ? watch->touched_ms : look->now_ms;
+    watch->touches = touches;
+    struct machine_lock lock;
+    bool unlocked = look->locks && !(machine_lock_find(broker->machine, look->group,
+                                                       queue->topic->node.key, queue->id, &lock) &&
+                                     lock.until_ms > broker_now_ms(broker));
+    watch->unlocked_ms = !unlocked                 ? 0
+                         : watch->unlocked_ms == 0 ? look->now_ms
+                                                   : watch->unlocked_ms;
+}
+
+/* NULL if there is no capacity for it. */
+static struct pair_watch *pair_new(const struct look *look, const uint64_t key[2])
+{
+    struct progress_watch *watch = look->broker->progress_watch;
+    int32_t count = topic_readable_count(look->topic);
+    if (watch->size + size_of(count) > WATCHED_SIZE_MAX) {
+        return NULL;
+    }
+    struct pair_watch *pair = mem_zalloc(size_of(count));
+    memcpy(pair->key, key, sizeof pair->key);
+    (void)name_set(&pair->group, look->group); // The state has only valid names.
+    pair->topic = look->topic->name;
+    pair->changed_ms = look->now_ms;
+    pair->queue_count = count;
+    for (int32_t id = 0; id < count; id++) {
+        pair->queues[id].offset = offset_of(look, id);
+    }
+    watch->size += size_of(count);
+    map_put(&watch->pairs, &pair->node, slice_of(pair->key, sizeof pair->key));
+    return pair;
+}
+
+static struct pair_watch *pair_find(const struct look *look, const uint64_t key[2])
+{
+    struct progress_watch *watch = look->broker->progress_watch;
+    struct map_node *node = map_find(&watch->pairs, slice_of(key, 2 * sizeof *key));
+    struct pair_watch *pair = node == NULL ? NULL : CONTAINER_OF(node, struct pair_watch, node);
+    if (pair != NULL && pair->queue_count != topic_readable_count(look->topic)) {
+        forget(watch, pair);
+        return NULL;
+    }
+    return pair;
+}
+
+static void visit(void *context, struct slice group, struct slice topic, uint64_t messages)
+{
+    struct look *look = context;
+    struct broker *broker = look->broker;
+    const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
+    if (group_is_system(group) || slice_equals_text(group, GROUP_DEAD_LETTERS) ||
+        (members != NULL && members->message_model == MODEL_BROADCASTING) ||
+        delivered_topic_left(broker, group, topic)) {
+        return;
+    }
+    look->group = group;
+    look->topic = machine_topic_find(broker->machine, topic);
+    look->locks = members != NULL && members->member_count > 1 && !topic_is_retry(topic) &&
+                  machine_group_holds_lock(broker->machine, group, broker_now_ms(broker));
+    const uint64_t key[2] = {map_hash(group), look->topic->id};
+    struct pair_watch *pair = pair_find(look, key);
+    bool unmatched = has_unmatched_filter(look, members);
+    bool has_news = pair != NULL && pair->caught_up_ms != 0 &&
+                    look->now_ms - pair->caught_up_ms < look->delay_ms;
+    // One that has just emptied its queues gets a last look, which may show that it was behind.
+    bool had_backlog = pair != NULL && pair->messages > 0;
+    if (messages == 0 && !had_backlog && !has_news && !unmatched && !look->locks &&
+        !is_overtaken(look)) {
+        return;
+    }
+    pair = pair == NULL ? pair_new(look, key) : pair;
+    if (pair == NULL) {
+        return;
+    }
+    pair->pass = broker->progress_watch->pass;
+    pair->messages = messages;
+    pair->changed_ms = pair->attended == (members != NULL) ? pair->changed_ms : look->now_ms;
+    pair->attended = members != NULL;
+    pair->skipped = pair->unmatched ? pair->skipped : 0;
+    pair->unmatched = unmatched;
+    for (int32_t id = 0; id < pair->queue_count; id++) {
+        watch_offset(look, pair, &look->topic->queues[id]);
+        watch_owner(look, &pair->queues[id], &look->topic->queues[id]);
+    }
+}
+
+void progress_watch_tick(struct broker *broker)
+{
+    struct progress_watch *watch = broker->progress_watch;
+    struct look look = {.broker = broker,
+                        .now_ms = clock_monotonic_ms(broker->ports->clock),
+                        .delay_ms = broker->settings->finding_delay_ms};
+    if (look.now_ms < watch->next_pass_ms ||
+        machine_backlog_scan(broker->machine, &watch->cursor, QUEUES_PER_TICK, visit, &look) !=
+            STATUS_OK) {
+        return;
+    }
+    MAP_FOREACH(node, &watch->pairs)
+    {
+        struct pair_watch *pair = CONTAINER_OF(node, struct pair_watch, node);
+        if (pair->pass != watch->pass) {
+            forget(watch, pair);
+        }
+    }
+    watch->pass++;
+    watch->next_pass_ms = look.now_ms + look.delay_ms / PASSES_PER_DELAY;
+}

@@ -1,0 +1,21 @@
+#include "broker/core/observe/survey.h"
+
+void survey_put_members(struct survey *survey, const struct client_group *group)
+{
+    struct host hosts[OBSERVED_CLIENTS_MAX];
+    size_t count = 0;
+    // A client has a connection to each replica: those behind followers only repeat it.
+    for (int behind = 0; group != NULL && count == 0 && behind <= 1; behind++) {
+        LIST_FOREACH(at, &group->members)
+        {
+            const struct channel *channel = CONTAINER_OF(at, struct membership, in_group)->channel;
+            if (count == OBSERVED_CLIENTS_MAX) {
+                break;
+            }
+            if ((channel->via != NULL) == behind) {
+                hosts[count++] = channel->host;
+            }
+        }
+    }
+    observation_put_hosts(&survey->report, "clients", hosts, count);
+}

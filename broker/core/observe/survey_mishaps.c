@@ -1,0 +1,129 @@
+/* Reports what channel/client_mishaps.h has noted. */
+#include "broker/core/broker.h"
+#include "broker/core/channel/client_mishaps.h"
+#include "broker/core/observe/survey.h"
+#include "common/remoting/names.h"
+
+#include <ctype.h>
+
+/* In a rolling restart each member joins once, and after a failover once more. */
+enum { CHURN_JOINS_MIN = 10, CHURN_JOINS_PER_MEMBER = 3 };
+
+static bool is_reported(const struct mishap *mishap)
+{
+    if (mishap->event.kind == OBSERVED_CONSUMERS_CHURN) {
+        return mishap->count >= CHURN_JOINS_MIN &&
+               mishap->count >= CHURN_JOINS_PER_MEMBER * mishap->peak;
+    }
+    return mishap->event.kind != OBSERVED_TOPIC_MISTYPED;
+}
+
+void survey_mishaps(struct survey *survey)
+{
+    const struct broker *broker = survey->broker;
+    uint64_t since_ms = survey->now_ms > survey->delay_ms ? survey->now_ms - survey->delay_ms : 0;
+    for (size_t kind = 0; kind < OBSERVATION_KINDS; kind++) {
+        MAP_FOREACH(node, &broker->mishaps.kinds[kind])
+        {
+            const struct mishap *mishap = CONTAINER_OF(node, struct mishap, node);
+            if (!is_reported(mishap) || !mishap_begin(mishap, &survey->report, since_ms)) {
+                continue;
+            }
+            if (kind == OBSERVED_MESSAGE_TOO_LARGE) {
+                json_member_int(&survey->report.json, "bytes", (int64_t)mishap->peak);
+                json_member_int(&survey->report.json, "limit", broker->settings->message_body_max);
+            }
+            observation_end(&survey->report);
+        }
+    }
+}
+
+/* --- Topics that a send has created -------------------------------------------------------- */
+
+static int folded(uint8_t byte)
+{
+    return byte == '-' ? '_' : tolower(byte);
+}
+
+/* Do they differ only in case, in "-" for "_", and by one letter or one swap of two? Names that
+ * differ in a digit or are very short, such as orders1 and orders2, are a series and no typo. */
+static bool looks_mistyped(struct slice a, struct slice b)
+{
+    enum { SIZE_MIN = 5 };
+    if (a.size < SIZE_MIN || b.size < SIZE_MIN) {
+        return false;
+    }
+    while (a.size > 0 && b.size > 0 && folded(a.data[0]) == folded(b.data[0])) {
+        a = slice_from(a, 1);
+        b = slice_from(b, 1);
+    }
+    bool last = true; // TopicA and TopicB are a series, too.
+    while (a.size > 0 && b.size > 0 && folded(a.data[a.size - 1]) == folded(b.data[b.size - 1])) {
+        a.size--;
+        b.size--;
+        last = false;
+    }
+    if ((a.size > 0 && isdigit(a.data[0])) || (b.size > 0 && isdigit(b.data[0]))) {
+        return false;
+    }
+    bool swapped = a.size == 2 && b.size == 2 && folded(a.data[0]) == folded(b.data[1]) &&
+                   folded(a.data[1]) == folded(b.data[0]);
+    return swapped || a.size + b.size <= 1 || (a.size == 1 && b.size == 1 && !last);
+}
+
+static bool is_read(const struct broker *broker, struct slice topic)
+{
+    struct rate_view view;
+    return broker->rates.by_key.count >= RATES_MAX ||
+           rates_find(&broker->rates, RATE_TOPIC_GET_NUMS, topic, &view);
+}
+
+static bool is_subscribed(struct survey *survey, struct slice topic)
+{
+    MAP_FOREACH(node, &survey->broker->channels.consumers)
+    {
+        if (!survey_spend(survey, 1) ||
+            client_group_subscription(CONTAINER_OF(node, struct client_group, node), topic)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const struct topic *find_intended(struct survey *survey, const struct topic *created)
+{
+    MAP_FOREACH(node, machine_topics(survey->broker->machine))
+    {
+        const struct topic *other = CONTAINER_OF(node, struct topic, node);
+        if (!survey_spend(survey, 1)) {
+            break;
+        }
+        if (other->id < created->id && looks_mistyped(node->key, created->node.key)) {
+            return other;
+        }
+    }
+    return NULL;
+}
+
+void survey_mistyped_topics(struct survey *survey)
+{
+    const struct broker *broker = survey->broker;
+    MAP_FOREACH(node, &broker->mishaps.kinds[OBSERVED_TOPIC_MISTYPED])
+    {
+        const struct mishap *mishap = CONTAINER_OF(node, struct mishap, node);
+        struct slice name = mishap->event.name;
+        const struct topic *topic = machine_topic_find(broker->machine, name);
+        uint64_t age_ms = survey->now_ms - mishap->first_ms;
+        // A consumer finds a new topic within 30 s.
+        if (topic == NULL || age_ms < survey->delay_ms ||
+            age_ms > CREATION_MEMORY_DELAYS * survey->delay_ms || is_read(broker, name)) {
+            continue;
+        }
+        const struct topic *intended = find_intended(survey, topic);
+        if (intended != NULL && !is_subscribed(survey, name) &&
+            mishap_begin(mishap, &survey->report, 0)) {
+            json_member_text(&survey->report.json, "similar", name_slice(&intended->name));
+            observation_end(&survey->report);
+        }
+    }
+}

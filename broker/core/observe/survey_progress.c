@@ -1,0 +1,302 @@
+/* Reports what progress_watch.h has seen of each consumer group on each topic. */
+#include "broker/core/broker.h"
+#include "broker/core/metadata/topic_attributes.h"
+#include "broker/core/observe/progress_watch.h"
+#include "broker/core/stats/queue_owners.h"
+#include "broker/machine/pops.h"
+#include "common/remoting/body_heartbeat.h"
+#include "common/remoting/names.h"
+
+#include <inttypes.h>
+
+enum { QUEUES_SHOWN_MAX = 8 };
+
+struct view {
+    struct survey *survey;
+    const struct pair_watch *pair;
+    const struct topic *topic;
+    const struct client_group *members; /* Or NULL. */
+    struct slice group;
+    bool pops;
+};
+
+/* The time since `since_ms`; 0 for 0. */
+static uint64_t age_of(const struct view *view, uint64_t since_ms)
+{
+    return since_ms == 0 ? 0 : view->survey->now_ms - since_ms;
+}
+
+static bool has_lasted(const struct view *view, uint64_t since_ms)
+{
+    return age_of(view, since_ms) >= view->survey->delay_ms;
+}
+
+static bool begin(const struct view *view, enum observation_kind kind)
+{
+    struct observations *report = &view->survey->report;
+    if (!observation_begin(report, kind, "group", view->group)) {
+        return false;
+    }
+    observation_put_list(report, "topics", name_slice(&view->pair->topic));
+    return true;
+}
+
+/* Ends it with a number and the group's members. */
+static void end_with(const struct view *view, const char *key, int64_t number)
+{
+    json_member_int(&view->survey->report.json, key, number);
+    survey_put_members(view->survey, view->members);
+    observation_end(&view->survey->report);
+}
+
+/* TOPIC/BROKER/QUEUE, and @OFFSET unless that is negative. */
+static void put_queue(const struct view *view, int32_t id, int64_t offset)
+{
+    struct buf text = {0};
+    buf_printf(&text, "%s/%s/%d", view->pair->topic.text, view->survey->broker->group->name.text,
+               id);
+    if (offset >= 0) {
+        buf_printf(&text, "@%" PRId64, offset);
+    }
+    json_text(&view->survey->report.json, buf_slice(&text));
+    buf_close(&text);
+}
+
+/* The connection that has lately pulled from the queue or committed there; NULL. A push consumer
+ * commits every 5 s, even when it is stuck. */
+static const struct channel *owner_of(const struct view *view, int32_t id)
+{
+    const struct broker *broker = view->survey->broker;
+    uint64_t touched_ms = view->pair->queues[id].touched_ms;
+    if (touched_ms == 0 || age_of(view, touched_ms) > view->survey->delay_ms / 2) {
+        return NULL;
+    }
+    return channels_find(&broker->channels,
+                         queue_owner(&broker->traffic, view->group, &view->topic->queues[id]));
+}
+
+static bool is_held(const struct view *view, int32_t id)
+{
+    return view->pops ? machine_popped_count(view->survey->broker->machine, view->group,
+                                             name_slice(&view->pair->topic), id) > 0
+                      : owner_of(view, id) != NULL;
+}
+
+/* The queues that stand still, and that a consumer holds or does not. */
+static void survey_still(const struct view *view, bool held)
+{
+    struct json_writer *json = &view->survey->report.json;
+    struct host owners[QUEUES_SHOWN_MAX];
+    size_t owner_count = 0;
+    size_t count = 0;
+    int64_t messages = 0;
+    uint64_t still_ms = 0;
+    for (int32_t id = 0; id < view->pair->queue_count; id++) {
+        const struct queue_watch *watch = &view->pair->queues[id];
+        const struct queue *queue = &view->topic->queues[id];
+        int64_t offset = watch->offset > queue->offset_first ? watch->offset : queue->offset_first;
+        if (!has_lasted(view, watch->still_ms) || offset >= queue->offset_next ||
+            is_held(view, id) != held) {
+            continue;
+        }
+        if (count == 0) {
+            if (!begin(view, held ? OBSERVED_QUEUE_STUCK : OBSERVED_QUEUE_UNCONSUMED)) {
+                return;
+            }
+            json_key(json, "queues");
+            json_begin(json, '[');
+        }
+        if (count++ < QUEUES_SHOWN_MAX) {
+            put_queue(view, id, held && !view->pops ? offset : -1);
+            if (held && !view->pops) {
+                owners[owner_count++] = owner_of(view, id)->host;
+            }
+        }
+        messages += queue->offset_next - offset;
+        still_ms =
+            age_of(view, watch->still_ms) > still_ms ? age_of(view, watch->still_ms) : still_ms;
+    }
+    if (count == 0) {
+        return;
+    }
+    json_end(json, ']');
+    json_member_int(json, "stillMs", (int64_t)still_ms);
+    json_member_bool(json, "pops", view->pops);
+    json_member_int(json, "messages", messages);
+    if (owner_count > 0) {
+        observation_put_hosts(&view->survey->report, "clients", owners, owner_count);
+    } else {
+        survey_put_members(view->survey, view->members);
+    }
+    observation_end(&view->survey->report);
+}
+
+/* Must every queue move? A pull consumer commits when it likes, a pop takes a retry only for the
+ * topic that it reads, and a low priority waits for the higher ones. */
+static bool must_move(const struct view *view)
+{
+    LIST_FOREACH(at, &view->members->members)
+    {
+        if (CONTAINER_OF(at, struct membership, in_group)->habits.mode == CONSUMES_BY_PULL) {
+            return false;
+        }
+    }
+    return !topic_is_retry(name_slice(&view->pair->topic)) &&
+           !topic_attributes_have(buf_slice(&view->topic->attributes), TOPIC_TYPE_PRIORITY);
+}
+
+/* The queue with nine tenths of the topic's messages in this broker group; -1. */
+static int32_t hot_queue(const struct view *view)
+{
+    int64_t total = 0;
+    int64_t most = 0;
+    int32_t hot = -1;
+    for (int32_t id = 0; id < view->pair->queue_count; id++) {
+        int64_t count = view->topic->queues[id].offset_next - view->topic->queues[id].offset_first;
+        total += count;
+        hot = count > most ? id : hot;
+        most = count > most ? count : most;
+    }
+    return view->pair->queue_count > 1 && most >= total - total / 10 ? hot : -1;
+}
+
+static void survey_lag(const struct view *view)
+{
+    bool late = false;
+    for (int32_t id = 0; id < view->pair->queue_count; id++) {
+        const struct queue_watch *watch = &view->pair->queues[id];
+        // A consumer that assigns its own queues never commits in the others.
+        late |= watch->offset >= 0 && (watch->was_late || age_of(view, watch->mark_ms) >=
+                                                              LAG_DELAYS * view->survey->delay_ms);
+    }
+    if (!late || view->pair->messages == 0 || !begin(view, OBSERVED_CONSUMER_LAG)) {
+        return;
+    }
+    int32_t hot = hot_queue(view);
+    if (hot >= 0) {
+        json_key(&view->survey->report.json, "queue");
+        put_queue(view, hot, -1);
+    }
+    end_with(view, "messages", (int64_t)view->pair->messages);
+}
+
+/* Messages that were deleted before the group's offset reached them, and those that wait. */
+static void survey_abandoned(const struct view *view)
+{
+    const struct pair_watch *pair = view->pair;
+    int64_t missed = 0;
+    bool waits = false;
+    for (int32_t id = 0; id < pair->queue_count; id++) {
+        const struct queue_watch *watch = &pair->queues[id];
+        int64_t first = view->topic->queues[id].offset_first;
+        if (watch->offset >= 0 && has_lasted(view, watch->still_ms)) {
+            missed += watch->offset < first ? first - watch->offset : 0;
+            waits = true;
+        }
+    }
+    if (missed > 0 && begin(view, OBSERVED_MESSAGES_MISSED)) {
+        end_with(view, "messages", missed);
+    }
+    // Consumers behind Apache's proxy send no heartbeats here, but their offsets move.
+    if (view->members == NULL && waits && pair->messages > 0 &&
+        (pair->moved_ms == 0 || has_lasted(view, pair->moved_ms)) &&
+        begin(view, OBSERVED_CONSUMERS_OFFLINE)) {
+        end_with(view, "messages", (int64_t)pair->messages);
+    }
+}
+
+/* One member locks its queues, and another consumes without a lock. */
+static void survey_ordering(const struct view *view)
+{
+    const struct channel *orderly = NULL;
+    const struct channel *concurrent = NULL;
+    for (int32_t id = 0; id < view->pair->queue_count; id++) {
+        const struct channel *owner = owner_of(view, id);
+        struct machine_lock lock;
+        if (owner != NULL && has_lasted(view, view->pair->queues[id].unlocked_ms)) {
+            concurrent = owner;
+        } else if (owner != NULL && orderly == NULL && view->pair->queues[id].unlocked_ms == 0 &&
+                   machine_lock_find(view->survey->broker->machine, view->group,
+                                     name_slice(&view->pair->topic), id, &lock) &&
+                   survey_spend(view->survey, view->members->member_count) &&
+                   client_group_find(view->members, lock.client) == owner) {
+            orderly = owner;
+        }
+    }
+    if (orderly != NULL && concurrent != NULL && orderly != concurrent &&
+        begin(view, OBSERVED_ORDERING_DIFFERS)) {
+        observation_put_hosts(&view->survey->report, "orderly", &orderly->host, 1);
+        observation_put_hosts(&view->survey->report, "clients", &concurrent->host, 1);
+        observation_end(&view->survey->report);
+    }
+}
+
+static void survey_filter(const struct view *view)
+{
+    enum { EXPRESSION_MAX = 256 };
+    struct observations *report = &view->survey->report;
+    struct slice topic = name_slice(&view->pair->topic);
+    const struct subscription *subscription = client_group_subscription(view->members, topic);
+    if (view->pair->unmatched && subscription != NULL &&
+        observation_begin(report, OBSERVED_NO_MATCH, "group", view->group)) {
+        struct slice filter = buf_slice(&subscription->expression);
+        filter.size = filter.size < EXPRESSION_MAX ? filter.size : EXPRESSION_MAX;
+        json_member_text(&report->json, "topic", topic);
+        json_member_text(&report->json, "filter", filter);
+        end_with(view, "messages", view->pair->skipped);
+    }
+}
+
+static void survey_pair(struct view *view)
+{
+    const struct pair_watch *pair = view->pair;
+    if (pair->caught_up_ms != 0 && !has_lasted(view, pair->caught_up_ms) &&
+        begin(view, OBSERVED_CATCHING_UP)) {
+        observation_end(&view->survey->report);
+    }
+    if (!has_lasted(view, pair->changed_ms) || pair->attended != (view->members != NULL)) {
+        return;
+    }
+    survey_abandoned(view);
+    if (view->members != NULL || !has_lasted(view, pair->moved_ms == 0 ? 1 : pair->moved_ms)) {
+        survey_lag(view);
+    }
+    if (view->members == NULL || !survey_spend(view->survey, view->members->member_count)) {
+        return;
+    }
+    view->pops =
+        view->members->consume_type == CONSUME_POP ||
+        machine_mode_find(view->survey->broker->machine, view->group, name_slice(&pair->topic))
+                .mode == REQUEST_MODE_POP;
+    if (must_move(view)) {
+        survey_still(view, true);
+        survey_still(view, false);
+    }
+    survey_ordering(view);
+    survey_filter(view);
+}
+
+void survey_progress(struct survey *survey)
+{
+    const struct broker *broker = survey->broker;
+    MAP_FOREACH(node, &broker->progress_watch->pairs)
+    {
+        const struct pair_watch *pair = CONTAINER_OF(node, struct pair_watch, node);
+        struct view view = {
+            .survey = survey,
+            .pair = pair,
+            .topic = machine_topic_find(broker->machine, name_slice(&pair->topic)),
+            .members = channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&pair->group)),
+            .group = name_slice(&pair->group),
+        };
+        if (!survey_spend(survey, (size_t)pair->queue_count)) {
+            // The reader must not conclude that the other groups are not catching up.
+            survey->report.counts[OBSERVED_CATCHING_UP] = OBSERVATIONS_PER_KIND_MAX + 1;
+            return;
+        }
+        if (view.topic != NULL && view.topic->id == pair->key[1] &&
+            view.topic->queue_count >= (uint32_t)pair->queue_count) {
+            survey_pair(&view);
+        }
+    }
+}

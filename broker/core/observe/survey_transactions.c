@@ -1,0 +1,162 @@
+/* What the producers of transactions get wrong. */
+#include "broker/core/broker.h"
+#include "broker/core/observe/survey.h"
+#include "broker/core/txn/txn_service.h"
+#include "broker/machine/contradictions.h"
+
+enum {
+    SAMPLES_MAX = 8, /* Pending transactions of one producer group. */
+    UNDECIDED_CHECKS = 3,
+    RECORDS_MAX = 64,
+    TOPICS_SHOWN_MAX = 8,
+};
+
+static const struct client_group *producers_of(const struct survey *survey, struct slice group)
+{
+    return channels_group(&survey->broker->channels, MEMBER_PRODUCER, group);
+}
+
+/* `topic` may be empty. */
+static void put(struct survey *survey, enum observation_kind kind, struct slice group,
+                struct slice topic, uint64_t count)
+{
+    if (observation_begin(&survey->report, kind, "producerGroup", group)) {
+        if (topic.size > 0) {
+            observation_put_list(&survey->report, "topics", topic);
+        }
+        json_member_int(&survey->report.json, "count", (int64_t)count);
+        survey_put_members(survey, producers_of(survey, group));
+        observation_end(&survey->report);
+    }
+}
+
+static bool has_other_service(const struct survey *survey, struct slice group, struct slice topic)
+{
+    LIST_FOREACH(at, &producers_of(survey, group)->members)
+    {
+        const struct channel *channel = CONTAINER_OF(at, struct membership, in_group)->channel;
+        if (half_senders_rank(&survey->broker->txn->senders, channel, group, topic) ==
+            RANK_OTHER_TOPICS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Why an old transaction is still pending; OBSERVATION_KINDS if that is no mistake. */
+static enum observation_kind diagnose(const struct survey *survey, const struct transaction *half)
+{
+    const struct broker *broker = survey->broker;
+    struct slice group = name_slice(&half->group->name);
+    struct slice topic = name_slice(&half->topic->name);
+    if (!respondents_exist(broker, half, topic)) {
+        // An idle producer needs up to a minute to find a new leader.
+        bool found = survey->now_ms - broker->led_since_ms >= 2 * survey->delay_ms;
+        bool overdue = half->due.due + survey->delay_ms <= broker_now_ms(broker);
+        return found && overdue ? OBSERVED_PRODUCERS_OFFLINE : OBSERVATION_KINDS;
+    }
+    if (half->attempts < UNDECIDED_CHECKS || half->notes.provisional_ms != 0) {
+        return OBSERVATION_KINDS;
+    }
+    return respondents_are_unrelated(broker, half) && has_other_service(survey, group, topic)
+               ? OBSERVED_PRODUCER_GROUP_SHARED
+               : OBSERVED_TRANSACTIONS_UNDECIDED;
+}
+
+static void survey_pending(struct survey *survey, const struct producer_group *group)
+{
+    const struct broker *broker = survey->broker;
+    const struct client_group *producers = producers_of(survey, group->node.key);
+    const struct transaction *samples[SAMPLES_MAX];
+    size_t cost = group->schedules.count + (producers == NULL ? 1 : producers->member_count);
+    uint32_t count =
+        survey_spend(survey, SAMPLES_MAX * cost)
+            ? machine_transactions_due(broker->machine, group, UINT64_MAX - 1, SAMPLES_MAX, samples)
+            : 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct transaction *half = samples[i];
+        bool old = half->stored_ms + survey->delay_ms <= broker_now_ms(broker);
+        enum observation_kind kind = old && half->topic != NULL && half->claim == CLAIM_NONE
+                                         ? diagnose(survey, half)
+                                         : OBSERVATION_KINDS;
+        if (kind != OBSERVATION_KINDS) {
+            put(survey, kind, group->node.key, name_slice(&half->topic->name),
+                group->pending_count);
+            return;
+        }
+    }
+}
+
+static void put_topics_of(struct survey *survey, struct slice group,
+                          const struct unrelated_senders *found)
+{
+    const struct half_senders *senders = &survey->broker->txn->senders;
+    size_t shown = 0;
+    json_key(&survey->report.json, "topics");
+    json_begin(&survey->report.json, '[');
+    MAP_FOREACH(node, machine_topics(survey->broker->machine))
+    {
+        if (shown == TOPICS_SHOWN_MAX || !survey_spend(survey, 1)) {
+            break;
+        }
+        if (half_senders_rank(senders, found->one, group, node->key) == RANK_SAME_TOPIC ||
+            half_senders_rank(senders, found->other, group, node->key) == RANK_SAME_TOPIC) {
+            json_text(&survey->report.json, node->key);
+            shown++;
+        }
+    }
+    json_end(&survey->report.json, ']');
+}
+
+static void survey_services(struct survey *survey, const struct producer_group *group)
+{
+    const struct client_group *producers = producers_of(survey, group->node.key);
+    struct unrelated_senders found;
+    if (producers == NULL ||
+        !half_senders_find_unrelated(&survey->broker->txn->senders, producers, &survey->steps,
+                                     &found) ||
+        !observation_begin(&survey->report, OBSERVED_PRODUCER_GROUP_SHARED, "producerGroup",
+                           group->node.key)) {
+        return;
+    }
+    const struct host hosts[] = {found.one->host, found.other->host};
+    observation_put_hosts(&survey->report, "clients", hosts, 2);
+    json_member_int(&survey->report.json, "samples", (int64_t)found.samples);
+    put_topics_of(survey, group->node.key, &found);
+    observation_end(&survey->report);
+}
+
+static void survey_contradictions(struct survey *survey)
+{
+    const struct machine *machine = survey->broker->machine;
+    struct outcome_record record = {0};
+    uint64_t from = 0;
+    for (size_t i = 0;
+         i < RECORDS_MAX && machine_contradiction_counts(machine).open > 0 &&
+         machine_record_from(machine, STAGE_LISTED, from, RECORDS_MAX, &record) == STATUS_OK;
+         i++) {
+        put(survey, OBSERVED_TRANSACTIONS_CONTRADICTED, name_slice(&record.producer_group),
+            name_slice(&record.topic), 1);
+        from = record.position + 1;
+    }
+}
+
+void survey_transactions(struct survey *survey)
+{
+    survey_contradictions(survey);
+    MAP_FOREACH(node, machine_producer_groups(survey->broker->machine))
+    {
+        const struct producer_group *group = CONTAINER_OF(node, struct producer_group, node);
+        if (!survey_spend(survey, 1)) {
+            return;
+        }
+        if (group->expired_count > 0) {
+            put(survey, OBSERVED_TRANSACTIONS_EXPIRED, node->key, (struct slice){0},
+                group->expired_count);
+        }
+        if (group->pending_count > 0) {
+            survey_pending(survey, group);
+        }
+        survey_services(survey, group);
+    }
+}

@@ -1,0 +1,35 @@
+#include "nameserver/missing_topics.h"
+
+#include "common/remoting/names.h"
+
+enum {
+    MEMORY_MS = 45000,  /* Clients ask for their routes every 30 s. */
+    PERSISTS_MS = 5000, /* Tools, and a send that creates its topic, ask only briefly. */
+};
+
+void missing_topics_note(struct mishaps *mishaps, struct slice topic, struct host client,
+                         uint64_t now_ms)
+{
+    // Clients ask for system topics and their groups' retry topics on their own.
+    if (topic_name_valid(topic) && !topic_is_system(topic) && !slice_starts_with(topic, "%")) {
+        const struct mishap_event event = {
+            .kind = OBSERVED_TOPIC_MISSING, .key = "topic", .name = topic, .client = client};
+        mishaps_note(mishaps, &event, now_ms, MEMORY_MS);
+    }
+}
+
+void missing_topics_report(const struct mishaps *mishaps, uint64_t now_ms, struct buf *out)
+{
+    struct observations report;
+    observations_begin(&report, out);
+    MAP_FOREACH(node, &mishaps->kinds[OBSERVED_TOPIC_MISSING])
+    {
+        const struct mishap *mishap = CONTAINER_OF(node, struct mishap, node);
+        if (mishap->persisted_ms >= PERSISTS_MS &&
+            mishap_begin(mishap, &report, now_ms > MEMORY_MS ? now_ms - MEMORY_MS : 0)) {
+            observation_end(&report);
+        }
+    }
+    observations_end(&report);
+    json_end(&report.json, '}');
+}

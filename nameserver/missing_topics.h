@@ -1,0 +1,14 @@
+/* Topics that clients keep asking for, and that have no route. Such a client may never reach a
+ * broker, so only a nameserver can tell. Times are monotonic milliseconds. Pure. */
+#ifndef NAMESERVER_MISSING_TOPICS_H
+#define NAMESERVER_MISSING_TOPICS_H
+
+#include "common/remoting/mishaps.h"
+
+void missing_topics_note(struct mishaps *mishaps, struct slice topic, struct host client,
+                         uint64_t now_ms);
+
+/* Appends a report (observations.h). Its topics may have been created since. */
+void missing_topics_report(const struct mishaps *mishaps, uint64_t now_ms, struct buf *out);
+
+#endif
