@@ -1,20 +1,107 @@
 #include "admin/findings/application.h"
 
-#include "admin/cluster/replica_status.h"
-#include "admin/findings/finding.h"
+#include "admin/cluster/call.h"
+#include "admin/findings/application_judge.h"
 #include "admin/format/output.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/observations.h"
+
+/* Nothing says beforehand whether a nameserver is up. */
+enum { NAMESERVER_TIMEOUT_MS = 500 };
+
+/* NULL unless the request succeeds and its response is JSON with that array. */
+static json_t *ask(struct cli *cli, const char *address, const struct command *request,
+                   const char *array)
+{
+    struct cli_reply reply = {0};
+    bool answered =
+        cli_call(cli, address, request, &reply) && reply.command.code == RESPONSE_SUCCESS;
+    json_t *body = answered ? json_parse(reply.command.body) : NULL;
+    cli_reply_close(&reply);
+    if (!json_is_array(json_object_get(body, array))) {
+        json_decref(body);
+        return NULL;
+    }
+    return body;
+}
+
+static json_t *ask_for_report(struct cli *cli, const char *address, int32_t code)
+{
+    struct command request;
+    command_init_request(&request, code, 1);
+    command_add(&request, FIELD_APPLICATIONS, slice_text("true"));
+    return ask(cli, address, &request, "observations");
+}
+
+/* False if a replica is down. */
+static bool ask_replicas(struct cli *cli, const json_t *group, json_t *reports)
+{
+    bool all_up = true;
+    size_t i;
+    json_t *row;
+    json_array_foreach(json_object_get(group, "replicas"), i, row)
+    {
+        bool up = json_object_get(row, "status") != NULL;
+        json_t *report =
+            up ? ask_for_report(cli, json_member_word(row, "address"), REQUEST_RAFTMQ_STATUS)
+               : NULL;
+        if (report != NULL) {
+            json_object_set(report, "broker", json_object_get(group, "group"));
+            json_array_append_new(reports, report);
+        }
+        all_up &= up;
+    }
+    return all_up;
+}
+
+/* Nameservers often share the nodes' hosts, so while a node is down only the one in use is asked.
+ */
+static void ask_nameservers(struct cli *cli, bool all, json_t *reports)
+{
+    for (size_t i = 0; all ? raftmq_client_nameserver(cli->client, i) != NULL : i == 0; i++) {
+        const char *address = all ? raftmq_client_nameserver(cli->client, i) : NULL;
+        json_t *report = ask_for_report(cli, address, REQUEST_GET_NAMESRV_CONFIG);
+        if (report != NULL) {
+            json_array_append_new(reports, report);
+        }
+    }
+}
+
+/* The names as keys; NULL if they are not known. */
+static json_t *ask_for_topics(struct cli *cli)
+{
+    struct command request;
+    command_init_request(&request, REQUEST_GET_ALL_TOPIC_LIST_FROM_NAMESERVER, 1);
+    json_t *body = ask(cli, NULL, &request, "topicList");
+    const json_t *list = json_object_get(body, "topicList");
+    json_t *topics = json_array_size(list) == 0 ? NULL : json_object();
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        json_object_set_new(topics, json_string_value(json_array_get(list, i)), json_true());
+    }
+    json_decref(body);
+    return topics;
+}
 
 void application_findings(const struct cli *cli, const json_t *groups, json_t *findings)
 {
-    (void)cli;
-    json_int_t expired = 0;
+    struct cli quiet = cli_quiet(cli);
+    json_t *reports = json_array();
+    struct application_facts facts = {.reports = reports, .broker_count = json_array_size(groups)};
+    bool all_up = true;
     for (size_t i = 0; i < json_array_size(groups); i++) {
-        const json_t *leader = group_leader_row(json_array_get(groups, i));
-        const json_t *counters = json_object_get(json_object_get(leader, "status"), "counters");
-        expired += json_member_number(counters, "expired");
+        all_up &= ask_replicas(&quiet, json_array_get(groups, i), reports);
     }
-    if (expired > 0) {
-        finding_add(findings, FINDING_TRANSACTIONS_EXPIRED, "transactions",
-                    json_pack("{s:I}", "count", expired));
+    if (quiet.timeout_ms > NAMESERVER_TIMEOUT_MS) {
+        quiet.timeout_ms = NAMESERVER_TIMEOUT_MS;
     }
+    // A nameserver also lacks the topics of a broker group that is down.
+    if (application_facts_complete(&facts)) {
+        ask_nameservers(&quiet, all_up, reports);
+    }
+    json_t *topics = application_facts_need_topics(&facts) ? ask_for_topics(&quiet) : NULL;
+    facts.topics = topics;
+    application_judge(&facts, findings);
+    json_decref(topics);
+    json_decref(reports);
 }

@@ -6,8 +6,8 @@
 
 #include <jansson.h>
 
-/* `groups` is from groups_status(). Asks only replicas that responded there, and reports no
- * failure. */
+/* `groups` is groups_status() of all broker groups; a part of them gives wrong totals. Asks only
+ * replicas that responded there, and reports no failure. */
 void application_findings(const struct cli *cli, const json_t *groups, json_t *findings);
 
 #endif

@@ -2,11 +2,182 @@
 #ifndef ADMIN_FINDINGS_APPLICATION_TABLE_H
 #define ADMIN_FINDINGS_APPLICATION_TABLE_H
 
+// clang-format off
 #define APPLICATION_FINDINGS(X)                                                                    \
+    X(CLIENT_ID_SHARED, "client-id-shared", WARNING, "application",                                \
+      "several consumers of group {group} have the client id {clientIds}, so they take the "       \
+      "same queues and handle each message more than once[; clients: {clients}]",                  \
+      "Give each process its own instance name, or leave it unset.")                               \
+    X(SUBSCRIPTIONS_DIFFER, "subscriptions-differ", WARNING, "application",                        \
+      "the consumers of group {group} subscribe differently[ ({subscriptions})], so messages "     \
+      "are skipped or left waiting[; clients: {clients}]",                                         \
+      "Give all consumers of a group the same topics and filters, or use one group for each "      \
+      "subscription.")                                                                             \
+    X(CONSUME_MODES_DIFFER, "consume-modes-differ", WARNING, "application",                        \
+      "the consumers of group {group} mix the modes {modes}, so some queues are consumed "         \
+      "twice or not at all[; clients: {clients}]",                                                 \
+      "Use one group for each mode. gRPC consumers always pop.")                                   \
+    X(ORDERING_DIFFERS, "ordering-differs", WARNING, "application",                                \
+      "in group {group}, {orderly} consumes {topics} in order, but {clients} does not",            \
+      "Use the same kind of listener in all consumers of the group.")                              \
+    X(CONSUMERS_CHURN, "consumers-churn", WARNING, "application",                                  \
+      "consumers have recently joined group {group} {count} times, and each time its queues "      \
+      "are divided anew[; clients: {clients}]",                                                    \
+      "Look for a crash loop, or for code that creates a consumer for each task.")                 \
+    X(CONSUMERS_OFFLINE, "consumers-offline", WARNING, "application",                              \
+      "group {group} has a backlog of {messages} on {topics}, and no consumer connected to "       \
+      "{brokers}",                                                                                 \
+      "Start its consumers. If it is no longer used, run `raftmq group delete {group}`.")          \
+    X(CONSUMERS_IDLE, "consumers-idle", NOTE, "application",                                       \
+      "group {group} has {consumers} consumers, but topic {topic} has a queue count of "           \
+      "{queueCount}, so some of them get none of its messages[; clients: {clients}]",              \
+      "Add queues to the topic, or run fewer consumers.")                                          \
+    X(QUEUE_UNCONSUMED, "queue-unconsumed", WARNING, "application",                                \
+      "group {group} is connected, but no consumer has read {queues} for {stillMs}; backlog: "     \
+      "{messages}[; clients: {clients}]",                                                          \
+      "Check that the topic is readable, that all consumers use the same allocation strategy "     \
+      "and nameservers, and that none of them hangs.")                                             \
+    X(QUEUE_STUCK, "queue-stuck", WARNING, "application",                                          \
+      "group {group} has not got past one message in {queues} for {stillMs}; backlog: "            \
+      "{messages}[; clients: {clients}]",                                                          \
+      "Look for a listener that hangs or keeps failing, with a thread dump and the consumer's "    \
+      "log. The number after @ is the message's offset.")                                          \
+    X(QUEUE_HOT, "queue-hot", NOTE, "application",                                                 \
+      "group {group} is {messages} messages behind, because {queue} gets most of the topic's "     \
+      "messages[; clients: {clients}]",                                                            \
+      "Choose a sharding key with more values. More consumers do not help one queue.")             \
+    X(CONSUMER_LAG, "consumer-lag", NOTE, "application",                                           \
+      "group {group} does not keep up with {topics}, and is {messages} messages behind[; "         \
+      "clients: {clients}]",                                                                       \
+      "Add consumers or threads, or make the listener faster. `raftmq group describe {group}` "    \
+      "shows each queue.")                                                                         \
+    X(MESSAGES_MISSED, "messages-missed", WARNING, "application",                                  \
+      "messages of {topics} were deleted before group {group} consumed them; missed: "             \
+      "{messages}[; clients: {clients}]",                                                          \
+      "Start its consumers, or delete the group if it is no longer used. Keep messages for "       \
+      "longer than a consumer may be away.")                                                       \
+    X(RETRY_STORM, "retry-storm", WARNING, "application",                                          \
+      "the consumers of group {group} fail on most messages of {topics}: {count} were sent "       \
+      "back in the last minute[; clients: {clients}]",                                             \
+      "Look for the error in their logs before the messages become dead letters.")                 \
+    X(DEAD_LETTERS, "dead-letters", WARNING, "application",                                        \
+      "group {group} has dead letters; unresolved: up to {count}",                                 \
+      "Examine them with `raftmq dlq show {group}`, and replay or discard them.")                  \
+    X(FILTER_MATCHES_NOTHING, "filter-matches-nothing", NOTE, "application",                       \
+      "the filter `{filter}` of group {group} has matched none of the last {messages} "            \
+      "messages of topic {topic}[; clients: {clients}]",                                           \
+      "Compare it with the tags and properties that producers set. Tags are case-sensitive, "      \
+      "and are separated by ||.")                                                                  \
+    X(FILTER_INVALID, "filter-invalid", WARNING, "application",                                    \
+      "the filter of group {group} on {topics} is not valid, so it gets no messages[; "            \
+      "clients: {clients}]",                                                                       \
+      "Correct the expression. The consumer's log has the reason.")                                \
+    X(CONSUMING_DISABLED, "consuming-disabled", WARNING, "application",                            \
+      "a setting forbids group {group} to consume {topics}[; clients: {clients}]",                 \
+      "Check that the group may consume in this mode, that the topic is readable, and "            \
+      "brokerPermission. The consumer's log names the setting.")                                   \
+    X(CONSUMER_GROUP_MISSING, "consumer-group-missing", WARNING, "application",                    \
+      "consumers of {topics} use group {group}, which does not exist on {brokers}[; clients: "     \
+      "{clients}]",                                                                                \
+      "Correct the name, or run `raftmq group create {group}`.")                                   \
+    X(TOPIC_MISSING, "topic-missing", WARNING, "application",                                      \
+      "applications use topic {topic}, which does not exist[; consumer groups: {groups}][; "       \
+      "clients: {clients}]",                                                                       \
+      "Correct the name or namespace, or run `raftmq topic create {topic}`.")                      \
+    X(TOPIC_MISTYPED, "topic-mistyped", WARNING, "application",                                    \
+      "a send created topic {topic}, which nobody consumes and whose name resembles "              \
+      "{similar}[; clients: {clients}]",                                                           \
+      "Correct the producer's topic. With autoCreateTopicEnable=false such a send fails.")         \
+    X(MESSAGE_TOO_LARGE, "message-too-large", WARNING, "application",                              \
+      "messages for topic {topic} have up to {bytes} bytes, and the limit is {limit}; "            \
+      "rejected: {count}[; clients: {clients}]",                                                   \
+      "Send a reference to the data instead, or raise maxMessageSize.")                            \
+    X(MESSAGE_INVALID, "message-invalid", WARNING, "application",                                  \
+      "messages for topic {topic} are not valid; rejected: {count}[; clients: {clients}]",         \
+      "The producer's error has the reason, such as a delay that is too long or a type that "      \
+      "the topic does not take.")                                                                  \
+    X(QUOTA_EXCEEDED, "quota-exceeded", WARNING, "application",                                    \
+      "requests exceed the quota {limits} of[ user {user}][ topic {topic}][ group {group}]; "      \
+      "rejected: {count}[; clients: {clients}]",                                                   \
+      "Slow the application down, or raise the quota with `raftmq quota set`.")                    \
+    X(CREDENTIALS_REJECTED, "credentials-rejected", WARNING, "application",                        \
+      "requests fail to authenticate[; some have no credentials{unsigned}][; some name an "        \
+      "unknown user{unknownUser}][; the secret of user {user} is wrong, or the user is "           \
+      "disabled]; rejected: {count}[; clients: {clients}]",                                        \
+      "Configure the application with the access key and secret of a user.")                       \
+    X(ACCESS_DENIED, "access-denied", WARNING, "application",                                      \
+      "requests[ of {users}] lack the right {rights} on[ topic {topic}][ group {group}]; "         \
+      "denied: {count}[; clients: {clients}]",                                                     \
+      "Correct the name, or grant the right with `raftmq acl grant`.")                             \
+    X(TRACE_DENIED, "trace-denied", WARNING, "application",                                        \
+      "message traces[ of {users}] are lost, for lack of {rights} on topic {topic}[; clients: "    \
+      "{clients}]",                                                                                \
+      "Run `raftmq acl grant USER Pub Topic:{topic}`, or turn tracing off in the application.")    \
+    X(REPLY_DENIED, "reply-denied", WARNING, "application",                                        \
+      "replies[ of {users}] are denied for lack of {rights} on topic {topic}, so their "           \
+      "requests time out[; clients: {clients}]",                                                   \
+      "Run `raftmq acl grant USER Pub Topic:{topic}`.")                                            \
+    X(PRODUCER_GROUP_SHARED, "producer-group-shared", WARNING, "application",                      \
+      "producers of group {producerGroup} send transactions to different topics[ ({topics})], "    \
+      "so one service may be asked about another's[; clients: {clients}]",                         \
+      "Give each service its own producer group.")                                                 \
+    X(PRODUCERS_OFFLINE, "producers-offline", WARNING, "application",                              \
+      "no producer of group {producerGroup} is connected to {brokers} to decide its "              \
+      "transactions on {topics}; pending: {count}",                                                \
+      "Start a producer of that group that sends to the topic, or resolve them with `raftmq "      \
+      "txn commit` or `raftmq txn rollback`.")                                                     \
+    X(TRANSACTIONS_UNDECIDED, "transactions-undecided", WARNING, "application",                    \
+      "repeated checks have not decided transactions of producer group {producerGroup} on "        \
+      "{topics}; pending: {count}[; clients: {clients}]",                                          \
+      "Make the checker return commit or rollback before they expire. `raftmq txn list` gives "    \
+      "the reason for each.")                                                                      \
     X(TRANSACTIONS_EXPIRED, "transactions-expired", WARNING, "application",                        \
-      "{count} transactions have expired, and the broker has stopped checking them",               \
-      "List them with `raftmq txn list --state expired`, and commit or roll back each.")
+      "the broker has stopped checking transactions of producer group {producerGroup}; "           \
+      "expired: {count}[; clients: {clients}]",                                                    \
+      "List them with `raftmq txn list --state expired`, and commit or roll back each.")           \
+    X(TRANSACTIONS_CONTRADICTED, "transactions-contradicted", WARNING, "application",              \
+      "producers of group {producerGroup} contradicted the final outcome of transactions[ on "     \
+      "{topics}]; contradicted: at least {count}[; clients: {clients}]",                           \
+      "Review them with `raftmq txn list --state contradicted`. A checker must return unknown "    \
+      "while the local transaction may still be running.")
 
-#define APPLICATION_FOLDS(X)
+#define APPLICATION_FOLDS(X)                                                                       \
+    X(QUEUE_UNCONSUMED, CLIENT_ID_SHARED, "group")                                                 \
+    X(QUEUE_UNCONSUMED, SUBSCRIPTIONS_DIFFER, "group")                                             \
+    X(QUEUE_UNCONSUMED, CONSUME_MODES_DIFFER, "group")                                             \
+    X(QUEUE_UNCONSUMED, CONSUMERS_CHURN, "group")                                                  \
+    X(QUEUE_UNCONSUMED, FILTER_INVALID, "group")                                                   \
+    X(QUEUE_UNCONSUMED, CONSUMING_DISABLED, "group")                                               \
+    X(QUEUE_UNCONSUMED, ACCESS_DENIED, "group")                                                    \
+    X(QUEUE_UNCONSUMED, QUOTA_EXCEEDED, "group")                                                   \
+    X(QUEUE_STUCK, CLIENT_ID_SHARED, "group")                                                      \
+    X(QUEUE_STUCK, SUBSCRIPTIONS_DIFFER, "group")                                                  \
+    X(QUEUE_STUCK, CONSUME_MODES_DIFFER, "group")                                                  \
+    X(QUEUE_STUCK, CONSUMERS_CHURN, "group")                                                       \
+    X(QUEUE_STUCK, FILTER_INVALID, "group")                                                        \
+    X(QUEUE_STUCK, CONSUMING_DISABLED, "group")                                                    \
+    X(QUEUE_STUCK, ACCESS_DENIED, "group")                                                         \
+    X(QUEUE_STUCK, QUOTA_EXCEEDED, "group")                                                        \
+    X(CONSUMER_LAG, CLIENT_ID_SHARED, "group")                                                     \
+    X(CONSUMER_LAG, SUBSCRIPTIONS_DIFFER, "group")                                                 \
+    X(CONSUMER_LAG, CONSUME_MODES_DIFFER, "group")                                                 \
+    X(CONSUMER_LAG, CONSUMERS_CHURN, "group")                                                      \
+    X(CONSUMER_LAG, FILTER_INVALID, "group")                                                       \
+    X(CONSUMER_LAG, CONSUMING_DISABLED, "group")                                                   \
+    X(CONSUMER_LAG, ACCESS_DENIED, "group")                                                        \
+    X(CONSUMER_LAG, QUOTA_EXCEEDED, "group")                                                       \
+    X(CONSUMER_LAG, QUEUE_UNCONSUMED, "group")                                                     \
+    X(CONSUMER_LAG, QUEUE_STUCK, "group")                                                          \
+    X(CONSUMER_LAG, RETRY_STORM, "group")                                                          \
+    X(QUEUE_HOT, QUEUE_UNCONSUMED, "group")                                                        \
+    X(QUEUE_HOT, QUEUE_STUCK, "group")                                                             \
+    X(FILTER_MATCHES_NOTHING, SUBSCRIPTIONS_DIFFER, "group")                                       \
+    X(ORDERING_DIFFERS, CLIENT_ID_SHARED, "group")                                                 \
+    X(CONSUMERS_OFFLINE, MESSAGES_MISSED, "group")                                                 \
+    X(CONSUMERS_OFFLINE, ACCESS_DENIED, "group")                                                   \
+    X(CONSUMERS_OFFLINE, CONSUMING_DISABLED, "group")                                              \
+    X(CONSUMERS_OFFLINE, CONSUMERS_CHURN, "group")                                                 \
+    X(TRANSACTIONS_UNDECIDED, PRODUCER_GROUP_SHARED, "producerGroup")
+// clang-format on
 
 #endif

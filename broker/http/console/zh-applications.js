@@ -2,7 +2,100 @@
 
 /** @type {Record<string, [string, string]>} */
 export const APPLICATION_FINDINGS = {
+  "client-id-shared": [
+    "消费者组 {group} 的多个消费者使用同一客户端 ID {clientIds}，它们分到相同的队列，每条消息被重复处理[；客户端：{clients}]",
+    "为每个进程设置不同的实例名，或不设置实例名。"],
+  "subscriptions-differ": [
+    "消费者组 {group} 的消费者订阅关系不一致[（{subscriptions}）]，消息会被跳过或无人消费[；客户端：{clients}]",
+    "让同一组的所有消费者使用相同的主题和过滤条件，或为每种订阅使用单独的组。"],
+  "consume-modes-differ": [
+    "消费者组 {group} 混用了消费模式 {modes}，部分队列被重复消费或无人消费[；客户端：{clients}]",
+    "为每种模式使用单独的组。gRPC 消费者总是使用 POP 模式。"],
+  "ordering-differs": [
+    "消费者组 {group} 中，{orderly} 顺序消费 {topics}，而 {clients} 并发消费",
+    "让该组的所有消费者使用同一种监听器。"],
+  "consumers-churn": [
+    "消费者近期加入消费者组 {group} 达 {count} 次，每次都会触发队列重平衡[；客户端：{clients}]",
+    "检查应用是否反复崩溃重启，或是否为每个任务新建消费者。"],
+  "consumers-offline": [
+    "{topics} 有 {messages} 条消息等待消费者组 {group} 消费，但该组没有消费者连接到 {brokers}",
+    "启动其消费者。若该组已不再使用，运行 `raftmq group delete {group}`。"],
+  "consumers-idle": [
+    "消费者组 {group} 有 {consumers} 个消费者，而主题 {topic} 只有 {queueCount} 个队列，部分消费者收不到该主题的消息[；客户端：{clients}]",
+    "为主题增加队列，或减少消费者。"],
+  "queue-unconsumed": [
+    "消费者组 {group} 在线，但已有 {stillMs} 无消费者读取 {queues}；{messages} 条消息在等待[；客户端：{clients}]",
+    "检查主题是否可读、所有消费者是否使用相同的分配策略和 NameServer，以及是否有消费者卡死。"],
+  "queue-stuck": [
+    "消费者组 {group} 在 {queues} 中被一条消息卡住已达 {stillMs}；{messages} 条消息在等待[；客户端：{clients}]",
+    "通过线程转储和消费者日志，查找卡住或持续失败的监听器。@ 之后的数字是该消息的位点。"],
+  "queue-hot": [
+    "消费者组 {group} 积压 {messages} 条消息，因为主题的大部分消息都进入了 {queue}[；客户端：{clients}]",
+    "选择取值更分散的分片键。增加消费者对单个队列没有帮助。"],
+  "consumer-lag": [
+    "消费者组 {group} 跟不上 {topics} 的生产速度，积压 {messages} 条消息[；客户端：{clients}]",
+    "增加消费者或线程，或加快监听器的处理。`raftmq group describe {group}` 显示每个队列的情况。"],
+  "messages-missed": [
+    "{topics} 有 {messages} 条消息在消费者组 {group} 消费之前已被删除[；客户端：{clients}]",
+    "启动其消费者；若该组已不再使用则将其删除。消息保留时间应长于消费者可能离线的时间。"],
+  "retry-storm": [
+    "消费者组 {group} 处理 {topics} 的大部分消息都失败：最近一分钟退回了 {count} 条[；客户端：{clients}]",
+    "在消息变成死信之前，到消费者日志中查找错误。"],
+  "dead-letters": [
+    "消费者组 {group} 有至多 {count} 条死信",
+    "用 `raftmq dlq show {group}` 查看，然后重放或丢弃。"],
+  "filter-matches-nothing": [
+    "消费者组 {group} 的过滤条件 `{filter}` 未匹配主题 {topic} 最近 {messages} 条消息中的任何一条[；客户端：{clients}]",
+    "将其与生产者设置的标签和属性对照。标签区分大小写，并以 || 分隔。"],
+  "filter-invalid": [
+    "消费者组 {group} 对 {topics} 的过滤条件无效，因此收不到消息[；客户端：{clients}]",
+    "修正表达式。原因见消费者日志。"],
+  "consuming-disabled": [
+    "某项设置禁止消费者组 {group} 消费 {topics}[；客户端：{clients}]",
+    "检查该组是否允许以此模式消费、主题是否可读，以及 brokerPermission。消费者日志会指出是哪项设置。"],
+  "consumer-group-missing": [
+    "{topics} 的消费者使用的消费者组 {group} 在 {brokers} 上不存在[；客户端：{clients}]",
+    "更正名称，或运行 `raftmq group create {group}`。"],
+  "topic-missing": [
+    "应用使用的主题 {topic} 不存在[；消费者组：{groups}][；客户端：{clients}]",
+    "更正名称或命名空间，或运行 `raftmq topic create {topic}`。"],
+  "topic-mistyped": [
+    "一次发送自动创建了主题 {topic}，它无人消费，且名称与 {similar} 相近[；客户端：{clients}]",
+    "更正生产者的主题名。设置 autoCreateTopicEnable=false 后，此类发送会失败。"],
+  "message-too-large": [
+    "发往主题 {topic} 的 {count} 次发送因过大被拒绝，最大 {bytes} 字节；上限为 {limit}[；客户端：{clients}]",
+    "改为发送数据的引用，或调大 maxMessageSize。"],
+  "message-invalid": [
+    "发往主题 {topic} 的 {count} 次发送因消息不合法被拒绝[；客户端：{clients}]",
+    "原因见生产者收到的错误，例如延迟过长，或主题不接受该类型的消息。"],
+  "quota-exceeded": [
+    "{count} 个请求因超出[用户 {user} ][主题 {topic} ][消费者组 {group} ]的配额 {limits} 被拒绝[；客户端：{clients}]",
+    "降低应用的速率，或用 `raftmq quota set` 提高配额。"],
+  "credentials-rejected": [
+    "{count} 个请求被拒绝[；有的未携带凭据{unsigned}][；有的使用了未知用户{unknownUser}][；用户 {user} 的密钥错误，或该用户已停用][；客户端：{clients}]",
+    "为应用配置某个用户的 AccessKey 和 SecretKey。"],
+  "access-denied": [
+    "[{users} 的 ]{count} 个请求因缺少对[主题 {topic} ][消费者组 {group} ]的 {rights} 权限被拒绝[；客户端：{clients}]",
+    "更正名称，或用 `raftmq acl grant` 授予权限。"],
+  "trace-denied": [
+    "因缺少对主题 {topic} 的 {rights} 权限，[{users} 的]消息轨迹丢失[；客户端：{clients}]",
+    "运行 `raftmq acl grant USER Pub Topic:{topic}`，或在应用中关闭消息轨迹。"],
+  "reply-denied": [
+    "因缺少对主题 {topic} 的 {rights} 权限，[{users} 的]应答被拒绝，对应的请求会超时[；客户端：{clients}]",
+    "运行 `raftmq acl grant USER Pub Topic:{topic}`。"],
+  "producer-group-shared": [
+    "生产者组 {producerGroup} 的生产者向不同的主题[（{topics}）]发送事务，一个服务可能被回查另一个服务的事务[；客户端：{clients}]",
+    "为每个服务使用单独的生产者组。"],
+  "producers-offline": [
+    "生产者组 {producerGroup} 有 {count} 个事务未决，{brokers} 没有可回查 {topics} 事务的生产者",
+    "启动该组中向此主题发送消息的生产者，或用 `raftmq txn commit` 或 `raftmq txn rollback` 处理。"],
+  "transactions-undecided": [
+    "多次回查仍未决定生产者组 {producerGroup} 在 {topics} 上的事务；{count} 个事务未决[；客户端：{clients}]",
+    "在事务过期之前，让回查逻辑返回提交或回滚。`raftmq txn list` 给出每个事务的原因。"],
   "transactions-expired": [
-    "{count} 个事务已过期，Broker 已停止回查",
+    "生产者组 {producerGroup} 有 {count} 个事务已过期，Broker 已停止回查[；客户端：{clients}]",
     "用 `raftmq txn list --state expired` 列出它们，并逐一提交或回滚。"],
+  "transactions-contradicted": [
+    "生产者组 {producerGroup} 的生产者与至少 {count} 个[ {topics} 上的]事务的最终结果相矛盾[；客户端：{clients}]",
+    "用 `raftmq txn list --state contradicted` 核查。本地事务可能仍在执行时，回查必须返回未知。"],
 };

@@ -1,0 +1,312 @@
+#include "admin/findings/application_judge.h"
+
+#include "admin/findings/finding.h"
+#include "admin/format/output.h"
+#include "common/remoting/observations.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    LAG_MIN = 100,     /* Messages. */
+    SKIPPED_MIN = 30,  /* Messages that a filter has not matched. */
+    FAILURES_MIN = 15, /* In a minute. */
+    /* Instances of one service may happen to send their first transactions to different topics. */
+    SAMPLES_MIN = 4,
+    KEY_SIZE = 640,
+};
+
+#define SAME(name) [OBSERVED_##name] = FINDING_##name
+static const enum finding_code codes[OBSERVATION_KINDS] = {
+    SAME(CLIENT_ID_SHARED),
+    SAME(SUBSCRIPTIONS_DIFFER),
+    SAME(CONSUME_MODES_DIFFER),
+    SAME(ORDERING_DIFFERS),
+    SAME(CONSUMERS_CHURN),
+    SAME(CONSUMERS_OFFLINE),
+    SAME(QUEUE_UNCONSUMED),
+    SAME(QUEUE_STUCK),
+    SAME(CONSUMER_LAG),
+    SAME(MESSAGES_MISSED),
+    SAME(RETRY_STORM),
+    SAME(DEAD_LETTERS),
+    SAME(FILTER_INVALID),
+    SAME(CONSUMING_DISABLED),
+    SAME(TOPIC_MISSING),
+    SAME(TOPIC_MISTYPED),
+    SAME(MESSAGE_TOO_LARGE),
+    SAME(MESSAGE_INVALID),
+    SAME(QUOTA_EXCEEDED),
+    SAME(CREDENTIALS_REJECTED),
+    SAME(ACCESS_DENIED),
+    SAME(TRACE_DENIED),
+    SAME(REPLY_DENIED),
+    SAME(PRODUCER_GROUP_SHARED),
+    SAME(PRODUCERS_OFFLINE),
+    SAME(TRANSACTIONS_UNDECIDED),
+    SAME(TRANSACTIONS_EXPIRED),
+    SAME(TRANSACTIONS_CONTRADICTED),
+    [OBSERVED_GROUP_MISSING] = FINDING_CONSUMER_GROUP_MISSING,
+    [OBSERVED_FEW_QUEUES] = FINDING_CONSUMERS_IDLE,
+    [OBSERVED_NO_MATCH] = FINDING_FILTER_MATCHES_NOTHING,
+    [OBSERVED_CATCHING_UP] = FINDING_COUNT,
+};
+#undef SAME
+
+struct judge {
+    const struct application_facts *facts;
+    bool complete;
+    /* For each kind, an object from the subject to the array of its observations. */
+    json_t *subjects[OBSERVATION_KINDS];
+    json_t *absences; /* From GROUP/TOPIC to the number of broker groups that lack the topic. */
+};
+
+/* OBSERVATION_KINDS for one of a later release. */
+static enum observation_kind kind_of(const char *word)
+{
+    enum observation_kind kind = 0;
+    while (kind < OBSERVATION_KINDS && strcmp(observation_word(kind), word) != 0) {
+        kind++;
+    }
+    return kind;
+}
+
+bool application_facts_complete(const struct application_facts *facts)
+{
+    json_t *leaders = json_object();
+    size_t claims = 0;
+    for (size_t i = 0; i < json_array_size(facts->reports); i++) {
+        const json_t *report = json_array_get(facts->reports, i);
+        if (json_is_true(json_object_get(report, "leads"))) {
+            json_object_set_new(leaders, json_member_word(report, "broker"), json_true());
+            claims++;
+        }
+    }
+    bool complete =
+        claims > 0 && claims == facts->broker_count && claims == json_object_size(leaders);
+    json_decref(leaders);
+    return complete;
+}
+
+bool application_facts_need_topics(const struct application_facts *facts)
+{
+    for (size_t i = 0; i < json_array_size(facts->reports); i++) {
+        const json_t *list = json_object_get(json_array_get(facts->reports, i), "observations");
+        for (size_t k = 0; k < json_array_size(list); k++) {
+            if (kind_of(json_member_word(json_array_get(list, k), "kind")) ==
+                OBSERVED_TOPIC_MISSING) {
+                return application_facts_complete(facts);
+            }
+        }
+    }
+    return false;
+}
+
+static bool is_truncated(const struct judge *judge, enum observation_kind kind)
+{
+    bool truncated = false;
+    for (size_t i = 0; i < json_array_size(judge->facts->reports); i++) {
+        const json_t *list = json_object_get(json_array_get(judge->facts->reports, i), "truncated");
+        for (size_t k = 0; k < json_array_size(list); k++) {
+            const char *word = json_string_value(json_array_get(list, k));
+            truncated |= word != NULL && kind_of(word) == kind;
+        }
+    }
+    return truncated;
+}
+
+/* --- Gathering ---------------------------------------------------------------------------- */
+
+static void subject_of(const json_t *observation, char subject[KEY_SIZE])
+{
+    static const char *const keys[] = {"group", "topic", "producerGroup", "user"};
+    size_t size = 0;
+    snprintf(subject, KEY_SIZE, "anonymous");
+    for (size_t i = 0; i < OUTPUT_COUNT(keys) && size < KEY_SIZE; i++) {
+        const char *name = json_member_word(observation, keys[i]);
+        if (name[0] != '\0') {
+            size += (size_t)snprintf(subject + size, KEY_SIZE - size, "%s%s", size > 0 ? "/" : "",
+                                     name);
+        }
+    }
+}
+
+static void count_absence(struct judge *judge, const json_t *observation)
+{
+    const char *group =
+        json_string_value(json_array_get(json_object_get(observation, "groups"), 0));
+    char key[KEY_SIZE];
+    if (group != NULL) {
+        snprintf(key, sizeof key, "%s/%s", group, json_member_word(observation, "topic"));
+        json_object_set_new(judge->absences, key,
+                            json_integer(json_member_number(judge->absences, key) + 1));
+    }
+}
+
+static void gather(struct judge *judge, const json_t *report)
+{
+    size_t i;
+    json_t *observation;
+    json_array_foreach(json_object_get(report, "observations"), i, observation)
+    {
+        enum observation_kind kind = kind_of(json_member_word(observation, "kind"));
+        char subject[KEY_SIZE];
+        if (kind == OBSERVATION_KINDS) {
+            continue;
+        }
+        if (kind == OBSERVED_TOPIC_MISSING) {
+            count_absence(judge, observation);
+        }
+        json_t *evidence = json_deep_copy(observation);
+        json_object_del(evidence, "kind");
+        if (json_object_get(report, "broker") != NULL && kind != OBSERVED_TOPIC_MISSING) {
+            json_object_set_new(evidence, "brokers",
+                                json_pack("[O]", json_object_get(report, "broker")));
+        }
+        subject_of(observation, subject);
+        if (json_object_get(judge->subjects[kind], subject) == NULL) {
+            json_object_set_new(judge->subjects[kind], subject, json_array());
+        }
+        json_array_append_new(json_object_get(judge->subjects[kind], subject), evidence);
+    }
+}
+
+/* Amounts add up over the servers. Of other numbers the largest stands. */
+static json_t *totals_of(enum observation_kind kind, const json_t *observations)
+{
+    json_t *totals = json_object();
+    for (size_t i = 0; i < json_array_size(observations); i++) {
+        const char *key;
+        json_t *value;
+        json_object_foreach(json_array_get(observations, i), key, value)
+        {
+            bool adds = strcmp(key, "messages") == 0 || strcmp(key, "samples") == 0 ||
+                        strcmp(key, "queueCount") == 0 ||
+                        (strcmp(key, "count") == 0 && kind != OBSERVED_CONSUMERS_CHURN);
+            json_int_t known = json_member_number(totals, key);
+            json_int_t number = json_integer_value(value);
+            if (json_is_integer(value)) {
+                json_int_t total = known > number ? known : number;
+                if (adds && __builtin_add_overflow(known, number, &total)) {
+                    total = known;
+                }
+                json_object_set_new(totals, key, json_integer(total));
+            } else if (json_is_string(value) && json_string_length(value) == 0) {
+                json_object_set_new(totals, key, json_true()); // Its key alone says it all.
+            }
+        }
+    }
+    return totals;
+}
+
+/* A client has another port at each server. Removes the addresses whose hosts are among the keys of
+ * `hosts`, and adds those of the others. */
+static void drop_repeated_clients(json_t *clients, json_t *hosts)
+{
+    json_t *added = json_object();
+    for (size_t i = json_array_size(clients); i-- > 0;) {
+        const char *address = json_string_value(json_array_get(clients, i));
+        const char *port = address == NULL ? NULL : strrchr(address, ':');
+        if (port == NULL || json_object_getn(hosts, address, (size_t)(port - address)) != NULL) {
+            json_array_remove(clients, i);
+        } else {
+            json_object_setn_new(added, address, (size_t)(port - address), json_true());
+        }
+    }
+    json_object_update_new(hosts, added);
+}
+
+/* --- Judging ------------------------------------------------------------------------------ */
+
+/* Has every broker group either made the observation about GROUP/TOPIC, or no such topic? */
+static bool is_unanimous(const struct judge *judge, const char *subject, const json_t *observations)
+{
+    size_t absent = (size_t)json_member_number(judge->absences, subject);
+    return judge->complete && json_array_size(observations) + absent == judge->facts->broker_count;
+}
+
+/* A slow consumer leaves some queues standing while it works on others, in any broker group. */
+static bool may_be_slow(const struct judge *judge, const char *group)
+{
+    return !judge->complete || is_truncated(judge, OBSERVED_CATCHING_UP) ||
+           json_object_get(judge->subjects[OBSERVED_CATCHING_UP], group) != NULL;
+}
+
+static bool holds(const struct judge *judge, enum observation_kind kind, const char *subject,
+                  const json_t *observations, const json_t *totals)
+{
+    const json_t *first = json_array_get(observations, 0);
+    switch (kind) {
+    case OBSERVED_CATCHING_UP:
+        return false;
+    case OBSERVED_QUEUE_STUCK:
+        return !may_be_slow(judge, subject);
+    case OBSERVED_QUEUE_UNCONSUMED:
+        return !json_is_true(json_object_get(first, "pops")) || !may_be_slow(judge, subject);
+    case OBSERVED_CONSUMER_LAG:
+        return json_member_number(totals, "messages") >= LAG_MIN;
+    case OBSERVED_RETRY_STORM:
+        return json_member_number(totals, "count") >= FAILURES_MIN;
+    case OBSERVED_TOPIC_MISSING:
+        return judge->complete && judge->facts->topics != NULL &&
+               json_object_get(judge->facts->topics, subject) == NULL;
+    case OBSERVED_FEW_QUEUES:
+        return is_unanimous(judge, subject, observations) &&
+               json_member_number(totals, "consumers") > json_member_number(totals, "queueCount");
+    case OBSERVED_NO_MATCH:
+        return is_unanimous(judge, subject, observations) &&
+               json_member_number(totals, "messages") >= SKIPPED_MIN;
+    case OBSERVED_PRODUCER_GROUP_SHARED: // With `count`, a check has reached the wrong service.
+        return json_member_number(totals, "samples") >= SAMPLES_MIN ||
+               json_member_number(totals, "count") > 0;
+    default:
+        return true;
+    }
+}
+
+static void conclude(const struct judge *judge, enum observation_kind kind, json_t *findings)
+{
+    size_t count = 0;
+    const char *subject;
+    json_t *observations;
+    json_object_foreach(judge->subjects[kind], subject, observations)
+    {
+        json_t *totals = totals_of(kind, observations);
+        json_t *hosts = json_object();
+        bool hot = kind == OBSERVED_CONSUMER_LAG && json_array_size(observations) == 1 &&
+                   json_object_get(json_array_get(observations, 0), "queue") != NULL;
+        bool added =
+            holds(judge, kind, subject, observations, totals) && count++ < APPLICATION_SUBJECTS_MAX;
+        for (size_t i = 0; added && i < json_array_size(observations); i++) {
+            json_t *evidence = json_array_get(observations, i);
+            json_object_update(evidence, totals);
+            drop_repeated_clients(json_object_get(evidence, "clients"), hosts);
+            if (!hot) {
+                json_object_del(evidence, "queue");
+            }
+            finding_add(findings, hot ? FINDING_QUEUE_HOT : codes[kind], subject,
+                        json_incref(evidence));
+        }
+        json_decref(hosts);
+        json_decref(totals);
+    }
+}
+
+void application_judge(const struct application_facts *facts, json_t *findings)
+{
+    struct judge judge = {
+        .facts = facts, .complete = application_facts_complete(facts), .absences = json_object()};
+    for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
+        judge.subjects[kind] = json_object();
+    }
+    for (size_t i = 0; i < json_array_size(facts->reports); i++) {
+        gather(&judge, json_array_get(facts->reports, i));
+    }
+    for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
+        conclude(&judge, kind, findings);
+    }
+    for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
+        json_decref(judge.subjects[kind]);
+    }
+    json_decref(judge.absences);
+}

@@ -1,0 +1,426 @@
+"""Each mistake of an application is one finding, and applications without one raise none.
+
+All of them run side by side on the default cluster. A row's groups and topics have its name."""
+
+import re
+import time
+import unittest
+from pathlib import Path
+
+from applications import BROADCASTING, Application, Consumer, Producer, Stage, findings
+from cluster import NotInTime, wait_for
+from operations import call, heartbeat, pop
+from remoting import message_position, pull, send_fields
+from secured import SecuredCluster
+
+ROOT = Path(__file__).resolve().parents[2]
+SETTINGS = {"findingDelayMs": 4000, "maxMessageSize": 65536, "transactionTimeOut": 500,
+            "transactionCheckInterval": 500, "transactionCheckMax": 10000}
+MISTAKES = {}
+HEALTHY = []
+
+
+def mistake(code, subject="{}", symptoms=()):
+    """A staging returns the applications of which the finding must name an address."""
+    def register(stage):
+        MISTAKES[stage.__name__] = (code, subject.format(stage.__name__), set(symptoms), stage)
+    return register
+
+
+def sender(stage, topic, count, **options):
+    application = Application(stage)
+    application.send(topic, count, **options)
+    application.stop()
+
+
+@mistake("client-id-shared")
+def twins(stage, name):
+    return [Consumer(stage, name, name, queues=(0, 1)) for _ in range(2)]
+
+
+@mistake("subscriptions-differ", symptoms=["queue-unconsumed"])
+def tags_differ(stage, name):
+    sender(stage, name, 3, queue=1)
+    return [Consumer(stage, name, name, tag, tags=tag) for tag in "ab"]
+
+
+@mistake("subscriptions-differ")
+def topics_differ(stage, name):
+    return [Consumer(stage, name, topic, topic) for topic in (name, "twins")]
+
+
+@mistake("consume-modes-differ")
+def modes(stage, name):
+    return [Consumer(stage, name, name),
+            Consumer(stage, name, name, "two", commits=False, **BROADCASTING)]
+
+
+@mistake("ordering-differs")
+def ordering(stage, name):
+    Consumer(stage, name, name, orderly=True)
+    return [Consumer(stage, name, name, "two", (1,))]
+
+
+@mistake("consumers-churn")
+def crash_loop(stage, name):
+    def restart(application):
+        for _ in range(3):
+            application.disconnect("broker-a")
+            heartbeat(application.at("broker-a"), name, name)
+    return [Application(stage, restart)]
+
+
+def abandon(stage, name):
+    Consumer(stage, name, name).stop()
+    sender(stage, name, 3)
+
+
+@mistake("consumers-offline")
+def offline(stage, name):
+    abandon(stage, name)
+
+
+@mistake("messages-missed")
+def overtaken(stage, name):
+    abandon(stage, name)
+    stage.cluster.cli("topic", "purge", name, "--all")
+
+
+@mistake("consumers-idle", "{0}/{0}")
+def crowd(stage, name):
+    stage.cluster.cli("topic", "delete", name)
+    stage.cluster.cli("topic", "create", name, "-q", "1", "-b", "broker-a")
+    return [Consumer(stage, name, name), Consumer(stage, name, name, "two", ())]
+
+
+@mistake("queue-unconsumed")
+def forgotten(stage, name):
+    sender(stage, name, 3, queue=1)
+    return [Consumer(stage, name, name)]
+
+
+@mistake("queue-stuck")
+def poison(stage, name):
+    sender(stage, name, 3)
+    sender(stage, name, 3, broker="broker-b")
+    return [Consumer(stage, name, name, speed=0, brokers=("broker-a", "broker-b"))]
+
+
+@mistake("queue-stuck")
+def fifo_poison(stage, name):
+    sender(stage, name, 3)
+
+    def receive(application):
+        heartbeat(application.at("broker-a"), name, name, consumeType="CONSUME_POP")
+        pop(application.at("broker-a"), name, name, order=True)
+    return [Application(stage, receive)]
+
+
+@mistake("consumer-lag")
+def behind(stage, name):
+    for queue in range(2):
+        sender(stage, name, 400, queue=queue)
+    return [Consumer(stage, name, name, queues=(0, 1), speed=1)]
+
+
+@mistake("queue-hot")
+def skewed(stage, name):
+    sender(stage, name, 500)
+    return [Consumer(stage, name, name, queues=(0, 1), speed=1)]
+
+
+@mistake("retry-storm")
+def failing(stage, name):
+    Application(stage, lambda application: application.send(name, 2))
+    return [Consumer(stage, name, name, fails=True)]
+
+
+@mistake("dead-letters")
+def dead(stage, name):
+    connection = Application(stage).at("broker-a")
+    sent = connection.send(send_fields(name, 0, {}), b"x")
+    call(connection, 36, offset=message_position(sent.fields["msgId"]), group=name, delayLevel=-1)
+
+
+@mistake("filter-matches-nothing", "{0}/{0}")
+def wrong_tag(stage, name):
+    Application(stage, lambda application: application.send(name, 2, TAGS="paid"))
+    return [Consumer(stage, name, name, tags="Paid", brokers=stage.cluster.group_names)]
+
+
+@mistake("filter-invalid")
+def bad_sql(stage, name):
+    return [Consumer(stage, name, name, tags="a >", kind="SQL92")]
+
+
+@mistake("consuming-disabled", symptoms=["queue-stuck"])
+def disabled(stage, name):
+    call(Application(stage).at("broker-a"), 200, {"groupName": name, "consumeEnable": False})
+    sender(stage, name, 3)
+    return [Consumer(stage, name, name)]
+
+
+@mistake("consumer-group-missing", "no.group")
+def no_group(stage, name):
+    return [Application(stage, lambda it: pull(it.at("broker-a"), name, 0, 0, group="no.group"))]
+
+
+@mistake("topic-missing", "Unsubscribed")
+def subscribes_to_nothing(stage, name):
+    return [Consumer(stage, name, "Unsubscribed", queues=())]
+
+
+@mistake("topic-missing", "Unrouted")
+def has_no_route(stage, _):
+    return [Application(stage, lambda it: call(it.at(stage.cluster.namesrv), 105, expect=None,
+                                               topic="Unrouted"))]
+
+
+@mistake("topic-missing", "Unsent")
+def sends_to_nothing(stage, _):
+    fields = {**send_fields("Unsent", 0, {}), "c": "None"}
+    return [Application(stage, lambda it: it.at("broker-b").invoke(310, fields, b"x", expect=17))]
+
+
+@mistake("topic-mistyped", "paymnets")
+def payments(stage, _):
+    return [Application(stage, lambda application: application.send("paymnets"))]
+
+
+@mistake("message-too-large")
+def large(stage, name):
+    # Through a follower, which rejects it by itself.
+    follower = next(address for node in stage.cluster.nodes if (
+        address := stage.cluster.address(node, "broker-a")) != stage.leaders["broker-a"])
+    return [Application(stage, lambda it: it.try_send(name, follower, bytes(70000)))]
+
+
+@mistake("message-invalid")
+def too_late(stage, name):
+    return [Application(stage, lambda it: it.try_send(name, TIMER_DELAY_SEC=10 ** 8))]
+
+
+@mistake("quota-exceeded")
+def greedy(stage, name):
+    stage.cluster.cli("quota", "set", "-T", name, "delays=1")
+
+    def send(application):
+        connection = application.at("broker-a")
+        connection.oneway(310, connection.sign(send_fields(name, 0, {"DELAY": 18}), b"x"), b"x")
+    return [Application(stage, send)]
+
+
+@mistake("credentials-rejected", "shop")
+def wrong_secret(stage, name):
+    def send(application):
+        application.disconnect("broker-a")  # The broker does so after some failures.
+        application.try_send(name)
+    return [Application(stage, send, "shop", "wrong")]
+
+
+@mistake("credentials-rejected", "anonymous")
+def unsigned(stage, name):
+    def send(application):
+        application.disconnect("broker-a")
+        application.try_send(name)
+    return [Application(stage, send, None), Application(stage, send, "swapped-secret")]
+
+
+def denied_sender(stage, topic):
+    return [Application(stage, lambda it: [it.try_send(topic, broker) for broker in it.brokers],
+                        "shop")]
+
+
+@mistake("access-denied")
+def private(stage, name):
+    return denied_sender(stage, name)
+
+
+@mistake("trace-denied", "RMQ_SYS_TRACE_TOPIC")
+def traces(stage, _):
+    return denied_sender(stage, "RMQ_SYS_TRACE_TOPIC")
+
+
+@mistake("reply-denied", "TestCluster_REPLY_TOPIC")
+def replies(stage, _):
+    fields = send_fields("TestCluster_REPLY_TOPIC", 0, {})
+    return [Application(stage, lambda it: it.at("broker-a").invoke(325, fields, b"x", expect=16),
+                        "shop")]
+
+
+def transact_everywhere(producer, *topics):
+    for broker in producer.brokers * 2:
+        for topic in topics:
+            producer.transact(topic, "commit", broker=broker)
+    return producer
+
+
+@mistake("producer-group-shared")
+def default_group(stage, name):
+    return [transact_everywhere(Producer(stage, name, topic), topic) for topic in (name, "Other")]
+
+
+@mistake("producers-offline")
+def orphan(stage, name):
+    producer = Producer(stage, name, name)
+    producer.transact(name)
+    producer.stop()
+
+
+@mistake("transactions-undecided")
+def unsure(stage, name):
+    producer = Producer(stage, name, name)
+    producer.transact(name)
+    return [producer]
+
+
+@mistake("transactions-expired")
+def expired(stage, name):
+    producer = Producer(stage, name, name)
+    producer.transact(name, broker="broker-c")
+    stage.cluster.cli("config", "set", "-b", "broker-c", "transactionCheckMax=1")
+    return [producer]
+
+
+@mistake("transactions-contradicted")
+def fickle(stage, name):
+    producer = Producer(stage, name, name)
+    producer.transact(name, "rollback", "commit")
+    return [producer]
+
+
+@HEALTHY.append
+def busy(stage, name):
+    Application(stage, lambda it: [it.send(name, queue=queue, TAGS="b") for queue in range(2)])
+    Consumer(stage, name, name, tags="a || b")
+    Consumer(stage, name, name, "two", (1,), tags="b||a")
+    for client in "ab":
+        transact_everywhere(Producer(stage, name, client), "large", "Other")
+
+
+@HEALTHY.append
+def orderly(stage, name):
+    for queue in range(2):
+        Consumer(stage, name, name, f"c{queue}", (queue,), orderly=True)
+
+
+@HEALTHY.append
+def broadcast(stage, name):
+    sender(stage, name, 3)
+    for _ in range(2):
+        Consumer(stage, name, name, "host@DEFAULT", commits=False, **BROADCASTING)
+
+
+@HEALTHY.append
+def slow(stage, name):
+    """The queue in broker-b waits for its turn."""
+    sender(stage, name, 60)
+    sender(stage, name, 3, broker="broker-b")
+    Consumer(stage, name, name, speed=1, in_turn=True, brokers=("broker-a", "broker-b"))
+
+
+@HEALTHY.append
+def commits_rarely(stage, name):
+    consumer = Consumer(stage, name, name, consumeType="CONSUME_ACTIVELY")
+    consumer.commits = False
+    sender(stage, name, 3)
+
+
+@HEALTHY.append
+def lost_host(stage, name):
+    """The connection of the first instance stays open, and its successor has a new filter."""
+    heartbeat(Application(stage).at("broker-a"), name, name, "old", "one")
+    time.sleep(0.01)  # The broker's clock counts milliseconds.
+    Consumer(stage, name, name)
+
+
+@HEALTHY.append
+def series(stage, name):
+    sender(stage, f"{name}2", 1)
+
+
+class ApplicationFindings(unittest.TestCase):
+    maxDiff = None
+
+    def test_each_row_of_the_table_is_staged_and_translated(self):
+        table = (ROOT / "admin/findings/application_table.h").read_text()
+        codes = set(re.findall(r'X\(\w+, "([a-z-]+)", (?:WARNING|NOTE),', table))
+        self.assertEqual(len(codes), table.count('"application"'))
+        self.assertEqual(codes, {code for code, *_ in MISTAKES.values()})
+        chinese = (ROOT / "broker/http/console/zh-applications.js").read_text()
+        self.assertEqual(codes, set(re.findall(r'^  "([a-z-]+)": \[', chinese, re.MULTILINE)))
+
+    def look(self, cluster):
+        """Whatever is found at any time must have been staged."""
+        found = findings(cluster)
+        subjects = {subject for _, subject, *_ in MISTAKES.values()}
+        self.assertEqual([row for row in found if row["subject"] not in subjects], [])
+        return found
+
+    def wait_for_exactly(self, stage, wanted):
+        found = []
+
+        def summary():
+            return sorted((row["code"], row["subject"], sorted(row.get("symptoms", [])))
+                          for row in found)
+
+        def arrived():
+            time.sleep(0.5)  # Doctor measures the disks.
+            self.assertIsNone(stage.error)
+            found[:] = self.look(stage.cluster)
+            return summary() == wanted
+
+        try:
+            wait_for("the findings", arrived, 90)
+        except NotInTime:
+            self.assertEqual(summary(), wanted)
+        return {row["subject"]: row for row in found}
+
+    def test_each_mistake_is_one_finding_until_it_ends(self):
+        cluster = self.enterContext(SecuredCluster(settings=SETTINGS))
+        cluster.wait_ready()
+        cluster.wait_spread()
+        cluster.add_user("shop", "Pub,Sub", "Topic:Other")
+        for name in ["Other", *MISTAKES, *(start.__name__ for start in HEALTHY)]:
+            cluster.create_topic(name, 2)
+        stage = self.enterContext(Stage(cluster))
+        for start in HEALTHY:
+            start(stage, start.__name__)
+        healthy = list(stage.applications)
+        culprits = {subject: start(stage, name) or []
+                    for name, (_, subject, _, start) in MISTAKES.items()}
+
+        found = self.wait_for_exactly(stage, sorted(
+            (code, subject, sorted(symptoms)) for code, subject, symptoms, _ in MISTAKES.values()))
+        for subject, row in found.items():
+            with self.subTest(subject):
+                self.assertEqual(row["status"], "ok")
+                self.assertNotRegex(row["detail"] + row["remedy"], r"[{}\[\]?]|  ")
+                named = set(row["evidence"].get("clients", []))
+                theirs = {address for each in culprits[subject] for address in each.addresses}
+                self.assertEqual(bool(named), bool(theirs))
+                self.assertLessEqual(named, theirs)
+        self.assertEqual(len(found["twins"]["evidence"]["clients"]), 2)
+        self.assertEqual(sorted(found["poison"]["evidence"]["queues"]),
+                         ["poison/broker-a/0@0", "poison/broker-b/0@0"])
+        self.assertNotIn("swapped-secret", str(found))
+        self.assertNotIn("twins", cluster.cli("doctor", user="shop", expect=None))
+
+        for application in list(stage.applications):
+            if application not in healthy:
+                application.stop()
+        for name in MISTAKES:
+            for group in cluster.group_names:
+                with cluster.connect(group) as connection:
+                    call(connection, 207, groupName=name, cleanOffset=True)
+        cluster.cli("topic", "delete", "paymnets")
+        cluster.create_topic("Unrouted")
+        cluster.cli("dlq", "purge", "dead", "--yes")
+        # These wait for an operator's decision.
+        self.wait_for_exactly(stage, [
+            ("producers-offline", "orphan", []), ("producers-offline", "unsure", []),
+            ("transactions-contradicted", "fickle", []), ("transactions-expired", "expired", [])])
+
+
+if __name__ == "__main__":
+    unittest.main()

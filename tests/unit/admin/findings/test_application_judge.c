@@ -1,0 +1,109 @@
+/* Observations of several servers become findings, or do not. */
+#include "tests/support/test.h"
+
+#include "admin/findings/application_judge.h"
+#include "admin/findings/finding.h"
+#include "admin/format/output.h"
+#include "common/base/buf.h"
+
+#include <stdlib.h>
+
+#define LEADER(broker, observations)                                                               \
+    "{'broker':'" broker "','leads':true,'observations':[" observations "]}"
+#define TWO(of_a, of_b) LEADER("a", of_a) "," LEADER("b", of_b)
+#define SEEN(kind, members) "{'kind':'" kind "'," members "}"
+#define STUCK SEEN("queue-stuck", "'group':'G','messages':3")
+#define UNCONSUMED(pops) SEEN("queue-unconsumed", "'group':'G','pops':" pops)
+#define CATCHING_UP SEEN("catching-up", "'group':'G'")
+#define ABSENT(topic) SEEN("topic-missing", "'topic':'" topic "','groups':['G']")
+#define FEW(queues) SEEN("few-queues", "'group':'G','topic':'T','consumers':5,'queueCount':" queues)
+#define NO_MATCH SEEN("no-match", "'group':'G','topic':'T','messages':40")
+#define LAG(members) SEEN("consumer-lag", "'group':'G'," members)
+#define SHARED(members) SEEN("producer-group-shared", "'producerGroup':'P'," members)
+
+/* The cluster has two broker groups, and the topic T. */
+static json_t *judge(const char *reports)
+{
+    struct buf text = {0};
+    buf_printf(&text, "[%s]", reports);
+    for (size_t i = 0; i < text.size; i++) {
+        text.data[i] = text.data[i] == '\'' ? '"' : text.data[i];
+    }
+    json_t *parsed = json_loadb((const char *)text.data, text.size, 0, NULL);
+    json_t *topics = json_pack("{s:b}", "T", true);
+    json_t *findings = json_array();
+    assert_non_null(parsed);
+    application_judge(&(struct application_facts){parsed, 2, topics}, findings);
+    findings_conclude(findings);
+    json_decref(parsed);
+    json_decref(topics);
+    buf_close(&text);
+    return findings;
+}
+
+static void a_finding_needs_all_its_facts(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {TWO(STUCK, STUCK), "queue-stuck"},
+        {TWO(STUCK, CATCHING_UP), NULL},
+        {LEADER("a", STUCK), NULL},
+        {LEADER("a", STUCK) "," LEADER("a", ""), NULL},
+        {LEADER("a", STUCK) ",{'broker':'b','leads':true,'truncated':['catching-up']}", NULL},
+        {TWO(UNCONSUMED("false"), CATCHING_UP), "queue-unconsumed"},
+        {TWO(UNCONSUMED("true"), CATCHING_UP), NULL},
+        {TWO(ABSENT("U"), ABSENT("U")), "topic-missing"},
+        {TWO(ABSENT("T"), ""), NULL},
+        {LEADER("a", ABSENT("U")), NULL},
+        {TWO(FEW("2"), FEW("2")), "consumers-idle"},
+        {TWO(FEW("2"), FEW("3")), NULL},
+        {TWO(FEW("2"), ""), NULL},
+        {TWO(FEW("2"), ABSENT("T")), "consumers-idle"},
+        {TWO(NO_MATCH, NO_MATCH), "filter-matches-nothing"},
+        {TWO(NO_MATCH, ""), NULL},
+        {TWO(LAG("'messages':50"), LAG("'messages':50,'queue':'q'")), "consumer-lag"},
+        {TWO(LAG("'messages':99"), ""), NULL},
+        {TWO(LAG("'messages':100,'queue':'q'"), ""), "queue-hot"},
+        {TWO(SHARED("'samples':2"), SHARED("'samples':2")), "producer-group-shared"},
+        {TWO(SHARED("'samples':3"), ""), NULL},
+        {TWO(SHARED("'count':1"), ""), "producer-group-shared"},
+        {TWO(LAG("'messages':500") "," UNCONSUMED("false"),
+             SEEN("subscriptions-differ", "'group':'G'")),
+         "subscriptions-differ"},
+        {TWO(SEEN("of-a-later-release", "'group':'G'") ",7,{}", ""), NULL},
+    };
+    for (size_t i = 0; i < OUTPUT_COUNT(cases); i++) {
+        json_t *findings = judge(cases[i][0]);
+        if (json_array_size(findings) != (cases[i][1] != NULL)) {
+            fail_msg("%zu findings for %s", json_array_size(findings), cases[i][0]);
+        }
+        if (cases[i][1] != NULL) {
+            assert_string_equal(json_member_word(json_array_get(findings, 0), "code"), cases[i][1]);
+        }
+        json_decref(findings);
+    }
+}
+
+static void amounts_add_up_and_a_client_is_named_once(void **state)
+{
+    (void)state;
+    json_t *findings = judge(
+        TWO(SEEN("message-too-large", "'topic':'T','count':2,'bytes':9,'clients':['h:1','h:2']"),
+            SEEN("message-too-large", "'topic':'T','count':3,'bytes':7,'clients':['h:3','i:1']")));
+    const json_t *evidence = json_object_get(json_array_get(findings, 0), "evidence");
+    char *clients = json_dumps(json_object_get(evidence, "clients"), JSON_COMPACT);
+    assert_int_equal(json_member_number(evidence, "count"), 5);
+    assert_int_equal(json_member_number(evidence, "bytes"), 9);
+    assert_string_equal(clients, "[\"h:1\",\"h:2\",\"i:1\"]");
+    free(clients);
+    json_decref(findings);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_finding_needs_all_its_facts),
+        cmocka_unit_test(amounts_add_up_and_a_client_is_named_once),
+    };
+    return cmocka_run_group_tests_name("application_judge", tests, NULL, NULL);
+}
