@@ -135,6 +135,11 @@
       "the broker has stopped checking transactions of producer group {producerGroup}; "           \
       "expired: {count}[; clients: {clients}]",                                                    \
       "List them with `raftmq txn list --state expired`, and commit or roll back each.")           \
+    X(CHECKER_PREMATURE, "checker-premature", WARNING, "application",                              \
+      "a checker of producer group {producerGroup} said rollback to transactions on {topics} "     \
+      "that their sender then committed; affected: {count}[; clients: {clients}]",                 \
+      "Make the checker return unknown while the local transaction may still be running. A "       \
+      "commit that comes after transactionRollbackGrace is not delivered.")                        \
     X(TRANSACTIONS_CONTRADICTED, "transactions-contradicted", WARNING, "application",              \
       "producers of group {producerGroup} contradicted the final outcome of transactions[ on "     \
       "{topics}]; contradicted: at least {count}[; clients: {clients}]",                           \

@@ -42,6 +42,7 @@
     X(TRANSACTIONS_UNDECIDED, "transactions-undecided")                                            \
     X(TRANSACTIONS_EXPIRED, "transactions-expired")                                                \
     X(TRANSACTIONS_CONTRADICTED, "transactions-contradicted")                                      \
+    X(CHECKER_PREMATURE, "checker-premature")                                                      \
     X(FEW_QUEUES, "few-queues")                                                                    \
     X(NO_MATCH, "no-match")                                                                        \
     X(CATCHING_UP, "catching-up")

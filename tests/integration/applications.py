@@ -100,14 +100,15 @@ class Application:
 class Producer(Application):
     """Of transactions. It ignores checks."""
 
-    def __init__(self, stage, group, client):
+    def __init__(self, stage, group, client, action=None):
         self.group, self.client = group, client
-        super().__init__(stage)
+        super().__init__(stage, action)
 
     def step(self):
         for broker in self.brokers:
             call(self.at(broker), 34, {"clientID": self.client,
                                        "producerDataSet": [{"groupName": self.group}]})
+        super().step()
 
     def transact(self, topic, *decisions, broker="broker-a", **properties):
         key = f"K{next(KEYS)}"
@@ -117,8 +118,9 @@ class Producer(Application):
             sent = self.at(broker).send({**fields, "f": "4"}, b"x").fields
             for decision in decisions:
                 call(self.at(broker), 37, expect=None, producerGroup=self.group, msgId=key,
-                     commitOrRollback={"commit": 8, "rollback": 12}[decision],
-                     tranStateTableOffset=sent["queueOffset"], fromTransactionCheck=False,
+                     commitOrRollback=8 if decision == "commit" else 12,
+                     tranStateTableOffset=sent["queueOffset"],
+                     fromTransactionCheck=decision == "checked rollback",
                      commitLogOffset=message_position(sent["msgId"]))
 
 

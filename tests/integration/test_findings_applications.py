@@ -282,6 +282,11 @@ def expired(stage, name):
     return [producer]
 
 
+@mistake("checker-premature")
+def hasty(stage, name):
+    return [Producer(stage, name, name, lambda it: it.transact(name, "checked rollback", "commit"))]
+
+
 @mistake("transactions-contradicted")
 def fickle(stage, name):
     producer = Producer(stage, name, name)

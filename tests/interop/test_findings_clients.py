@@ -104,7 +104,9 @@ class StockClients(unittest.TestCase):
             end = time.monotonic() + seconds
             while time.monotonic() < end:
                 sdk.attempt("send", "Events", "event")
-                self.assertEqual(self.look(), {})
+                found = self.look()
+                found.pop(("consumer-lag", "slow"), None)  # True after five minutes.
+                self.assertEqual(found, {})
 
         stays_quiet(DELAY / 2)
         for client in (self.one, self.two):

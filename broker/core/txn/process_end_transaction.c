@@ -5,6 +5,7 @@
  * Source: EndTransactionProcessor, EndTransactionRequestHeader. */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
+#include "broker/core/channel/client_mishaps.h"
 #include "broker/core/config/dev_faults.h"
 #include "broker/core/read/foreign_positions.h"
 #include "broker/core/replication/relay.h"
@@ -99,6 +100,21 @@ static void take_unknown(struct broker *broker, const struct request *request,
     }
 }
 
+/* The commit overrides the provisional rollback, but after the grace it would have been lost. */
+static void note_premature_checker(struct broker *broker, const struct request *request,
+                                   const struct operation_end *end)
+{
+    const struct transaction *half = find_open(broker, end);
+    if (half != NULL && half->notes.provisional_ms != 0 && half->topic != NULL) {
+        client_mishap(broker, request->channel,
+                      (struct mishap_event){.kind = OBSERVED_CHECKER_PREMATURE,
+                                            .key = "producerGroup",
+                                            .name = end->producer_group,
+                                            .detail_key = "topics",
+                                            .detail = name_slice(&half->topic->name)});
+    }
+}
+
 /* A follower acknowledges a forwarded half message before it has applied it. If it lags further, it
  * does not even know that the position is one of a mirror's source. And only the leader knows whose
  * rollback counts. */
@@ -153,6 +169,9 @@ enum status process_end_transaction(struct broker *broker, struct request *reque
             take_unknown(broker, request, &end);
         }
         return STATUS_OK;
+    }
+    if (end.decision == DECISION_COMMIT && !end.from_check) {
+        note_premature_checker(broker, request, &end);
     }
     const struct transaction *denied = is_denial(&end) ? find_open(broker, &end) : NULL;
     if (denied != NULL && !respondents_take_denial(broker, request->channel, denied)) {

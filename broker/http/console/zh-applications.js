@@ -95,6 +95,9 @@ export const APPLICATION_FINDINGS = {
   "transactions-expired": [
     "生产者组 {producerGroup} 有 {count} 个事务已过期，Broker 已停止回查[；客户端：{clients}]",
     "用 `raftmq txn list --state expired` 列出它们，并逐一提交或回滚。"],
+  "checker-premature": [
+    "生产者组 {producerGroup} 的回查对 {topics} 上的 {count} 个事务返回了回滚，而发送方随后提交了它们[；客户端：{clients}]",
+    "本地事务可能仍在执行时，让回查返回未知。晚于 transactionRollbackGrace 的提交不会被投递。"],
   "transactions-contradicted": [
     "生产者组 {producerGroup} 的生产者与至少 {count} 个[ {topics} 上的]事务的最终结果相矛盾[；客户端：{clients}]",
     "用 `raftmq txn list --state contradicted` 核查。本地事务可能仍在执行时，回查必须返回未知。"],
