@@ -1,7 +1,6 @@
 #include "nameserver/monitor.h"
 
 #include "common/http/prometheus.h"
-#include "common/net/tls.h"
 #include "nameserver/nameserver_internal.h"
 
 enum { SAMPLE_MS = 500, STALLED_MS = 5000 };
@@ -12,8 +11,7 @@ static void sample(uv_timer_t *timer)
     monitor->brokers = route_table_broker_count(monitor->nameserver->routes);
     monitor->topics = route_table_topic_count(monitor->nameserver->routes);
     monitor->connections = monitor->nameserver->connection_count;
-    monitor->certificate_expiry_ms =
-        tls_expiry_ms(monitor->nameserver->tls, uv_now(monitor->nameserver->options.loop));
+    monitor->certificate_expiry_ms = nameserver_certificate_expiry_ms(monitor->nameserver);
     monitor->sampled_ms = clock_monotonic_ms(clock_system());
 }
 

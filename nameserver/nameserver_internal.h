@@ -82,6 +82,9 @@ struct request {
 void nameserver_answer(struct nameserver *nameserver, const struct command *command,
                        uint64_t connection_id, enum route_view view, struct command *response);
 
+/* As tls_expiry_ms(). */
+uint64_t nameserver_certificate_expiry_ms(const struct nameserver *nameserver);
+
 /* guard.c: respond to a command if its sender may send it. */
 void nameserver_serve(struct connection *connection, const struct command *command,
                       struct slice frame);

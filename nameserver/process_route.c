@@ -42,12 +42,17 @@ enum status nameserver_route(struct request *request)
     return STATUS_OK;
 }
 
+uint64_t nameserver_certificate_expiry_ms(const struct nameserver *nameserver)
+{
+    return tls_expiry_ms(nameserver->tls, uv_now(nameserver->options.loop));
+}
+
 /* For `raftmq doctor`. */
 static void add_diagnosis(struct request *request)
 {
     struct nameserver *nameserver = request->nameserver;
     struct buf *texts = &nameserver->scratch;
-    uint64_t expiry_ms = tls_expiry_ms(nameserver->tls, uv_now(nameserver->options.loop));
+    uint64_t expiry_ms = nameserver_certificate_expiry_ms(nameserver);
     buf_reserve(texts, (CALLERS_MAX + 1) * HOST_TEXT_SIZE);
     callers_list(&nameserver->callers, request->now_ms, texts);
     command_add(request->response, FIELD_CALLERS, buf_slice(texts));

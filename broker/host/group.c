@@ -128,7 +128,8 @@ static void init_data(struct group_host *host)
         .loop = &host->loop,
         .log = &host->log,
         .tls = &host->tls.node,
-        .client_tls = &host->tls,
+        .client_tls = host->tls.accepted,
+        .client_tls_only = host->tls.only,
         .settings = host->settings,
         .group = host->group,
         .directory = host->directory,
@@ -231,8 +232,8 @@ static void on_loop_ended(void *context)
 static void thread_main(void *argument)
 {
     struct group_host *host = argument;
-    init_data(host);
     enum status status = group_tls_open(&host->tls, host->settings, &host->log);
+    init_data(host);
     status = status == STATUS_OK
                  ? archive_lanes_open(&host->loop, host->seat, &host->settings->archive, &host->log,
                                       &host->archive)

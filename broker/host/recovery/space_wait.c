@@ -25,7 +25,8 @@ enum status space_wait_run(struct group_host *host)
 {
     struct closed_port port = {
         .log = &host->log,
-        .tls = &host->tls,
+        .tls = host->tls.accepted,
+        .tls_only = host->tls.only,
         .status = STATUS_DISK_FULL,
         .remark = "the replica waits for free disk space",
         .fault = health_word(HEALTH_DISK_FULL),

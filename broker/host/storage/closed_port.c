@@ -36,8 +36,8 @@ static void on_pending(struct listener *listener)
         .events = &events,
         .context = port,
         .log = port->log,
-        .tls = port->tls->accepted,
-        .tls_only = port->tls->only,
+        .tls = port->tls,
+        .tls_only = port->tls_only,
         .gate = &port->gate,
     };
     struct conn *conn;

@@ -4,13 +4,13 @@
 #ifndef BROKER_HOST_STORAGE_CLOSED_PORT_H
 #define BROKER_HOST_STORAGE_CLOSED_PORT_H
 
-#include "broker/host/links/group_tls.h"
 #include "common/net/listener.h"
 
-/* The owner sets the first six members, and zeroes the rest. */
+/* The owner sets the first seven members, and zeroes the rest. */
 struct closed_port {
     const struct log *log;
-    const struct group_tls *tls;
+    struct tls *tls;    /* As in struct conn_options, */
+    bool tls_only;      /* like this. */
     enum status status; /* Of the rejection, */
     const char *remark;
     const char *fault; /* its FIELD_FAULT, */

@@ -23,8 +23,9 @@ enum { FOUNDING_WAIT_MS = 800 };
 struct group_data {
     uv_loop_t *loop;
     const struct log *log;
-    struct node_tls *tls; /* NULL: there is no cluster key. */
-    const struct group_tls *client_tls;
+    struct node_tls *tls;   /* NULL: there is no cluster key. */
+    struct tls *client_tls; /* For the client port; may be NULL. */
+    bool client_tls_only;
     const struct settings *settings;
     const struct group_settings *group;
     const char *directory; /* <storePathRootDir>/<group> */

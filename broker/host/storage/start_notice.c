@@ -65,6 +65,7 @@ void start_notice_update(void *context, const struct admit_contact *contacts, si
     json_end(&json, '}');
     notice->port.log = data->log;
     notice->port.tls = data->client_tls;
+    notice->port.tls_only = data->client_tls_only;
     notice->port.status = STATUS_NO_LEADER;
     notice->port.remark = "the replica has no data yet, and waits for the other members";
     notice->port.fault = health_word(HEALTH_NOT_OPEN);
