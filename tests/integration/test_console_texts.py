@@ -18,7 +18,7 @@ VERBATIM = {
     "Apache RocketMQ", "Topic:", "Group:", "Topic:{}", "Group:{}",
     "Group:TOOLS_CONSUMER", "Cluster:*", "Pub", "Sub", "Get", "Create", "Update",
     "All", "Sub,Get", "Pub,Sub,Get", "Get,List", "log damaged", "no room", "no replica answers",
-    "handing over",
+    "handing over", "waiting for node ",
 }
 TOKEN = re.compile(r"""//.*|/\*[\s\S]*?\*/|(?<=[(,=] |.\()/(?:\[.*?\]|\\.|[^/\n])+/"""
                    r"""|"(?P<string>(?:\\.|[^"\\])*)"|(?P<mark>[`{}])""")
@@ -93,6 +93,12 @@ class Texts(unittest.TestCase):
         for key, text in table("TEXTS"):
             self.assertEqual(set(re.findall(r"\{(\d*)\}", text)),
                              {str(n) for n in range(key.count("{}"))}, key)
+
+    def test_each_health_has_a_translation(self):
+        header = (CONSOLE.parents[2] / "common/base/health.h").read_text()
+        words = set(re.findall(r'X\(\w+, "([^"]+)", NULL', header))
+        self.assertGreater(len(words), 20)
+        self.assertEqual(words - {key for key, _ in table("TERMS")}, set())
 
     def test_each_finding_has_a_translation_with_the_same_evidence(self):
         def places(templates):

@@ -52,7 +52,7 @@ export function attention(signal) {
   let current = [];
   /** @type {Finding[] | undefined} Those that the status cannot find. */
   let measured;
-  /** @type {HTMLElement | undefined} */
+  /** @type {HTMLLIElement | undefined} */
   let failure;
 
   function draw() {

@@ -14,8 +14,11 @@ const HEALTH_TEXTS = {
   "no replica answers": t`No replica responds`,
 };
 
+const WAITING = "waiting for node ";
+
 /** @param {string} health */
-export const healthText = (health) => HEALTH_TEXTS[health] ?? term(health);
+export const healthText = (health) => health.startsWith(WAITING)
+  ? t`Waiting for node ${health.slice(WAITING.length)}` : HEALTH_TEXTS[health] ?? term(health);
 
 /** @param {BrokerGroup} group */
 const leaderOf = (group) => group.replicas.find((replica) => replica.address === group.leader);
@@ -31,7 +34,8 @@ export const nodesOf = (groups) =>
   [...new Set(groups.flatMap(membersOf).map((member) => member.id))].sort((a, b) => a - b);
 
 /** @param {BrokerGroup} group @param {number} node */
-export const replicaOn = (group, node) => group.replicas.find((replica) => replica.memberId === node);
+export const replicaOn = (group, node) =>
+  group.replicas.find((replica) => replica.memberId === node && replica.status);
 
 /** @param {BrokerGroup} group @param {number} node */
 function replicaCell(group, node) {

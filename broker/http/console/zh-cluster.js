@@ -78,7 +78,7 @@ export const CLUSTER_FINDINGS = {
     "{groups}：只有两个投票成员，任何一个故障都会导致停止",
     "添加第三个节点，并运行 `raftmq cluster rebalance --replicas 3`。"],
   "leader-pinned": [
-    "{groups}： Leader 已固定在节点 {node}[，但该节点目前不是 Leader {elsewhere}]",
+    "{groups}：Leader 已固定在节点 {node}[，但该节点目前不是 Leader {elsewhere}]",
     "用 `raftmq leader transfer {groups} --undo` 取消固定。"],
   "frequent-elections": [
     "{groups} 的 Leader 在 15 分钟内至少超时 {count} 次",
