@@ -10,7 +10,7 @@ tests:
       - alertname: RaftmqTargetDown
         eval_time: 11m
         exp_alerts:
-          - exp_labels: {severity: warning, job: "raftmq", instance: "mq1:10915"}
+          - exp_labels: {severity: warning, finding: node-down, job: "raftmq", instance: "mq1:10915"}
             exp_annotations:
               summary: "mq1:10915 does not respond to scrapes."
 
@@ -25,7 +25,7 @@ tests:
       - alertname: RaftmqNoLeader
         eval_time: 11m
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: critical, finding: no-leader, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "broker-a has no leader. Start a majority of its nodes."
 
@@ -51,7 +51,7 @@ tests:
       - alertname: RaftmqReplicaDisconnected
         eval_time: 12m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", node_id: "broker-a", follower: "2"}
+          - exp_labels: {severity: warning, finding: node-down, cluster: "c", node_id: "broker-a", follower: "2"}
             exp_annotations:
               summary: "The leader of broker-a cannot reach node 2."
 
@@ -64,7 +64,7 @@ tests:
       - alertname: RaftmqReplicaLagging
         eval_time: 15m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", node_id: "broker-a", follower: "2"}
+          - exp_labels: {severity: warning, finding: replica-behind, cluster: "c", node_id: "broker-a", follower: "2"}
             exp_annotations:
               summary: "Node 2 lags in broker-a. Check its disk and network."
 
@@ -77,7 +77,7 @@ tests:
       - alertname: RaftmqFrequentElections
         eval_time: 20m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: warning, finding: frequent-elections, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "broker-a changes its leader often. The console lists the reasons."
 
@@ -111,7 +111,7 @@ tests:
       - alertname: RaftmqSlowDisk
         eval_time: 21m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", member: "1"}
+          - exp_labels: {severity: warning, finding: disk-slow, cluster: "c", member: "1"}
             exp_annotations:
               summary: "More than 1% of log syncs on node 1 take over 250 ms."
 
@@ -124,7 +124,7 @@ tests:
       - alertname: RaftmqDiskHangs
         eval_time: 11m
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: "c", member: "1"}
+          - exp_labels: {severity: critical, finding: disk-failing, cluster: "c", member: "1"}
             exp_annotations:
               summary: "The disk of node 1 does not complete a sync."
 
@@ -137,7 +137,7 @@ tests:
       - alertname: RaftmqDiskSlowerThanPeers
         eval_time: 11m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", member: "1"}
+          - exp_labels: {severity: warning, finding: disk-slow, cluster: "c", member: "1"}
             exp_annotations:
               summary: "The disk of node 1 is much slower than the others, so the node declines leadership."
 
@@ -150,7 +150,7 @@ tests:
       - alertname: RaftmqRetentionBlocked
         eval_time: 11m
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: critical, finding: retention-blocked, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "Disks of broker-a are filling and no deletion would free space. Add disk space."
 
@@ -165,10 +165,10 @@ tests:
       - alertname: RaftmqArchiveFailing
         eval_time: 12m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: warning, finding: archive-failing, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "Requests of broker-a to the archive fail, or find corrupt objects. Run raftmq backup status."
-          - exp_labels: {severity: warning, cluster: "c", node_id: "broker-b"}
+          - exp_labels: {severity: warning, finding: archive-failing, cluster: "c", node_id: "broker-b"}
             exp_annotations:
               summary: "Requests of broker-b to the archive fail, or find corrupt objects. Run raftmq backup status."
 
@@ -183,10 +183,10 @@ tests:
       - alertname: RaftmqBackupBehind
         eval_time: 20m
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: critical, finding: backup-behind, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "A restore would lose recent data of broker-a. Run raftmq backup status."
-          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-b"}
+          - exp_labels: {severity: critical, finding: backup-behind, cluster: "c", node_id: "broker-b"}
             exp_annotations:
               summary: "A restore would lose recent data of broker-b. Run raftmq backup status."
 
@@ -217,7 +217,7 @@ tests:
       - alertname: RaftmqClockSkew
         eval_time: 11m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", member: "1"}
+          - exp_labels: {severity: warning, finding: clock-skew, cluster: "c", member: "1"}
             exp_annotations:
               summary: "The clock of node 1 disagrees with the others. Check NTP."
 
@@ -230,7 +230,7 @@ tests:
       - alertname: RaftmqReplicasMissing
         eval_time: 15m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: warning, finding: under-replicated, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "broker-a has fewer replicas than intended. Run raftmq cluster rebalance."
 
@@ -243,7 +243,7 @@ tests:
       - alertname: RaftmqBrokerNameTaken
         eval_time: 11m
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: critical, finding: name-taken, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "broker-a is not registered, because another broker has its name."
 
@@ -258,7 +258,7 @@ tests:
       - alertname: RaftmqDiskFilling
         eval_time: 15m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", member: "1"}
+          - exp_labels: {severity: warning, finding: disk-filling, cluster: "c", member: "1"}
             exp_annotations:
               summary: "The disk of node 1 is over 80% full. Add space or shorten retention."
 
@@ -271,7 +271,7 @@ tests:
       - alertname: RaftmqDiskFull
         eval_time: 11m
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: "c", member: "1"}
+          - exp_labels: {severity: critical, finding: disk-full, cluster: "c", member: "1"}
             exp_annotations:
               summary: "Node 1 has no space for new messages."
 
@@ -286,7 +286,7 @@ tests:
       - alertname: RaftmqMessagesDeletedEarly
         eval_time: 10m
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: critical, finding: deleted-early, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "broker-a deleted messages before their retention time to free space."
 
@@ -314,7 +314,7 @@ tests:
       - alertname: RaftmqLogCorruption
         eval_time: 10m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", node_id: "broker-a", member: "1"}
+          - exp_labels: {severity: warning, finding: data-corrupt, cluster: "c", node_id: "broker-a", member: "1"}
             exp_annotations:
               summary: "Node 1 found corrupt data in broker-a. Check its disk."
 
@@ -327,7 +327,7 @@ tests:
       - alertname: RaftmqTransactionStuck
         eval_time: 16m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: warning, finding: transactions-undecided, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "A transaction in broker-a is undecided after 5 minutes. The console shows why."
 
@@ -340,7 +340,7 @@ tests:
       - alertname: RaftmqTransactionsExpired
         eval_time: 11m
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: critical, finding: transactions-expired, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "Expired transactions in broker-a need a commit or a rollback."
 
@@ -353,7 +353,7 @@ tests:
       - alertname: RaftmqTransactionsContradicted
         eval_time: 10m
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: critical, finding: transactions-contradicted, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "A producer disagrees with an outcome in broker-a. Run raftmq txn list --state contradicted."
 
@@ -368,7 +368,7 @@ tests:
       - alertname: RaftmqConsumerLag
         eval_time: 20m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", consumer_group: "G"}
+          - exp_labels: {severity: warning, finding: consumer-lag, cluster: "c", consumer_group: "G"}
             exp_annotations:
               summary: "G is more than 100,000 messages behind."
 
@@ -381,7 +381,7 @@ tests:
       - alertname: RaftmqDeadLetters
         eval_time: 15m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c", consumer_group: "G"}
+          - exp_labels: {severity: warning, finding: dead-letters, cluster: "c", consumer_group: "G"}
             exp_annotations:
               summary: "G has dead-letter messages. Replay or purge them."
 
@@ -394,7 +394,7 @@ tests:
       - alertname: RaftmqAccessDenials
         eval_time: 16m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster: "c"}
+          - exp_labels: {severity: warning, finding: access-denied, cluster: "c"}
             exp_annotations:
               summary: "Access control keeps denying requests in c. The logs name the clients."
 
@@ -407,7 +407,7 @@ tests:
       - alertname: RaftmqMirrorStalled
         eval_time: 11m
         exp_alerts:
-          - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
+          - exp_labels: {severity: critical, finding: mirror-stalled, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "The mirror of broker-a is stalled. raftmq migrate status shows why."
 
@@ -436,3 +436,42 @@ tests:
           - exp_labels: {severity: critical, cluster: "c", node_id: "broker-a"}
             exp_annotations:
               summary: "The source's retention has overtaken the mirror of broker-a. Raise it, or the throttle."
+
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_certificate_expiry_timestamp_seconds{instance="mq1:10915",node_id="broker-a"}'
+        values: 0x4 9000000x4 86400x30
+    alert_rule_test:
+      - {alertname: RaftmqCertificateExpiring, eval_time: 9m, exp_alerts: []}
+      - alertname: RaftmqCertificateExpiring
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, finding: certificate-expiring, instance: "mq1:10915"}
+            exp_annotations:
+              summary: "The TLS certificate of mq1:10915 expires within 14 days, or has expired."
+
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_drained{cluster="c",node_id="broker-a",member="1"}'
+        values: 0x9 1x400
+    alert_rule_test:
+      - {alertname: RaftmqNodeDrained, eval_time: 369m, exp_alerts: []}
+      - alertname: RaftmqNodeDrained
+        eval_time: 370m
+        exp_alerts:
+          - exp_labels: {severity: warning, finding: node-drained, cluster: "c", member: "1"}
+            exp_annotations:
+              summary: "Node 1 has been drained for six hours. Run raftmq node drain 1 --undo."
+
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_retention_paused{cluster="c",node_id="broker-a",member="1"}'
+        values: 0x9 1x400
+    alert_rule_test:
+      - {alertname: RaftmqRetentionPaused, eval_time: 369m, exp_alerts: []}
+      - alertname: RaftmqRetentionPaused
+        eval_time: 370m
+        exp_alerts:
+          - exp_labels: {severity: warning, finding: retention-paused, cluster: "c"}
+            exp_annotations:
+              summary: "Retention in c has been paused for six hours, so the disks keep filling."
