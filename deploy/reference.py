@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from findings_page import findings_page
+
 DOCS = Path(__file__).resolve().parent.parent / "docs"
 SERVERS = {
     "raftmq-broker": "run a node of a raftmq cluster",
@@ -120,7 +122,8 @@ def main() -> int:
     options = parser.parse_args()
     help_ = Help(options.bin.resolve())
     files = shared_files(help_, options.share) if options.share else {
-        DOCS / "cli.md": cli_page(help_), DOCS / "settings.md": settings_page(help_)}
+        DOCS / "cli.md": cli_page(help_), DOCS / "settings.md": settings_page(help_),
+        DOCS / "findings.md": findings_page(options.bin.resolve())}
     for path, text in files.items():
         if not options.check:
             path.parent.mkdir(parents=True, exist_ok=True)

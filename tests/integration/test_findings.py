@@ -86,7 +86,7 @@ class Default(SecuredFaultyCluster):
     def certificate(self, days):
         path = Path(self.directory, f"{days}.pem")
         key = Path(self.directory, "key.pem")
-        for command in (f"req -new -newkey ed25519 -nodes -subj /CN=mq -keyout {key} -out {path}.csr",
+        for command in (f"req -newkey ed25519 -nodes -subj /CN=mq -keyout {key} -out {path}.csr",
                         f"x509 -req -in {path}.csr -key {key} -days {days} -out {path}"):
             subprocess.run(["openssl", *command.split()], check=True, capture_output=True)
         return {"tls.server.certPath": path, "tls.server.keyPath": key}
@@ -97,7 +97,7 @@ def a_node_is_killed(site):
     site.kill(3)
     found = yield
     assert re.match(r"node 3 \(127.0.0.1\) is down since 2\d+-", found["detail"]), found
-    assert len(re.findall(rf"broker-. +3 +127.* unreachable",
+    assert len(re.findall(r"broker-. +3 +127.* unreachable",
                           site.cli("cluster", "status", expect=5))) == 3
     site.start(3)
 
@@ -263,7 +263,8 @@ def a_disk_is_replaced(site):
         site.node_settings[3] = {"copyBytesPerSecond": MIB}
         site.start(3)
         yield
-        wait_for("the resync", lambda: site.field(3, "role") and not site.field(3, "abstaining"), 90)
+        wait_for("the resync", lambda: site.field(3, "role") and not site.field(3, "abstaining"),
+                 90)
     with site.changed(3):
         pass
 
@@ -536,7 +537,8 @@ def a_group_has_no_room_for_another_user():
 def a_new_node_is_not_started():
     with WrittenCluster(groups=1) as site:
         site.wait_well()
-        site.cli("node", "init", site.host(4), "--from", site.files / site.host(1), "-D", site.files)
+        site.cli("node", "init", site.host(4), "--from", site.files / site.host(1),
+                 "-D", site.files)
         yield site
 
 
@@ -567,7 +569,8 @@ class Hosts:
             self.network.start_nameserver(host)
         for node in nodes or self.hosts:
             options = options_of_node_3 if node == 3 else {}
-            self.network.start_broker(self.hosts[node], "-smaxConnections=500", "-scleanFileForciblyEnable=false",
+            self.network.start_broker(self.hosts[node], "-smaxConnections=500",
+                                      "-scleanFileForciblyEnable=false",
                                       *(f"-s{key}={value}" for key, value in options.items()))
 
     def block(self, source, ports, *nodes):
@@ -651,7 +654,8 @@ def client_ports_are_closed(site):
     site.block(site.operator, "10911-10931", 2)
 
 
-@stage(own, "other-address-unreachable", "mq2:8081 from the setting grpc", doctor_only=True, long=True)
+@stage(own, "other-address-unreachable", "mq2:8081 from the setting grpc",
+       doctor_only=True, long=True)
 @hosts
 def the_grpc_port_is_closed(site):
     site.start()
@@ -708,7 +712,8 @@ class Findings(unittest.TestCase):
             wait_findings(lambda: of_doctor(site.cli))
 
     def test_every_finding_is_staged(self):
-        table = json.loads(subprocess.check_output([f"{BINARIES}/raftmq", "doctor", "--list", "-ojson"]))
+        table = json.loads(
+            subprocess.check_output([f"{BINARIES}/raftmq", "doctor", "--list", "-ojson"]))
         self.assertEqual({row["code"] for row in table if row["check"] != "application"},
                          stage.codes | set(ELSEWHERE))
         for code, module in ELSEWHERE.items():
@@ -744,7 +749,8 @@ class NoFalseFinding(unittest.TestCase):
                 while not done.is_set():
                     seen.extend(of_doctor(site.cli) + of_status(site.cli))
 
-            wait_for("traffic", lambda: seen.extend(of_doctor(site.cli)) or len(load.received) > 100)
+            wait_for("traffic",
+                     lambda: seen.extend(of_doctor(site.cli)) or len(load.received) > 100)
             self.assertEqual([row for row in seen if not is_about_this_machine(row)], [])
             watcher = threading.Thread(target=watch)
             watcher.start()

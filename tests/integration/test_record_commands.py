@@ -96,7 +96,8 @@ class RecordCommands(unittest.TestCase):
             for group in ("broker-a", METADATA_GROUP):
                 wait_for("no leader", lambda group=group: cluster.leader(group) is None)
             cluster.cli(*recover, "broker-a")
-            self.assertIn(f"{METADATA_GROUP}: no leader", cluster.cli("cluster", "status", expect=5))
+            self.assertIn(f"{METADATA_GROUP}: no leader",
+                          cluster.cli("cluster", "status", expect=5))
             cluster.cli(*recover, METADATA_GROUP)
             wait_for("the record to follow", lambda: [
                 row["nodes"] for row in listed(cluster).values()] == [[1], [1]])
