@@ -355,8 +355,8 @@ static void count_day(struct broker *broker)
 {
     struct machine_counters counters;
     machine_counters(broker->machine, &counters);
-    day_totals_tick(&broker->day_totals, clock_wall_ms(broker->ports->clock), counters.messages,
-                    broker->counters.messages_out);
+    day_totals_tick(&broker->day_totals, clock_wall_ms(broker->ports->clock),
+                    counters_visible(&counters), broker->counters.messages_out);
 }
 
 void broker_tick(struct broker *broker)

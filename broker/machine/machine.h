@@ -524,8 +524,18 @@ struct machine_counters {
     uint64_t message_duplicates; /* Recognised by their UNIQ_KEY, and not stored again. */
     uint64_t pending;
     uint64_t expired;
-    uint64_t delayed_halves; /* Of both, those that have a delay. */
+    uint64_t delayed_halves;  /* Of both, those that have a delay. */
+    uint64_t delayed_commits; /* Commits that began a delay; counted from feature level 5 on. */
 };
+
+/* Messages that became visible: when sent, when committed, or after their delay. A delayed
+ * transaction that was committed below feature level 5 counts twice. */
+static inline uint64_t counters_visible(const struct machine_counters *counters)
+{
+    return counters->messages + counters->commits - counters->delayed_commits +
+           counters->delayed_fired;
+}
+
 /* Since the log began: part of the state, equal on replicas. */
 void machine_counters(const struct machine *machine, struct machine_counters *counters);
 

@@ -129,7 +129,7 @@ static void put_counters(struct json_writer *json, const struct broker *broker)
     machine_counters(broker->machine, &counters);
     json_key(json, "counters");
     json_begin(json, '{');
-    json_member_int(json, "messages", (int64_t)counters.messages);
+    json_member_int(json, "messages", (int64_t)counters_visible(&counters));
     json_member_int(json, "messageBytes", (int64_t)counters.message_bytes);
     json_member_int(json, "halves", (int64_t)counters.halves);
     json_member_int(json, "halfDuplicates", (int64_t)counters.half_duplicates);

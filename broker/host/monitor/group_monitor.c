@@ -139,8 +139,9 @@ static void publish_sample(struct group_host *host, uint64_t now)
     struct intent_gap gap = group_intent_gap(&sample->view, broker->topology, host->group);
     sample->missing_replicas = gap.missing;
     sample->pinned = gap.pinned;
-    const struct timeline_counts totals = {sample->machine.messages, broker->counters.messages_out,
-                                           sample->commit_latency, sample->leads};
+    const struct timeline_counts totals = {counters_visible(&sample->machine),
+                                           broker->counters.messages_out, sample->commit_latency,
+                                           sample->leads};
     timeline_note(&host->monitor.meters.timeline, clock_wall_ms(broker->ports->clock), &totals);
     free(atomic_exchange(&host->monitor.feed->sample, sample));
 }

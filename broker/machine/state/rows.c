@@ -93,6 +93,9 @@ void meta_row_encode(const struct meta_row *row, struct buf *out)
     for (size_t i = 0; i < COUNTERS; i++) {
         buf_put_le64(out, *list[i]);
     }
+    if (counters.delayed_commits > 0) { // Never below feature level 5, whose rows end here.
+        buf_put_le64(out, counters.delayed_commits);
+    }
 }
 
 enum status meta_row_decode(struct slice value, struct meta_row *row)
@@ -120,6 +123,12 @@ enum status meta_row_decode(struct slice value, struct meta_row *row)
     counters_list(&row->counters, list);
     for (size_t i = 0; i < COUNTERS; i++) {
         *list[i] = take_u64(&cursor);
+    }
+    if (cursor.bytes.size > 0) {
+        row->counters.delayed_commits = take_u64(&cursor);
+        if (row->counters.delayed_commits == 0) {
+            return STATUS_CORRUPT;
+        }
     }
     return finish(&cursor);
 }

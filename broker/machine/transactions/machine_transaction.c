@@ -380,6 +380,7 @@ enum status transaction_commit(struct machine *machine, struct transaction *tran
     uint64_t due_ms = delay_end_ms(machine, &transaction->delay);
     if (due_ms > machine->meta.clock_ms) {
         delayed_add(machine, topic, transaction->queue_id, &message, due_ms);
+        machine->meta.counters.delayed_commits += machine->feature_level >= FEATURE_LEVEL_5;
     } else {
         struct queue *queue = &topic->queues[transaction->queue_id];
         transaction->visible_offset = message_show(machine, queue, &message, position);

@@ -2,6 +2,7 @@
 #include "tests/support/machine_fixture.h"
 
 #include "broker/machine/delays.h"
+#include "broker/machine/feature.h"
 #include "broker/machine/state/keys.h"
 
 static const struct delay ten_seconds = {10000, false};
@@ -437,6 +438,26 @@ static void a_committed_half_holds_the_log_until_it_fires(void **state)
     assert_int_equal(cut_to(1), 1);
 }
 
+static void a_delayed_transaction_counts_once_from_level_5_on(void **state)
+{
+    (void)state;
+    struct operation_result early = send_half("u1", &ten_seconds);
+    driver_end(&driver, &early, "p1", DECISION_COMMIT);
+    assert_int_equal(counters().delayed_commits, 0); // Earlier levels have no place for it.
+    entry_put_feature_level(&driver.entry, FEATURE_LEVEL_5);
+    driver_apply(&driver);
+    struct machine_counters before = counters();
+    struct operation_result half = send_half("u2", &ten_seconds);
+    driver_end(&driver, &half, "p1", DECISION_COMMIT);
+    driver_restart_unchanged(&driver);
+    struct machine_counters after = counters();
+    assert_int_equal(counters_visible(&after), counters_visible(&before));
+    driver.time_ms += 10000;
+    assert_int_equal(driver_fire(&driver, half.message.position).status, STATUS_OK);
+    after = counters();
+    assert_int_equal(counters_visible(&after), counters_visible(&before) + 1);
+}
+
 /* --- Bounds --- */
 
 static void more_than_the_schedule_holds_is_refused(void **state)
@@ -496,6 +517,7 @@ int main(void)
         ORDERS_TEST(a_time_that_is_over_at_the_commit_delays_no_more),
         ORDERS_TEST(a_half_given_up_keeps_its_delay_for_whoever_settles_it),
         ORDERS_TEST(a_committed_half_holds_the_log_until_it_fires),
+        ORDERS_TEST(a_delayed_transaction_counts_once_from_level_5_on),
         ORDERS_TEST(more_than_the_schedule_holds_is_refused),
     };
     return cmocka_run_group_tests_name("delayed", tests, NULL, NULL);
