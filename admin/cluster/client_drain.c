@@ -4,6 +4,7 @@
 #include "admin/cluster/client_drain.h"
 
 #include "admin/cluster/replica_status.h"
+#include "admin/format/output.h"
 #include "common/base/clock.h"
 
 #include <inttypes.h>
@@ -16,6 +17,16 @@ struct load {
     int64_t requests;
 };
 
+/* gRPC clients move when the node tells them to. A release before 0.5 counts all connections, of
+ * which one is our own. */
+static int64_t connections_to_move(const json_t *status)
+{
+    const json_t *applications = json_object_get(status, "applicationConnections");
+    return applications != NULL
+               ? json_integer_value(applications) - json_member_number(status, "grpcConnections")
+               : json_member_number(status, "clientConnections") - 1;
+}
+
 static void add_load(const json_t *group, int64_t node_id, struct load *load)
 {
     size_t i;
@@ -24,9 +35,7 @@ static void add_load(const json_t *group, int64_t node_id, struct load *load)
     {
         const json_t *status = json_object_get(replica, "status");
         if (json_integer_value(json_object_get(status, "memberId")) == node_id) {
-            // One connection is our own.
-            load->connections +=
-                json_integer_value(json_object_get(status, "clientConnections")) - 1;
+            load->connections += connections_to_move(status);
             load->requests += json_integer_value(json_object_get(status, "dataRequests"));
         }
     }

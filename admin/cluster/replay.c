@@ -92,7 +92,7 @@ static enum cli_exit send_copy(struct cli *cli, const struct letter_queue *queue
     command_init_request(&request, REQUEST_SEND_MESSAGE_V2, 1);
     struct send_numbers numbers;
     const struct send_header header = {
-        .producer_group = slice_text("raftmq-admin"),
+        .producer_group = slice_text(GROUP_ADMIN_PRODUCER),
         .topic = name_slice(&queue->retry),
         .default_topic = slice_text(TOPIC_DEFAULT),
         .default_queue_count = 1,

@@ -157,7 +157,7 @@ static void port_storage(void *context, struct storage_view *storage)
 static void port_describe(void *context, struct buf *out)
 {
     const struct group_host *host = context;
-    group_describe(&host->broker, host->replica, host->clients.count, out);
+    group_describe(&host->broker, host->replica, &host->clients, out);
 }
 
 static struct buf *port_leader_out(void *context)

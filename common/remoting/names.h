@@ -20,6 +20,8 @@
 #define TOPIC_REPLY_SUFFIX "_REPLY_TOPIC" /* After the cluster's name: replies to requests. */
 /* mqadmin pulls with it, often before its first heartbeat. */
 #define GROUP_TOOLS "TOOLS_CONSUMER"
+/* The producer group of the CLI and the console. */
+#define GROUP_ADMIN_PRODUCER "raftmq-admin"
 /* Its offsets say which dead-letter messages `raftmq dlq` has resolved. */
 #define GROUP_DEAD_LETTERS "RAFTMQ_DEAD_LETTERS"
 #define GROUP_CLIENT_INNER_PRODUCER "CLIENT_INNER_PRODUCER"

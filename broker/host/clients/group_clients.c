@@ -1,4 +1,5 @@
 /* Connections of clients, and of replicas that forward. */
+#include "broker/core/channel/request_origin.h"
 #include "broker/host/group_internal.h"
 #include "common/base/descriptors.h"
 
@@ -16,7 +17,8 @@ struct client_conn {
     struct group_host *host;
     struct conn *conn;
     struct channel *channel;
-    bool reserved; /* It counts in reserved_count. */
+    bool reserved;             /* It counts in reserved_count. */
+    size_t *application_count; /* The one of host->clients that it counts in; NULL: none. */
 };
 
 static void log_full(struct group_host *host)
@@ -69,6 +71,18 @@ static void place(struct client_conn *client)
     }
 }
 
+/* A connection is an application's from its first request that produces or consumes. */
+static void note_application(struct client_conn *client, const struct command *command)
+{
+    const struct channel *channel = client->channel;
+    struct client_counts *counts = &client->host->clients.applications;
+    if (client->application_count == NULL && channel->member_id == 0 && !channel->has_cluster_key &&
+        !command_is_response(command) && request_is_of_application(command)) {
+        client->application_count = channel->from_gateway ? &counts->grpc : &counts->remoting;
+        ++*client->application_count;
+    }
+}
+
 static void on_conn_command(struct conn *conn, const struct command *command, struct slice frame)
 {
     struct client_conn *client = conn_context(conn);
@@ -77,6 +91,7 @@ static void on_conn_command(struct conn *conn, const struct command *command, st
     uint64_t failed_logins = channel->failed_logins;
     channel->has_cluster_key =
         channel->has_cluster_key || (!channel->from_gateway && conn_has_cluster_key(conn));
+    note_application(client, command);
     broker_on_command(&client->host->broker, channel, command);
     conn_set_trusted(conn, channel->has_cluster_key || channel->member_id != 0);
     conn_set_origin(conn, channel->host.address);
@@ -121,6 +136,9 @@ static void on_conn_close(struct conn *conn, enum status why)
     (void)why;
     host->clients.count--;
     host->clients.reserved_count -= client->reserved;
+    if (client->application_count != NULL) {
+        --*client->application_count;
+    }
     descriptor_return_client();
     broker_channel_close(&host->broker, client->channel);
     list_remove(&client->link);

@@ -8,6 +8,12 @@
 
 struct group_host;
 
+/* Connections of applications, by their protocol. Nodes, tools and probes are not among them. */
+struct client_counts {
+    size_t remoting;
+    size_t grpc; /* Those that gateways have opened for their clients. */
+};
+
 /* Valid when zeroed. The counters outlast a resync. */
 struct group_clients {
     struct listener listener;
@@ -20,6 +26,7 @@ struct group_clients {
     struct conn_gate unplaced;       /* before their first request, */
     struct conn_gate administrators; /* and after it, */
     struct conn_gate nodes;          /* unless they have proved to be nodes. */
+    struct client_counts applications;
     struct conn_share share;
     uint64_t evictions; /* The broker's counter when it was last acted on. */
     uint64_t rejected;  /* For lack of descriptors. */

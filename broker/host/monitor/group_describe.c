@@ -218,7 +218,7 @@ static void put_gateway(struct json_writer *json, const struct broker *broker)
 }
 
 void group_describe(const struct broker *broker, const struct replica_host *replica,
-                    size_t connection_count, struct buf *out)
+                    const struct group_clients *clients, struct buf *out)
 {
     struct replica_view view;
     struct json_writer json = {.out = out};
@@ -271,7 +271,10 @@ void group_describe(const struct broker *broker, const struct replica_host *repl
     put_rounds(&json, CONTAINER_OF(broker, struct group_host, broker));
     claimer_describe(broker, &json);
     json_member_bool(&json, "mirrors", machine_mirror(broker->machine)->phase != MIRROR_NONE);
-    json_member_int(&json, "clientConnections", (int64_t)connection_count);
+    json_member_int(&json, "clientConnections", (int64_t)clients->count);
+    json_member_int(&json, "applicationConnections",
+                    (int64_t)(clients->applications.remoting + clients->applications.grpc));
+    json_member_int(&json, "grpcConnections", (int64_t)clients->applications.grpc);
     json_member_int(&json, "dataRequests", (int64_t)broker->traffic.data_requests);
     json_member_int(&json, "featureLevel", machine_feature_level(broker->machine));
     json_member_int(&json, "featureLevelSupported", FEATURE_LEVEL_SUPPORTED);

@@ -1,0 +1,11 @@
+/* Tells the requests of applications from those of tools, which also send and pull. Pure. */
+#ifndef BROKER_CORE_CHANNEL_REQUEST_ORIGIN_H
+#define BROKER_CORE_CHANNEL_REQUEST_ORIGIN_H
+
+#include "common/remoting/command.h"
+
+/* Whether it produces or consumes, in a group other than those of the CLI, the console, mqadmin and
+ * mirrors. The sender chooses its group, so this is no ground for granting anything. */
+bool request_is_of_application(const struct command *request);
+
+#endif
