@@ -369,7 +369,9 @@ static json_t *replica_row(struct cli *cli, const struct broker_data *group, con
     copy(row, "commit", status, "commitIndex");
     copy(row, "applied", status, "appliedIndex");
     copy(row, "last", status, "lastIndex");
-    copy(row, "clients", status, "clientConnections");
+    bool counts_applications = json_object_get(status, "applicationConnections") != NULL;
+    copy(row, "clients", status,
+         counts_applications ? "applicationConnections" : "clientConnections");
     copy(row, "version", status, "version");
     copy_level(row, status, "featureLevelSupported");
     json_object_set_new(row, "health", json_string(own_health(status)));
