@@ -20,7 +20,7 @@ enum { TIMEOUT_DEFAULT_MS = 5000, TIMEOUT_MAX_MS = 600000 };
 #define NAMESERVERS_DEFAULT "127.0.0.1:9876"
 
 const struct cli_flag cli_common_flags[] = {
-    {'n', "namesrv", CLI_TEXT, "HOST[:PORT][;...]",
+    {'n', "namesrv", CLI_TEXT, "HOST[:PORT][,...]",
      "nameservers (default: $RAFTMQ_NAMESRV, $NAMESRV_ADDR or " NAMESERVERS_DEFAULT ")",
      offsetof(struct common_options, nameservers), 0, 0},
     {'o', "output", CLI_TEXT, "table|json", "output format (default: table)",

@@ -4,6 +4,7 @@
 #include "admin/format/output.h"
 #include "common/base/config_syntax.h"
 #include "common/base/file.h"
+#include "common/base/nameserver_list.h"
 #include "common/remoting/names.h"
 
 #include <errno.h>
@@ -53,12 +54,7 @@ static const char *keep(struct arena *arena, struct buf *text)
 const char *nameservers_with_ports(const char *list, struct arena *arena)
 {
     struct buf text = {0};
-    struct slice rest = slice_text(list);
-    for (struct slice item; config_next_item(&rest, ';', &item);) {
-        bool bare = memchr(item.data, ':', item.size) == NULL || item.data[item.size - 1] == ']';
-        buf_printf(&text, "%s%.*s%s", text.size > 0 ? ";" : "", SLICE_ARGS(item),
-                   bare ? ":9876" : "");
-    }
+    nameserver_list_normalize(slice_text(list), &text);
     return keep(arena, &text);
 }
 

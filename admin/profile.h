@@ -24,7 +24,7 @@ WARN_UNUSED enum cli_exit profile_apply(struct cli *cli, struct common_options *
 
 /* The nameservers that the environment names; NULL if it names none. */
 const char *nameservers_of_environment(void);
-/* The list with port 9876 for each address that has none. */
+/* The list with semicolons, and with port 9876 for each address that has none. */
 const char *nameservers_with_ports(const char *list, struct arena *arena);
 
 #endif

@@ -3,6 +3,7 @@
 #include "client/heartbeat.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/nameserver_list.h"
 #include "common/net/resolver.h"
 #include "common/remoting/credentials_file.h"
 
@@ -70,7 +71,10 @@ enum raftmq_status raftmq_client_new(const struct raftmq_client_options *options
     client->random = random_system();
     fill_defaults(&client->options);
     log_init(&client->log, stderr, options->verbose ? LOG_WARN : LOG_SILENT, "libraftmq");
-    enum raftmq_status status = read_nameservers(client, options->nameservers, error);
+    struct buf nameservers = {0};
+    nameserver_list_normalize(slice_text(options->nameservers), &nameservers);
+    enum raftmq_status status = read_nameservers(client, buf_text(&nameservers), error);
+    buf_close(&nameservers);
     if (status == RAFTMQ_OK) {
         status = read_credentials(&client->credentials, options, error);
     }

@@ -3,7 +3,7 @@
 #include "admin/agent/grpc_relay.h"
 #include "admin/agent/metrics.h"
 #include "admin/cli.h"
-#include "common/base/config_syntax.h"
+#include "common/base/nameserver_list.h"
 #include "common/base/notify.h"
 #include "common/net/tls.h"
 
@@ -66,7 +66,7 @@ static bool read_servers(struct cli *cli, const char *flag, const char *list, ui
 {
     struct slice rest = slice_text(list);
     struct slice item;
-    while (servers->count < AGENT_SERVERS_MAX && config_next_item(&rest, ';', &item)) {
+    while (servers->count < AGENT_SERVERS_MAX && address_list_next(&rest, &item)) {
         struct host *host = &servers->hosts[servers->count++];
         if (!read_host(cli, flag, item, port, host)) {
             return false;
@@ -79,8 +79,8 @@ static bool read_servers(struct cli *cli, const char *flag, const char *list, ui
             return false;
         }
     }
-    if (servers->count == 0 || config_next_item(&rest, ';', &item)) {
-        cli_fail(cli, CLI_USAGE, "--%s: give 1 to %d addresses, separated by semicolons", flag,
+    if (servers->count == 0 || address_list_next(&rest, &item)) {
+        cli_fail(cli, CLI_USAGE, "--%s: give 1 to %d addresses, separated by commas", flag,
                  AGENT_SERVERS_MAX);
         return false;
     }
@@ -287,11 +287,11 @@ static enum cli_exit run_agent(struct cli *cli, const void *options, char **argu
 #define AT(member) offsetof(struct options, member)
 
 static const struct cli_flag flags[] = {
-    {'n', "namesrv", CLI_TEXT, "HOST[:PORT][;...]",
+    {'n', "namesrv", CLI_TEXT, "HOST[:PORT][,...]",
      "the cluster's nameservers (default: $RAFTMQ_NAMESRV)", AT(nameservers), 0, 0},
     {1, "listen", CLI_TEXT, "HOST[:PORT]", "the application's nameserver (default: 127.0.0.1:9876)",
      AT(listen), 0, 0},
-    {2, "grpc", CLI_TEXT, "HOST[:PORT][;...]", "the nodes' gRPC endpoints (default: no gRPC)",
+    {2, "grpc", CLI_TEXT, "HOST[:PORT][,...]", "the nodes' gRPC endpoints (default: no gRPC)",
      AT(gateways), 0, 0},
     {3, "grpc-listen", CLI_TEXT, "HOST[:PORT]",
      "the application's gRPC endpoint (default: port 8081 of --listen)", AT(grpc_listen), 0, 0},

@@ -19,7 +19,7 @@ struct source_options {
         number, name, kind, argument, help, offsetof(type, source.member), 0, 0                    \
     }
 #define SOURCE_FLAGS(type)                                                                         \
-    SOURCE_FLAG(type, 20, "source", CLI_TEXT, "HOST:PORT[;...]",                                   \
+    SOURCE_FLAG(type, 20, "source", CLI_TEXT, "HOST[:PORT][,...]",                                 \
                 "the source's nameservers (default: $RAFTMQ_SOURCE_NAMESRV)", nameservers),        \
         SOURCE_FLAG(type, 21, "source-credentials", CLI_TEXT, "FILE",                              \
                     "sign requests to the source (default: $RAFTMQ_SOURCE_ACCESS_KEY with "        \

@@ -64,9 +64,9 @@ RAFTMQ_API const char *raftmq_version(void);
 struct raftmq_client;
 
 struct raftmq_client_options {
-    /* "host:port" of the nameservers, separated by ';'. Required. A host is a name, an IPv4 address
-     * or an [IPv6 address]. Names are resolved for each connection; at least one must resolve when
-     * the client is created. */
+    /* "host[:port]" of the nameservers, separated by ';' or ','. Required. The default port is
+     * 9876. A host is a name, an IPv4 address or an [IPv6 address]. Names are resolved for each
+     * connection; at least one must resolve when the client is created. */
     const char *nameservers;
     /* Distinguishes clients of one process; NULL: made up. At most 64 characters. */
     const char *instance_name;

@@ -48,7 +48,7 @@ class Files(unittest.TestCase):
     def test_errors_name_file_line_and_cause_and_touch_no_data(self):
         for line, cause in {
             "nodes=1@mq1:10911": "ID@HOST:CLIENT_PORT:RAFT_PORT",
-            "namesrvAddr=a:9876,b:9876": "semicolons",
+            "namesrvAddr=a:9876 b:9876": "semicolons",
             "  2@mq2:10911:20911": "backslash",
             "nodeId\uff1d2": "ASCII =",
             "nodeId=2": "must be in `nodes`",
@@ -73,11 +73,13 @@ class Files(unittest.TestCase):
             ("", {"NAMESRV_ADDR": "ns1:9876;ns2:9876"}, "ns1:9876;ns2:9876"),
             ("", {"NAMESRV_ADDR": ""}, "127.0.0.1:9876"),
             ("namesrvAddr=file:1\n", {"NAMESRV_ADDR": "ns1:9876"}, "file:1"),
+            ("namesrvAddr=mq1;mq2:1;[::1]\n", {}, "mq1:9876;mq2:1;[::1]:9876"),
+            ("", {"NAMESRV_ADDR": "mq1, mq2,"}, "mq1:9876;mq2:9876"),
             ("", {"RAFTMQ_NAMESRV_ADDR": "ours:1", "NAMESRV_ADDR": "ns1:9876"}, "ours:1"),
         ]:
             done = self.read(text, "--print-config", **variables)
             self.assertEqual(settings_of(done.stdout)["namesrvAddr"], expected)
-        done = self.read("", "--check-config", NAMESRV_ADDR="ns1")
+        done = self.read("", "--check-config", NAMESRV_ADDR="ns1:port")
         self.assertEqual(done.returncode, 1)
         self.assertIn("NAMESRV_ADDR", done.stderr)
 

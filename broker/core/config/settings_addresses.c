@@ -3,6 +3,7 @@
 #include "common/base/config.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/nameserver_list.h"
 #include "common/remoting/names.h"
 
 #include <string.h>
@@ -350,16 +351,32 @@ static enum status check_takeovers(const struct config *config)
 }
 
 /* Append the addresses of a key to `nameservers`, and count them in *count. */
+/* Mirrors and tools read these settings from the broker, and know only RocketMQ's form. */
+static enum status normalize_nameservers(struct config *config, const char *key)
+{
+    struct buf list = {0};
+    nameserver_list_normalize(slice_text(config_text(config, key)), &list);
+    enum status status = strcmp(buf_text(&list), config_text(config, key)) == 0
+                             ? STATUS_OK
+                             : config_derive(config, key, buf_text(&list), key);
+    buf_close(&list);
+    return status;
+}
+
 static enum status parse_nameservers(struct settings *settings, const char *key, size_t *count)
 {
+    enum status status = normalize_nameservers(settings->config, key);
+    if (status != STATUS_OK) {
+        return status;
+    }
     struct slice rest = slice_text(config_text(settings->config, key));
     struct slice part;
     while (config_next_item(&rest, ';', &part)) {
         size_t at = settings->nameserver_count + settings->foreign_nameserver_count;
         if (at == NAMESERVERS_MAX || !parse_address(part, &settings->nameservers[at])) {
             return config_reject(settings->config, key,
-                                 "expected at most %d addresses as HOST:PORT or [IPV6]:PORT, "
-                                 "separated by semicolons",
+                                 "expected at most %d addresses as HOST[:PORT] or [IPV6][:PORT], "
+                                 "separated by semicolons or commas",
                                  NAMESERVERS_MAX);
         }
         ++*count;

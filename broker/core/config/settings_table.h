@@ -54,7 +54,7 @@
         "Limits routes as brokerPermission does, but rejects no request: 4 steers producers "      \
         "away.")                                                                                   \
     KEY("namesrvAddr", CONFIG_TEXT, "127.0.0.1:9876", 0, 0,                                        \
-        "Nameservers as HOST:PORT, separated by semicolons. If unset, $NAMESRV_ADDR is read.")     \
+        "Nameservers as HOST[:PORT], separated by ; or a comma. If unset, $NAMESRV_ADDR is read.") \
     KEY("foreignNamesrvAddr", CONFIG_TEXT, "", 0, 0,                                               \
         "Further nameservers at which the node registers without the cluster key, such as "        \
         "Apache's.")                                                                               \

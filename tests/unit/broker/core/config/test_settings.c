@@ -225,8 +225,9 @@ static void every_mistake_is_refused(void **state)
         "groups=x@a b",
         "groups=x@..",
         "groups=a;a", // Two replicas of one name would share a directory.
-        "namesrvAddr=10.0.0.1",
-        "namesrvAddr=a:9876,b:9876",
+        "namesrvAddr=9876",
+        "namesrvAddr=a:9876,9877",
+        "namesrvAddr=a:9876 b:9876",
         "brokerClusterName=",
         "brokerClusterName=a b",
         "storePathRootDir=",
