@@ -26,9 +26,15 @@ void search_tell_cursor(struct cli *cli, bool late, const char *cursor, json_t *
     if (cli->continuation != NULL) {
         json_object_set_new(cli->continuation, "cursor", json_string(cursor));
         json_object_set_new(cli->continuation, "timedOut", json_boolean(late));
-    } else if (count > 0 && !output_marks_more(cli, rows)) {
+        return;
+    }
+    if (count > 0) {
+        output_mark_more(rows);
+    }
+    if (count > 0 && cli->json && cli->results == NULL) {
         json_object_set_new(json_array_get(rows, count - 1), "cursor", json_string(cursor));
-    } else if (cli->err != NULL) { // cli_fail() would truncate the cursor of a large cluster.
+    }
+    if (cli->err != NULL) { // cli_fail() would truncate the cursor of a large cluster.
         fprintf(cli->err, "raftmq: %s; continue with --cursor %s\n",
                 late ? "the search ran out of time" : "more messages may match", cursor);
     }

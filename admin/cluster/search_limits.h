@@ -28,7 +28,7 @@ uint64_t search_deadline(const struct cli *cli, const struct search_options *opt
 bool search_is_late(uint64_t deadline_ms);
 
 /* Say that the result is incomplete, because of time or else of a limit, and where it goes on. In
- * JSON output, the last of the `rows` that are yet to be printed says so, if there is one. */
+ * JSON output, the last of the `rows` that are yet to be printed says so too, if there is one. */
 void search_tell_cursor(struct cli *cli, bool late, const char *cursor, struct json_t *rows);
 
 /* A place in a scan that takes the queues in order of broker group and id. */

@@ -106,7 +106,8 @@ enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
         json_decref(answer);
         buf_close(&scratch);
     }
-    if (capped && output_marks_more(cli, rows)) {
+    if (capped) {
+        output_mark_more(rows);
         cli_fail(cli, CLI_OK, "%.*s has more transactions than the first %lld%s",
                  SLICE_ARGS(broker->name), (long long)selection->max,
                  cli_hint(cli, "; raise --max"));

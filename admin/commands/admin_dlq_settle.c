@@ -163,6 +163,10 @@ enum cli_exit run_dlq_replay(struct cli *cli, const void *opaque, char **argumen
                                 (json_int_t)run.before),
                       replayed_members, OUTPUT_COUNT(replayed_members));
     }
+    if (code == CLI_OK && run.sent >= options->max) {
+        cli_fail(cli, CLI_OK, "stopped at the maximum of %lld; more messages may match",
+                 (long long)options->max);
+    }
     letter_queues_close(&queues);
     fan_close(&fan);
     return code;

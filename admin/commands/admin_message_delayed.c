@@ -66,7 +66,9 @@ static enum cli_exit run_delayed(struct cli *cli, const void *opaque, char **arg
         json_array_remove(rows, json_array_size(rows) - 1);
         capped = true;
     }
-    capped = capped && output_marks_more(cli, rows);
+    if (capped) {
+        output_mark_more(rows);
+    }
     if (fan_has_result(&fan)) {
         output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
     }

@@ -349,9 +349,7 @@ static enum cli_exit follow(struct tail *tail)
 
 static void tell_limits(struct tail *tail)
 {
-    // Scripts may read JSON rows together with standard error.
-    bool has_rows = tail->cli->json && tail->cli->results == NULL && tail->printed > 0;
-    if (tail->skipped && match_filters(&tail->match) && !has_rows) {
+    if (tail->skipped && match_filters(&tail->match)) {
         cli_fail(tail->cli, CLI_OK,
                  "only the last %d messages of each queue were searched; --offset 0 searches all",
                  LAST_DEFAULT);

@@ -132,7 +132,10 @@ static enum cli_exit run_lite(struct cli *cli, const void *opaque, char **argume
                 json_member_word(json_array_get(rows, json_array_size(rows) - 1), "name");
             if (cli->on_behalf != NULL) {
                 cli_fail(cli, CLI_OK, "%lld in all; continue after %s", (long long)count, last);
-            } else if (!cli->json) {
+            } else if (cli->json) {
+                cli_fail(cli, CLI_OK, "%lld in all; continue with --after %s", (long long)count,
+                         last);
+            } else {
                 output_line(cli->out, "%lld in all; continue with --after %s", (long long)count,
                             last);
             }

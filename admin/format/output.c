@@ -229,10 +229,9 @@ json_t *json_outcome(const struct cli *cli, const char *done)
     return json_sprintf("%s%s", cli->dry_run ? "would be " : "", done);
 }
 
-bool output_marks_more(const struct cli *cli, json_t *rows)
+void output_mark_more(json_t *rows)
 {
     json_object_set_new(json_array_get(rows, json_array_size(rows) - 1), "more", json_true());
-    return !cli->json || cli->results != NULL;
 }
 
 void output_note_missing(const struct cli *cli, json_t *object)

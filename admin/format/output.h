@@ -31,9 +31,9 @@ void output_object(struct cli *cli, json_t *object, const struct column *members
 /* The table of rows that are part of something larger; not for JSON output. Borrows rows. */
 void output_table(FILE *out, const json_t *rows, const struct column *columns, size_t count);
 
-/* Give the last row of a capped list the member `more`. True if a person must be told as well:
- * scripts may read JSON together with standard error. */
-bool output_marks_more(const struct cli *cli, json_t *rows);
+/* Give the last row of a capped list the member `more`. The caller also says so on cli->err, in
+ * every output format. */
+void output_mark_more(json_t *rows);
 
 /* Give an object the member `missing`, if broker groups were not reached. */
 void output_note_missing(const struct cli *cli, json_t *object);

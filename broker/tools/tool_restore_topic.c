@@ -344,24 +344,24 @@ static void report(const struct topic_restore *restore)
     }
     output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
     fflush(cli->out);
-    if (return_ms != 0 && restore->source->time_ms == RESTORE_NEWEST && !cli->json) {
+    if (return_ms != 0 && restore->source->time_ms == RESTORE_NEWEST) {
         cli_fail(cli, CLI_OK,
                  "%.*s was deleted, and created again at %s; for its earlier messages, use --to "
                  "with a time before the deletion",
                  SLICE_ARGS(restore->name), time_text(return_ms).text);
     }
-    if (left_out > 0 && !cli->json) {
+    if (left_out > 0) {
         cli_fail(cli, CLI_OK,
                  "%lld undecided or delayed messages were left out; only `raftmq restore cluster` "
                  "brings those back",
                  (long long)left_out);
     }
-    if (fed_lmqs && !cli->json) {
+    if (fed_lmqs) {
         cli_fail(cli, CLI_OK,
                  "the messages have not entered their LMQs again, which other topics "
                  "and their consumers share");
     }
-    if (renumbered > 0 && !cli->json) {
+    if (renumbered > 0) {
         cli_fail(cli, CLI_OK,
                  "%" PRIu64 " messages followed a gap in their queue, and have lower "
                  "offsets now",

@@ -202,7 +202,7 @@ class Cluster:
         return node
 
     def cli(self, *arguments, expect=0, timeout=120):
-        """Run the admin CLI; returns what it printed."""
+        """Run the admin CLI; returns what it printed, but no notes after a successful JSON."""
         done = subprocess.run(
             [self.cli_program, *arguments, "-n", self.namesrv],
             stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, check=False,
@@ -211,7 +211,8 @@ class Cluster:
         if expect is not None and done.returncode != expect:
             raise AssertionError(f"raftmq {' '.join(arguments)}: {done.returncode}\n"
                                  f"{done.stdout}{done.stderr}")
-        return done.stdout + done.stderr
+        is_json = done.returncode == 0 and done.stdout.startswith(("[", "{"))
+        return done.stdout if is_json else done.stdout + done.stderr
 
     def cli_when_well(self, *arguments):
         """The same, again while it is refused because some replica is not well and caught up: on a

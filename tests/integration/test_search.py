@@ -50,7 +50,7 @@ class Searches:
             found += [int(row.get("message", row)["properties"]["n"]) for row in rows]
             cursor = [row["cursor"] for row in rows[-1:] if row.get("more")]
             if "--time-limit" not in line:
-                self.assertNotIn("--cursor", said, "scripts may read both streams as JSON")
+                self.assertEqual(re.findall(r"--cursor (\S+)", said), cursor)
             if not (cursor := cursor or re.findall(r"--cursor=?\s*(\S+)", said)):
                 return sorted(found), calls
             cursor = ["--cursor", *cursor]
