@@ -4,6 +4,7 @@
 #include "admin/cluster/roster.h"
 #include "admin/cluster/spread.h"
 #include "admin/format/output.h"
+#include "admin/format/prompt.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -17,6 +18,7 @@ struct edit_options {
     bool orderly;
     bool concurrent;
     bool keep_offsets;
+    bool yes;
 };
 
 struct edit {
@@ -180,6 +182,34 @@ static enum cli_exit delete_on(struct edit *edit, const struct broker_data *brok
     return code;
 }
 
+/* Without its offsets, the group may never get the messages that it has not read. */
+static enum cli_exit confirm_deletion(const struct edit *edit, const struct fan_out *fan)
+{
+    struct cli *cli = edit->cli;
+    json_int_t messages = 0;
+    bool uncounted = false;
+    if (edit->options->yes || edit->options->keep_offsets || cli->dry_run ||
+        !prompt_is_possible(cli)) {
+        return CLI_OK;
+    }
+    for (size_t i = 0; i < fan->count; i++) {
+        json_t *unread = NULL;
+        if (!broker_is_down(fan->groups[i])) {
+            read_offsets(edit, fan->groups[i], &unread);
+        }
+        messages += json_integer_value(unread);
+        uncounted |= unread == NULL;
+        json_decref(unread);
+    }
+    if (messages == 0 && !uncounted) {
+        return CLI_OK;
+    }
+    output_line(
+        cli->err, "This deletes consumer group %.*s and its offsets. Unread messages: %lld%s.",
+        SLICE_ARGS(edit->name), messages, uncounted ? ", and any that could not be counted" : "");
+    return prompt_go_on(cli);
+}
+
 static enum cli_exit edit_on(struct edit *edit, const struct broker_data *broker)
 {
     struct body body = {0};
@@ -315,6 +345,8 @@ static enum cli_exit edit_everywhere(struct edit *edit)
     fan_open(cli, &fan, edit->options->broker);
     if (fan.code == CLI_OK && edit->apply == create_on) {
         fan.code = survey(edit, &fan.brokers, &model);
+    } else if (fan.code == CLI_OK) {
+        fan.code = confirm_deletion(edit, &fan);
     }
     enum cli_exit code = fan.code == CLI_OK ? edit_chosen(edit, &fan) : fan.code;
     if (json_array_size(edit->rows) > 0) {
@@ -379,6 +411,8 @@ static const struct cli_flag delete_flags[] = {
      offsetof(struct edit_options, broker), 0, 0},
     {'k', "keep-offsets", CLI_SWITCH, NULL, "keep the group's offsets",
      offsetof(struct edit_options, keep_offsets), 0, 0},
+    {'y', "yes", CLI_SWITCH, NULL, "do not ask for confirmation",
+     offsetof(struct edit_options, yes), 0, 0},
     {0},
 };
 
@@ -404,9 +438,10 @@ const struct cli_command group_edit_commands[] = {
         .verb = "delete",
         .arguments = "GROUP",
         .summary = "Delete a consumer group and its offsets",
-        .notes = "Stop its consumers first, or they may create it again. Its retry and dead-letter "
-                 "topics\n"
-                 "stay until you delete them.\n",
+        .notes =
+            "Stop its consumers first, or they may create it again. Its retry and dead-letter "
+            "topics\n"
+            "stay until you delete them. On a terminal, it asks first if messages are unread.\n",
         .flags = delete_flags,
         .defaults = &defaults,
         .options_size = sizeof defaults,

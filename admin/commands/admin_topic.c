@@ -378,6 +378,7 @@ const struct cli_command topic_commands[] = {
         .summary = "Delete a topic with all its messages",
         .notes =
             "Delayed messages are deleted too, and PENDING half messages can no longer commit.\n"
+            "On a terminal, it asks before it deletes messages.\n"
             "`raftmq topic withdraw` takes a topic off a broker group without losing messages.\n",
         .flags = topic_delete_flags,
         .options_size = sizeof(struct topic_delete_options),

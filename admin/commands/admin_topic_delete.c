@@ -7,6 +7,7 @@
 #include "admin/cluster/topic_places.h"
 #include "admin/commands/admin_topic_list.h"
 #include "admin/format/output.h"
+#include "admin/format/prompt.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/idempotent.h"
@@ -15,6 +16,8 @@
 const struct cli_flag topic_delete_flags[] = {
     {'b', "broker", CLI_TEXT, "BROKER", "only in this broker group",
      offsetof(struct topic_delete_options, broker), 0, 0},
+    {'y', "yes", CLI_SWITCH, NULL, "do not ask for confirmation",
+     offsetof(struct topic_delete_options, yes), 0, 0},
     {0},
 };
 
@@ -29,6 +32,7 @@ struct deletion {
     struct command request;
     struct fan_out fan;
     bool routed;
+    bool asks;    /* Before it deletes messages. */
     json_t *plan; /* A row by the name of each broker group that has the topic. */
     json_t *rows; /* Those that were carried out. */
     struct spread spread;
@@ -197,11 +201,41 @@ static void delete_again_where_it_was_not(struct deletion *deletion)
     }
 }
 
+static enum cli_exit confirm(const struct deletion *deletion)
+{
+    const struct fan_out *fan = &deletion->fan;
+    json_int_t messages = 0;
+    json_int_t hidden = 0;
+    bool uncounted = fan->code != CLI_OK;
+    const char *name;
+    const json_t *row;
+    json_object_foreach(deletion->plan, name, row)
+    {
+        messages += json_member_number(row, "messages");
+        hidden += json_member_number(row, "delayed") + json_member_number(row, "halfMessages");
+        uncounted |= !json_is_integer(json_object_get(row, "messages"));
+    }
+    for (size_t i = 0; i < fan->count; i++) {
+        uncounted |= broker_is_down(fan->groups[i]);
+    }
+    if (messages + hidden == 0 && !uncounted) {
+        return CLI_OK;
+    }
+    output_line(deletion->cli->err,
+                "This deletes topic %s and its messages: %lld stored, %lld delayed or undecided%s.",
+                deletion->topic, messages, hidden,
+                uncounted ? ", and any that could not be counted" : "");
+    return prompt_go_on(deletion->cli);
+}
+
 static enum cli_exit carry_out(struct deletion *deletion)
 {
     struct fan_out *fan = &deletion->fan;
     if (!may_exist(deletion)) {
         return tell_no_topic(deletion->cli, deletion->topic);
+    }
+    if (deletion->asks && confirm(deletion) != CLI_OK) {
+        return CLI_FAILED;
     }
     fan_again(fan);
     fan->persists = true;
@@ -219,15 +253,17 @@ static enum cli_exit carry_out(struct deletion *deletion)
                                                  : "the deletion is pending");
 }
 
-enum cli_exit run_topic_delete(struct cli *cli, const void *options, char **arguments)
+enum cli_exit run_topic_delete(struct cli *cli, const void *opaque, char **arguments)
 {
+    const struct topic_delete_options *options = opaque;
     struct deletion deletion = {
         .cli = cli, .topic = arguments[0], .plan = json_object(), .rows = json_array()};
     struct fan_out *fan = &deletion.fan;
+    deletion.asks = !options->yes && !cli->dry_run && prompt_is_possible(cli);
     spread_init(&deletion.spread);
     command_init_request(&deletion.request, REQUEST_DELETE_TOPIC_IN_BROKER, 1);
     command_add(&deletion.request, "topic", slice_text(deletion.topic));
-    fan_open(cli, fan, ((const struct topic_delete_options *)options)->broker);
+    fan_open(cli, fan, options->broker);
     if (fan->code == CLI_OK) {
         fan->code = route_read(cli, deletion.topic, &fan->route, &deletion.routed);
     }

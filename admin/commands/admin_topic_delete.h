@@ -6,6 +6,7 @@
 
 struct topic_delete_options {
     const char *broker;
+    bool yes;
 };
 
 extern const struct cli_flag topic_delete_flags[];

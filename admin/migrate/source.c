@@ -1,13 +1,12 @@
 #include "admin/migrate/source.h"
 
 #include "admin/format/output.h"
+#include "admin/format/prompt.h"
 #include "admin/profile.h"
 #include "client/include/raftmq.h"
 #include "common/remoting/credentials_file.h"
 
 #include <stdlib.h>
-#include <strings.h>
-#include <unistd.h>
 
 /* NULL if it is unset or empty. */
 static const char *variable(const char *name)
@@ -65,17 +64,10 @@ enum cli_exit source_confirm(struct cli *cli, bool yes, const char *what)
 
 enum cli_exit migration_confirm(struct cli *cli, bool yes)
 {
-    char answer[16] = "";
     if (yes) {
         return CLI_OK;
     }
-    // A question that nobody sees would hang a script.
-    if (!isatty(STDIN_FILENO) || !isatty(fileno(cli->err))) {
-        return cli_fail(cli, CLI_FAILED, "nothing was changed; --yes confirms it");
-    }
-    fprintf(cli->err, "Go on? [y/N] ");
-    fflush(cli->err);
-    bool agreed = fgets(answer, sizeof answer, stdin) != NULL &&
-                  (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0);
-    return agreed ? CLI_OK : cli_fail(cli, CLI_FAILED, "nothing was changed");
+    return prompt_is_possible(cli)
+               ? prompt_go_on(cli)
+               : cli_fail(cli, CLI_FAILED, "nothing was changed; --yes confirms it");
 }

@@ -1,0 +1,25 @@
+#include "admin/format/prompt.h"
+
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+bool prompt_is_possible(const struct cli *cli)
+{
+    if (cli->on_behalf != NULL || cli->results != NULL || cli->err == NULL ||
+        !isatty(STDIN_FILENO) || !isatty(fileno(cli->err))) {
+        return false;
+    }
+    pid_t foreground = tcgetpgrp(STDIN_FILENO); // Reading would stop a background job.
+    return foreground <= 0 || foreground == getpgrp();
+}
+
+enum cli_exit prompt_go_on(struct cli *cli)
+{
+    char answer[16] = "";
+    fprintf(cli->err, "Go on? [y/N] ");
+    fflush(cli->err);
+    bool agreed = fgets(answer, sizeof answer, stdin) != NULL &&
+                  (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0);
+    return agreed ? CLI_OK : cli_fail(cli, CLI_FAILED, "nothing was changed");
+}
