@@ -67,15 +67,23 @@ enum cli_exit topic_place_read(struct cli *cli, const char *topic, struct topic_
     return code;
 }
 
-enum cli_exit topic_places_open(struct cli *cli, const char *topic, const char *broker,
-                                struct topic_places *places)
+enum cli_exit topic_name_check(struct cli *cli, const char *topic)
 {
-    *places = (struct topic_places){.topic = topic, .only = broker};
     if (!topic_name_valid(slice_text(topic))) {
         return cli_fail(
             cli, CLI_USAGE,
             "\"%s\" is no valid topic name: it has 1 to %d characters of A-Z a-z 0-9 _ - %% |",
             topic, TOPIC_NAME_MAX);
+    }
+    return CLI_OK;
+}
+
+enum cli_exit topic_places_open(struct cli *cli, const char *topic, const char *broker,
+                                struct topic_places *places)
+{
+    *places = (struct topic_places){.topic = topic, .only = broker};
+    if (topic_name_check(cli, topic) != CLI_OK) {
+        return CLI_USAGE;
     }
     enum cli_exit code = brokers_find(cli, &places->brokers);
     if (code != CLI_OK) {

@@ -96,4 +96,7 @@ enum cli_exit topic_copy(struct cli *cli, const struct topic_places *places,
 /* Delete the topic in one broker group and take that group out of its route. */
 enum cli_exit topic_delete_at(struct cli *cli, const struct topic_place *place);
 
+/* Reports a name that no topic can have. */
+enum cli_exit topic_name_check(struct cli *cli, const char *topic);
+
 #endif

@@ -15,6 +15,7 @@
 #include "common/remoting/reserve_time.h"
 
 #include <string.h>
+#include <strings.h>
 
 enum { NOT_GIVEN = -1, QUEUES_DEFAULT = 8 };
 
@@ -22,6 +23,7 @@ struct create_options {
     const char *broker;
     const char *attributes;
     const char *retention;
+    const char *type;
     int64_t queues; /* As perm, NOT_GIVEN: as it is. */
     int64_t perm;
     bool order;
@@ -35,6 +37,8 @@ static const struct cli_flag create_flags[] = {
      offsetof(struct create_options, broker), 0, 0},
     {'q', "queues", CLI_NUMBER, "COUNT", "queues per broker group (new topics: 8)",
      offsetof(struct create_options, queues), 1, QUEUES_PER_TOPIC_MAX},
+    {'T', "type", CLI_TEXT, "TYPE", "normal, fifo, delay, transaction, priority, lite or mixed",
+     offsetof(struct create_options, type), 0, 0},
     {'p', "perm", CLI_NUMBER, "BITS", "4 read, 2 write, 6 both (new topics: 6)",
      offsetof(struct create_options, perm), 0, 7},
     {'O', "order", CLI_SWITCH, NULL, "mark the topic as ordered",
@@ -255,9 +259,29 @@ static enum cli_exit create_in(struct cli *cli, struct topic_places *places,
     return worst;
 }
 
-/* Appends --attributes, and --retention as one more change. */
-static enum cli_exit put_changes(struct cli *cli, const struct create_options *options,
-                                 struct buf *changes)
+/* Appends --type to the changes of attributes. */
+static enum cli_exit put_type(struct cli *cli, const char *type, struct buf *changes)
+{
+    static const char *const types[] = {"NORMAL",   "FIFO", "DELAY", "TRANSACTION",
+                                        "PRIORITY", "LITE", "MIXED"};
+    if (strstr(buf_text(changes), "message.type") != NULL) {
+        return cli_fail(cli, CLI_USAGE, "give either --type or the attribute message.type");
+    }
+    for (size_t i = 0; i < OUTPUT_COUNT(types); i++) {
+        if (strcasecmp(type, types[i]) == 0) {
+            buf_printf(changes, "%s+message.type=%s", changes->size == 0 ? "" : ",", types[i]);
+            return CLI_OK;
+        }
+    }
+    return cli_fail(cli, CLI_USAGE,
+                    "--type: expected normal, fifo, delay, transaction, priority, lite or mixed, "
+                    "not \"%s\"",
+                    type);
+}
+
+/* Appends --retention to the changes of attributes. */
+static enum cli_exit put_retention(struct cli *cli, const struct create_options *options,
+                                   struct buf *changes)
 {
     const char *given = options->attributes == NULL ? "" : options->attributes;
     bool unlimited = strcmp(options->retention, "unlimited") == 0;
@@ -277,7 +301,7 @@ static enum cli_exit put_changes(struct cli *cli, const struct create_options *o
         return cli_fail(cli, CLI_USAGE, "give either --retention or the attribute reserve.time");
     }
     reserve_time_format(unlimited ? RESERVE_UNLIMITED : (uint64_t)ms, value);
-    buf_printf(changes, "%s%s%s%s", given, given[0] == 0 ? "" : ",",
+    buf_printf(changes, "%s%s%s", changes->size == 0 ? "" : ",",
                removes ? "-" TOPIC_RESERVE_TIME : "+" TOPIC_RESERVE_TIME "=", removes ? "" : value);
     return CLI_OK;
 }
@@ -295,38 +319,72 @@ static void tell_retention(struct cli *cli, const char *topic, uint64_t retentio
     json_decref(age);
 }
 
-static enum cli_exit create(struct cli *cli, const struct create_options *options, char **arguments)
+/* Appends its rows to `all`. */
+static enum cli_exit create(struct cli *cli, const struct create_options *options,
+                            const char *topic, json_t *all)
 {
-    if (options->order && options->no_order) {
-        return cli_fail(cli, CLI_USAGE, "only one of --order and --no-order can be");
-    }
     struct topic_places places;
-    enum cli_exit code = topic_places_open(cli, arguments[0], options->broker, &places);
+    enum cli_exit code = topic_places_open(cli, topic, options->broker, &places);
     json_t *rows = json_array();
     places.creates = true;
     code = code == CLI_OK ? create_in(cli, &places, options, rows) : code;
-    bool expires = false;
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        expires |= json_object_get(json_array_get(rows, i), "expiring") != NULL;
-    }
     uint64_t retention_ms;
     if (json_array_size(rows) > 0 && (!cli->json || cli->on_behalf != NULL) &&
         retention_of_changes(options->attributes, (struct slice){0}, &retention_ms) &&
         retention_ms != RESERVE_DEFAULT && retention_ms != RESERVE_UNLIMITED) {
-        tell_retention(cli, arguments[0], retention_ms, rows);
+        tell_retention(cli, topic, retention_ms, rows);
     }
-    output_changes(cli, rows, created_columns, OUTPUT_COUNT(created_columns) - !expires);
+    json_array_extend(all, rows);
+    json_decref(rows);
     topic_places_close(&places);
     return code;
+}
+
+static bool is_repeated(char **names, size_t at)
+{
+    size_t first = 0;
+    while (strcmp(names[first], names[at]) != 0) {
+        first++;
+    }
+    return first < at;
+}
+
+/* A topic that fails does not keep the others from being created. */
+static enum cli_exit create_all(struct cli *cli, const struct create_options *options, char **names)
+{
+    enum cli_exit worst = CLI_OK;
+    json_t *rows = json_array();
+    for (size_t i = 0; names[i] != NULL; i++) {
+        enum cli_exit code = is_repeated(names, i) ? CLI_OK : create(cli, options, names[i], rows);
+        if (code != CLI_OK && names[1] != NULL) {
+            cli_fail(cli, CLI_OK, "the command failed for topic %s", names[i]);
+        }
+        worst = code != CLI_OK && worst != CLI_FAILED ? code : worst;
+    }
+    bool expires = false;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        expires |= json_object_get(json_array_get(rows, i), "expiring") != NULL;
+    }
+    output_changes(cli, rows, created_columns, OUTPUT_COUNT(created_columns) - !expires);
+    return worst;
 }
 
 static enum cli_exit run_create(struct cli *cli, const void *opaque, char **arguments)
 {
     struct create_options options = *(const struct create_options *)opaque;
     struct buf changes = {0};
-    enum cli_exit code = options.retention == NULL ? CLI_OK : put_changes(cli, &options, &changes);
+    buf_put_slice(&changes, slice_text(options.attributes));
+    enum cli_exit code =
+        options.retention == NULL ? CLI_OK : put_retention(cli, &options, &changes);
+    code = code == CLI_OK && options.type != NULL ? put_type(cli, options.type, &changes) : code;
     options.attributes = changes.size > 0 ? buf_text(&changes) : options.attributes;
-    code = code == CLI_OK ? create(cli, &options, arguments) : code;
+    if (code == CLI_OK && options.order && options.no_order) {
+        code = cli_fail(cli, CLI_USAGE, "only one of --order and --no-order can be");
+    }
+    for (char **name = arguments; code == CLI_OK && *name != NULL; name++) {
+        code = topic_name_check(cli, *name);
+    }
+    code = code == CLI_OK ? create_all(cli, &options, arguments) : code;
     buf_close(&changes);
     return code;
 }
@@ -335,8 +393,8 @@ const struct cli_command topic_commands[] = {
     {
         .noun = "topic",
         .verb = "create",
-        .arguments = "TOPIC",
-        .summary = "Create or update a topic",
+        .arguments = "TOPIC...",
+        .summary = "Create or update topics",
         .notes =
             "A new topic is created on every broker group. An existing topic stays where it is,\n"
             "and only the given options change. --broker puts it on a further broker group, with\n"
@@ -346,7 +404,7 @@ const struct cli_command topic_commands[] = {
         .defaults = &create_defaults,
         .options_size = sizeof create_defaults,
         .arguments_min = 1,
-        .arguments_max = 1,
+        .arguments_max = TOPICS_MAX,
         .run = run_create,
         .preview = run_create,
     },
