@@ -2,13 +2,13 @@
 #include "admin/cluster/client_drain.h"
 #include "admin/cluster/fan_out.h"
 #include "admin/cluster/member_change.h"
+#include "admin/cluster/node_names.h"
 #include "admin/cluster/operations.h"
 #include "admin/cluster/record_nodes.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/findings/of_record.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
-#include "common/base/decimal.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -78,15 +78,6 @@ static const struct column node_columns[] = {
 static uint64_t deadline(const struct node_options *options)
 {
     return clock_monotonic_ms(clock_system()) + (uint64_t)options->wait_s * 1000;
-}
-
-static enum cli_exit parse_id(struct cli *cli, const char *text, int64_t *id)
-{
-    if (!decimal_parse(slice_text(text), id) || *id <= 0) {
-        return cli_fail(cli, CLI_USAGE, "a node is named by its nodeId, a positive number: %s",
-                        text);
-    }
-    return CLI_OK;
 }
 
 /* Do something for every chosen group in turn; the first failure ends it, but a group that is
@@ -352,7 +343,7 @@ static enum cli_exit run_add(struct cli *cli, const void *opaque, char **argumen
     static const enum member_step steps[] = {STEP_ADD, STEP_PROMOTE};
     const struct node_options *options = opaque;
     int64_t ids[2];
-    enum cli_exit code = parse_id(cli, arguments[0], &ids[0]);
+    enum cli_exit code = node_id_of(cli, arguments[0], &ids[0]);
     ids[1] = ids[0];
     return code != CLI_OK ? code : run_change(cli, options, steps, ids, options->standby ? 1 : 2);
 }
@@ -361,7 +352,7 @@ static enum cli_exit run_promote(struct cli *cli, const void *opaque, char **arg
 {
     static const enum member_step steps[] = {STEP_PROMOTE};
     int64_t id = 0;
-    enum cli_exit code = parse_id(cli, arguments[0], &id);
+    enum cli_exit code = node_id_of(cli, arguments[0], &id);
     return code != CLI_OK ? code : run_change(cli, opaque, steps, &id, 1);
 }
 
@@ -369,7 +360,7 @@ static enum cli_exit run_remove(struct cli *cli, const void *opaque, char **argu
 {
     static const enum member_step steps[] = {STEP_REMOVE};
     int64_t id = 0;
-    enum cli_exit code = parse_id(cli, arguments[0], &id);
+    enum cli_exit code = node_id_of(cli, arguments[0], &id);
     return code != CLI_OK ? code : run_change(cli, opaque, steps, &id, 1);
 }
 
@@ -377,9 +368,9 @@ static enum cli_exit run_replace(struct cli *cli, const void *opaque, char **arg
 {
     static const enum member_step steps[] = {STEP_ADD, STEP_PROMOTE, STEP_REMOVE};
     int64_t ids[3];
-    enum cli_exit code = parse_id(cli, arguments[0], &ids[2]);
+    enum cli_exit code = node_id_of(cli, arguments[0], &ids[2]);
     if (code == CLI_OK) {
-        code = parse_id(cli, arguments[1], &ids[0]);
+        code = node_id_of(cli, arguments[1], &ids[0]);
     }
     ids[1] = ids[0];
     if (code == CLI_OK && ids[0] == ids[2]) {
@@ -509,7 +500,7 @@ static enum cli_exit run_drain(struct cli *cli, const void *opaque, char **argum
 {
     const struct node_options *options = opaque;
     struct drain drain = {.on = !options->off};
-    enum cli_exit code = parse_id(cli, arguments[0], &drain.id);
+    enum cli_exit code = node_id_of(cli, arguments[0], &drain.id);
     if (code == CLI_OK && drain.on && !options->force) {
         code = for_groups(cli, options, check_group, &drain);
     }
@@ -550,7 +541,7 @@ const struct cli_command node_commands[] = {
     {
         .noun = "node",
         .verb = "add",
-        .arguments = "ID",
+        .arguments = "ID|HOST",
         .summary = "Add a running node to the broker groups; it syncs, then becomes a voter",
         .flags = add_flags,
         .defaults = &defaults,
@@ -562,7 +553,7 @@ const struct cli_command node_commands[] = {
     {
         .noun = "node",
         .verb = "promote",
-        .arguments = "ID",
+        .arguments = "ID|HOST",
         .summary = "Make a standby node a voter",
         .flags = change_flags,
         .defaults = &defaults,
@@ -574,7 +565,7 @@ const struct cli_command node_commands[] = {
     {
         .noun = "node",
         .verb = "remove",
-        .arguments = "ID",
+        .arguments = "ID|HOST",
         .summary = "Remove a node from the broker groups, transferring leadership first",
         .flags = change_flags,
         .defaults = &defaults,
@@ -589,6 +580,7 @@ const struct cli_command node_commands[] = {
         .verb = "replace",
         .arguments = "OLD NEW",
         .summary = "Replace a node with a running one, one broker group at a time",
+        .notes = "OLD and NEW are ids, or hosts that the cluster already knows.\n",
         .flags = change_flags,
         .defaults = &defaults,
         .options_size = sizeof(struct node_options),
@@ -600,7 +592,7 @@ const struct cli_command node_commands[] = {
     {
         .noun = "node",
         .verb = "drain",
-        .arguments = "ID",
+        .arguments = "ID|HOST",
         .summary = "Move all leadership off a node until it restarts",
         .flags = drain_flags,
         .defaults = &defaults,

@@ -1,4 +1,5 @@
 /* raftmq operation, and the commands that start one for a node or the whole cluster. */
+#include "admin/cluster/node_names.h"
 #include "admin/cluster/operations.h"
 #include "admin/format/output.h"
 #include "common/base/decimal.h"
@@ -80,7 +81,12 @@ static enum cli_exit run_cancel(struct cli *cli, const void *options, char **arg
 
 static enum cli_exit run_decommission(struct cli *cli, const void *options, char **arguments)
 {
-    return change_by_id(cli, options, "decommission", "node", arguments[0], NODE_ID_MAX);
+    char number[DECIMAL_SIZE_MAX + 1] = "";
+    int64_t id = 0;
+    enum cli_exit code = node_id_of(cli, arguments[0], &id);
+    snprintf(number, sizeof number, "%lld", (long long)id);
+    return code != CLI_OK ? code
+                          : change_by_id(cli, options, "decommission", "node", number, NODE_ID_MAX);
 }
 
 static enum cli_exit run_rebalance(struct cli *cli, const void *options, char **arguments)
@@ -147,7 +153,7 @@ const struct cli_command decommission_commands[] = {
     {
         .noun = "node",
         .verb = "decommission",
-        .arguments = "ID",
+        .arguments = "ID|HOST",
         .summary = "Move a node's replicas to other nodes and remove it from the cluster",
         .notes = "The node may be dead. If it runs, stop it only when the operation is done.\n",
         .flags = decommission_flags,
