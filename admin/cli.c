@@ -78,6 +78,8 @@ static const struct cli_command *const nouns[] = {
     producer_commands,
     leader_commands,
     txn_commands,
+    txn_send_commands,
+    message_send_commands,
     message_commands,
     message_trace_commands,
     message_tail_commands,

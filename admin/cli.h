@@ -166,6 +166,8 @@ extern const struct cli_command producer_commands[];
 extern const struct cli_command leader_commands[];
 extern const struct cli_command node_commands[];
 extern const struct cli_command txn_commands[];
+extern const struct cli_command txn_send_commands[];
+extern const struct cli_command message_send_commands[];
 extern const struct cli_command message_commands[];
 extern const struct cli_command dlq_commands[];
 extern const struct cli_command offset_commands[];

@@ -50,7 +50,7 @@ static const struct endpoint endpoints[] = {
      .flags = {"since", "time", "until", "tag", "sql", "body", "unique", "cursor", "time-limit"}},
     {message_trace_commands, "trace", ENDPOINT_MESSAGES, .arguments = {"topic", "key"},
      .flags = {"cursor", "time-limit"}},
-    {message_commands, "send", ENDPOINT_ACTION, .arguments = {"topic", "body"},
+    {message_send_commands, "send", ENDPOINT_ACTION, .arguments = {"topic", "body"},
      .flags = {"tag", "keys", "property", "broker", "queue"}, .needs_all = true},
     {message_delayed_commands, "delayed", ENDPOINT_METADATA, .arguments = {"topic"},
      .flags = {"time", "broker", "max"}},

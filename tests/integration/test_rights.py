@@ -60,6 +60,7 @@ CALLS = {
     "migrate start": "--source {source}", "migrate status": "", "migrate set": "--rate 1",
     "migrate cutover": "--yes", "migrate abort": "--yes", "migrate promote": "--yes",
     "migrate finish": "--yes", "migrate unfence": "--source {source} --yes",
+    "txn send": "T body",
     "txn show": "{half}", "user list": "", "acl list": "", "message send": "T body",
     "message recall": "T none", "message pop": "T Gpop", "message ack": "T Gpop {handle}",
     "message get": "{id}", "message query": "T k", "message trace": "T k",

@@ -40,7 +40,7 @@ WITH_A_GROUP_DOWN = {
     "cluster accept-revert": "",
     **dict.fromkeys(("txn show", "txn commit", "txn rollback", "txn recheck", "txn resend",
                      "txn dismiss"), "broker-b:1"),
-    "message send": "OnlyB text", "message recall": "OnlyB handle",
+    "txn send": "OnlyB text", "message send": "OnlyB text", "message recall": "OnlyB handle",
     "message get": f"{'0' * 32} -b broker-b", "message query": "Orders order-1",
     "message pop": "Quiet Poppers --wait-ms 1", "message ack": "OnlyB Poppers handle",
     "message trace": "Orders order-1", "message tail": "Orders", "message delayed": "Orders",
