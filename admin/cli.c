@@ -522,12 +522,39 @@ static const char *take_word(int *argc, char **argv)
     return word;
 }
 
+/* `raftmq help [NOUN [VERB]]`, where either may be NULL. */
+static enum cli_exit help(struct cli *cli, const char *noun, const char *verb)
+{
+    if (noun == NULL || is_help(noun)) {
+        help_overview(cli->out);
+        return CLI_OK;
+    }
+    verb = verb != NULL && is_help(verb) ? NULL : verb;
+    const struct cli_command *command = command_find_named(noun, verb);
+    if (strcmp(noun, "all") == 0 || strcmp(noun, "--all") == 0) {
+        help_all(cli->out);
+    } else if (strcmp(noun, "mqadmin") == 0 && verb == NULL) {
+        help_mqadmin(cli->out);
+    } else if (command == NULL) {
+        return help_unknown_command(cli, noun, verb);
+    } else if (verb == NULL && command->verb[0] != '\0') {
+        help_noun(cli->out, noun);
+    } else {
+        help_command(cli->out, command);
+    }
+    return CLI_OK;
+}
+
 static enum cli_exit dispatch(struct cli *cli, int argc, char **argv)
 {
     const char *noun = take_word(&argc, argv);
-    if (noun == NULL || is_help(noun)) {
-        help_all(noun == NULL ? cli->err : cli->out);
-        return noun == NULL ? CLI_USAGE : CLI_OK;
+    if (noun == NULL) {
+        help_overview(cli->err);
+        return CLI_USAGE;
+    }
+    if (is_help(noun)) {
+        noun = take_word(&argc, argv);
+        return help(cli, noun, take_word(&argc, argv));
     }
     if (strcmp(noun, "--version") == 0) {
         fprintf(cli->out, "raftmq %s\n", RAFTMQ_VERSION);
@@ -536,9 +563,12 @@ static enum cli_exit dispatch(struct cli *cli, int argc, char **argv)
     struct invocation call = {.command = command_find_named(noun, NULL)};
     if (call.command == NULL || call.command->verb[0] != '\0') {
         const char *verb = take_word(&argc, argv);
-        if (call.command != NULL && (verb == NULL || is_help(verb))) {
-            help_noun(verb == NULL ? cli->err : cli->out, noun);
-            return verb == NULL ? CLI_USAGE : CLI_OK;
+        if (call.command != NULL && verb == NULL) {
+            help_noun(cli->err, noun);
+            return CLI_USAGE;
+        }
+        if (call.command != NULL && is_help(verb)) {
+            return help(cli, noun, take_word(&argc, argv));
         }
         call.command = command_find_named(noun, verb);
         if (call.command == NULL) {

@@ -5,6 +5,34 @@
 
 enum { TYPOS_MAX = 2, SUGGESTIONS_MAX = 3 };
 
+void help_overview(FILE *out)
+{
+    static const char *const tasks[][2] = {
+        {"Try it on this host", "dev"},
+        {"Find out what is wrong", "doctor, cluster status, support-bundle"},
+        {"Send and read messages", "message"},
+        {"Manage topics", "topic"},
+        {"Manage consumers", "group, offset, dlq"},
+        {"Resolve transactions", "txn, producer"},
+        {"Set up and restart", "cluster, node, leader, config, agent"},
+        {"Grow and shrink", "broker-group, operation"},
+        {"Control access", "user, acl, quota"},
+        {"Back up and restore", "backup, restore"},
+        {"Move from RocketMQ", "migrate"},
+        {"Measure", "bench"},
+        {"Set up this program", "profile, version"},
+    };
+    fprintf(out, "usage: raftmq NOUN [VERB] [options] [arguments]\n\n");
+    for (size_t i = 0; i < sizeof tasks / sizeof tasks[0]; i++) {
+        fprintf(out, "  %-26s %s\n", tasks[i][0], tasks[i][1]);
+    }
+    fprintf(out, "\nName the cluster with -n mq1,mq2,mq3, $RAFTMQ_NAMESRV or a profile.\n\n"
+                 "  raftmq help topic          the commands of a noun\n"
+                 "  raftmq help topic create   a command's options and examples\n"
+                 "  raftmq help all            every command, time formats and exit statuses\n"
+                 "  raftmq help mqadmin        the equivalent of each mqadmin command\n");
+}
+
 void help_all(FILE *out)
 {
     fprintf(out, "usage: raftmq COMMAND [options] [arguments]\n\n");
@@ -30,6 +58,7 @@ void help_noun(FILE *out, const char *noun)
             fprintf(out, "  %-14s %s\n", command->verb, command->summary);
         }
     }
+    fprintf(out, "\n`raftmq help %s VERB` shows options and examples.\n", noun);
 }
 
 static void help_flags(FILE *out, const struct cli_flag *flags)
@@ -50,6 +79,7 @@ void help_command(FILE *out, const struct cli_command *command)
     if (command->notes != NULL) {
         fprintf(out, "%s\n", command->notes);
     }
+    help_examples(out, command);
     help_flags(out, command->flags);
     help_flags(out, command->preview == NULL ? NULL : cli_dry_run_flags);
     help_flags(out, command->local ? NULL : cli_common_flags);
@@ -87,26 +117,58 @@ static size_t typos_of_both(const char *noun, const char *verb, const struct cli
     return first == SIZE_MAX || second == SIZE_MAX ? SIZE_MAX : first + second;
 }
 
-/* The words may be exchanged, or the noun left out. */
-static size_t remoteness(const char *noun, const char *verb, const struct cli_command *command)
+/* The words may be exchanged, or the noun left out unless the first word is one (`known`). */
+static size_t remoteness(const char *noun, const char *verb, bool known,
+                         const struct cli_command *command)
 {
     size_t best = typos_of_both(noun, verb, command);
     if (best == SIZE_MAX && verb != NULL && command->verb[0] != '\0') {
         best = typos_of_both(verb, noun, command);
     }
-    return best == SIZE_MAX && strcmp(noun, command->verb) == 0 ? (2 * TYPOS_MAX) + 1 : best;
+    return best == SIZE_MAX && !known && strcmp(noun, command->verb) == 0 ? (2 * TYPOS_MAX) + 1
+                                                                          : best;
+}
+
+static bool is_noun(const char *word)
+{
+    const struct cli_command *command = cli_command_next(NULL);
+    while (command != NULL && strcmp(command->noun, word) != 0) {
+        command = cli_command_next(command);
+    }
+    return command != NULL;
+}
+
+static enum cli_exit tell_equivalent(struct cli *cli, const struct equivalent *equivalent)
+{
+    return equivalent->ours != NULL
+               ? cli_fail(
+                     cli, CLI_USAGE,
+                     "%s is a command of mqadmin; did you mean `raftmq %s`? Its options differ "
+                     "(see raftmq help %s)",
+                     equivalent->theirs, equivalent->ours, equivalent->ours)
+               : cli_fail(cli, CLI_USAGE, "%s is a command of mqadmin. Equivalent: %s",
+                          equivalent->theirs, equivalent->instead);
 }
 
 enum cli_exit help_unknown_command(struct cli *cli, const char *noun, const char *verb)
 {
+    bool known = is_noun(noun);
+    const struct equivalent *equivalent = known ? NULL : mqadmin_equivalent(noun);
+    equivalent = equivalent == NULL && verb != NULL ? mqadmin_equivalent(verb) : equivalent;
+    if (equivalent != NULL) {
+        return tell_equivalent(cli, equivalent);
+    }
+    const char *ours = phrase_equivalent(noun, verb);
+    if (ours != NULL) {
+        return cli_fail(cli, CLI_USAGE, "no such command: %s%s%s; did you mean `raftmq %s`?", noun,
+                        known ? " " : "", known ? verb : "", ours);
+    }
     struct buf hint = {0};
     size_t best = SIZE_MAX;
     size_t count = 0;
     const char *near_noun = NULL;
-    bool known = false;
     for (const struct cli_command *command = NULL; (command = cli_command_next(command)) != NULL;) {
-        size_t found = remoteness(noun, verb, command);
-        known |= strcmp(noun, command->noun) == 0;
+        size_t found = remoteness(noun, verb, known, command);
         near_noun = typos(slice_text(noun), command->noun) != SIZE_MAX ? command->noun : near_noun;
         if (found < best) {
             best = found;

@@ -41,7 +41,9 @@ class Help:
             text = subprocess.check_output([directory / program, *words, option], text=True)
             return re.sub(r" +\n", "\n", text).rstrip()
 
-        self.overview = output("raftmq", "--help")
+        self.tasks = output("raftmq", "help")
+        self.overview = output("raftmq help", "all")
+        self.mqadmin = output("raftmq help", "mqadmin")
         names = re.findall(r"^  ([a-z][a-z -]*?) +[A-Z]", self.overview, re.MULTILINE)
         self.commands = {f"raftmq {name}": output(f"raftmq {name}", "--help") for name in names}
         self.servers = {name: output(name, "--help").split("\n\nSettings:")[0] for name in SERVERS}
@@ -52,8 +54,9 @@ class Help:
         sample = self.commands["raftmq cluster status"]
         common = sample[sample.index(FIRST_COMMON_OPTION):]
         own = {name: text.removesuffix(common).rstrip() for name, text in self.commands.items()}
-        return {"Commands": self.overview, "Options of commands that contact a cluster": common,
-                **own}
+        return {"Tasks": self.tasks, "Commands": self.overview,
+                "Options of commands that contact a cluster": common, **own,
+                "Equivalents of mqadmin commands": self.mqadmin}
 
 
 def cli_page(help_: Help) -> str:
@@ -98,6 +101,8 @@ def bash_completion(help_: Help) -> str:
         for count in range(1, len(words)):
             choices.setdefault(" ".join(words[:count]), set()).add(words[count])
         choices[command] = set(re.findall(r"^ +(?:-., )?(--[a-z-]+)", text, re.MULTILINE))
+    choices["raftmq help"] = {*choices["raftmq"], "all", "mqadmin"}
+    choices["raftmq"].add("help")
     return BASH_COMPLETION % "\n".join(
         f'        ["{key}"]="{" ".join(sorted(values))}"' for key, values in choices.items())
 

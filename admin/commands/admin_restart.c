@@ -290,10 +290,8 @@ const struct cli_command restart_commands[] = {
      .verb = "restart",
      .arguments = "--command COMMAND",
      .summary = "Restart the nodes one at a time, with your own command",
-     .notes =
-         "Each node that hosts a broker group is drained and restarted, and the next follows\n"
-         "when the cluster is healthy again. The first failure stops the command. Example:\n"
-         "raftmq cluster restart -c 'ssh \"$NODE_HOST\" sudo systemctl restart raftmq-broker'\n",
+     .notes = "Each node that hosts a broker group is drained and restarted, and the next follows\n"
+              "when the cluster is healthy again. The first failure stops the command.\n",
      .flags = flags,
      .defaults = &defaults,
      .options_size = sizeof defaults,

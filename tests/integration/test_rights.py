@@ -8,6 +8,7 @@ from pathlib import Path
 from archives import DirectoryArchive
 from backups import config, wait_archived
 from cluster import Cluster, wait_for
+from command_table import all_commands
 from operations import send_half
 from ports import port_run
 from remoting import message_position, send_fields
@@ -157,8 +158,7 @@ class Rights(unittest.TestCase):
         self.cluster = cluster = self.enterContext(SecuredCluster(settings={
             **archive.settings, "archiveIntervalMs": 500, "checkpointIntervalMs": 500,
             "leaderBalanceDelayMs": 0, "electionTimeoutMs": 1500, "recallMessageEnable": "true"}))
-        usage = subprocess.check_output([cluster.cli_program, "--help"], text=True)
-        commands = set(re.findall(r"^  (\S+(?: \S+)?)  ", usage, re.MULTILINE)) - LOCAL
+        commands = set(all_commands()) - LOCAL
         needs = documented()
         self.assertEqual(set(needs), commands, "every command needs a row in the table")
         self.assertEqual(set(CALLS), commands)

@@ -13,8 +13,9 @@ static void every_command_tells_of_its_flags(void **state)
 {
     (void)state;
     const struct cli_command *const nouns[] = {
-        cluster_commands, topic_commands,   group_commands, node_commands,   leader_commands,
-        txn_commands,     message_commands, dlq_commands,   offset_commands, bench_commands};
+        cluster_commands, topic_commands, group_commands,        node_commands,
+        leader_commands,  txn_commands,   message_commands,      dlq_commands,
+        offset_commands,  bench_commands, message_send_commands, txn_send_commands};
     for (size_t i = 0; i < sizeof nouns / sizeof nouns[0]; i++) {
         for (const struct cli_command *command = nouns[i]; command->verb != NULL; command++) {
             char line[64];
@@ -26,7 +27,7 @@ static void every_command_tells_of_its_flags(void **state)
             for (; flag != NULL && flag->name != NULL; flag++) {
                 assert_contains(output, flag->name);
             }
-            assert_int_equal(run("--help"), CLI_OK);
+            assert_int_equal(run("help all"), CLI_OK);
             assert_contains(output, command->summary);
         }
     }
@@ -53,7 +54,20 @@ static void wrong_command_lines_are_told_and_nothing_is_sent(void **state)
         {"-n @ dev", "not an option"},
         {"-n", "usage"},
         {"topic create", "usage: raftmq topic create"},
-        {"topic create a b -n @", "usage: raftmq topic create"},
+        {"topic create a b$ -n @", "\"b$\" is no valid topic name"},
+        {"topic create a --type queue -n @", "--type: expected normal, fifo"},
+        {"topic create a -T fifo -A +message.type=DELAY -n @", "either --type or"},
+        {"txn send T b --open --rollback -n @", "only one of"},
+        {"txn send T b -g a$b -n @", "invalid producer group"},
+        {"node drain 0 -n @", "a positive number, or by its host"},
+        {"cluster health", "cluster health; did you mean `raftmq cluster status`?\n"},
+        {"cluster paint", "cluster paint (see"},
+        {"topic produce a", "did you mean `raftmq message send`?"},
+        {"updateTopic -n @ -t a", "did you mean `raftmq topic create`?"},
+        {"mqadmin CLUSTERLIST", "did you mean `raftmq cluster status`?"},
+        {"help queryMsgByKey", "did you mean `raftmq message query`?"},
+        {"setConsumeMode", "mqadmin's own works with raftmq"},
+        {"help topic paint", "no such command: topic paint"},
         {"topic create a$b -n @", "no valid topic name: it has 1 to 127 characters of"},
         {"topic create a -q 0 -n @", "--queues: expected a number from 1 to 1024"},
         {"topic create a -q many -n @", "not \"many\""},
