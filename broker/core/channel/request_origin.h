@@ -4,8 +4,8 @@
 
 #include "common/remoting/command.h"
 
-/* Whether it produces or consumes, in a group other than those of the CLI, the console, mqadmin and
- * mirrors. The sender chooses its group, so this is no ground for granting anything. */
+/* Whether it is a heartbeat, or produces or consumes in a group other than those of the CLI, the
+ * console and mirrors. The sender chooses its group, so this is no ground for granting anything. */
 bool request_is_of_application(const struct command *request);
 
 #endif
