@@ -297,14 +297,14 @@ static void bad_arguments_are_refused(void **state)
     struct fixture *fixture = *state;
     struct raftmq_client *client;
     struct raftmq_producer *producer;
-    struct raftmq_client_options options = {.nameservers = "nonsense"};
+    struct raftmq_client_options options = {.nameservers = "9876"};
     assert_int_equal(raftmq_client_new(&options, &client, &fixture->error),
                      RAFTMQ_INVALID_ARGUMENT);
     options.nameservers = "";
     assert_int_equal(raftmq_client_new(&options, &client, NULL), RAFTMQ_INVALID_ARGUMENT);
     options.nameservers = "127.0.0.1:99999";
     assert_int_equal(raftmq_client_new(&options, &client, NULL), RAFTMQ_INVALID_ARGUMENT);
-    options.nameservers = "127.0.0.1:1;nonsense";
+    options.nameservers = "127.0.0.1:1;mq2:port";
     assert_int_equal(raftmq_client_new(&options, &client, NULL), RAFTMQ_INVALID_ARGUMENT);
     assert_int_equal(raftmq_producer_new(fixture->client, "a b", NULL, NULL, &producer, NULL),
                      RAFTMQ_INVALID_ARGUMENT);
