@@ -15,6 +15,7 @@
 enum {
     POLL_MS = 50,
     RECORD_WAIT_MS = 5000, /* A new cluster's record forms in this time, and an election ends. */
+    REPORT_LAG_MS = 3000,  /* The record learns a group's level and members this much later. */
     TAKE_OVER_MS = 10000,  /* A node asks for the topology once a second. */
 };
 
@@ -209,9 +210,16 @@ static enum cli_exit record_pin(struct pinning *pinning, struct cli *cli, int64_
     command_add(&request, "action", slice_text(node != 0 ? "pin-leader" : "unpin-leader"));
     command_add(&request, "group", name);
     command_add_i64(&request, "node", node, &scratch);
-    enum cli_exit code = record_call(cli, &pinning->record, &request, RECORD_PATIENCE_MS, &reply);
-    json_t *plan = code == CLI_OK ? json_parse(reply.command.body) : NULL;
-    const char *blocker = json_string_value(json_array_get(json_object_get(plan, "blockers"), 0));
+    uint64_t until_ms = now_ms() + REPORT_LAG_MS;
+    enum cli_exit code;
+    json_t *plan = NULL;
+    const char *blocker;
+    do {
+        json_decref(plan);
+        code = record_call(cli, &pinning->record, &request, RECORD_PATIENCE_MS, &reply);
+        plan = code == CLI_OK ? json_parse(reply.command.body) : NULL;
+        blocker = json_string_value(json_array_get(json_object_get(plan, "blockers"), 0));
+    } while (blocker != NULL && may_wait(until_ms));
     if (code == CLI_OK && plan == NULL) {
         code = cli_nonsense(cli, slice_text("cluster record"));
     } else if (blocker != NULL) {
