@@ -283,6 +283,9 @@
     X(ROUTE_UNREACHABLE, NOT_RAFTMQ, "addresses")                                                  \
     X(ROUTE_UNREACHABLE, STATUS_DENIED, "addresses")                                               \
     X(ROUTE_UNREACHABLE, DISK_FULL, "addresses")                                                   \
+    X(NO_LEADER, NODE_ID_TAKEN, "groups")                                                          \
+    X(NAME_TAKEN, NODE_ID_TAKEN, "groups")                                                         \
+    X(SETTINGS_DIFFER, NODE_ID_TAKEN, NULL)                                                        \
     X(NO_ROUTE, NAME_TAKEN, "groups")                                                              \
     X(COMMITS_WAITING, NODE_DOWN, NULL)                                                            \
     X(COMMITS_WAITING, NO_LEADER, NULL)                                                            \
@@ -311,8 +314,6 @@
     X(RECORD_MISSING, KEY_MISMATCH, NULL)                                                          \
     X(RECORD_MISSING, MEMBERS_DISAGREE, NULL)                                                      \
     X(RECORD_MISSING, NODE_ID_WRONG, NULL)                                                         \
-    X(RECORD_DRIFT, NODE_DOWN, "groups")                                                           \
-    X(RECORD_DRIFT, NO_LEADER, "groups")                                                           \
     X(RECORD_DRIFT, LINK_DOWN, "groups")
 
 #endif

@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 from cluster import Cluster, wait_for
-from findings import is_about_this_machine, of_doctor
+from findings import of_doctor, wait_findings
 from tier import long_only
 from written_cluster import WrittenCluster
 
@@ -144,9 +144,8 @@ class Clones(unittest.TestCase):
         self.assertTrue(any(f"address={cluster.host(3 + CLONE)}" in line
                             for node in (1, 2) for line in cluster.log(node).splitlines()
                             if "rejected a second node with a member's id" in line))
-        [taken] = [row for row in of_doctor(cluster.cli, "--node", cluster.host(3 + CLONE))
-                   if not is_about_this_machine(row)]
-        self.assertEqual(taken["code"], "node-id-taken")
+        wait_findings(lambda: of_doctor(cluster.cli, "--node", cluster.host(3 + CLONE)),
+                      "node-id-taken")
         # The copy does not take the place of a node that merely restarts.
         cluster.stop(3)
         self.send("restart")

@@ -31,12 +31,12 @@ static void a_code_occurs_once_for_each_subject(void **state)
 {
     (void)state;
     json_t *findings = json_array();
-    finding_add(findings, FINDING_NODE_DOWN, "node 3", json_pack("{s:[s]}", "group", "a"));
-    finding_add(findings, FINDING_NODE_DOWN, "node 3", json_pack("{s:[s,s]}", "group", "a", "b"));
-    finding_add(findings, FINDING_NODE_DOWN, "node 2", json_pack("{s:[s]}", "group", "a"));
+    finding_add(findings, FINDING_NODE_DOWN, "node 3", json_pack("{s:[s]}", "groups", "a"));
+    finding_add(findings, FINDING_NODE_DOWN, "node 3", json_pack("{s:[s,s]}", "groups", "a", "b"));
+    finding_add(findings, FINDING_NODE_DOWN, "node 2", json_pack("{s:[s]}", "groups", "a"));
     assert_int_equal(json_array_size(findings), 2);
     const json_t *evidence = json_object_get(json_array_get(findings, 0), "evidence");
-    assert_int_equal(json_array_size(json_object_get(evidence, "group")), 2);
+    assert_int_equal(json_array_size(json_object_get(evidence, "groups")), 2);
     json_decref(findings);
 }
 
@@ -46,9 +46,9 @@ static void a_cause_takes_its_symptoms_and_their_severity(void **state)
     json_t *findings = json_array();
     finding_add(findings, FINDING_TRANSACTIONS_EXPIRED, "transactions", json_object());
     assert_false(findings_have_problem(findings));
-    finding_add(findings, FINDING_NO_LEADER, "a", json_pack("{s:s}", "group", "a"));
-    finding_add(findings, FINDING_NODE_DOWN, "node 3", json_pack("{s:[s]}", "group", "a"));
-    finding_add(findings, FINDING_NO_LEADER, "b", json_pack("{s:s}", "group", "b"));
+    finding_add(findings, FINDING_NO_LEADER, "a", json_pack("{s:s}", "groups", "a"));
+    finding_add(findings, FINDING_NODE_DOWN, "node 3", json_pack("{s:[s]}", "groups", "a"));
+    finding_add(findings, FINDING_NO_LEADER, "b", json_pack("{s:s}", "groups", "b"));
     findings_conclude(findings);
     assert_int_equal(json_array_size(findings), 3);
     const json_t *cause = json_array_get(findings, 0);
