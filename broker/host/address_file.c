@@ -21,13 +21,6 @@ enum status address_file_open(const struct settings *settings, const struct topo
                              ? STATUS_NOT_FOUND
                              : file_read(path_of(settings, path), ADDRESS_BOOK_TEXT_MAX, &text);
     memset(book, 0, sizeof *book);
-    // Once it has joined, such a node may list the others' new addresses.
-    if (stored == NULL && settings->listed_count == 0 && settings->node_count > 1) {
-        log_error(log, "`groups` is empty",
-                  "a node without groups joins an existing cluster, and until then lists only "
-                  "itself in `nodes`");
-        return STATUS_REFUSED;
-    }
     status = status == STATUS_OK ? address_book_decode(buf_slice(&text), book) : status;
     buf_close(&text);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {

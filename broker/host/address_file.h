@@ -8,8 +8,7 @@
 
 /* Reads the book, brings it up to date with `nodes` and writes it back. Without a topology in
  * `stored`, it begins a new one and writes nothing. A failure of the file is only logged.
- * Errors (logged): STATUS_REFUSED  `nodes` lacks a member (address_book_find_unlisted()), or lists
- * others before this node has joined. */
+ * Errors (logged): STATUS_REFUSED  `nodes` lacks a member (address_book_find_unlisted()). */
 WARN_UNUSED enum status address_file_open(const struct settings *settings,
                                           const struct topology *stored, const struct log *log,
                                           struct address_book *book);

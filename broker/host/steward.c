@@ -126,6 +126,13 @@ static void mark_refounded(struct steward *steward, const struct topology *topol
     }
 }
 
+static void follow_record(struct steward *steward, const struct topology *firsthand)
+{
+    if (address_book_follow(&steward->addresses, firsthand)) {
+        address_file_store(steward->settings, &steward->addresses, &steward->log);
+    }
+}
+
 /* Takes the topology. */
 static void adopt(struct steward *steward, struct topology *topology)
 {
@@ -146,6 +153,9 @@ static void adopt(struct steward *steward, struct topology *topology)
            "record=%" PRIu64 " revision=%" PRIu64, topology->id, topology->revision);
     if (stored(steward) == NULL) {
         address_file_store(steward->settings, &steward->addresses, &steward->log);
+    }
+    if (steward->reports.firsthand) {
+        follow_record(steward, topology);
     }
     steward->problem[0] = '\0';
     free(steward->hint);
@@ -218,8 +228,10 @@ static bool offer(struct steward *steward, struct slice text, enum offer_source 
         }
         break;
     case OFFER_STALE:
-        steward->reports.firsthand |=
-            source == OFFER_BY_RECORD && revision == stored(steward)->revision;
+        if (source == OFFER_BY_RECORD && revision == stored(steward)->revision) {
+            steward->reports.firsthand = true;
+            follow_record(steward, topology);
+        }
         break;
     }
     free(topology);

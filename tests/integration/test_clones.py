@@ -3,11 +3,12 @@
 import contextlib
 import re
 import shutil
+import signal
 import subprocess
 import unittest
 from pathlib import Path
 
-from cluster import Cluster, wait_for
+from cluster import wait_for
 from findings import of_doctor, wait_findings
 from tier import long_only
 from written_cluster import WrittenCluster
@@ -158,14 +159,93 @@ class Clones(unittest.TestCase):
             self.assertNotIn("another address", cluster.log(node))
 
 
-class NewNode(unittest.TestCase):
-    def test_one_without_groups_may_not_list_others_before_it_has_joined(self):
-        cluster = Cluster(settings={"groups": ""})
-        self.addCleanup(shutil.rmtree, cluster.directory)
-        done = subprocess.run(cluster.node_arguments(1), capture_output=True, text=True,
-                              timeout=60, check=False)
-        self.assertEqual(done.returncode, 1)
-        self.assertIn("until then lists only itself", done.stderr)
+class JoinedNode(unittest.TestCase):
+    """A cluster that has grown from one founder, so that each `nodes` has one entry."""
+
+    def setUp(self):
+        self.cluster = cluster = self.enterContext(WrittenCluster(founders=1))
+        cluster.wait_well()
+        for node in 2, 3:
+            cluster.join(node)
+        wait_for("the rebalance", lambda: "is done" in cluster.cli(
+            "cluster", "rebalance", "--replicas", 3, "--yes", expect=None), 90)
+        self.wait_at(1, 2, 3)
+
+    def configure(self, node, setting, value):
+        path = self.cluster.files / self.cluster.host(node) / "broker.conf"
+        path.write_text(re.sub(rf"(?m)^{setting} *=.*", f"{setting}={value}", path.read_text()))
+
+    def list_nodes(self, node, places):
+        self.configure(node, "nodes", ";".join(
+            f"{member}@{self.cluster.host(place)}:10911:20911" for member, place in places.items()))
+
+    def wait_at(self, *places):
+        cluster = self.cluster
+        wait_for("the addresses", lambda: [
+            row["address"] for row in cluster.json("node", "list", "--record") or []] == [
+                f"{cluster.host(place)}:10911" for place in places])
+        cluster.wait_well()
+
+    def test_a_copy_of_an_earlier_release_s_disk_is_refused_and_a_move_is_not(self):
+        cluster = self.cluster
+        cluster.stop(3)
+        Path(cluster.directory, "node-3", "raftmq.addresses").unlink()
+        self.list_nodes(3, {3: 3 + CLONE})
+        self.configure(3, "namesrvAddr", f"{cluster.host(1 + CLONE)}:9876")
+        done = subprocess.run(cluster.node_arguments(3), capture_output=True, text=True,
+                              timeout=30, check=False)
+        self.assertIn("add every node to `nodes`", done.stderr)
+        self.configure(3, "namesrvAddr", f"{cluster.host(1)}:9876")
+        cluster.start(3)
+        self.wait_at(1, 2, 3 + CLONE)
+
+    def test_one_that_lists_its_peers_joins_with_an_empty_disk(self):
+        cluster = self.cluster
+        cluster.stop(3)
+        shutil.rmtree(Path(cluster.directory, "node-3"))
+        self.list_nodes(3, {1: 1, 2: 2, 3: 3})
+        cluster.start(3)
+        self.wait_at(1, 2, 3)
+        cluster.stop(1)
+        wait_for("a majority with node 3", lambda: cluster.json("topic", "create", "T"))
+
+    @long_only
+    def test_a_node_returns_to_an_address_that_nodes_once_overruled(self):
+        cluster = self.cluster
+        for node in 2, 3:
+            cluster.stop(node)
+            self.list_nodes(node, {1: 1, 2: 2, 3: 3 + CLONE})
+        for node in 2, 3:
+            cluster.start(node)
+        self.wait_at(1, 2, 3 + CLONE)
+        book = Path(cluster.directory, "node-2", "raftmq.addresses")
+        wait_for("the overruling to end", lambda: f"{cluster.host(3)}:" not in book.read_text())
+        cluster.stop(3)
+        self.list_nodes(3, {3: 3})
+        cluster.start(3)
+        self.wait_at(1, 2, 3)
+
+    @long_only
+    def test_a_member_that_has_moved_is_not_called_another_broker(self):
+        cluster = self.cluster
+        cluster.stop(2)
+        cluster.stop(1)
+        # Its nameserver moves too, to an address that commands ask, and lists no other member.
+        cluster._end("nameserver-1", signal.SIGTERM)
+        path = cluster.files / cluster.host(1) / "namesrv.conf"
+        path.write_text(path.read_text().replace(cluster.host(1), cluster.host(2)))
+        cluster.start_nameserver(1)
+        for node in 1, 2, 3:
+            self.configure(node, "namesrvAddr", f"{cluster.host(2)}:9876")
+        self.list_nodes(1, {1: 1 + CLONE, 2: 2, 3: 3})
+        cluster.start(1)
+        wait_for("the registrations", lambda: len(cluster.json("cluster", "status") or []) == 3)
+        cluster.stop(3)
+        for node in 2, 3:
+            cluster.start(node)
+        self.wait_at(1 + CLONE, 2, 3)
+        for node in 2, 3:
+            self.assertNotIn("another broker has this broker name", cluster.log(node))
 
 
 if __name__ == "__main__":

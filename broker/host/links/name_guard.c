@@ -12,6 +12,8 @@ enum {
     POLL_MS = 1000, /* Also how long a silent nameserver holds up the others. */
     RESPONSE_TIMEOUT_MS = 5000,
     PROBE_TIMEOUT_MS = 2000,
+    /* The holder may be a member that has moved, until that has had time to connect. */
+    MOVED_MEMBER_MS = 3000,
 };
 
 static const struct state_rule rules[] = {
@@ -60,10 +62,8 @@ static void move(struct name_check *check, enum name_state to)
         log_warn(log, "a nameserver lists another address under this broker name",
                  "address=%s; not registering while it does", check->holder);
     } else if (to == NAME_TAKEN) {
-        log_error(log, "another broker has this broker name, not registering",
-                  "address=%s; choose another name, or stop that broker and restart this node, or "
-                  "set takeOverRouteFrom=%s",
-                  check->holder, check->holder);
+        check->error_due_ms =
+            clock_monotonic_ms(check->guard->broker->ports->clock) + MOVED_MEMBER_MS;
     } else if (from != NAME_UNKNOWN) {
         log_info(log, "the broker name is free, registering", "%s", "");
     }
@@ -191,6 +191,19 @@ static void judge(struct name_check *check, const struct broker_data *listed)
     }
 }
 
+static void report_holder(struct name_check *check)
+{
+    const struct broker *broker = check->guard->broker;
+    if (check->state == NAME_TAKEN &&
+        clock_monotonic_ms(broker->ports->clock) >= check->error_due_ms) {
+        check->error_due_ms = UINT64_MAX;
+        log_error(broker->log, "another broker has this broker name, not registering",
+                  "address=%s; choose another name, or stop that broker and restart this node, or "
+                  "set takeOverRouteFrom=%s",
+                  check->holder, check->holder);
+    }
+}
+
 static void take_listing(struct name_check *check, const struct command *response)
 {
     struct body body = {0};
@@ -213,6 +226,7 @@ static void take_listing(struct name_check *check, const struct command *respons
     }
     check->guard->rounds++;
     judge(check, listed);
+    report_holder(check);
     body_close(&body);
 }
 

@@ -31,7 +31,8 @@ struct name_check {
     bool tried;        /* A request has ended. */
     bool beside_ours;  /* The nameserver lists a member of our group too. */
     char holder[HOST_TEXT_SIZE];
-    struct conn *probe; /* To the holder; NULL: none is open. */
+    uint64_t error_due_ms; /* Monotonic: when NAME_TAKEN is logged; UINT64_MAX: it was. */
+    struct conn *probe;    /* To the holder; NULL: none is open. */
 };
 
 struct name_guard {

@@ -15,6 +15,49 @@ static size_t nameservers_kept(const struct address_book *book, const struct nam
     return kept;
 }
 
+static bool is_same_machine(struct host a, struct host b)
+{
+    a.port = b.port;
+    return b.port != 0 && host_equals(a, b);
+}
+
+/* The book has it, or else it runs on a recorded node for which the book has no other. */
+static bool knows_nameserver(const struct address_book *book, const struct topology *stored,
+                             struct host nameserver)
+{
+    bool known = false;
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        known |= is_same_machine(nameserver, stored->nodes[id].client_host) ||
+                 is_same_machine(nameserver, stored->nodes[id].raft_host);
+    }
+    for (size_t i = 0; i < book->nameservers.count; i++) {
+        known &= !is_same_machine(nameserver, book->nameservers.hosts[i]);
+    }
+    return known || nameserver_list_has(&book->nameservers, nameserver);
+}
+
+/* A node that moves takes along at most its own nameserver. A copy has those of the other copies.
+ */
+static bool has_other_nameservers(const struct address_book *book, const struct settings *settings,
+                                  const struct topology *stored)
+{
+    const struct nameserver_list now = settings_nameservers(settings);
+    const struct member_settings *self = &settings->base.members[0];
+    size_t known = 0;
+    if (book->nameservers.count > 0 && nameservers_kept(book, &now) == book->nameservers.count) {
+        return false;
+    }
+    for (size_t i = 0; i < now.count; i++) {
+        if (knows_nameserver(book, stored, now.hosts[i])) {
+            known++;
+        } else if (!is_same_machine(now.hosts[i], self->client_host) &&
+                   !is_same_machine(now.hosts[i], self->raft_host)) {
+            return true;
+        }
+    }
+    return known == 0 && now.count > 0;
+}
+
 unsigned address_book_find_unlisted(const struct address_book *book,
                                     const struct settings *settings, const struct topology *stored)
 {
@@ -36,9 +79,7 @@ unsigned address_book_find_unlisted(const struct address_book *book,
             moved++;
         }
     }
-    const struct nameserver_list now = settings_nameservers(settings);
-    bool has_new_nameservers = book->nameservers.count > 0 && nameservers_kept(book, &now) == 0;
-    return moved > 1 || has_new_nameservers ? unlisted : 0;
+    return moved > 1 || has_other_nameservers(book, settings, stored) ? unlisted : 0;
 }
 
 bool address_book_update(struct address_book *book, const struct settings *settings,
@@ -67,6 +108,19 @@ bool address_book_update(struct address_book *book, const struct settings *setti
             entry->overruled = stored->nodes[id].raft_host;
         }
         changed = true;
+    }
+    return changed;
+}
+
+bool address_book_follow(struct address_book *book, const struct topology *recorded)
+{
+    bool changed = false;
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        struct host *overruled = &book->nodes[id].overruled;
+        if (overruled->port != 0 && !host_equals(recorded->nodes[id].raft_host, *overruled)) {
+            *overruled = (struct host){0};
+            changed = true;
+        }
     }
     return changed;
 }

@@ -23,8 +23,8 @@ struct address_book {
 
 /* Before address_book_update(). If every node in `nodes` has a new address, this host may be a
  * clone, which must not dial the recorded address of a node that `nodes` lacks. Returns such a
- * node, or 0. Where `nodes` lists no other node, only a wholly new namesrvAddr tells a clone from a
- * move. */
+ * node, or 0. Where `nodes` lists no other node, only namesrvAddr tells a clone from a move: a
+ * clone's has nameservers that neither the book nor the topology knows. */
 unsigned address_book_find_unlisted(const struct address_book *book,
                                     const struct settings *settings, const struct topology *stored);
 
@@ -32,6 +32,11 @@ unsigned address_book_find_unlisted(const struct address_book *book,
  * Returns whether the book has changed. */
 bool address_book_update(struct address_book *book, const struct settings *settings,
                          const struct topology *stored);
+
+/* Ends each overruling whose address the record has changed since, so that a node can return to it.
+ * `recorded` must come from the metadata group itself: another node's topology, and so a stored
+ * one, may have passed address_book_apply(). Returns whether the book has changed. */
+bool address_book_follow(struct address_book *book, const struct topology *recorded);
 
 /* Replaces the topology's overruled addresses by the configured ones. Returns those nodes. */
 struct node_set address_book_apply(const struct address_book *book, const struct settings *settings,

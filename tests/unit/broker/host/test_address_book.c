@@ -127,6 +127,44 @@ static void a_clone_must_list_every_member(void **state)
     assert_int_equal(unlisted_with("nodes=1@a:1000:2000", other), 0);
 }
 
+static void a_joined_node_moves_alone_only_with_nameservers_that_it_knows(void **state)
+{
+    (void)state;
+    const char *moved = "nodes=1@x:1000:2000";
+    stored.nodes[1].state = stored.nodes[2].state = NODE_ACTIVE;
+    stored.nodes[3].state = NODE_REMOVED;
+    memset(&book, 0, sizeof book);
+    for (int has_book = 0; has_book <= 1; has_book++) {
+        assert_int_equal(unlisted_with(moved, "namesrvAddr=a:9876;b:9876;c:9876"), 0);
+        assert_int_equal(unlisted_with(moved, "namesrvAddr=x:9876;b:9876;c:9876"), 0);
+        assert_int_equal(unlisted_with(moved, "namesrvAddr=x:9876"), 2);
+        assert_int_equal(unlisted_with(moved, "namesrvAddr=x:9876;y:9876;z:9876"), 2);
+        assert_int_equal(unlisted_with(moved, "namesrvAddr=x:9876;y:9876;c:9876"), 2);
+        assert_int_equal(unlisted_with("nodes=1@a:1000:2000", "namesrvAddr=a:9876;b:9876;c:9876"),
+                         0);
+        address_book_update(&book, &settings, &stored);
+    }
+    assert_int_equal(unlisted_with(moved, "namesrvAddr=b:7000;c:7000"), 2);
+    assert_int_equal(unlisted_with(moved, "namesrvAddr=a:9876;b:9876;c:9876;added:9876"), 0);
+    record(2, "y"); // It has moved earlier, with its nameserver.
+    assert_int_equal(unlisted_with(moved, "namesrvAddr=x:9876;y:9876"), 0);
+}
+
+static void an_address_is_overruled_only_until_the_record_changes_it(void **state)
+{
+    (void)state;
+    start("x", "y", "z");
+    record(2, "y");
+    assert_true(address_book_follow(&book, &stored));
+    assert_false(address_book_follow(&book, &stored));
+    record(2, "b");
+    expect("x", "b", "z");
+    record(3, "z"); // As another copy has passed it on.
+    start("x", "y", "z");
+    record(3, "c");
+    expect("x", "b", "z");
+}
+
 static void a_corrupt_book_is_empty(void **state)
 {
     (void)state;
@@ -146,6 +184,8 @@ int main(void)
         TEST(nodes_that_moved_are_followed_although_nodes_is_outdated),
         TEST(without_a_book_only_a_node_with_a_new_address_overrules),
         TEST(a_clone_must_list_every_member),
+        TEST(a_joined_node_moves_alone_only_with_nameservers_that_it_knows),
+        TEST(an_address_is_overruled_only_until_the_record_changes_it),
         TEST(a_corrupt_book_is_empty),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
