@@ -42,6 +42,32 @@ static uint32_t grown_by(const struct topology *topology, const struct topology_
     return 0;
 }
 
+struct node_set plan_welcome_nodes(const struct planning *planning,
+                                   const struct topology_group *group, struct node_set nodes)
+{
+    // A move, unlike a removal, also makes the node delete its data.
+    for (size_t i = 0; i < planning->topology->departure_count; i++) {
+        const struct topology_departure *departure = &planning->topology->departures[i];
+        if (departure->group == group->number && !node_set_has(&group->left, departure->node)) {
+            node_set_put(&nodes, departure->node, false);
+        }
+    }
+    return nodes;
+}
+
+unsigned plan_choose(struct planning *planning, const struct topology_group *group,
+                     const struct node_set *candidates, const struct node_set *replicas)
+{
+    const struct node_set welcome = plan_welcome_nodes(planning, group, *candidates);
+    unsigned to = placement_choose(planning->projected, &welcome, replicas);
+    if (to == 0 && (to = placement_choose(planning->projected, candidates, replicas)) != 0) {
+        plan_note(planning, NOTE_STEP,
+                  "Node %u was removed from %s, but no other node can take the replica.", to,
+                  group->name.text);
+    }
+    return to;
+}
+
 bool plan_move(struct planning *planning, struct topology_group *group, unsigned from, unsigned to)
 {
     struct topology *topology = planning->topology;
@@ -233,7 +259,7 @@ static void evacuate(struct planning *planning, bool may_weaken)
         }
         struct node_set rest = placement_after(group->replicas, node, 0);
         struct node_set candidates = placement_after(planning->sightings->up, node, 0);
-        unsigned to = placement_choose(projected, &candidates, &rest);
+        unsigned to = plan_choose(planning, group, &candidates, &rest);
         bool weakens = to == 0 || !placement_keeps_racks(projected, &group->replicas, node, to);
         bool possible =
             to != 0 ? node_set_count(&group->replicas) < MEMBERS_MAX : node_set_count(&rest) > 0;

@@ -19,6 +19,14 @@ void plan_note(struct planning *planning, enum note_kind kind, const char *forma
  * tolerance. False if there is no room for it. */
 bool plan_move(struct planning *planning, struct topology_group *group, unsigned from, unsigned to);
 
+/* Those of `nodes` that no `node remove` or unsafe recovery has taken out of the group. */
+struct node_set plan_welcome_nodes(const struct planning *planning,
+                                   const struct topology_group *group, struct node_set nodes);
+/* As placement_choose(), for a replica that the group needs. A node that was taken out of it is the
+ * last choice, which the plan notes. */
+unsigned plan_choose(struct planning *planning, const struct topology_group *group,
+                     const struct node_set *candidates, const struct node_set *replicas);
+
 /* planner_rebalance.c: appends moves. True if it changed a group's intended count. */
 bool plan_rebalance(struct planning *planning);
 

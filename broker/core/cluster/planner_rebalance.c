@@ -39,8 +39,7 @@ static bool set_count(struct planning *planning, struct topology_group *group, u
         room = plan_move(planning, group, most_expendable(planning, group), 0);
     }
     while (room && node_set_count(&group->replicas) < wanted) {
-        unsigned to =
-            placement_choose(planning->projected, &planning->sightings->up, &group->replicas);
+        unsigned to = plan_choose(planning, group, &planning->sightings->up, &group->replicas);
         if (to == 0) {
             plan_note(planning, NOTE_BLOCKER, "Too few nodes are up to give %s %u replicas.",
                       group->name.text, wanted);
@@ -89,8 +88,7 @@ static bool restore_count(struct planning *planning, struct topology_group *grou
     struct node_set voters = future_voters(planning, group);
     struct intent_gap gap = intent_compare(planning->projected, group, &voters);
     for (; gap.missing > 0; gap.missing--) {
-        unsigned to =
-            placement_choose(planning->projected, &planning->sightings->up, &group->replicas);
+        unsigned to = plan_choose(planning, group, &planning->sightings->up, &group->replicas);
         if (to == 0) {
             snprintf(planning->operation->failure, FAILURE_SIZE,
                      "%s is left with %u of %u replicas, because too few nodes are up",
@@ -107,9 +105,10 @@ static bool restore_count(struct planning *planning, struct topology_group *grou
 static bool spread_over_racks(struct planning *planning, struct topology_group *group)
 {
     const struct topology *projected = planning->projected;
+    const struct node_set welcome = plan_welcome_nodes(planning, group, planning->sightings->up);
     for (;;) {
         unsigned from = most_expendable(planning, group);
-        unsigned to = placement_choose(projected, &planning->sightings->up, &group->replicas);
+        unsigned to = placement_choose(projected, &welcome, &group->replicas);
         struct node_set after = placement_after(group->replicas, from, to);
         if (to == 0 ||
             placement_racks(projected, &after) <= placement_racks(projected, &group->replicas)) {
@@ -132,9 +131,10 @@ struct shift {
 static void consider(const struct planning *planning, struct topology_group *group,
                      const unsigned *load, struct shift *best)
 {
+    const struct node_set welcome = plan_welcome_nodes(planning, group, planning->sightings->up);
     NODE_SET_FOREACH(from, &group->replicas)
     {
-        NODE_SET_FOREACH(to, &planning->sightings->up)
+        NODE_SET_FOREACH(to, &welcome)
         {
             if (load[from] < load[to] + 2 || from == group->pinned) {
                 continue;

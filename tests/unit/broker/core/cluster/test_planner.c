@@ -582,6 +582,40 @@ static void a_pin_does_not_keep_a_replica_that_is_down(void **state)
     assert_int_equal(topology->moves[0].from, 3);
 }
 
+/* As the record adopts a `node remove`. */
+static void remove_by_hand(size_t group, unsigned node)
+{
+    struct driving driving = {.topology = topology};
+    node_set_put(&topology->groups[group].replicas, node, false);
+    driver_depart(&driving, &topology->groups[group], node, NULL);
+}
+
+static void a_node_that_was_removed_from_a_group_is_the_last_choice_for_it(void **state)
+{
+    (void)state;
+    start_nodes(1, 3, 0);
+    add_groups(3);
+    start_nodes(4, 4, 0);
+    for (size_t i = 1; i <= 3; i++) {
+        topology->groups[i].intended = 3;
+        remove_by_hand(i, 1);
+    }
+    // The first rebalance restores the counts, and the second finds an idle node.
+    for (int round = 0; round < 2; round++) {
+        change((struct change){.action = CHANGE_REBALANCE});
+        finish_operations();
+        assert_int_equal(placement_load(topology, 1), 0);
+        assert_int_equal(placement_load(topology, 4), 3);
+    }
+    start_nodes(5, 5, 0);
+    change((struct change){.action = CHANGE_DECOMMISSION, .node = 2});
+    finish_operations();
+    assert_int_equal(placement_load(topology, 1), 0);
+    change((struct change){.action = CHANGE_REBALANCE, .replicas = 4});
+    finish_operations();
+    assert_int_equal(placement_load(topology, 1), 3);
+}
+
 #define PLAN_TEST(test) cmocka_unit_test_setup_teardown(test, open_cluster, close_cluster)
 
 int main(void)
@@ -602,6 +636,7 @@ int main(void)
         PLAN_TEST(plans_wait_one_step_for_the_members_of_a_recovered_group),
         PLAN_TEST(a_topology_with_operations_survives_its_json),
         PLAN_TEST(a_rebalance_restores_what_it_can_and_fails_if_that_is_not_all),
+        PLAN_TEST(a_node_that_was_removed_from_a_group_is_the_last_choice_for_it),
         PLAN_TEST(a_standby_is_no_replica_to_count_on),
         PLAN_TEST(only_commands_that_ask_for_a_count_change_it),
         PLAN_TEST(an_earlier_record_gets_a_count_from_its_traces),
