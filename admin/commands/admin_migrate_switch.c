@@ -238,18 +238,20 @@ static enum cli_exit await_route(struct cli *cli, struct mirror *mirror)
     return CLI_OK;
 }
 
-static void tell_of_paused_retention(struct switching *switching)
+static void tell_of_deletions(struct switching *switching)
 {
     for (size_t i = 0; i < switching->mirrors.count; i++) {
         const struct mirror *mirror = &switching->mirrors.at[i];
         const char *kind = json_member_word(json_object_get(mirror->status, "source"), "kind");
         if (mirror->phase == MIRROR_COPYING && strcmp(kind, "raftmq") == 0 &&
-            !json_is_true(json_object_get(mirror->status, "standby")) &&
-            json_is_true(json_object_get(mirror->status, "retentionPaused"))) {
-            output_line(switching->cli->err,
-                        "%s: retentionPaused is set, so messages that the source has deleted stay "
-                        "here, and consumers may get them",
-                        mirror->name);
+            !json_is_true(json_object_get(mirror->status, "standby"))) {
+            output_line(switching->cli->err, "%s: %s", mirror->name,
+                        json_is_true(json_object_get(mirror->status, "retentionPaused"))
+                            ? "retentionPaused is set, so messages that the source has deleted "
+                              "stay here, and consumers may get them"
+                            : "the cut-over deletes the messages here that the source has purged, "
+                              "expired or deleted; to keep them, first run `raftmq config set "
+                              "retentionPaused=true`");
         }
     }
 }
@@ -261,7 +263,7 @@ static enum cli_exit cut_over(struct switching *switching)
     bool first = true;
     enum cli_exit code = check_none_left_behind(switching, "nothing was changed: ");
     code = code == CLI_OK ? check_routes(switching) : code;
-    tell_of_paused_retention(switching);
+    tell_of_deletions(switching);
     code = code != CLI_OK
                ? code
                : confirm_change(switching, mirror_phase_is_passive,

@@ -180,6 +180,20 @@ static json_t *warnings_of(const struct mirror *mirror)
                                    "messages before they were copied",
                                    (long long)json_member_number(mirror->status, "gapMessages")));
     }
+    if (json_member_number(mirror->status, "droppedMessages") > 0) {
+        json_array_append_new(
+            warnings,
+            json_sprintf("the mirror dropped %lld earlier messages of the overtaken queues",
+                         (long long)json_member_number(mirror->status, "droppedMessages")));
+    }
+    json_int_t messages = json_member_number(report, "deletedMessages");
+    json_int_t entries = json_member_number(report, "deletedLiteEntries");
+    if (messages > 0 || entries > 0) {
+        json_array_append_new(
+            warnings, json_sprintf("the cut-over deleted %lld messages, and up to %lld entries of "
+                                   "lite topics and LMQs, that the source had deleted",
+                                   (long long)messages, (long long)entries));
+    }
     if (json_member_number(report, "withoutTopic") > 0) {
         json_array_append_new(warnings,
                               json_sprintf("%lld waiting messages were not carried, because the "
@@ -212,13 +226,14 @@ static void copy_members(json_t *row, const json_t *from, const char *const *key
 
 json_t *mirror_row(const struct mirror *mirror)
 {
-    static const char *const of_status[] = {"messages",    "bytes",    "rate",
-                                            "gapMessages", "promoted", "standby"};
+    static const char *const of_status[] = {"messages",        "bytes",    "rate",   "gapMessages",
+                                            "droppedMessages", "promoted", "standby"};
     static const char *const of_carried[] = {"halves", "delays", "pops"};
     static const char *const of_copy[] = {"master", "topics",         "queues",   "lagMessages",
                                           "lagMs",  "bytesPerSecond", "silentMs", "stalled"};
-    static const char *const of_report[] = {"step",    "verifiedMessages", "pauseMs",
-                                            "holders", "verifiedIndex",    "route"};
+    static const char *const of_report[] = {"step",           "verifiedMessages", "pauseMs",
+                                            "holders",        "verifiedIndex",    "route",
+                                            "deletedMessages"};
     static const char *const of_standby[] = {"index", "messages", "halves", "delays"};
     const json_t *source = json_object_get(mirror->status, "source");
     const json_t *report = mirror_report(mirror);

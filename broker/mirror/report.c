@@ -189,8 +189,10 @@ void report_step(struct report *report, struct context *context, struct copy *co
     json_member_text(&writer, "route", slice_text(route_verdict_name(cutover->route.verdict)));
     json_member_text(&writer, "routeNote", slice_text(cutover->route.text));
     json_member_int(&writer, "verifiedMessages", (int64_t)cutover->verifier.messages);
+    json_member_int(&writer, "sweeps", (int64_t)copy->copier.sweeps.completed);
     if (!mirror_phase_is_passive(context->phase)) {
-        static const char *const noted[] = {"pauseMs", "withoutTopic", "repeatedHalves"};
+        static const char *const noted[] = {"pauseMs", "withoutTopic", "repeatedHalves",
+                                            "deletedMessages", "deletedLiteEntries"};
         for (size_t i = 0; i < sizeof noted / sizeof noted[0]; i++) {
             json_member_int(&writer, noted[i], json_get_i64(context->notes, noted[i], 0));
         }

@@ -14,10 +14,12 @@
  *   route         At the source's nameservers: unknown, open, blocked or left, and after the switch
  *                 pending or taken (links/route_watch.h). "routeNote" says why, or is empty
  *   verifiedMessages  Read again and compared by this leader, for the cut-over
+ *   sweeps        How often this leader has read the bounds of all the source's queues
  *   failure       Why the engine aborted the last cut-over; absent otherwise
- *   pauseMs       From the fence to the switch; absent before it, like the next two
+ *   pauseMs       From the fence to the switch; absent before it, like the next three
  *   withoutTopic  Waiting messages that were left, because the source has deleted their topic
  *   repeatedHalves  Open half messages that were left, because they repeat a committed message
+ *   deletedMessages, deletedLiteEntries  The source's deletions that the cut-over repeated
  *
  * A standby that follows the log adds "holders", the members with a copy, "verifiedIndex", and
  * "copy": {"index", "messages", "halves", "delays", "lastStoreMs"}, of what a majority holds.

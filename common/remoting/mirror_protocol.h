@@ -95,7 +95,8 @@
  *
  * With ext gapFrom equal to the queue's end, `offset` may be higher: the source's retention has
  * overtaken the copy. Queues are dense, so the queue then begins at `offset`, as the source's
- * does, and drops what it had. Both amounts are counted.
+ * does, and drops what it had. Both amounts are counted. With retentionPaused, the leader rejects
+ * that with STATUS_REFUSED unless the queue is empty.
  *
  * A message for a lite topic or LMQ is dispatched there too. Import the queues of a topic that
  * feeds LMQs in the order of the source's physical offsets, or the LMQs' offsets will differ.

@@ -1,5 +1,6 @@
 """A mirror that polls repeats its raftmq source's deletions only in a planned cut-over."""
 
+import json
 import shutil
 import signal
 import time
@@ -51,7 +52,10 @@ class Deletions(TwoSites):
         self.manual.run("start")
         first.cli("topic", "purge", "Purged", "--all")
         send(first, "Purged", b"later")
-        self.manual.run(f"cutover --yes -b {A}")
+        for options in "--dry-run", "--yes":
+            output = self.manual.run(f"cutover {options} -b {A}")
+            self.assertIn("deletes the messages here that the source has purged", output)
+        self.assertIn("the cut-over deleted 200 messages", output)
         self.assertEqual([served(self.second, topic) for topic in ("Purged", "Aged", "Kept")],
                          [[b"later"], [], [b"unread"] * 100])
         self.assertIn("messages=200 ", "".join(map(self.second.log, self.second.nodes)))
@@ -115,6 +119,11 @@ class Deletions(TwoSites):
         self.manual.run("start")
         self.wait_copied(1)
 
+    def sweeps(self):
+        with self.second.connect(A) as connection:
+            report = json.loads(call(connection, "RAFTMQ_MIRROR_STATUS").body)["report"]
+        return report["sweeps"] if report else 0
+
     def assert_kept(self):
         self.assertEqual([served(self.second, topic) for topic in ("T", "%LMQ%dev")],
                          [[b"only"]] * 2)
@@ -126,6 +135,26 @@ class Deletions(TwoSites):
         output = self.manual.run("cutover --yes")
         self.assert_kept()
         self.assertIn("retentionPaused", output)
+
+    def test_paused_retention_halts_a_queue_that_the_source_s_deletions_overtake(self):
+        self.open_small_sites(retentionPaused="true")
+        first, second = self.first, self.second
+        self.copy_one()
+        self.manual.run("abort --yes")
+        send(first, "T", b"missed", b"missed")
+        first.cli("topic", "purge", "T", "--all")
+        send(first, "T", b"later")
+        self.manual.run("start", (0, 5))
+        row = self.wait_row(A, "the gap", lambda row: row["problems"] or row["gapMessages"])
+        self.assertIn("retentionPaused", str(row["problems"]))
+        self.assertIn("retentionPaused", self.manual.run("cutover --yes", (1,)))
+        self.assert_kept()
+        send(first, "T", b"last")
+        second.cli("config", "set", "retentionPaused=false")
+        self.wait_copied(3)
+        self.assertEqual(self.rows()[A]["droppedMessages"], 1)
+        self.assertIn("dropped 1 earlier", self.manual.run("cutover --yes"))
+        self.assertEqual(served(second, "T"), [b"later", b"last"])
 
     def test_the_lmqs_of_a_topic_that_the_source_lacks_stay(self):
         self.open_small_sites()
@@ -145,7 +174,8 @@ class Deletions(TwoSites):
         self.manual.run("abort --yes")
         self.first.cli("topic", "purge", "T", "--all")
         self.manual.run("start")
-        time.sleep(12)  # Longer than any of the engine's periods.
+        before = max(self.sweeps(), 1)  # The first one may come before the list of topics.
+        wait_for("the mirror to see the purge", lambda: self.sweeps() > before, 60)
         self.first.kill(1)
         self.manual.run("promote --yes --force")
         self.assert_kept()

@@ -150,6 +150,27 @@ static void put_imported(struct slice messages, struct buf *entry)
     }
 }
 
+/* Queues are dense, so an import beyond a gap drops the messages before it. */
+static enum status check_gap(const struct broker *broker, struct request *request,
+                             const struct operation_mirror *import)
+{
+    if ((import->flags & MIRROR_OVER_GAP) == 0 || !live_retention_paused(&broker->live)) {
+        return STATUS_OK;
+    }
+    const struct queue *queue =
+        machine_queue_find(broker->machine, import->name, (int32_t)import->extra);
+    if (queue == NULL || queue->offset_first == queue->offset_next ||
+        (int64_t)import->number <= queue->offset_next) {
+        return STATUS_OK;
+    }
+    return request_fail(request, STATUS_REFUSED,
+                        "the source has deleted the next %" PRId64 " messages, and going on would "
+                        "drop the %" PRId64 " earlier ones here; set retentionPaused=false to "
+                        "allow that",
+                        (int64_t)import->number - queue->offset_next,
+                        queue->offset_next - queue->offset_first);
+}
+
 enum status process_mirror_import(struct broker *broker, struct request *request)
 {
     struct slice messages = request->command->body;
@@ -158,6 +179,7 @@ enum status process_mirror_import(struct broker *broker, struct request *request
     struct buf *entry;
     enum status status = decode_import(broker, request, &import);
     status = status == STATUS_OK ? check_import(request, &import) : status;
+    status = status == STATUS_OK ? check_gap(broker, request, &import) : status;
     if (status == STATUS_OK && messages.size > 0 && retention_halts_copy(broker, why)) {
         return request_fail(request, STATUS_DISK_FULL, "%s", why);
     }

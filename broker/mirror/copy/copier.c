@@ -25,6 +25,8 @@ static void set_health(struct copier *copier, struct copy_queue *queue, enum que
 {
     copier->unsound -= queue->health != QUEUE_SOUND;
     copier->unsound += health != QUEUE_SOUND;
+    copier->halted -= queue->health == QUEUE_HALTED;
+    copier->halted += health == QUEUE_HALTED;
     queue->health = health;
 }
 
@@ -133,6 +135,11 @@ static void rest(struct copier *copier, struct context *context, struct copy_que
     park(&copier->resting, queue);
 }
 
+static bool crosses_gap(const struct copy_queue *queue)
+{
+    return queue->cursor > 0 && queue->batch_offset > queue->cursor;
+}
+
 static void fail(struct copier *copier, struct context *context, struct copy_queue *queue,
                  const char *verb, const struct call *call)
 {
@@ -140,10 +147,13 @@ static void fail(struct copier *copier, struct context *context, struct copy_que
     problem_set(context, PART_COPY, "cannot %s queue %d of %s at offset %" PRId64 ": %s", verb,
                 queue->reader.queue_id, queue->topic->name.text, queue->cursor,
                 call_why(call, why));
-    if (queue->health == QUEUE_SOUND) {
-        set_health(copier, queue, QUEUE_FAILING);
+    // A halted queue repeats its import, so that the problem stays in the status.
+    bool halts = call == &queue->import && call->status == STATUS_REFUSED && crosses_gap(queue) &&
+                 queue->batch.size == 0;
+    if (queue->health != QUEUE_DIVERGED) {
+        set_health(copier, queue, halts ? QUEUE_HALTED : QUEUE_FAILING);
     }
-    restart_at(copier, queue, 0);
+    restart_at(copier, queue, halts ? queue->batch_offset : 0);
     rest(copier, context, queue);
 }
 
@@ -176,8 +186,10 @@ static void import(struct context *context, struct copy_queue *queue)
     draft_text(&draft, "topic", queue->reader.topic);
     draft_number(&draft, "queueId", queue->reader.queue_id);
     draft_number(&draft, "offset", queue->batch_offset);
-    if (queue->cursor > 0 && queue->batch_offset > queue->cursor) {
+    if (crosses_gap(queue)) {
         draft_number(&draft, "gapFrom", queue->cursor);
+    }
+    if (crosses_gap(queue) && queue->health != QUEUE_HALTED) {
         log_warn(context->ports->log, "the source's retention has overtaken the mirror",
                  "group=%s topic=%s queue=%d missed=%" PRId64, context->group->name.text,
                  queue->topic->name.text, queue->reader.queue_id,

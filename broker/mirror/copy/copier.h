@@ -20,6 +20,7 @@ struct queue_sum {
 enum queue_health {
     QUEUE_SOUND,
     QUEUE_FAILING,  /* The last read or import failed. */
+    QUEUE_HALTED,   /* Crossing a gap would drop messages, which retentionPaused forbids. */
     QUEUE_DIVERGED, /* The source's offsets mean other messages now. */
 };
 
@@ -80,6 +81,7 @@ struct copier {
     struct list starved;
     struct list resting;
     size_t unsound;
+    size_t halted; /* Of those. */
     uint64_t progress_ms;
     uint64_t changes;     /* Raised whenever the source may have made a topic anew. */
     bool has_unproven;    /* A queue has become so. */

@@ -407,6 +407,11 @@ static enum task run_step(struct cutover *cutover)
     }
     struct slice obstacle = json_get_text(cutover->ledger->status, "noRoom");
     obstacle = obstacle.size > 0 ? obstacle : source_loss(cutover->context);
+    if (obstacle.size == 0 && cutover->copy->copier.halted > 0 &&
+        json_get_bool(cutover->ledger->status, "retentionPaused", false)) {
+        obstacle = slice_text("the source's deletions have overtaken a queue, and retentionPaused "
+                              "keeps its copy from going on");
+    }
     return obstacle.size > 0 && cutover->state < CUTOVER_SWITCH
                ? task_fail(cutover->context, "%.*s", SLICE_ARGS(obstacle))
                : steps[cutover->state](cutover);

@@ -354,6 +354,15 @@ enum task fronts_plan(struct fronts *fronts, struct context *context, const stru
     return TASK_WORKING;
 }
 
+/* A leader that takes over halfway finds less to delete than its predecessor did. */
+static void note_deleted(struct context *context, const char *key, int64_t count)
+{
+    if (count > json_get_i64(context->notes, key, 0)) {
+        json_object_set_new(context->notes, key, json_integer(count));
+        notes_changed(context);
+    }
+}
+
 static void begin_trims(struct fronts *fronts, struct context *context, struct copier *copier,
                         bool paused)
 {
@@ -367,6 +376,9 @@ static void begin_trims(struct fronts *fronts, struct context *context, struct c
     }
     if (paused) {
         json_array_clear(fronts->trims);
+    } else {
+        note_deleted(context, "deletedMessages", fronts->messages);
+        note_deleted(context, "deletedLiteEntries", fronts->entries);
     }
     enter(fronts, context, FRONTS_TRIMMING);
 }
