@@ -55,9 +55,10 @@ static enum cli_exit run_accept_revert(struct cli *cli, const void *opaque, char
     }
     return cli_fail(cli, code == CLI_OK ? CLI_DEGRADED : code,
                     "producers have already sent again. Broadcasters, consumers without a stored "
-                    "offset and those that have returned may skip new messages; for each, run "
-                    "`raftmq offset reset -g GROUP -T TOPIC --time TIME` with the time of the "
-                    "snapshots");
+                    "offset and those that have returned may skip new messages. For each, "
+                    "once it runs and has caught up, run `raftmq offset reset -g GROUP -T TOPIC "
+                    "--time TIME` with the time of the snapshots. An earlier reset would skip its "
+                    "backlog, or not reach it");
 }
 
 static const struct cli_flag flags[] = {

@@ -1,10 +1,13 @@
 """A pulling consumer that keeps its position as Java's push consumer does."""
 
+import re
+
 from operations import call, heartbeat
 from remoting import messages
 
 BUSY, NOT_FOUND, RETRY, MOVED = 2, 19, 20, 21
 COMMIT, SUSPEND, LITE = 1, 2, 16
+RESET_OFFSET = 220
 
 
 class Running:
@@ -30,10 +33,18 @@ class Running:
         self.position = int(frame.fields["nextBeginOffset"])
         return frame.code
 
+    def follow_resets(self, connection):
+        """A broadcaster is told of a reset by a request. Its topic must have one queue."""
+        for frame in list(connection.unasked):
+            if frame.code == RESET_OFFSET and frame.fields["group"] == self.group:
+                connection.unasked.remove(frame)
+                self.position = int(re.search(rb"\}:(\d+)", frame.body)[1])
+
     def catch_up(self, connection):
         """Announces itself, reports its progress, and reads to the end. Returns the new bodies."""
         before = len(self.got)
         heartbeat(connection, self.group, self.topic, client=self.client, messageModel=self.model)
+        self.follow_resets(connection)
         if self.model == "CLUSTERING":
             call(connection, 15, consumerGroup=self.group, topic=self.topic, queueId=0,
                  commitOffset=self.position, expect=None)

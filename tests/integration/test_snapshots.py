@@ -1,5 +1,6 @@
 """All nodes go back to snapshots of their disks, while consumers keep their positions."""
 
+import re
 import shutil
 import unittest
 from pathlib import Path
@@ -27,6 +28,7 @@ class Snapshots(unittest.TestCase):
         self.consumers = [Running(group, "T") for group in ("Early", "Late")]
         self.deliver(OLD)
         self.stop_all()
+        self.snapshot_ms = now_ms()
         for node in cluster.nodes:
             shutil.copytree(self.data(node), f"{self.data(node)}.snapshot")
         self.start_all()
@@ -111,6 +113,29 @@ class Snapshots(unittest.TestCase):
         self.cluster.wait_ready()
         self.assertIn("offset reset", self.cluster.cli("cluster", "accept-revert", expect=5))
         self.assertEqual(self.read(self.consumers[1]), NEW)
+
+    def test_the_advice_for_the_consumers_that_a_late_operator_misses(self):
+        self.lose_messages()
+        cluster = self.cluster
+        end = len(OLD + LOST)
+        returned = self.consumers[0]
+        newer = Running("Newer", "T", end)
+        broadcaster = Running("Everyone", "T", end, model="BROADCASTING")
+        behind = Running("Behind", "T", 3)
+        send(cluster, "T", *NEW)
+        cluster.wait_ready()
+        self.assertEqual(self.read(returned), NEW[len(LOST):])
+        advice = cluster.cli("cluster", "accept-revert", expect=5)
+        self.assertIn("once it runs and has caught up", advice)
+        command = re.search(r"`raftmq (offset reset .*?)`", advice)[1]
+        for consumer in returned, newer, broadcaster, behind:
+            with self.subTest(consumer.group), cluster.connect("broker-a") as broker:
+                consumer.catch_up(broker)
+                words = {"GROUP": consumer.group, "TOPIC": "T", "TIME": str(self.snapshot_ms)}
+                cluster.cli(*(words.get(word, word) for word in command.split()))
+                consumer.catch_up(broker)
+                self.assertEqual(consumer.got[-len(NEW):], NEW)
+        self.assertEqual(behind.got[:len(OLD) - 3], OLD[3:])
 
     def test_an_operator_says_it_in_time(self):
         self.lose_messages()
