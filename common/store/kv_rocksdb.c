@@ -37,6 +37,10 @@ enum {
     INFO_LOG_LEVEL_HEADER = 5,
     OPEN_SPACE = 1024 * 1024, /* Must be free for that, a manifest and the options file. */
     INFO_LOG_SIZE = 256 * 1024,
+    /* With less free space, a compaction or a log may take the rest during a flush. */
+    AMPLE_SPACE = 8 * FIRST_LEVEL_SIZE,
+    FLUSH_POLL_US = 2000,
+    FLUSH_POLLS_MAX = 15000,
 };
 
 struct rocks {
@@ -46,6 +50,7 @@ struct rocks {
     rocksdb_t *db;   /* Belongs to `once`. */
     struct once_family once;
     size_t buffer_size; /* Of a memtable, which RocksDB flushes by itself when it is full. */
+    uint64_t errors;    /* Of RocksDB's background jobs, when no flush was last outstanding. */
     rocksdb_env_t *env;
     rocksdb_options_t *options;
     rocksdb_block_based_table_options_t *table;
@@ -291,10 +296,8 @@ static enum status write_status_of(const struct rocks *rocks, char *error)
                                                                                     : status;
 }
 
-/* Bytes that a flush of both families would write, at most. */
-static uint64_t unflushed_size(const struct rocks *rocks)
+static uint64_t sum_of_families(const struct rocks *rocks, const char *property)
 {
-    static const char property[] = "rocksdb.cur-size-all-mem-tables";
     uint64_t ordinary = 0;
     uint64_t once = 0;
     (void)rocksdb_property_int(rocks->db, property, &ordinary);
@@ -304,6 +307,12 @@ static uint64_t unflushed_size(const struct rocks *rocks)
     return ordinary + once;
 }
 
+/* Bytes that a flush of both families would write, at most. */
+static uint64_t unflushed_size(const struct rocks *rocks)
+{
+    return sum_of_families(rocks, "rocksdb.cur-size-all-mem-tables");
+}
+
 /* Before version 8.7, an atomic flush that finds the disk full can leave the store stuck for good,
  * also in its close (facebook/rocksdb#11872). So none is begun that cannot fit. */
 static bool lacks_space_for(const struct rocks *rocks, uint64_t size)
@@ -311,6 +320,36 @@ static bool lacks_space_for(const struct rocks *rocks, uint64_t size)
     struct statvfs disk;
     return statvfs(rocks->path, &disk) == 0 && disk.f_blocks != 0 &&
            (uint64_t)disk.f_bavail * disk.f_frsize < size;
+}
+
+/* A flush that fits may still lose its space. The store then gets stuck only if another flush comes
+ * before its recovery. So where space is short, this waits for the outstanding flush, and returns
+ * its error. Call it before anything that can begin one. */
+static enum status await_flush(struct rocks *rocks)
+{
+    if (!lacks_space_for(rocks, AMPLE_SPACE)) {
+        return STATUS_OK;
+    }
+    for (unsigned polls = 0; polls < FLUSH_POLLS_MAX; polls++) {
+        uint64_t errors = 0;
+        uint64_t running = 0;
+        (void)rocksdb_property_int(rocks->db, "rocksdb.background-errors", &errors);
+        (void)rocksdb_property_int(rocks->db, "rocksdb.num-running-flushes", &running);
+        if (sum_of_families(rocks, "rocksdb.num-immutable-mem-table") == 0) {
+            rocks->errors = errors;
+            return STATUS_OK;
+        }
+        if (errors != rocks->errors && running == 0) {
+            break;
+        }
+        usleep(FLUSH_POLL_US);
+    }
+    // Only a write tells the error without beginning a flush of a store that has one.
+    char *failure = NULL;
+    rocksdb_writebatch_t *nothing = rocksdb_writebatch_create();
+    rocksdb_write(rocks->db, rocks->write, nothing, &failure);
+    rocksdb_writebatch_destroy(nothing);
+    return write_status_of(rocks, failure);
 }
 
 /* Creates the family of write-once rows if the batch has the first of them. */
@@ -347,10 +386,13 @@ static rocksdb_writebatch_t *writebatch_for(const struct kv_batch *batch)
 static enum status rocks_write(struct kv *kv, const struct kv_batch *batch)
 {
     struct rocks *rocks = (struct rocks *)kv;
+    enum status status = await_flush(rocks);
     uint64_t size = unflushed_size(rocks) + kv_batch_size(batch);
-    enum status status = size >= rocks->buffer_size / 2 && lacks_space_for(rocks, size)
-                             ? STATUS_DISK_FULL
-                             : prepare_for(rocks, batch);
+    if (status == STATUS_OK) {
+        status = size >= rocks->buffer_size / 2 && lacks_space_for(rocks, size)
+                     ? STATUS_DISK_FULL
+                     : prepare_for(rocks, batch);
+    }
     if (status != STATUS_OK) {
         return status;
     }
@@ -388,7 +430,8 @@ static enum status rocks_write(struct kv *kv, const struct kv_batch *batch)
     rocksdb_write(rocks->db, rocks->write, changes, &failure);
     rocksdb_writebatch_destroy(changes);
     if (failure == NULL) {
-        once_written(&rocks->once, batch);
+        // The batch is applied. The next write or flush reports an error.
+        once_written(&rocks->once, batch, await_flush(rocks) == STATUS_OK);
     }
     return write_status_of(rocks, failure);
 }
@@ -397,6 +440,10 @@ static enum status rocks_flush(struct kv *kv)
 {
     struct rocks *rocks = (struct rocks *)kv;
     char *failure = NULL;
+    enum status status = await_flush(rocks);
+    if (status != STATUS_OK) {
+        return status;
+    }
     if (lacks_space_for(rocks, unflushed_size(rocks))) {
         return STATUS_DISK_FULL;
     }

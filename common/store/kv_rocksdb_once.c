@@ -140,7 +140,7 @@ void once_prepare(struct once_family *once, const char *path, char **failure)
     once->ready = *failure == NULL;
 }
 
-void once_written(struct once_family *once, const struct kv_batch *batch)
+void once_written(struct once_family *once, const struct kv_batch *batch, bool may_flush)
 {
     size_t at = 0;
     struct kv_change change;
@@ -155,7 +155,7 @@ void once_written(struct once_family *once, const struct kv_batch *batch)
             buf_put_slice(&once->retired, change.value);
         }
     }
-    if (once->unflushed_size >= once->table_size) {
+    if (may_flush && once->unflushed_size >= once->table_size) {
         char *failure = NULL;
         rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
         rocksdb_flushoptions_set_wait(options, 0);

@@ -39,7 +39,7 @@ rocksdb_t *once_open(struct once_family *once, const rocksdb_options_t *base, co
 void once_prepare(struct once_family *once, const char *path, char **failure);
 
 /* After a batch was written. Starts a flush of this family if enough rows have gathered. */
-void once_written(struct once_family *once, const struct kv_batch *batch);
+void once_written(struct once_family *once, const struct kv_batch *batch, bool may_flush);
 
 /* Makes its rows durable. Comes before a flush of the rows that refer to them. */
 void once_flush(struct once_family *once, const rocksdb_flushoptions_t *options, char **failure);
