@@ -142,8 +142,15 @@ class BrimfulDisk(unittest.TestCase):
 
     @long_only
     def test_a_trim_finds_space_for_its_checkpoint(self):
-        """The sends outrun retention, which first moves day-long delays into the stores."""
-        cluster = Cluster(nodes=1, settings={
+        self.outrun_retention(3)
+
+    @long_only
+    def test_fast_sends_to_one_group_leave_the_space_for_relocation(self):
+        self.outrun_retention(1)
+
+    def outrun_retention(self, count):
+        """Retention must first move day-long delays into the stores of `count` broker groups."""
+        cluster = Cluster(nodes=1, groups=count, settings={
             "cleanFileForciblyEnable": "true", "diskSpaceCleanForciblyRatio": 70,
             "diskReserveSize": 16 * MIB})
         body = os.urandom(MIB)
@@ -154,12 +161,13 @@ class BrimfulDisk(unittest.TestCase):
                 groups = [stack.enter_context(cluster.open(cluster.address(1, group), 60))
                           for group in cluster.group_names]
                 for number in range(201):
-                    groups[number % 3].send(send_fields("Later", 0, {"TIMER_DELAY_SEC": 86400}),
+                    groups[number % count].send(send_fields("Later", 0, {"TIMER_DELAY_SEC": 86400}),
                                             body)
                 for number in range(2100):
-                    groups[number % 3].send(send_fields("T", 0, {}), body, seconds=60)
+                    groups[number % count].send(send_fields("T", 0, {}), body, seconds=60)
                 for group in cluster.group_names:
-                    self.assertEqual(cluster.status(1, group)["counters"]["delayedWaiting"], 67)
+                    self.assertEqual(cluster.status(1, group)["counters"]["delayedWaiting"],
+                                     201 // count)
 
     def send_until_taken(self, connection, number):
         body = f"{number} ".encode().ljust(MIB)

@@ -20,15 +20,18 @@ bool relocator_plan(struct broker *broker, struct relocator *relocator, struct c
 {
     // The last quarter of a segment comes out of the log's reserve.
     uint64_t budget = available / 2 + SEGMENT_SIZE / 4;
+    uint64_t copied = 0;
     uint64_t first = machine_cut_done(broker->machine).log_first / SEGMENT_SIZE;
     uint64_t at = first;
     struct machine_segment segment;
     for (; at < plan.holds_end && machine_segment_find(broker->machine, at, &segment); at++) {
         uint64_t size = segment.held_size + (at < plan.pins_end ? segment.pinned_size : 0);
-        if (size > budget) {
+        copied += size;
+        // Further segments can wait for the space that the first one frees. A store that runs out
+        // of space in the middle of a write may never recover.
+        if (size > 0 && copied > (copied == size ? budget : available / 4)) {
             break;
         }
-        budget -= size;
     }
     relocator->plan = (struct cut_plan){plan.end, at, plan.pins_end < at ? plan.pins_end : at};
     return at > first || plan.holds_end <= first;

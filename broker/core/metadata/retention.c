@@ -315,7 +315,7 @@ static void note_blocked(struct retention *retention, bool blocked)
 
 /* Relocating a segment's messages writes them to the log and to the store before a trim frees that
  * segment. If sends took this space, retention would be blocked for good. The node's other groups
- * may need as much. */
+ * may need as much. The log grows by whole segments, and keeps the first freed one for itself. */
 static uint64_t space_to_relocate(const struct broker *broker, uint64_t first, uint64_t end)
 {
     uint64_t held = 0;
@@ -326,7 +326,7 @@ static uint64_t space_to_relocate(const struct broker *broker, uint64_t first, u
     }
     return held == 0 ? 0
                      : (held * broker->hosted_count) + (held < SEGMENT_SIZE ? held : SEGMENT_SIZE) +
-                           SEGMENT_SIZE;
+                           (UINT64_C(2) * SEGMENT_SIZE);
 }
 
 /* Starts the relocations that the rules need, and returns what may be cut now; position 0: nothing.
@@ -378,7 +378,8 @@ static struct operation_cut wanted_cut(struct retention *retention)
     if (forced != 0 || !retention->forced) {
         note_blocked(retention, forced != 0 && kept < last && (space.end == 0 || !fits));
     }
-    retention->space_needed = retention->forced && (forced == 0 || space.end != 0)
+    // It is known before the disk fills up, because fast sends would take it between two looks.
+    retention->space_needed = forced == 0 || space.end != 0
                                   ? space_to_relocate(broker, kept, lower(kept + FORCED_MAX, last))
                                   : 0;
     retention->freeing_age_ms = retention->blocked ? freeing_age_ms(broker, kept, last) : 0;

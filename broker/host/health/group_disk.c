@@ -10,6 +10,8 @@
 #include <sys/statvfs.h>
 
 enum { DISK_LOOK_PERIOD_MS = 1000, STARVING_MS = 1000 };
+/* More than sends can write between two looks at the disk. */
+enum { NEAR_SIZE = 16 * SEGMENT_SIZE };
 
 static bool free_space_low(struct group_host *host, uint64_t now);
 static void say(struct group_host *host, enum replica_room room);
@@ -49,12 +51,23 @@ void group_look_at_disk(struct group_host *host, uint64_t now)
     host->disk.log_full_told = full && (host->disk.log_full_told || broker->log_full);
 }
 
+/* Relocated messages no longer count for retention, but have yet to reach the store. */
+static uint64_t space_for_trims(const struct group_host *host)
+{
+    const struct checkpointer *checkpointer = &host->checkpointer;
+    uint64_t needed = host->broker.retention.space_needed;
+    return needed == 0 ? 0
+                       : needed + machine_dirty_size(checkpointer->machine) +
+                             (checkpointer->busy ? checkpointer->batch_changes : 0);
+}
+
 /* Less free than is to be kept; once it is so, a quarter more than that is wanted. */
 static bool free_space_low(struct group_host *host, uint64_t now)
 {
     struct statvfs disk;
-    uint64_t needed = host->broker.retention.space_needed;
-    if ((now - host->disk.measured_ms >= DISK_LOOK_PERIOD_MS || needed > 0) &&
+    uint64_t needed = space_for_trims(host);
+    bool is_near = needed > 0 && host->disk.available < needed + NEAR_SIZE;
+    if ((now - host->disk.measured_ms >= DISK_LOOK_PERIOD_MS || is_near) &&
         statvfs(host->directory, &disk) == 0) {
         host->disk.measured_ms = now;
         host->disk.available = (uint64_t)disk.f_bavail * disk.f_frsize;
@@ -64,7 +77,8 @@ static bool free_space_low(struct group_host *host, uint64_t now)
     uint64_t reserve = host->settings->disk_reserve_size;
     uint64_t wanted = host->disk.low ? reserve + reserve / 4 : reserve;
     host->disk.low = host->disk.total != 0 && host->disk.available < wanted;
-    return host->disk.low || (host->disk.total != 0 && host->disk.available < needed);
+    // Below the ratio no trim is due, so none would ever end the wait.
+    return host->disk.low || (host->pressure.over_ratio && host->disk.available < needed);
 }
 
 static void say(struct group_host *host, enum replica_room room)
