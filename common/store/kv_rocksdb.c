@@ -39,8 +39,10 @@ enum {
     INFO_LOG_SIZE = 256 * 1024,
     /* With less free space, a compaction or a log may take the rest during a flush. */
     AMPLE_SPACE = 8 * FIRST_LEVEL_SIZE,
+    /* Callers retry once a second, and RocksDB tries to recover every five. */
+    BASELESS_FAILURES_MAX = 30,
     FLUSH_POLL_US = 2000,
-    FLUSH_POLLS_MAX = 15000,
+    FLUSH_POLLS_MAX = 4000,
 };
 
 struct rocks {
@@ -51,6 +53,7 @@ struct rocks {
     struct once_family once;
     size_t buffer_size; /* Of a memtable, which RocksDB flushes by itself when it is full. */
     uint64_t errors;    /* Of RocksDB's background jobs, when no flush was last outstanding. */
+    unsigned baseless_failures; /* Writes in a row that it rejected for space that is there. */
     rocksdb_env_t *env;
     rocksdb_options_t *options;
     rocksdb_block_based_table_options_t *table;
@@ -286,14 +289,33 @@ static enum status rocks_get(struct kv *kv, struct slice key, struct buf *out)
     return STATUS_OK;
 }
 
-/* RocksDB recovers from ENOSPC by itself, but stays read-only after EDQUOT, and its C API has no
- * Resume(). Takes the text. */
-static enum status write_status_of(const struct rocks *rocks, char *error)
+/* Before version 8.7, an atomic flush that finds the disk full can leave the store stuck for good,
+ * also in its close (facebook/rocksdb#11872). So none is begun that cannot fit. */
+static bool lacks_space_for(const struct rocks *rocks, uint64_t size)
 {
+    struct statvfs disk;
+    return statvfs(rocks->path, &disk) == 0 && disk.f_blocks != 0 &&
+           (uint64_t)disk.f_bavail * disk.f_frsize < size;
+}
+
+/* RocksDB recovers from ENOSPC by itself, but stays read-only after EDQUOT, and its C API has no
+ * Resume(). If the disk fills again during a recovery, that never ends, and neither would a close.
+ * Only a new process helps then, so this returns STATUS_IO. Takes the text. */
+static enum status write_status_of(struct rocks *rocks, char *error)
+{
+    const off_t enough = (off_t)WRITE_BUFFER_SIZE * WRITE_BUFFERS;
     bool quota = error != NULL && strstr(error, "Disk quota exceeded") != NULL;
     enum status status = status_of(error);
-    return quota && try_space(rocks, (off_t)WRITE_BUFFER_SIZE * WRITE_BUFFERS) == 0 ? STATUS_STALE
-                                                                                    : status;
+    if (quota) {
+        return try_space(rocks, enough) == 0 ? STATUS_STALE : status;
+    }
+    bool baseless = status == STATUS_DISK_FULL && !lacks_space_for(rocks, 2 * (uint64_t)enough);
+    rocks->baseless_failures = baseless ? rocks->baseless_failures + 1 : 0;
+    if (rocks->baseless_failures < BASELESS_FAILURES_MAX) {
+        return status;
+    }
+    rocks->baseless_failures = 0;
+    return try_space(rocks, enough) == 0 ? STATUS_IO : status;
 }
 
 static uint64_t sum_of_families(const struct rocks *rocks, const char *property)
@@ -313,16 +335,7 @@ static uint64_t unflushed_size(const struct rocks *rocks)
     return sum_of_families(rocks, "rocksdb.cur-size-all-mem-tables");
 }
 
-/* Before version 8.7, an atomic flush that finds the disk full can leave the store stuck for good,
- * also in its close (facebook/rocksdb#11872). So none is begun that cannot fit. */
-static bool lacks_space_for(const struct rocks *rocks, uint64_t size)
-{
-    struct statvfs disk;
-    return statvfs(rocks->path, &disk) == 0 && disk.f_blocks != 0 &&
-           (uint64_t)disk.f_bavail * disk.f_frsize < size;
-}
-
-/* A flush that fits may still lose its space. The store then gets stuck only if another flush comes
+/* A flush that fits may still lose its space. The store then gets stuck if another flush comes
  * before its recovery. So where space is short, this waits for the outstanding flush, and returns
  * its error. Call it before anything that can begin one. */
 static enum status await_flush(struct rocks *rocks)
@@ -339,7 +352,9 @@ static enum status await_flush(struct rocks *rocks)
             rocks->errors = errors;
             return STATUS_OK;
         }
-        if (errors != rocks->errors && running == 0) {
+        // RocksDB does not count the failure of a flush that its recovery began.
+        if (rocks->baseless_failures > 0 ||
+            (running == 0 && (errors != rocks->errors || polls >= FLUSH_POLLS_MAX / 8))) {
             break;
         }
         usleep(FLUSH_POLL_US);
@@ -366,7 +381,7 @@ static enum status prepare_for(struct rocks *rocks, const struct kv_batch *batch
             once_prepare(&rocks->once, rocks->path, &failure);
         }
     }
-    return write_status_of(rocks, failure);
+    return failure == NULL ? STATUS_OK : write_status_of(rocks, failure);
 }
 
 /* With room for the batch. The C API cannot reserve, and growing touches up to three times the

@@ -315,7 +315,8 @@ static void note_blocked(struct retention *retention, bool blocked)
 
 /* Relocating a segment's messages writes them to the log and to the store before a trim frees that
  * segment. If sends took this space, retention would be blocked for good. The node's other groups
- * may need as much. The log grows by whole segments, and keeps the first freed one for itself. */
+ * may need as much, and a compaction of the store copies them once more. The log grows by whole
+ * segments, and keeps the first freed one for itself. */
 static uint64_t space_to_relocate(const struct broker *broker, uint64_t first, uint64_t end)
 {
     uint64_t held = 0;
@@ -324,9 +325,10 @@ static uint64_t space_to_relocate(const struct broker *broker, uint64_t first, u
          at++) {
         held += segment.held_size;
     }
-    return held == 0 ? 0
-                     : (held * broker->hosted_count) + (held < SEGMENT_SIZE ? held : SEGMENT_SIZE) +
-                           (UINT64_C(2) * SEGMENT_SIZE);
+    return held == 0
+               ? 0
+               : (held * (broker->hosted_count + 1)) + (held < SEGMENT_SIZE ? held : SEGMENT_SIZE) +
+                     (UINT64_C(2) * SEGMENT_SIZE);
 }
 
 /* Starts the relocations that the rules need, and returns what may be cut now; position 0: nothing.
