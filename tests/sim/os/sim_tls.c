@@ -39,6 +39,13 @@ enum status tls_new(const struct tls_options *options, struct tls **out, char wh
     return STATUS_OK;
 }
 
+uint64_t tls_expiry_ms(struct tls *tls, uint64_t now_ms)
+{
+    (void)tls;
+    (void)now_ms;
+    return 0;
+}
+
 void tls_free(struct tls *tls)
 {
     free(tls);
