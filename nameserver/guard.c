@@ -45,7 +45,8 @@ static void respond(struct connection *connection, const struct command *command
     struct slice topic;
     if (command->code == REQUEST_GET_ROUTEINFO_BY_TOPIC &&
         response.code == RESPONSE_TOPIC_NOT_EXIST && !conn_has_cluster_key(connection->conn) &&
-        command_find(command, "topic", &topic)) {
+        command_find(command, "topic", &topic) &&
+        !deleted_topics_has(&connection->nameserver->deleted, topic)) {
         missing_topics_note(&connection->nameserver->mishaps, topic, conn_peer(connection->conn),
                             clock_monotonic_ms(connection->nameserver->options.clock));
     }

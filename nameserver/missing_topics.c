@@ -7,6 +7,24 @@ enum {
     PERSISTS_MS = 5000, /* Tools, and a send that creates its topic, ask only briefly. */
 };
 
+void deleted_topics_note(struct deleted_topics *deleted, struct slice topic)
+{
+    if (!deleted_topics_has(deleted, topic)) {
+        deleted->hashes[deleted->count++ % DELETED_TOPICS_KEPT] = map_hash(topic);
+    }
+}
+
+bool deleted_topics_has(const struct deleted_topics *deleted, struct slice topic)
+{
+    uint64_t hash = map_hash(topic);
+    for (size_t i = 0; i < deleted->count && i < DELETED_TOPICS_KEPT; i++) {
+        if (deleted->hashes[i] == hash) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void missing_topics_note(struct mishaps *mishaps, struct slice topic, struct host client,
                          uint64_t now_ms)
 {

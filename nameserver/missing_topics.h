@@ -11,4 +11,16 @@ void missing_topics_note(struct mishaps *mishaps, struct slice topic, struct hos
 /* Appends a report (observations.h). Its topics may have been created since. */
 void missing_topics_report(const struct mishaps *mishaps, uint64_t now_ms, struct buf *out);
 
+enum { DELETED_TOPICS_KEPT = 1024 };
+
+/* The last ones that an operator has deleted. A client asks for the route of every topic that it
+ * has ever used, so a request for one of these is no mistake. Zeroed: empty. */
+struct deleted_topics {
+    uint64_t hashes[DELETED_TOPICS_KEPT];
+    size_t count;
+};
+
+void deleted_topics_note(struct deleted_topics *deleted, struct slice topic);
+bool deleted_topics_has(const struct deleted_topics *deleted, struct slice topic);
+
 #endif

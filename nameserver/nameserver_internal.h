@@ -56,6 +56,7 @@ struct nameserver {
     struct route_table *routes;
     struct kv_config *kv;
     struct callers callers;
+    struct deleted_topics deleted;
     struct list connections; /* struct connection */
     size_t connection_count;
     struct buf body;    /* Of the answer being made. */

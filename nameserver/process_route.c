@@ -163,6 +163,7 @@ enum status nameserver_delete_topic(struct request *request)
     if (command_find(request->command, "clusterName", &cluster) && cluster.size > NAME_MAX_SIZE) {
         return STATUS_INVALID_ARGUMENT;
     }
+    deleted_topics_note(&request->nameserver->deleted, topic);
     route_table_delete_topic(request->nameserver->routes, topic, cluster);
     return STATUS_OK;
 }
@@ -176,6 +177,7 @@ enum status nameserver_delete_route(struct request *request)
         status = command_text(request->command, "brokerName", NAME_MAX_SIZE, &broker);
     }
     if (status == STATUS_OK) {
+        deleted_topics_note(&request->nameserver->deleted, topic);
         route_table_delete_route(request->nameserver->routes, topic, broker);
     }
     return status;

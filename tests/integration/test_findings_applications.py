@@ -340,6 +340,13 @@ def lost_host(stage, name):
 
 
 @HEALTHY.append
+def deleted(stage, name):
+    """A stock client keeps asking for the route of a topic that it has once used."""
+    stage.cluster.cli("topic", "delete", name)
+    Application(stage, lambda it: call(it.at(stage.cluster.namesrv), 105, expect=None, topic=name))
+
+
+@HEALTHY.append
 def series(stage, name):
     sender(stage, f"{name}2", 1)
 
