@@ -2,8 +2,9 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/cluster/route_health.h"
 #include "admin/findings/diagnosis.h"
-#include "admin/findings/finding.h"
+#include "admin/findings/survey.h"
 #include "admin/format/output.h"
+#include "common/remoting/topology.h"
 
 #include <string.h>
 
@@ -35,6 +36,39 @@ static void add_health(json_t *checks, const json_t *group)
     }
 }
 
+/* Scripts look for these too. */
+static void add_symptoms(json_t *findings, const json_t *groups)
+{
+    char detail[256];
+    bool voter_lost = false;
+    SIGHTING_FOREACH(at, groups)
+    {
+        const json_t *status = json_object_get(at.row, "status");
+        if (strcmp(json_member_word(status, "group"), at.name) != 0) {
+            snprintf(detail, sizeof detail, "%s is not reachable there", at.name);
+            finding_symptom(findings, "address", at.address, detail);
+        }
+        size_t i;
+        const json_t *member;
+        snprintf(detail, sizeof detail, "not reachable from node %lld", at.node);
+        json_array_foreach(json_object_get(status, "members"), i, member)
+        {
+            if (row_health(at.group) != HEALTH_OK &&
+                json_is_false(json_object_get(member, "connected")) &&
+                strcmp(json_member_word(member, "membership"), "none") != 0) {
+                finding_symptom(findings, "raft link", json_member_word(member, "raftAddr"),
+                                detail);
+            }
+        }
+        voter_lost |= health_parse(json_member_word(json_object_get(at.group, "record"),
+                                                    "metadataHealth")) == HEALTH_REPLICA_DOWN;
+    }
+    if (voter_lost) {
+        finding_symptom(findings, "metadata", METADATA_GROUP,
+                        "one of its voters is down or cut off");
+    }
+}
+
 /* Takes the findings. True if there is a problem. */
 static bool report(struct cli *cli, json_t *findings, const json_t *groups)
 {
@@ -44,9 +78,12 @@ static bool report(struct cli *cli, json_t *findings, const json_t *groups)
     json_t *coded = json_array();
     size_t i;
     json_t *row;
+    add_symptoms(findings, groups);
     json_array_foreach(findings, i, row)
     {
-        json_array_append(json_object_get(row, "code") != NULL ? coded : checks, row);
+        if (cli->json || json_object_get(row, "symptom") == NULL) {
+            json_array_append(json_object_get(row, "code") != NULL ? coded : checks, row);
+        }
     }
     bool problem = findings_have_problem(coded);
     json_array_foreach(groups, i, row)

@@ -25,7 +25,7 @@
       "are divided anew[; clients: {clients}]",                                                    \
       "Look for a crash loop, or for code that creates a consumer for each task.")                 \
     X(CONSUMERS_OFFLINE, "consumers-offline", WARNING, "application",                              \
-      "group {group} has a backlog of {messages} on {topics}, and no consumer connected to "       \
+      "group {group} has a backlog of at least {messages} on {topics}, and no consumer connected to "\
       "{brokers}",                                                                                 \
       "Start its consumers. If it is no longer used, run `raftmq group delete {group}`.")          \
     X(CONSUMERS_IDLE, "consumers-idle", NOTE, "application",                                       \
@@ -81,13 +81,15 @@
       "{clients}]",                                                                                \
       "Correct the name, or run `raftmq group create {group}`.")                                   \
     X(TOPIC_MISSING, "topic-missing", WARNING, "application",                                      \
-      "applications use topic {topic}, which does not exist[; consumer groups: {groups}][; "       \
+      "clients ask for topic {topic}, which does not exist[; consumer groups: {groups}][; "        \
       "clients: {clients}]",                                                                       \
-      "Correct the name or namespace, or run `raftmq topic create {topic}`.")                      \
+      "Correct the name or namespace, or run `raftmq topic create {topic}`. A client asks for "    \
+      "a deleted topic until it restarts.")                                                        \
     X(TOPIC_MISTYPED, "topic-mistyped", WARNING, "application",                                    \
       "a send created topic {topic}, which nobody consumes and whose name resembles "              \
       "{similar}[; clients: {clients}]",                                                           \
-      "Correct the producer's topic. With autoCreateTopicEnable=false such a send fails.")         \
+      "Correct the producer's topic, send the messages that are stranded there again, and run "    \
+      "`raftmq topic delete {topic}`. With autoCreateTopicEnable=false such a send fails.")        \
     X(MESSAGE_TOO_LARGE, "message-too-large", WARNING, "application",                              \
       "messages for topic {topic} have up to {bytes} bytes, and the limit is {limit}; "            \
       "rejected: {count}[; clients: {clients}]",                                                   \

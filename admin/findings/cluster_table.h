@@ -5,11 +5,13 @@
 
 #define CLUSTER_FINDINGS(X)                                                                        \
     /* Nodes and their links */                                                                    \
-    X(NODE_DOWN, "node-down", PROBLEM, "address",                                                  \
-      "node {node} ({host}) is down[ since {sinceTime}][; {awaited} cannot start without it][; "   \
+    X(NODE_DOWN, "node-down", PROBLEM, "reach",                                                    \
+      "node {node} ({host}) is down[ since {sinceTime}][, like its nameserver{nameserver}][; "     \
+      "{awaited} cannot start without it][; "                                                      \
       "no leader in {stopped}][; one more failure stops {fragile}][; further failures that its "   \
       "broker groups survive: {tolerated}]",                                                       \
-      "Start it, or check its address and the firewall.[ If it is lost for good, run `raftmq "     \
+      "Start or restart it, or check its address and the firewall.[ If it is lost for good, run "  \
+      "`raftmq "                                                                                   \
       "node decommission {node}`.{formed}][ Only if a majority is lost for good, first run "       \
       "`raftmq broker-group unsafe-recover` for {stopped}.]")                                      \
     X(NODE_ABSENT, "node-absent", WARNING, "node",                                                 \
@@ -25,23 +27,23 @@
     X(NODE_DRAINED, "node-drained", WARNING, "node",                                               \
       "node {node} ({host}) is drained, and leads none of {groups}",                               \
       "After the maintenance, run `raftmq node drain {node} --undo`.")                             \
-    X(NODE_ID_WRONG, "node-id-wrong", PROBLEM, "raft link",                                        \
+    X(NODE_ID_WRONG, "node-id-wrong", PROBLEM, "link",                                             \
       "the process at {host} should be node {node}, but has [nodeId={actual}][another "            \
       "nodeId{unknown}]",                                                                          \
       "Set nodeId={node} there, or correct `nodes`, and restart it.")                              \
-    X(NODE_ID_TAKEN, "node-id-taken", PROBLEM, "health",                                           \
+    X(NODE_ID_TAKEN, "node-id-taken", PROBLEM, "replica",                                          \
       "the process at {host} is a copy of node {node}, which runs elsewhere",                      \
       "Stop this copy of the node, or give it its own `nodes` and namesrvAddr.")                   \
-    X(LINK_DOWN, "link-down", PROBLEM, "raft link",                                                \
+    X(LINK_DOWN, "link-down", PROBLEM, "link",                                                     \
       "nodes that run have no Raft link[ to or from node {suspect}]: {links}",                     \
       "Open ports {ports} in the firewall between the nodes, and check `nodes` and "               \
       "raftListenAddress.")                                                                        \
-    X(KEY_MISMATCH, "key-mismatch", PROBLEM, "raft link",                                          \
+    X(KEY_MISMATCH, "key-mismatch", PROBLEM, "link",                                               \
       "[node {suspect} has another cluster key than the others][the nodes have different "         \
       "cluster keys{general}]; these links fail in the handshake: {links}",                        \
       "Copy the same key file to all nodes, compare clusterKeyPath and clusterKeyMode, and "       \
       "restart the nodes whose settings you changed.")                                             \
-    X(MEMBERS_DISAGREE, "members-disagree", PROBLEM, "raft link",                                  \
+    X(MEMBERS_DISAGREE, "members-disagree", PROBLEM, "link",                                       \
       "the nodes reject each other because their setting `{setting}` differs[ on node "            \
       "{suspect}]: {links}",                                                                       \
       "Give all nodes the same `{setting}`, and restart those that you changed.")                  \
@@ -68,25 +70,25 @@
       "Raise the open file limit (LimitNOFILE, ulimit -n) or lower maxConnections, and restart "   \
       "the node.")                                                                                 \
     /* Broker groups and replicas */                                                               \
-    X(NO_LEADER, "no-leader", CRITICAL, "health",                                                  \
+    X(NO_LEADER, "no-leader", CRITICAL, "replica",                                                 \
       "no leader in {groups}; clients are not served there",                                       \
       "If it lasts longer than an election, start a majority of the nodes and read their logs.")   \
-    X(REPLICA_CLOSED, "replica-closed", PROBLEM, "address",                                        \
+    X(REPLICA_CLOSED, "replica-closed", PROBLEM, "reach",                                          \
       "node {node} ({host}) runs, but its replica of {groups} is not open[, and waits for the "    \
       "other members{waiting}]",                                                                   \
       "If it lasts, read the node's log.")                                                         \
-    X(REPLICA_RECOVERING, "replica-recovering", PROBLEM, "health",                                 \
+    X(REPLICA_RECOVERING, "replica-recovering", PROBLEM, "replica",                                \
       "node {node} is recovering its replica of {groups} from the others",                         \
       "Keep the other nodes running. copyBytesPerSecond limits the speed.")                        \
-    X(REPLICA_BEHIND, "replica-behind", PROBLEM, "health",                                         \
+    X(REPLICA_BEHIND, "replica-behind", PROBLEM, "replica",                                        \
       "node {node} is behind the leader in {groups}, by {entries} entries",                        \
       "If it does not catch up, check its disk and its network.")                                  \
-    X(WAITING_FOR_NODE, "waiting-for-node", PROBLEM, "health",                                     \
+    X(WAITING_FOR_NODE, "waiting-for-node", PROBLEM, "replica",                                    \
       "node {waiter} has lost the end of its log of {groups}, and does not vote until it hears "   \
       "from node {node}",                                                                          \
       "Start node {node}. If it is lost for good, run `raftmq broker-group accept-loss` for "      \
       "{groups}.")                                                                                 \
-    X(DATA_CORRUPT, "data-corrupt", PROBLEM, "health",                                             \
+    X(DATA_CORRUPT, "data-corrupt", PROBLEM, "replica",                                            \
       "node {node} has found corrupt data in {groups}",                                            \
       "Keep the other nodes running, so that it repairs itself, and check its disk.")              \
     X(UNDER_REPLICATED, "under-replicated", PROBLEM, "replicas",                                   \
@@ -121,7 +123,7 @@
     X(NAMESERVER_DOWN, "nameserver-down", PROBLEM, "nameserver",                                   \
       "the nameserver at {address} does not respond: {error}",                                     \
       "Start the nameserver, or correct its address and the firewall.")                            \
-    X(NOTHING_REGISTERED, "nothing-registered", CRITICAL, "nameserver",                            \
+    X(NOTHING_REGISTERED, "nothing-registered", CRITICAL, "registration",                          \
       "no broker is registered at {addresses}",                                                    \
       "Start the nodes. If they run, compare their namesrvAddr and cluster key with the "          \
       "nameservers', and ask one of them: `raftmq doctor --node HOST`.")                           \
@@ -129,33 +131,33 @@
       "the nameserver at {address} does not list the leader of {groups}",                          \
       "Check the network between them, the nodes' namesrvAddr and the cluster key, or restart "    \
       "each nameserver that logs `deposed leader`.")                                               \
-    X(NAME_TAKEN, "name-taken", PROBLEM, "health",                                                 \
+    X(NAME_TAKEN, "name-taken", PROBLEM, "registration",                                           \
       "{groups}: not registered, because {holder} has this name",                                  \
       "Rename the broker group, or stop the other broker and restart the nodes, or set "           \
       "takeOverRouteFrom.")                                                                        \
-    X(ADDRESS_UNREACHABLE, "address-unreachable", PROBLEM, "address",                              \
+    X(ADDRESS_UNREACHABLE, "address-unreachable", PROBLEM, "reach",                                \
       "node {node} runs, but {groups} cannot be reached from here at {addresses}",                 \
       "Open these ports, or advertise an address that clients can reach (nodes, "                  \
       "externalAddress).")                                                                         \
     X(ROUTE_UNREACHABLE, "route-unreachable", PROBLEM, "route",                                    \
       "clients are sent to {addresses} for {groups}, where no replica of it responds",             \
       "Check the node or load balancer at that address (nodes, stableAddress, externalAddress).")  \
-    X(OTHER_ADDRESS_UNREACHABLE, "other-address-unreachable", WARNING, "route",                    \
+    X(OTHER_ADDRESS_UNREACHABLE, "other-address-unreachable", WARNING, "reach",                    \
       "clients get {addresses} from the setting {setting}, and cannot be served there from here",  \
       "If this machine is where such clients run, open these ports, or correct the setting.")      \
-    X(NOT_RAFTMQ, "not-raftmq", PROBLEM, "address",                                                \
+    X(NOT_RAFTMQ, "not-raftmq", PROBLEM, "reach",                                                  \
       "the server at {addresses}, which is listed for {groups}, is no raftmq broker",              \
       "Ignore this during a migration from Apache RocketMQ. Otherwise, give the two clusters "     \
       "separate nameservers.")                                                                     \
     X(STATUS_DENIED, "status-denied", PROBLEM, "access", "access denied[ by {addresses}]",         \
       "Give credentials of a user with Get on the cluster.")                                       \
     /* Disks and retention */                                                                      \
-    X(DISK_FULL, "disk-full", PROBLEM, "health", "the disk of node {node} is full",                \
+    X(DISK_FULL, "disk-full", PROBLEM, "space", "the disk of node {node} is full",                 \
       "Free disk space there, or lower the retention. The node resumes by itself.")                \
     X(DISK_FILLING, "disk-filling", PROBLEM, "disk",                                               \
       "the disk of node {node} is {percent}% used, with {freeMiB} MiB free",                       \
       "Add disk space, or lower fileReservedTime or logSizeMax and reload.")                       \
-    X(DISK_OVER_RATIO, "disk-over-ratio", WARNING, "disk",                                         \
+    X(DISK_OVER_RATIO, "disk-over-ratio", WARNING, "space",                                        \
       "node {node}: disk over ratio (diskSpaceCleanForciblyRatio)",                                \
       "Add disk space, or shorten the retention, before messages are deleted early.")              \
     X(DISK_SLOW, "disk-slow", PROBLEM, "fsync",                                                    \
@@ -167,7 +169,7 @@
       "the disk of node {node} does not work[: it does not complete a sync{hangs}][: reads of "    \
       "the store do not return{stalls}][: a test write failed: {error}]",                          \
       "Check the disk and the permissions of storePathRootDir, or replace the disk.")              \
-    X(RETENTION_BLOCKED, "retention-blocked", PROBLEM, "health",                                   \
+    X(RETENTION_BLOCKED, "retention-blocked", PROBLEM, "retention",                                \
       "{groups}: retention is blocked, so the disks keep filling",                                 \
       "Add disk space[, or set fileReservedTimeMs={freeingAge}ms and reload, which deletes all "   \
       "messages older than {freeingMs}].")                                                         \
@@ -179,10 +181,10 @@
       "{lastTime}]",                                                                               \
       "Add disk space, or shorten the retention. `raftmq topic usage` shows the large topics.")    \
     /* The archive and mirrors */                                                                  \
-    X(ARCHIVE_FAILING, "archive-failing", PROBLEM, "health",                                       \
+    X(ARCHIVE_FAILING, "archive-failing", PROBLEM, "archive",                                      \
       "{groups}: archive failing[ since {sinceTime}][: {error}]",                                  \
       "Correct the cause. `raftmq backup status` shows how far the backup has come.")              \
-    X(BACKUP_BEHIND, "backup-behind", PROBLEM, "health", "{groups}: backup behind[ by {lagMs}]",   \
+    X(BACKUP_BEHIND, "backup-behind", PROBLEM, "archive", "{groups}: backup behind[ by {lagMs}]",  \
       "Check `raftmq backup status`, the archive's speed, and archiveBytesPerSecond.")             \
     X(HISTORY_UNREADABLE, "history-unreadable", WARNING, "archive",                                \
       "node {node} cannot read the history of {groups}, which is in an archive",                   \
@@ -201,7 +203,7 @@
       "Start its nodes (raftmq broker-group list). If they run, check their logs, metadata "       \
       "ports and certificates. If most are lost for good, run `raftmq broker-group "               \
       "unsafe-recover raftmq.metadata`.")                                                          \
-    X(RECORD_VOTER_LOST, "record-voter-lost", PROBLEM, "metadata",                                 \
+    X(RECORD_VOTER_LOST, "record-voter-lost", PROBLEM, "voter",                                    \
       "raftmq.metadata: its voter on node {node} [is down{down}][is cut off from the leader, or"   \
       " far behind{cut}]",                                                                         \
       "Start that node, or open the metadata ports between the nodes. Decommission it if it is "   \
@@ -286,6 +288,7 @@
     X(NO_LEADER, NODE_ID_TAKEN, "groups")                                                          \
     X(NAME_TAKEN, NODE_ID_TAKEN, "groups")                                                         \
     X(SETTINGS_DIFFER, NODE_ID_TAKEN, NULL)                                                        \
+    X(NAMESERVER_DOWN, NODE_DOWN, "host")                                                          \
     X(NO_ROUTE, NAME_TAKEN, "groups")                                                              \
     X(COMMITS_WAITING, NODE_DOWN, NULL)                                                            \
     X(COMMITS_WAITING, NO_LEADER, NULL)                                                            \

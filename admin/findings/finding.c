@@ -102,7 +102,7 @@ void finding_add(json_t *findings, enum finding_code code, const char *subject, 
     merge_evidence(known, evidence);
     json_object_set_new(finding, "detail", template_fill(rows[code].text, known));
     if (rows[code].remedy[0] != '\0') {
-        json_object_set_new(finding, "remedy", template_fill(rows[code].remedy, known));
+        json_object_set_new(finding, "remedy", template_fill_advice(rows[code].remedy, known));
     }
     json_decref(evidence);
     json_decref(name);
@@ -119,6 +119,14 @@ void finding_passed(json_t *findings, const char *check, const char *subject, co
     json_array_append_new(findings, json_pack("{s:s, s:o, s:s, s:o}", "check", check, "subject",
                                               json_slice(slice_text(subject)), "status", "ok",
                                               "detail", json_slice(slice_text(detail))));
+}
+
+void finding_symptom(json_t *findings, const char *check, const char *subject, const char *detail)
+{
+    finding_passed(findings, check, subject, "%s", detail);
+    json_object_update_new(json_array_get(findings, json_array_size(findings) - 1),
+                           json_pack("{s:s, s:b, s:s}", "status", "problem", "symptom", true,
+                                     "remedy", "See the findings, which name the cause."));
 }
 
 static bool share(const json_t *symptom, const json_t *cause, const char *key)
@@ -187,6 +195,10 @@ void findings_conclude(json_t *findings)
         {
             if (!fold(findings, finding)) {
                 json_array_append(roots, finding);
+            } else if (rank_of(finding) <= SEVERITY_PROBLEM) {
+                finding_symptom(roots, json_member_word(finding, "check"),
+                                json_member_word(finding, "subject"),
+                                json_member_word(finding, "detail"));
             }
         }
     }

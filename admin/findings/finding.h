@@ -53,7 +53,12 @@ bool finding_has_code(const json_t *finding, enum finding_code code);
 void finding_passed(json_t *findings, const char *check, const char *subject, const char *format,
                     ...) PRINTF_LIKE(4, 5);
 
-/* Folds symptoms into their causes, and puts the most severe first. */
+/* Appends a check that has failed, and that a finding explains: the same members, a "remedy", and
+ * "symptom". People are not shown these rows, but scripts go by their `check` and `subject`. */
+void finding_symptom(json_t *findings, const char *check, const char *subject, const char *detail);
+
+/* Folds symptoms into their causes, keeps the problems among them as rows of finding_symptom(), and
+ * puts the most severe first. */
 void findings_conclude(json_t *findings);
 
 /* Whether one of them is critical or a problem. */

@@ -63,6 +63,7 @@ static void judge_routes(const char *address, const struct brokers *known, const
         finding_add(findings, FINDING_NO_ROUTE, address,
                     json_pack("{s:s, s:O}", "address", address, "groups", missing));
     } else if (count == 0) {
+        finding_symptom(findings, "nameserver", address, "0 broker groups registered");
         finding_add(findings, FINDING_NOTHING_REGISTERED, "nameservers",
                     json_pack("{s:[s]}", "addresses", address));
     } else {
@@ -88,10 +89,13 @@ json_t *nameserver_findings(const struct cli *cli, const json_t *groups, json_t 
             judge_certificate(address, &reply.command, findings);
             take_callers(&reply.command, callers);
         } else {
+            const char *colon = strrchr(address, ':');
             struct slice error =
                 reply.response != NULL ? reply.command.remark : slice_text(reply.error.remark);
             finding_add(findings, FINDING_NAMESERVER_DOWN, address,
-                        json_pack("{s:s, s:o}", "address", address, "error", json_slice(error)));
+                        json_pack("{s:s, s:s%, s:o}", "address", address, "host", address,
+                                  colon != NULL ? (size_t)(colon - address) : strlen(address),
+                                  "error", json_slice(error)));
         }
         brokers_close(&known);
         cli_reply_close(&reply);

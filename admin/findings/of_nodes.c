@@ -97,6 +97,19 @@ static json_t *addressed(const struct sighting *at)
     return json_pack("{s:[s], s:[s]}", "addresses", at->address, "groups", at->name);
 }
 
+/* The default layout has a nameserver on each node's host. */
+static bool lost_nameserver(const struct sighting *at, const json_t *findings)
+{
+    bool lost = false;
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *finding = json_array_get(findings, i);
+        lost |=
+            finding_has_code(finding, FINDING_NAMESERVER_DOWN) &&
+            strcmp(json_member_word(json_object_get(finding, "evidence"), "host"), at->host) == 0;
+    }
+    return lost;
+}
+
 static void judge_silence(const struct sighting *at, json_t *findings)
 {
     struct hearsay said = ask_peers(at);
@@ -109,7 +122,9 @@ static void judge_silence(const struct sighting *at, json_t *findings)
     } else if (node_runs(at)) {
         finding_on_node(findings, FINDING_REPLICA_CLOSED, at, addressed(at));
     } else {
-        finding_on_node(findings, FINDING_NODE_DOWN, at, describe_outage(at));
+        json_t *evidence = describe_outage(at);
+        json_object_set_new(evidence, "nameserver", json_boolean(lost_nameserver(at, findings)));
+        finding_on_node(findings, FINDING_NODE_DOWN, at, evidence);
     }
 }
 

@@ -3,6 +3,7 @@
 #include "admin/format/output.h"
 #include "common/base/buf.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -59,8 +60,22 @@ static bool put_member(struct buf *out, struct slice name, const json_t *evidenc
     return out->size > before || json_is_true(value);
 }
 
-json_t *template_fill(const char *template, const json_t *evidence)
+/* Makes what was appended from `start` on one argument of a command. */
+static void make_argument(struct buf *out, size_t start)
 {
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_%.-|";
+    char *word = mem_copy_text(slice_from(buf_slice(out), start));
+    bool unusable = word[0] == '-' || word[strspn(word, plain)] != '\0';
+    out->size = start;
+    buf_printf(out, !unusable && strchr(word, '|') != NULL ? "'%s'" : "%s",
+               unusable ? "NAME" : word);
+    free(word);
+}
+
+static json_t *fill(const char *template, const json_t *evidence, bool has_commands)
+{
+    bool in_command = false;
     struct buf out = {0};
     size_t section_start = 0;
     bool section_filled = true;
@@ -74,13 +89,28 @@ json_t *template_fill(const char *template, const json_t *evidence)
             const char *end = strchr(at, '}');
             ASSERT(end != NULL);
             const struct slice name = {(const uint8_t *)at + 1, (size_t)(end - at - 1)};
+            size_t start = out.size;
             section_filled &= put_member(&out, name, evidence);
+            if (in_command && out.size > start) {
+                make_argument(&out, start);
+            }
             at = end;
         } else {
+            in_command ^= has_commands && *at == '`';
             buf_printf(&out, "%c", *at);
         }
     }
     json_t *text = json_slice(buf_slice(&out));
     buf_close(&out);
     return text;
+}
+
+json_t *template_fill(const char *template, const json_t *evidence)
+{
+    return fill(template, evidence, false);
+}
+
+json_t *template_fill_advice(const char *template, const json_t *evidence)
+{
+    return fill(template, evidence, true);
 }

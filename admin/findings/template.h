@@ -11,4 +11,8 @@
 /* A new string. The evidence is never read as a template. */
 json_t *template_fill(const char *template, const json_t *evidence);
 
+/* The same for a remedy, which has commands between backquotes. A value in one is quoted for the
+ * shell if it has a `|`, and replaced by NAME if it is no plain word otherwise. */
+json_t *template_fill_advice(const char *template, const json_t *evidence);
+
 #endif

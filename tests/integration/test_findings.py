@@ -120,6 +120,15 @@ def two_nodes_are_killed(site):
     site.start(3)
 
 
+@stage(Default, "node-down", ", like its nameserver; one more failure")
+def a_host_loses_power(site):
+    site.kill(3)
+    site._end("nameserver-1", signal.SIGKILL)
+    yield
+    site.start_nameserver(1)
+    site.start(3)
+
+
 @stage(Default, "node-drained", "raftmq node drain 2 --undo")
 def a_node_is_drained(site):
     site.cli_when_well("node", "drain", "2")
@@ -638,7 +647,7 @@ def a_first_start_without_one_node(site):
     site.start(1, 2)
 
 
-@stage(own, "link-down", "no Raft link to or from node 3", long=True)
+@stage(own, "link-down", "Open ports 20910, 20911, 20921, 20931 in", long=True)
 @hosts
 def a_node_is_cut_off(site):
     site.start()

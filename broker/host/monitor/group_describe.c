@@ -6,6 +6,7 @@
 #include "broker/core/txn/claimer.h"
 #include "broker/host/backup/uploader.h"
 #include "broker/host/group_internal.h"
+#include "broker/host/storage/start_notice.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
@@ -263,6 +264,7 @@ void group_describe(const struct broker *broker, const struct replica_host *repl
     put_node_addresses(&json, CONTAINER_OF(broker, struct group_host, broker)->view,
                        broker->self->id);
     put_gateway(&json, broker);
+    start_notice_put_ports(&json, broker->settings);
     if (broker->group->external_host.port != 0) {
         put_host(&json, "externalAddr", broker->group->external_host);
     }

@@ -26,8 +26,7 @@ static void put_member(struct json_writer *json, const struct group_data *data,
     json_end(json, '}');
 }
 
-/* A firewall that blocks this group's port probably blocks those of the others too. */
-static void put_raft_ports(struct json_writer *json, const struct settings *settings)
+void start_notice_put_ports(struct json_writer *json, const struct settings *settings)
 {
     json_key(json, "raftPorts");
     json_begin(json, '[');
@@ -55,7 +54,7 @@ void start_notice_update(void *context, const struct admit_contact *contacts, si
     json_member_text(&json, "cluster", name_slice(&data->settings->cluster));
     json_member_text(&json, "group", name_slice(&data->group->name));
     json_member_int(&json, "memberId", (int64_t)data->settings->node_id);
-    put_raft_ports(&json, data->settings);
+    start_notice_put_ports(&json, data->settings);
     json_key(&json, "members");
     json_begin(&json, '[');
     for (size_t i = 0; i < count; i++) {

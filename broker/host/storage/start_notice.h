@@ -8,6 +8,7 @@
 
 #include "broker/host/storage/closed_port.h"
 #include "broker/host/storage/group_data.h"
+#include "common/remoting/json_text.h"
 #include "raft-glue/net/replica_admit.h"
 
 /* The owner sets `data`, and zeroes the rest. */
@@ -21,5 +22,8 @@ struct start_notice {
 void start_notice_update(void *context, const struct admit_contact *contacts, size_t count);
 
 void start_notice_close(struct start_notice *notice);
+
+/* "raftPorts", of the node's configured groups: a firewall that blocks one probably blocks all. */
+void start_notice_put_ports(struct json_writer *json, const struct settings *settings);
 
 #endif

@@ -21,22 +21,33 @@ function show(name, value) {
   return typeof value !== "string" ? "" : TERMS.includes(name) ? term(value) : value;
 }
 
+/** A value as one argument of a command. @param {string} word */
+const argument = (word) => !/^(?!-)[\w%.|-]*$/.test(word) ? "NAME" : word.includes("|") ? `'${word}'` : word;
+
 /**
- * As template_fill() in admin/findings/template.h. One pass, so evidence is never read as a template.
- * @param {string} template @param {Evidence} evidence @returns {string}
+ * As in admin/findings/template.h. One pass, so evidence is never read as a template.
+ * @param {string} template @param {Evidence} evidence @param {boolean} hasCommands @returns {string}
  */
-function fill(template, evidence) {
-  return template.replace(/\[([^\]]*)\]|\{(\w+)\}/g, (_, section, name) => {
-    if (name) return show(name, evidence[name]);
+function fill(template, evidence, hasCommands) {
+  return template.replace(/\[([^\]]*)\]|\{(\w+)\}/g, (_, section, name, at) => {
+    if (name) {
+      const inCommand = hasCommands && template.slice(0, at).split("`").length % 2 === 0;
+      return inCommand ? argument(show(name, evidence[name])) : show(name, evidence[name]);
+    }
     const filled = [...section.matchAll(/\{(\w+)\}/g)]
       .every(([, each]) => evidence[each] === true || show(each, evidence[each]) !== "");
-    return filled ? fill(section, evidence) : "";
+    return filled ? fill(section, evidence, hasCommands) : "";
   });
 }
+
+/** A client's name could otherwise reverse the text after it. @param {string} text */
+const masked = (text) => text.replace(/[\u202A-\u202E\u2066-\u2069]/g, "?");
 
 /** A code of a later release stays English. @param {Finding} finding */
 export function wordsOf({ code, evidence, detail, remedy }) {
   const templates = chinese && TEMPLATES.get(code);
-  return templates ? { detail: fill(templates[0], evidence), remedy: fill(templates[1], evidence) }
-    : { detail, remedy };
+  return {
+    detail: masked(templates ? fill(templates[0], evidence, false) : detail),
+    remedy: masked(templates ? fill(templates[1], evidence, true) : remedy),
+  };
 }

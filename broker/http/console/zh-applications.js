@@ -18,7 +18,7 @@ export const APPLICATION_FINDINGS = {
     "消费者近期加入消费者组 {group} 达 {count} 次，每次都会触发队列重平衡[；客户端：{clients}]",
     "检查应用是否反复崩溃重启，或是否为每个任务新建消费者。"],
   "consumers-offline": [
-    "{topics} 有 {messages} 条消息等待消费者组 {group} 消费，但该组没有消费者连接到 {brokers}",
+    "{topics} 至少有 {messages} 条消息等待消费者组 {group} 消费，但该组没有消费者连接到 {brokers}",
     "启动其消费者。若该组已不再使用，运行 `raftmq group delete {group}`。"],
   "consumers-idle": [
     "消费者组 {group} 有 {consumers} 个消费者，而主题 {topic} 只有 {queueCount} 个队列，部分消费者收不到该主题的消息[；客户端：{clients}]",
@@ -57,11 +57,11 @@ export const APPLICATION_FINDINGS = {
     "{topics} 的消费者使用的消费者组 {group} 在 {brokers} 上不存在[；客户端：{clients}]",
     "更正名称，或运行 `raftmq group create {group}`。"],
   "topic-missing": [
-    "应用使用的主题 {topic} 不存在[；消费者组：{groups}][；客户端：{clients}]",
-    "更正名称或命名空间，或运行 `raftmq topic create {topic}`。"],
+    "客户端请求的主题 {topic} 不存在[；消费者组：{groups}][；客户端：{clients}]",
+    "更正名称或命名空间，或运行 `raftmq topic create {topic}`。客户端在重启之前，会一直请求已删除的主题。"],
   "topic-mistyped": [
     "一次发送自动创建了主题 {topic}，它无人消费，且名称与 {similar} 相近[；客户端：{clients}]",
-    "更正生产者的主题名。设置 autoCreateTopicEnable=false 后，此类发送会失败。"],
+    "更正生产者的主题名，重新发送滞留在其中的消息，然后运行 `raftmq topic delete {topic}`。设置 autoCreateTopicEnable=false 后，此类发送会失败。"],
   "message-too-large": [
     "发往主题 {topic} 的 {count} 次发送因过大被拒绝，最大 {bytes} 字节；上限为 {limit}[；客户端：{clients}]",
     "改为发送数据的引用，或调大 maxMessageSize。"],

@@ -3,8 +3,8 @@
 /** @type {Record<string, [string, string]>} */
 export const CLUSTER_FINDINGS = {
   "node-down": [
-    "节点 {node}（{host}）已停止[，始于 {sinceTime}][；缺少它，{awaited} 无法启动][；{stopped} 没有 Leader][；再有一个节点故障，{fragile} 就会停止][；其 Broker 组还能承受的故障数：{tolerated}]",
-    "启动该节点，或检查其地址和防火墙。[如果它已永久丢失，请运行 `raftmq node decommission {node}`。{formed}][仅当多数节点已永久丢失时，才先对 {stopped} 运行 `raftmq broker-group unsafe-recover`。]"],
+    "节点 {node}（{host}）已停止[，始于 {sinceTime}][，其 NameServer 也已停止{nameserver}][；缺少它，{awaited} 无法启动][；{stopped} 没有 Leader][；再有一个节点故障，{fragile} 就会停止][；其 Broker 组还能承受的故障数：{tolerated}]",
+    "启动或重启该节点，或检查其地址和防火墙。[如果它已永久丢失，请运行 `raftmq node decommission {node}`。{formed}][仅当多数节点已永久丢失时，才先对 {stopped} 运行 `raftmq broker-group unsafe-recover`。]"],
   "node-absent": [
     "节点 {node}（{host}）[尚未加入{invited}][没有向集群记录汇报{joined}]",
     "启动它，或用 `raftmq node decommission {node}` 将其移除。"],

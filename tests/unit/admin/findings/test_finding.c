@@ -27,6 +27,26 @@ static void a_template_shows_what_the_evidence_has(void **state)
     }
 }
 
+static void a_name_cannot_change_a_command(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"%DLQ%a-b.c", "`rm %DLQ%a-b.c`"},
+        {"eu|orders", "`rm 'eu|orders'`"},
+        {"--help", "`rm NAME`"},
+        {"a; echo", "`rm NAME`"},
+        {"a'|b", "`rm NAME`"},
+        {"`id`", "`rm NAME`"},
+    };
+    for (size_t i = 0; i < OUTPUT_COUNT(cases); i++) {
+        json_t *evidence = json_pack("{s:s}", "name", cases[i][0]);
+        json_t *text = template_fill_advice("`rm {name}`", evidence);
+        assert_string_equal(json_string_value(text), cases[i][1]);
+        json_decref(text);
+        json_decref(evidence);
+    }
+}
+
 static void a_code_occurs_once_for_each_subject(void **state)
 {
     (void)state;
@@ -50,7 +70,9 @@ static void a_cause_takes_its_symptoms_and_their_severity(void **state)
     finding_add(findings, FINDING_NODE_DOWN, "node 3", json_pack("{s:[s]}", "groups", "a"));
     finding_add(findings, FINDING_NO_LEADER, "b", json_pack("{s:s}", "groups", "b"));
     findings_conclude(findings);
-    assert_int_equal(json_array_size(findings), 3);
+    assert_int_equal(json_array_size(findings), 4);
+    assert_true(json_is_true(json_object_get(json_array_get(findings, 3), "symptom")));
+    assert_null(json_object_get(json_array_get(findings, 3), "code"));
     const json_t *cause = json_array_get(findings, 0);
     assert_string_equal(json_member_word(cause, "code"), "node-down");
     assert_string_equal(json_member_word(cause, "severity"), "critical");
@@ -65,6 +87,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_template_shows_what_the_evidence_has),
+        cmocka_unit_test(a_name_cannot_change_a_command),
         cmocka_unit_test(a_code_occurs_once_for_each_subject),
         cmocka_unit_test(a_cause_takes_its_symptoms_and_their_severity),
     };
