@@ -8,12 +8,14 @@
 #include "common/base/clock.h"
 
 #include <inttypes.h>
+#include <string.h>
 #include <unistd.h>
 
 enum { POLL_US = 500000, QUIET_MS = 2000, PROGRESS_MS = 5000, REFRESHES_MAX = 3 };
 
 struct load {
     int64_t connections;
+    int64_t anywhere; /* A client of one node has routes to all, and connects when it needs to. */
     int64_t requests;
 };
 
@@ -24,17 +26,20 @@ static int64_t connections_to_move(const json_t *status)
     const json_t *applications = json_object_get(status, "applicationConnections");
     return applications != NULL
                ? json_integer_value(applications) - json_member_number(status, "grpcConnections")
-               : json_member_number(status, "clientConnections") - 1;
+               : json_member_number(status, "clientConnections") - (status != NULL);
 }
 
-static void add_load(const json_t *group, int64_t node_id, struct load *load)
+static void add_load(const json_t *group, const struct client_drain *drain, struct load *load)
 {
+    bool chosen =
+        drain->broker == NULL || strcmp(json_member_word(group, "group"), drain->broker) == 0;
     size_t i;
     const json_t *replica;
     json_array_foreach(json_object_get(group, "replicas"), i, replica)
     {
         const json_t *status = json_object_get(replica, "status");
-        if (json_integer_value(json_object_get(status, "memberId")) == node_id) {
+        load->anywhere += connections_to_move(status);
+        if (chosen && json_member_number(status, "memberId") == drain->node_id) {
             load->connections += connections_to_move(status);
             load->requests += json_integer_value(json_object_get(status, "dataRequests"));
         }
@@ -46,12 +51,12 @@ static enum cli_exit measure(struct cli *cli, const struct client_drain *drain, 
     struct brokers brokers;
     enum cli_exit code = brokers_registered(cli, &brokers);
     if (code == CLI_OK) {
-        json_t *groups = groups_status(cli, &brokers, drain->broker);
+        json_t *groups = groups_status(cli, &brokers, NULL);
         size_t i;
         const json_t *group;
         json_array_foreach(groups, i, group)
         {
-            add_load(group, drain->node_id, load);
+            add_load(group, drain, load);
         }
         json_decref(groups);
     }
@@ -71,7 +76,7 @@ enum cli_exit client_drain_wait(struct cli *cli, const struct client_drain *drai
         uint64_t now = clock_monotonic_ms(clock_system());
         active = load.requests != requests ? now : active;
         requests = load.requests;
-        if (code != CLI_OK || load.connections <= 0 ||
+        if (code != CLI_OK || load.anywhere <= 0 ||
             (now - began >= drain->refresh_ms + QUIET_MS && now - active >= QUIET_MS)) {
             return code;
         }

@@ -6,6 +6,7 @@
 #include "common/base/decimal.h"
 #include "common/net/resolver.h"
 
+#include <netdb.h>
 #include <strings.h>
 
 /* From worst to best. Only the nodes with the best match count. */
@@ -102,6 +103,21 @@ static void search_record(const struct cli *cli, struct search *search)
     record_close(&record);
 }
 
+/* 0 for a name with several, such as one for the whole cluster. */
+static uint32_t sole_address(struct host host)
+{
+    const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *found;
+    bool several = false;
+    if (host.name != NULL && getaddrinfo(host.name, NULL, &hints, &found) == 0) {
+        for (const struct addrinfo *at = found; at != NULL; at = at->ai_next) {
+            several |= memcmp(at->ai_addr, found->ai_addr, found->ai_addrlen) != 0;
+        }
+        freeaddrinfo(found);
+    }
+    return several ? 0 : resolver_lookup_ipv4(host);
+}
+
 enum cli_exit node_id_of(struct cli *cli, const char *name, int64_t *id)
 {
     struct search search = {0};
@@ -117,7 +133,7 @@ enum cli_exit node_id_of(struct cli *cli, const char *name, int64_t *id)
         return cli_fail(cli, CLI_USAGE, "a node is named by its nodeId, a positive number%s: %s",
                         cli_hint(cli, ", or by its host"), name);
     }
-    search.address = resolver_lookup_ipv4(search.wanted);
+    search.address = sole_address(search.wanted);
     enum cli_exit code = search_groups(cli, &search);
     if (code != CLI_OK) {
         return code;
@@ -132,5 +148,7 @@ enum cli_exit node_id_of(struct cli *cli, const char *name, int64_t *id)
                         (long long)search.id, (long long)search.other_id, name);
     }
     *id = search.id;
-    return CLI_OK;
+    return search.best == MATCH_ADDRESS
+               ? cli_fail(cli, CLI_OK, "%s is node %lld", name, (long long)*id)
+               : CLI_OK;
 }

@@ -258,6 +258,12 @@ static enum cli_exit send(struct cli *cli, const struct send_options *options, i
     enum cli_exit code = call_leader_once(cli, broker, &request, &reply);
     if (code == CLI_OK && !is_stored(&reply.command)) {
         code = cli_refused(cli, broker->name, &reply.command);
+    }
+    if (code == CLI_UNREACHABLE && options->half) {
+        cli_fail(cli, CLI_OK,
+                 "the transaction is not committed; `raftmq txn list --producer-group %s` shows "
+                 "its half message, if that was stored",
+                 options->producer_group);
     } else if (code == CLI_OK && options->half) {
         code = end_transaction(cli, options, broker, topic, id, &reply.command);
     } else if (code == CLI_OK) {
@@ -284,7 +290,7 @@ static enum cli_exit send_input(struct cli *cli, const struct send_options *opti
     struct input_lines lines = {.file = stdin, .size_max = MESSAGE_BODY_MAX};
     enum cli_exit code = CLI_OK;
     bool empty = true;
-    while (code == CLI_OK && !feof(stdin)) {
+    while (code == CLI_OK && !(options->lines ? lines.ended : feof(stdin))) {
         if (options->lines) {
             input_lines_next(&lines, &body);
         } else {
@@ -293,8 +299,7 @@ static enum cli_exit send_input(struct cli *cli, const struct send_options *opti
         if (ferror(stdin)) {
             code = cli_fail(cli, CLI_FAILED, "cannot read standard input: %s", strerror(errno));
         } else if (lines.wide_encoding != NULL) {
-            buf_close(&body);
-            return cli_fail(cli, CLI_USAGE,
+            code = cli_fail(cli, CLI_USAGE,
                             "standard input is %s, and nothing was sent; convert it with `iconv "
                             "-f %s -t UTF-8`",
                             lines.wide_encoding, lines.wide_encoding);
@@ -309,6 +314,7 @@ static enum cli_exit send_input(struct cli *cli, const struct send_options *opti
         }
     }
     buf_close(&body);
+    input_lines_close(&lines);
     if (code == CLI_OK && empty) {
         cli_fail(cli, CLI_OK, "standard input has no line with text; nothing was sent");
     }

@@ -260,10 +260,25 @@ static enum cli_exit create_in(struct cli *cli, struct topic_places *places,
 }
 
 /* Appends --type to the changes of attributes. */
+static const char *const types[] = {"NORMAL",   "FIFO", "DELAY", "TRANSACTION",
+                                    "PRIORITY", "LITE", "MIXED"};
+
+/* A further name that is more likely the value of a forgotten option. */
+static enum cli_exit check_not_stray(struct cli *cli, const char *name)
+{
+    const char *option = name[strspn(name, "0123456789")] == '\0' ? "--queues" : NULL;
+    for (size_t i = 0; i < OUTPUT_COUNT(types); i++) {
+        option = strcasecmp(name, types[i]) == 0 ? "--type" : option;
+    }
+    return option == NULL
+               ? CLI_OK
+               : cli_fail(cli, CLI_USAGE,
+                          "did you mean %s %s? To create a topic of that name, give it first",
+                          option, name);
+}
+
 static enum cli_exit put_type(struct cli *cli, const char *type, struct buf *changes)
 {
-    static const char *const types[] = {"NORMAL",   "FIFO", "DELAY", "TRANSACTION",
-                                        "PRIORITY", "LITE", "MIXED"};
     if (strstr(buf_text(changes), "message.type") != NULL) {
         return cli_fail(cli, CLI_USAGE, "give either --type or the attribute message.type");
     }
@@ -383,6 +398,7 @@ static enum cli_exit run_create(struct cli *cli, const void *opaque, char **argu
     }
     for (char **name = arguments; code == CLI_OK && *name != NULL; name++) {
         code = topic_name_check(cli, *name);
+        code = code == CLI_OK && name != arguments ? check_not_stray(cli, *name) : code;
     }
     code = code == CLI_OK ? create_all(cli, &options, arguments) : code;
     buf_close(&changes);

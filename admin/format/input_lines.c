@@ -8,7 +8,7 @@ static bool has_zeros_between(struct slice line, size_t first)
             return false;
         }
     }
-    return line.size >= 2;
+    return line.size >= 8;
 }
 
 /* By the byte order mark, or else by the zeros of Latin text. */
@@ -24,25 +24,45 @@ static const char *wide_encoding_of(struct slice line)
     return has_zeros_between(line, 1) ? "UTF-16LE" : has_zeros_between(line, 0) ? "UTF-16BE" : NULL;
 }
 
-void input_lines_next(struct input_lines *lines, struct buf *line)
+static int next_byte(struct input_lines *lines)
+{
+    return lines->held_at < lines->held.size ? lines->held.data[lines->held_at++]
+                                             : getc_unlocked(lines->file);
+}
+
+/* Returns the byte that ended it. */
+static int read_line(struct input_lines *lines, struct buf *line)
 {
     static const char mark[] = "\xEF\xBB\xBF";
-    int c = getc_unlocked(lines->file);
-    if (c == '\n' && lines->after_cr) {
-        c = getc_unlocked(lines->file);
-    }
+    int c = EOF;
     buf_clear(line);
-    for (; c != EOF && c != '\n' && c != '\r'; c = getc_unlocked(lines->file)) {
+    while (line->size <= lines->size_max && (c = next_byte(lines)) != EOF && c != '\n' &&
+           !(c == '\r' && lines->cr_alone)) {
         buf_put_u8(line, (uint8_t)c);
         if (line->size == sizeof mark - 1 && slice_starts_with(buf_slice(line), mark)) {
             buf_clear(line); // Joined files have one in the middle.
         }
-        if (line->size > lines->size_max) {
-            break;
-        }
     }
-    lines->after_cr = c == '\r';
+    line->size -= c == '\n' && line->size > 0 && line->data[line->size - 1] == '\r';
+    return c;
+}
+
+void input_lines_next(struct input_lines *lines, struct buf *line)
+{
+    int end = read_line(lines, line);
     if (++lines->number == 1) {
         lines->wide_encoding = wide_encoding_of(buf_slice(line));
+        lines->cr_alone =
+            end != '\n' && line->size > 0 && memchr(line->data, '\r', line->size) != NULL;
+        if (lines->cr_alone) {
+            buf_put_slice(&lines->held, buf_slice(line));
+            end = read_line(lines, line);
+        }
     }
+    lines->ended = end == EOF;
+}
+
+void input_lines_close(struct input_lines *lines)
+{
+    buf_close(&lines->held);
 }

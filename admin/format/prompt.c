@@ -6,12 +6,14 @@
 
 bool prompt_is_possible(const struct cli *cli)
 {
-    if (cli->on_behalf != NULL || cli->results != NULL || cli->err == NULL ||
-        !isatty(STDIN_FILENO) || !isatty(fileno(cli->err))) {
+    if (cli->on_behalf != NULL || cli->results != NULL || cli->err == NULL || cli->json ||
+        !isatty(fileno(cli->out)) || !isatty(STDIN_FILENO) || !isatty(fileno(cli->err))) {
         return false;
     }
-    pid_t foreground = tcgetpgrp(STDIN_FILENO); // Reading would stop a background job.
-    return foreground <= 0 || foreground == getpgrp();
+    // A shell makes a typed command the leader of the terminal's foreground process group. A
+    // command in a script, or in the background, is not.
+    pid_t foreground = tcgetpgrp(STDIN_FILENO);
+    return foreground <= 0 || foreground == getpid();
 }
 
 enum cli_exit prompt_go_on(struct cli *cli)

@@ -50,11 +50,12 @@ class Habits(unittest.TestCase):
         return json.loads(self.cluster.cli("cluster", "status", "-ojson", expect=None).split(
             "\nraftmq: ")[0])
 
-    def on_terminal(self, line, answer):
+    def on_terminal(self, line, answer, *launcher):
         """Returns the exit status and the screen. `answer` is typed if a question comes."""
         ours, theirs = pty.openpty()
         self.addCleanup(os.close, ours)
-        with subprocess.Popen(self.words(line), stdin=theirs, stdout=theirs, stderr=theirs) as cli:
+        with subprocess.Popen([*launcher, *self.words(line)],
+                              stdin=theirs, stdout=theirs, stderr=theirs) as cli:
             os.close(theirs)
             screen = b""
             try:
@@ -81,6 +82,8 @@ class Habits(unittest.TestCase):
         printed, notes = self.run_cli("topic create TBW102 Three", FAILED)
         self.assertIn("Three", printed)
         self.assertIn("failed for topic TBW102", notes)
+        for stray, advice in ("16", "--queues"), ("fifo", "--type"):
+            self.assertIn(advice, self.run_cli(f"topic create Four {stray}", USAGE)[1])
 
     def test_a_transaction_is_sent_and_decided_or_left_open(self):
         self.cluster.create_topic("Pay", 1)
@@ -96,15 +99,17 @@ class Habits(unittest.TestCase):
 
     def test_lines_end_as_in_any_editor(self):
         self.cluster.create_topic("Lines", 1)
-        inputs = (b"a\nb\n", b"a\rb\r", b"a\r\n\r\nb", b"\xef\xbb\xbfa\r\nb\r\n", b"a\n\rb")
+        inputs = (b"a\nb\n", b"a\rb\r", b"a\r\n\r\nb", b"\xef\xbb\xbfa\r\nb\r\n")
         for data in inputs:
             self.run_cli("message send Lines --lines", data=data)
         for encoding in "utf-16", "utf-16-le", "utf-16-be", "utf-32":
-            _, notes = self.run_cli("message send Lines --lines", USAGE, "a\nb\n".encode(encoding))
+            _, notes = self.run_cli("message send Lines --lines", USAGE, "text\nb\n".encode(encoding))
             self.assertIn(f"iconv -f {encoding[:6].upper()}", notes)
         self.assertIn("nothing was sent", self.run_cli("message send Lines --lines")[1])
         self.run_cli("message send Lines", data=b"a\rb")
-        self.assertEqual(self.bodies("Lines"), ["a", "b"] * len(inputs) + ["a\rb"])
+        self.run_cli("message send Lines --lines", data=b'1,"x\ry"\r\nz\rz')
+        self.assertEqual(self.bodies("Lines"),
+                         ["a", "b"] * len(inputs) + ["a\rb", '1,"x\ry"', "z\rz"])
 
     def test_a_deletion_of_messages_asks_on_a_terminal_only(self):
         for topic in "Full", "Confirmed", "Scripted", "Open", "Later", "Empty":
@@ -131,7 +136,10 @@ class Habits(unittest.TestCase):
             self.assertEqual((status, "[y/N]" in screen), (0, False), screen)
         self.assertEqual(self.on_terminal("group delete Never", b"\n")[0], NOT_FOUND)
         self.run_cli("group delete Quiet")
-        self.run_cli("topic delete Scripted")
+        script = "setsid", "--ctty", "--wait", "sh", "-ec", '"$@"; exit', "script"
+        status, screen = self.on_terminal("topic delete Scripted", b"\n", *script)
+        self.assertEqual((status, "[y/N]" in screen), (0, False), screen)
+        self.assertEqual(self.on_terminal("topic delete Full", b"\n", *script[:3])[0], FAILED)
         self.assertEqual(self.bodies("Full"), ["body"])
         for line in "group delete Behind", "topic delete Full":
             self.assertEqual(self.on_terminal(line, b"y\n")[0], 0)
@@ -205,6 +213,10 @@ class Habits(unittest.TestCase):
             self.assertEqual(self.clients(), 2)
             _, notes = self.run_cli(f"node drain {node} --wait --within 2", FAILED)
             self.assertIn("clients may still use it", notes)
+            # A producer has routes to all nodes, but connects only when it sends.
+            third = next(other for other in cluster.nodes if other not in (node, follower))
+            self.run_cli(f"node drain {third} --force --wait --within 2", FAILED)
+            self.run_cli(f"node drain {third} --undo")
         wait_for("no clients", lambda: self.clients() == 0)
         # It would fail if it waited for the 30 seconds in which clients refresh their routes.
         self.run_cli(f"node drain {node} --wait --within 10")
