@@ -49,10 +49,13 @@ struct sim_agent {
     } sends[BURST];
 };
 
-/* Whatever goes to ORDER_TOPIC must be consumed. */
+/* Whatever goes to ORDER_TOPIC must be consumed. Nobody consumes "stock", which would rightly hold
+ * up a retirement. */
 static struct slice topic_of(const struct sim_agent *sim)
 {
-    return slice_text(sim->client->plan->orderly_consumers > 0 ? ORDER_TOPIC : "stock");
+    const struct sim_plan *plan = sim->client->plan;
+    const char *other = plan->operations ? "plain" : "stock";
+    return slice_text(plan->orderly_consumers > 0 ? ORDER_TOPIC : other);
 }
 
 static void check_order(const struct sim_agent *sim)
