@@ -2,6 +2,7 @@
 
 import json
 import unittest
+from pathlib import Path
 
 import released
 from cluster import FEATURE_LEVEL, METADATA_GROUP, Cluster, wait_for
@@ -111,6 +112,8 @@ class DefaultCluster(unittest.TestCase):
     @long_only
     def test_a_rebalance_restores_a_recovered_group(self):
         cluster = self.start()
+        topology = Path(cluster.directory, "node-1", "topology.json")
+        wait_for("node 1 to know the intent", lambda: topology.read_text().count('"intended') == 3)
         cluster.kill(2)
         cluster.kill(3)
         for group in *GROUPS, METADATA_GROUP:
