@@ -25,8 +25,8 @@
       "are divided anew[; clients: {clients}]",                                                    \
       "Look for a crash loop, or for code that creates a consumer for each task.")                 \
     X(CONSUMERS_OFFLINE, "consumers-offline", WARNING, "application",                              \
-      "group {group} has a backlog of at least {messages} on {topics}, and no consumer connected to "\
-      "{brokers}",                                                                                 \
+      "group {group} has a backlog of at least {messages} on {topics}, and no consumer "           \
+      "connected to {brokers}",                                                                    \
       "Start its consumers. If it is no longer used, run `raftmq group delete {group}`.")          \
     X(CONSUMERS_IDLE, "consumers-idle", NOTE, "application",                                       \
       "group {group} has {consumers} consumers, but topic {topic} has a queue count of "           \

@@ -103,7 +103,8 @@ class Habits(unittest.TestCase):
         for data in inputs:
             self.run_cli("message send Lines --lines", data=data)
         for encoding in "utf-16", "utf-16-le", "utf-16-be", "utf-32":
-            _, notes = self.run_cli("message send Lines --lines", USAGE, "text\nb\n".encode(encoding))
+            _, notes = self.run_cli("message send Lines --lines", USAGE,
+                                    "text\nb\n".encode(encoding))
             self.assertIn(f"iconv -f {encoding[:6].upper()}", notes)
         self.assertIn("nothing was sent", self.run_cli("message send Lines --lines")[1])
         self.run_cli("message send Lines", data=b"a\rb")
