@@ -215,10 +215,11 @@ struct broker {
     uint64_t led_since_ms; /* Monotonic. */
     uint64_t expired_ms;   /* Monotonic time of the last look for silent clients. */
     uint64_t ticked_ms;
-    uint64_t drained_ms;    /* Monotonic; 0 unless it hands clients over (handover.h). */
-    bool draining;          /* Gives leadership away and takes none. */
-    bool disk_full;         /* While we lead, messages are refused until there is room, */
-    bool log_full;          /* and everything else, too. */
+    uint64_t drained_ms; /* Monotonic; 0 unless it hands clients over (handover.h). */
+    bool draining;       /* Gives leadership away and takes none. */
+    bool disk_full;      /* While we lead, messages are refused until there is room, */
+    bool log_full;       /* and everything else, too. */
+    bool keeps_space;    /* disk_full only keeps space free for a relocation; the disk has room. */
     struct batch *applying; /* The batch whose entry is being applied. */
     struct topic_growth grown;
     bool stopping;

@@ -314,21 +314,21 @@ static void note_blocked(struct retention *retention, bool blocked)
 }
 
 /* Relocating a segment's messages writes them to the log and to the store before a trim frees that
- * segment. If sends took this space, retention would be blocked for good. The node's other groups
- * may need as much, and a compaction of the store copies them once more. The log grows by whole
- * segments, and keeps the first freed one for itself. */
+ * segment. If sends took this space, retention would be blocked for good. A compaction of the store
+ * copies them once more, and each group of the node may be relocating one segment. The log grows by
+ * whole segments, and keeps the first freed one for itself. */
 static uint64_t space_to_relocate(const struct broker *broker, uint64_t first, uint64_t end)
 {
     uint64_t held = 0;
+    uint64_t largest = 0;
     struct machine_segment segment;
     for (uint64_t at = first; at < end && machine_segment_find(broker->machine, at, &segment);
          at++) {
         held += segment.held_size;
+        largest = higher(largest, segment.held_size);
     }
-    return held == 0
-               ? 0
-               : (held * (broker->hosted_count + 1)) + (held < SEGMENT_SIZE ? held : SEGMENT_SIZE) +
-                     (UINT64_C(2) * SEGMENT_SIZE);
+    return held == 0 ? 0
+                     : (2 * held) + (largest * broker->hosted_count) + (UINT64_C(2) * SEGMENT_SIZE);
 }
 
 /* Starts the relocations that the rules need, and returns what may be cut now; position 0: nothing.
@@ -370,7 +370,7 @@ static struct operation_cut wanted_cut(struct retention *retention)
     // Beyond this, messages are lost, so a trim goes further only if that frees a segment.
     uint64_t harmless = lower(age.end, limit);
     if (!copies &&
-        (broker->disk_full ||
+        ((broker->disk_full && !broker->keeps_space) ||
          clock_monotonic_ms(broker->ports->clock) - retention->advanced_ms >= FORCED_WAIT_MS)) {
         limit = higher(limit, space.end);
     }

@@ -6,14 +6,17 @@
  * some is group_fitness.c's.
  */
 #include "broker/host/group_internal.h"
+#include "broker/machine/relocation.h"
 
 #include <sys/statvfs.h>
 
 enum { DISK_LOOK_PERIOD_MS = 1000, STARVING_MS = 1000 };
 /* More than sends can write between two looks at the disk. */
 enum { NEAR_SIZE = 16 * SEGMENT_SIZE };
+enum { COMPACTION_SIZE = 4 * SEGMENT_SIZE }; /* What one compaction of the store rewrites. */
 
 static bool free_space_low(struct group_host *host, uint64_t now);
+static uint64_t space_for_trims(const struct group_host *host);
 static void say(struct group_host *host, enum replica_room room);
 
 /* Segments are deleted only after a checkpoint, which needs space itself. While one waits, every
@@ -38,8 +41,12 @@ void group_look_at_disk(struct group_host *host, uint64_t now)
     struct broker *broker = &host->broker;
     yield_to_trims(host, now);
     replica_host_glance(host->replica, &view);
-    bool full = free_space_low(host, now) || view.log_room != REPLICA_ROOM_FINE ||
-                host->disk.yields || checkpointer_waits(&host->checkpointer);
+    bool low = free_space_low(host, now) || view.log_room != REPLICA_ROOM_FINE ||
+               host->disk.yields || checkpointer_waits(&host->checkpointer);
+    // Below the ratio no trim is due, so none would ever end the wait.
+    broker->keeps_space =
+        !low && host->pressure.over_ratio && host->disk.available < space_for_trims(host);
+    bool full = low || broker->keeps_space;
     disk_pressure_tick(host, now);
     bool changed = full != broker->disk_full;
     broker->disk_full = full;
@@ -51,11 +58,15 @@ void group_look_at_disk(struct group_host *host, uint64_t now)
     host->disk.log_full_told = full && (host->disk.log_full_told || broker->log_full);
 }
 
-/* Relocated messages no longer count for retention, but have yet to reach the store. */
+/* Relocated messages no longer count for retention, but the store has yet to write them, and a
+ * compaction copies them. */
 static uint64_t space_for_trims(const struct group_host *host)
 {
     const struct checkpointer *checkpointer = &host->checkpointer;
     uint64_t needed = host->broker.retention.space_needed;
+    uint64_t relocated = machine_relocated_size(checkpointer->machine);
+    uint64_t copied = relocated < COMPACTION_SIZE ? relocated : COMPACTION_SIZE;
+    needed = copied > 0 && copied + SEGMENT_SIZE > needed ? copied + SEGMENT_SIZE : needed;
     return needed == 0 ? 0
                        : needed + machine_dirty_size(checkpointer->machine) +
                              (checkpointer->busy ? checkpointer->batch_changes : 0);
@@ -77,8 +88,7 @@ static bool free_space_low(struct group_host *host, uint64_t now)
     uint64_t reserve = host->settings->disk_reserve_size;
     uint64_t wanted = host->disk.low ? reserve + reserve / 4 : reserve;
     host->disk.low = host->disk.total != 0 && host->disk.available < wanted;
-    // Below the ratio no trim is due, so none would ever end the wait.
-    return host->disk.low || (host->pressure.over_ratio && host->disk.available < needed);
+    return host->disk.low;
 }
 
 static void say(struct group_host *host, enum replica_room room)
@@ -90,6 +100,12 @@ static void say(struct group_host *host, enum replica_room room)
                   "available=%llu directory=%s; nothing is acknowledged meanwhile, nothing is "
                   "lost; the log resumes when you free disk space",
                   available, host->directory);
+    } else if (host->broker.keeps_space) {
+        log_error(
+            &host->log, "disk nearly full, rejecting messages",
+            "available=%llu needed=%llu directory=%s; retention needs that space to move delayed "
+            "and half messages out of old segments, and writes resume when it has",
+            available, (unsigned long long)space_for_trims(host), host->directory);
     } else if (host->broker.disk_full) {
         log_error(&host->log, "disk nearly full, rejecting messages",
                   "available=%llu reserve=%llu log_reserve=%s directory=%s; writes resume when you "

@@ -116,6 +116,22 @@ static void without_a_local_limit_only_full_disks_send_history_to_the_archive(vo
     assert_string_equal(scene_read_all(), "one");
 }
 
+static void keeping_space_for_a_relocation_does_not_end_the_wait_for_packs(void **state)
+{
+    (void)state;
+    struct broker *leader = &scene.leader->broker;
+    scene.down = true;
+    scene_send("T", "", "one");
+    scene_grow(3);
+    fill_disks(true);
+    leader->disk_full = leader->keeps_space = true;
+    scene_advance(4000);
+    assert_int_equal(scene_cut_segment(), 0);
+    leader->keeps_space = false;
+    scene_advance(2000);
+    assert_int_equal(scene_cut_segment(), 1);
+}
+
 static void full_disks_leave_a_counted_gap_and_keep_older_history(void **state)
 {
     (void)state;
@@ -352,6 +368,7 @@ int main(void)
         TEST(the_local_age_trims_and_the_total_age_deletes),
         TEST(a_backup_that_stands_still_keeps_the_packs_that_it_needs),
         TEST(without_a_local_limit_only_full_disks_send_history_to_the_archive),
+        TEST(keeping_space_for_a_relocation_does_not_end_the_wait_for_packs),
         TEST(full_disks_leave_a_counted_gap_and_keep_older_history),
         TEST(full_disks_delete_no_cold_message_while_its_segment_must_stay),
         TEST(an_archive_that_is_down_moves_no_consumer_and_stops_nothing_local),
