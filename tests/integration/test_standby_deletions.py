@@ -156,6 +156,23 @@ class Deletions(TwoSites):
         self.assertIn("dropped 1 earlier", self.manual.run("cutover --yes"))
         self.assertEqual(served(second, "T"), [b"later", b"last"])
 
+    @long_only
+    def test_a_halted_queue_holds_up_no_other_topic(self):
+        self.open_small_sites(retentionPaused="true")
+        first = self.first
+        self.copy_one()
+        first.create_topic("Other", 1)
+        self.manual.run("abort --yes")
+        send(first, "T", b"missed")
+        first.cli("topic", "purge", "T", "--all")
+        send(first, "T", b"later")
+        send(first, "Other", b"short", TIMER_DELAY_SEC=8)
+        self.manual.run("start", (0, 5))
+        self.wait_row(A, "the delay", lambda row: row.get("delays") == 1)
+        self.wait_row(A, "its end", lambda row: row.get("delays") == 0)
+        send(first, "Other", b"long", b"long", TIMER_DELAY_SEC=3600)
+        self.wait_row(A, "the next delays", lambda row: row.get("delays") == 2)
+
     def test_the_lmqs_of_a_topic_that_the_source_lacks_stay(self):
         self.open_small_sites()
         self.copy_one()

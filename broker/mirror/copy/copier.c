@@ -153,6 +153,9 @@ static void fail(struct copier *copier, struct context *context, struct copy_que
     if (queue->health != QUEUE_DIVERGED) {
         set_health(copier, queue, halts ? QUEUE_HALTED : QUEUE_FAILING);
     }
+    if (halts) { // The other queues' delays and half messages must not wait for it.
+        reach_goal(copier, queue);
+    }
     restart_at(copier, queue, halts ? queue->batch_offset : 0);
     rest(copier, context, queue);
 }
@@ -461,7 +464,7 @@ static void step_catch_up(struct copier *copier, struct context *context)
         COPIER_FOREACH(queue, copier)
         {
             if (queue->swept_end > 0 && queue->cursor < queue->swept_end &&
-                queue->health != QUEUE_DIVERGED) {
+                queue->health != QUEUE_DIVERGED && queue->health != QUEUE_HALTED) {
                 queue->goal = queue->swept_end;
                 copier->short_count++;
             }
