@@ -60,12 +60,16 @@ unsigned plan_choose(struct planning *planning, const struct topology_group *gro
 {
     const struct node_set welcome = plan_welcome_nodes(planning, group, *candidates);
     unsigned to = placement_choose(planning->projected, &welcome, replicas);
-    if (to == 0 && (to = placement_choose(planning->projected, candidates, replicas)) != 0) {
-        plan_note(planning, NOTE_STEP,
-                  "Node %u was removed from %s, but no other node can take the replica.", to,
-                  group->name.text);
+    unsigned any = placement_choose(planning->projected, candidates, replicas);
+    const struct node_set with_to = placement_after(*replicas, 0, to);
+    const struct node_set with_any = placement_after(*replicas, 0, any);
+    if (any == 0 || (to != 0 && placement_racks(planning->projected, &with_to) >=
+                                    placement_racks(planning->projected, &with_any))) {
+        return to;
     }
-    return to;
+    plan_note(planning, NOTE_STEP, "Node %u was removed from %s, but no other node %s.", any,
+              group->name.text, to == 0 ? "can take the replica" : "is in another rack");
+    return any;
 }
 
 bool plan_move(struct planning *planning, struct topology_group *group, unsigned from, unsigned to)

@@ -23,7 +23,7 @@ bool plan_move(struct planning *planning, struct topology_group *group, unsigned
 struct node_set plan_welcome_nodes(const struct planning *planning,
                                    const struct topology_group *group, struct node_set nodes);
 /* As placement_choose(), for a replica that the group needs. A node that was taken out of it is the
- * last choice, which the plan notes. */
+ * last choice unless it adds a rack, and the plan notes it. */
 unsigned plan_choose(struct planning *planning, const struct topology_group *group,
                      const struct node_set *candidates, const struct node_set *replicas);
 

@@ -105,15 +105,15 @@ static bool restore_count(struct planning *planning, struct topology_group *grou
 static bool spread_over_racks(struct planning *planning, struct topology_group *group)
 {
     const struct topology *projected = planning->projected;
-    const struct node_set welcome = plan_welcome_nodes(planning, group, planning->sightings->up);
     for (;;) {
         unsigned from = most_expendable(planning, group);
-        unsigned to = placement_choose(projected, &welcome, &group->replicas);
+        unsigned to = placement_choose(projected, &planning->sightings->up, &group->replicas);
         struct node_set after = placement_after(group->replicas, from, to);
         if (to == 0 ||
             placement_racks(projected, &after) <= placement_racks(projected, &group->replicas)) {
             return true;
         }
+        to = plan_choose(planning, group, &planning->sightings->up, &group->replicas);
         if (!plan_move(planning, group, from, to)) {
             return false;
         }

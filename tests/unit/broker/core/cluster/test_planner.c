@@ -616,6 +616,19 @@ static void a_node_that_was_removed_from_a_group_is_the_last_choice_for_it(void 
     assert_int_equal(placement_load(topology, 1), 3);
 }
 
+static void a_removed_node_is_chosen_if_it_adds_a_rack(void **state)
+{
+    (void)state;
+    start_nodes(1, 3, 3);
+    add_groups(1);
+    start_nodes(4, 4, 3); // In the rack of node 1.
+    topology->groups[1].intended = 3;
+    remove_by_hand(1, 3);
+    change((struct change){.action = CHANGE_REBALANCE});
+    finish_operations();
+    assert_int_equal(placement_racks(topology, &topology->groups[1].replicas), 3);
+}
+
 #define PLAN_TEST(test) cmocka_unit_test_setup_teardown(test, open_cluster, close_cluster)
 
 int main(void)
@@ -637,6 +650,7 @@ int main(void)
         PLAN_TEST(a_topology_with_operations_survives_its_json),
         PLAN_TEST(a_rebalance_restores_what_it_can_and_fails_if_that_is_not_all),
         PLAN_TEST(a_node_that_was_removed_from_a_group_is_the_last_choice_for_it),
+        PLAN_TEST(a_removed_node_is_chosen_if_it_adds_a_rack),
         PLAN_TEST(a_standby_is_no_replica_to_count_on),
         PLAN_TEST(only_commands_that_ask_for_a_count_change_it),
         PLAN_TEST(an_earlier_record_gets_a_count_from_its_traces),
