@@ -443,6 +443,10 @@ static void on_timer(uv_timer_t *timer)
     uint64_t now = now_ms();
     bool busy = node_replicas_tick(steward->replicas, now);
     post_obstacle(steward, now);
+    if (stored(steward) != NULL &&
+        address_book_note_nameservers(&steward->addresses, steward->settings)) {
+        address_file_store(steward->settings, &steward->addresses, &steward->log);
+    }
     steward->signals->has_problem = problem_of(steward)[0] != '\0';
     // A second node with one id would take the first one's place in the record at its restart.
     if (steward->settings->metadata_offset == 0 || steward->signals->id_taken) {

@@ -82,6 +82,15 @@ unsigned address_book_find_unlisted(const struct address_book *book,
     return moved > 1 || has_other_nameservers(book, settings, stored) ? unlisted : 0;
 }
 
+bool address_book_note_nameservers(struct address_book *book, const struct settings *settings)
+{
+    const struct nameserver_list nameservers = settings_nameservers(settings);
+    bool changed = nameservers.count != book->nameservers.count ||
+                   nameservers_kept(book, &nameservers) != nameservers.count;
+    book->nameservers = nameservers;
+    return changed;
+}
+
 bool address_book_update(struct address_book *book, const struct settings *settings,
                          const struct topology *stored)
 {
@@ -91,10 +100,7 @@ bool address_book_update(struct address_book *book, const struct settings *setti
     bool may_be_edited =
         stored != NULL &&
         (has_book || !host_equals(own, stored->nodes[settings->node_id].raft_host));
-    const struct nameserver_list nameservers = settings_nameservers(settings);
-    bool changed = nameservers.count != book->nameservers.count ||
-                   nameservers_kept(book, &nameservers) != nameservers.count;
-    book->nameservers = nameservers;
+    bool changed = address_book_note_nameservers(book, settings);
     for (uint64_t id = 1; id <= NODE_ID_MAX; id++) {
         const struct member_settings *listed = settings_node(settings, id);
         const struct host configured = listed == NULL ? (struct host){0} : listed->raft_host;
