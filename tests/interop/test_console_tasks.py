@@ -51,7 +51,7 @@ class Tasks(unittest.TestCase):
         archive = cls.enterClassContext(DirectoryArchive())
         cluster = cls.cluster = cls.enterClassContext(SecuredWebCluster(settings={
             "electionTimeoutMs": 3000, "transactionTimeOut": 100, "transactionCheckInterval": 100,
-            "transactionCheckMax": 1, **archive.settings}))
+            "transactionCheckMax": 1, "findingDelayMs": 4000, **archive.settings}))
         cluster.wait_ready(60)
         topics = ["orders", "payments", "n" * 127, *(f"events-{n:03}" for n in range(197))]
         for group in cluster.group_names:
@@ -152,7 +152,7 @@ class Tasks(unittest.TestCase):
     def test_resolve_an_expired_transaction_after_reading_its_body(self):
         (name,) = self.expire("single")
         self.visit("overview")
-        self.click("expired transaction", "link", ".concerns")
+        self.click("has stopped checking transactions", "link", ".concerns")
         self.click(name, "link")
         self.see("pay single", "pre")
         self.click("Commit")
@@ -161,7 +161,7 @@ class Tasks(unittest.TestCase):
 
     def test_find_the_consumer_that_holds_a_lagging_queue(self):
         self.visit("overview")
-        self.click("billing is 861 messages behind", "link")
+        self.click("group billing", "link", ".concerns")
         row = self.page.locator("section:has(h2:text('Queues')) tbody tr").first
         self.assertEqual([row.locator(f"[data-label={label}]").inner_text().split("\n")[0]
                           for label in ("Owner", "Lag")], [MARKUP, "861"])
