@@ -189,6 +189,7 @@ struct producer_group {
     struct name name;
     uint64_t pending_count;
     uint64_t expired_count;
+    uint64_t halted_count; /* Of the expired ones: commits whose claim waits for an operator. */
     /* private from here */
     struct map schedules;       /* One for each topic. */
     uint64_t transaction_count; /* Open and remembered; at 0 the group is forgotten. */

@@ -4,7 +4,7 @@ import json
 import unittest
 
 from cluster import wait_for
-from findings import expect_finding
+from findings import expect_finding, of_doctor, wait_findings
 from one_cluster import OneCluster
 from operations import call, end, send_half, wait_for_level
 from remoting import message_position, messages, read_queue, send_fields
@@ -146,7 +146,9 @@ class Twins(OneCluster):
         wait_for("the reason", lambda: f"broker group {C}" in self.shown(A)["why"])
         self.assertIn(f"broker group {C}", self.cluster.cli("txn", "list", "--broker", A))
         self.assertRegex(self.cluster.cli("txn", "show", self.name(A)), "next check +-")
-        expect_finding(self.cluster, "commits-waiting", says=f"broker group {C}")
+        cause = wait_findings(lambda: of_doctor(self.cluster.cli),
+                              "replica-closed", "replica-closed", "settings-differ")
+        self.assertIn("commits-waiting", cause["symptoms"])
         self.restart(f"{A};{B};{C}")
         self.cluster.wait_ready()
         self.assertEqual(self.visible(), [C])

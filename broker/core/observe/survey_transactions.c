@@ -150,9 +150,10 @@ void survey_transactions(struct survey *survey)
         if (!survey_spend(survey, 1)) {
             return;
         }
-        if (group->expired_count > 0) {
+        // A halted commit has a finding of its own: its producer has answered.
+        if (group->expired_count > group->halted_count) {
             put(survey, OBSERVED_TRANSACTIONS_EXPIRED, node->key, (struct slice){0},
-                group->expired_count);
+                group->expired_count - group->halted_count);
         }
         if (group->pending_count > 0) {
             survey_pending(survey, group);

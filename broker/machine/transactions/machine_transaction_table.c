@@ -279,7 +279,10 @@ static void count_add(struct machine *machine, struct transaction *transaction, 
     } else if (transaction->state == TRANSACTION_EXPIRED) {
         counters->expired += (uint64_t)step;
         transaction->group->expired_count += (uint64_t)step;
-        machine->claims_halted += transaction->claim == CLAIM_OPEN ? (uint64_t)step : 0;
+        if (transaction->claim == CLAIM_OPEN) {
+            machine->claims_halted += (uint64_t)step;
+            transaction->group->halted_count += (uint64_t)step;
+        }
     }
     if (!is_decided(transaction->state) && transaction->delay.ms != 0) {
         counters->delayed_halves += (uint64_t)step;
