@@ -499,7 +499,7 @@ void transaction_mark_dirty(struct machine *machine, struct transaction *transac
 void transaction_count_wait(const struct transaction *transaction, int64_t step);
 /* Into the maps and counts; its fields are set. */
 void transaction_link(struct machine *machine, struct transaction *transaction);
-/* Change its state, with lists, schedule and counts. due_ms matters for PENDING only. */
+/* Change its state, with lists, schedule and counts. Only for transaction_move(). */
 void transaction_set_state(struct machine *machine, struct transaction *transaction,
                            enum transaction_state state, uint64_t due_ms);
 /* Into the schedule of its state, if that has one. */

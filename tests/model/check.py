@@ -14,10 +14,26 @@ import tempfile
 from pathlib import Path
 
 
+LIFE = Path(__file__).resolve().parents[2] / "broker/machine/transactions/transaction_life.h"
+
+
+def moves_header():
+    """The product's phases and moves of a transaction, as macros that Promela accepts."""
+    text = LIFE.read_text()
+    phases = re.findall(r"(PHASE_\w+) = 1 << (\d+)", text)
+    moves = re.findall(r"^ +X\(\w+, ([\w| ]+), (PHASE_\w+)\)", text, re.M)
+    allowed = " || ".join(f"((from) & ({sources})) && (to) == {to}" for sources, to in moves)
+    return "\n".join([*(f"#define {name} {1 << int(bit)}" for name, bit in phases),
+                      *re.findall(r"^#define PHASES_.*", text, re.M),
+                      f"#define MAY_MOVE(from, to) ({allowed})", ""])
+
+
 def verify(model, fault):
     """What the verifier prints."""
     with tempfile.TemporaryDirectory() as folder:
-        for command in (["spin", f"-DFAULT={fault}", "-a", model],
+        shutil.copy(model, folder)
+        Path(folder, "moves.h").write_text(moves_header())
+        for command in (["spin", f"-DFAULT={fault}", "-a", model.name],
                         ["cc", "-w", "-DSAFETY", "-DNOREDUCE", "-o", "pan", "pan.c"]):
             subprocess.run(command, cwd=folder, check=True)
         return subprocess.run(["./pan", "-m100000", "-w22", "-n"], cwd=folder, check=False,

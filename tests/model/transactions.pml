@@ -57,8 +57,21 @@ byte delivered;
 #define HAS_DELIVERED(g) (half[g] == committed || half[g] == forgotten)
 #define ANY(state) (half[0] == state || half[1] == state || half[2] == state)
 
+/* MAY_MOVE comes from the product's table, in transaction_life.h. */
+#include "moves.h"
+#define PHASE(s) \
+    (s == pending -> PHASE_PENDING : (s == provisional || s == grace_over -> PHASE_PROVISIONAL : \
+    (s == claiming -> PHASE_CLAIMING : (s == halted -> PHASE_HALTED : \
+    (s == committed -> PHASE_COMMITTED : (s == duplicate -> PHASE_DUPLICATE : \
+    (s == rolled_back -> PHASE_ROLLED_BACK : (s == listed -> PHASE_LISTED : 0))))))))
+
+inline move(g, state) {
+    assert(FAULT != 0 || MAY_MOVE(PHASE(half[g]), PHASE(state)));
+    half[g] = state
+}
+
 inline become(g, state) {
-    half[g] = state;
+    move(g, state);
     unasked[g] = 0;
     denied = denied & ~BIT(g);
     doubted = doubted & ~BIT(g)
@@ -73,7 +86,7 @@ inline deliver(g) {
 
 inline commit(g, claims) {
     if
-    :: claims -> half[g] = claiming; has_claimed = has_claimed | BIT(g)
+    :: claims -> move(g, claiming); has_claimed = has_claimed | BIT(g)
     :: else -> deliver(g)
     fi
 }
@@ -112,7 +125,8 @@ end:
         preceded[me] = (HAS_DELIVERED(NEXT) << NEXT) | (HAS_DELIVERED(LAST) << LAST)
 #endif
     }
-    :: d_step { application == sending && (UNDECIDED(me) || half[me] == rolled_back) -> half[me] = pending }
+    :: d_step { application == sending && UNDECIDED(me) -> move(me, pending) }
+    :: d_step { application == sending && half[me] == rolled_back -> half[me] = pending /* a new one */ }
     :: d_step {
         application == sending && half[me] != none && half[me] != on_its_way ->
         application = running; acknowledged = me
@@ -125,8 +139,8 @@ end:
         :: application == paid && (UNDECIDED(me) || CLAIMS(me)) ->
             commit(me, (HAS(granted, me) && FAULT != GRANTS_ARE_NOT_KEPT))
         :: application == paid && half[me] == rolled_back && FAULT != CONTRADICTION_IS_DROPPED ->
-            half[me] = listed
-        :: application == failed && UNDECIDED(me) -> half[me] = rolled_back
+            move(me, listed)
+        :: application == failed && UNDECIDED(me) -> move(me, rolled_back)
         :: else
         fi
     }
@@ -135,20 +149,20 @@ end:
     :: d_step { UNDECIDED(me) && application == paid -> commit(me, (FAULT != CHECK_DOES_NOT_CLAIM)) }
     :: d_step {
         half[me] == pending && application != paid ->
-        half[me] = (FAULT == ROLLBACK_IS_FINAL -> rolled_back : provisional)
+        move(me, (FAULT == ROLLBACK_IS_FINAL -> rolled_back : provisional))
     }
     :: d_step {
         half[me] == provisional ->
         half[me] = (FAULT == ROLLBACK_NEEDS_NO_CONFIRMATION -> rolled_back : grace_over);
         overdue = overdue || application == sending || application == running
     }
-    :: d_step { half[me] == grace_over && application != paid -> half[me] = rolled_back }
-    :: d_step { half[me] == grace_over && application == paid && overdue -> half[me] = listed }
+    :: d_step { half[me] == grace_over && application != paid -> move(me, rolled_back) }
+    :: d_step { half[me] == grace_over && application == paid && overdue -> move(me, rolled_back); move(me, listed) }
 
     /* An operator, without --force. */
     :: d_step { UNDECIDED(me) && application == sending && serving == ALL -> early = true; commit(me, true) }
-    :: d_step { half[me] == listed -> commit(me, (FAULT != RESEND_DOES_NOT_CLAIM)) }
-    :: d_step { half[me] == halted -> half[me] = claiming }
+    :: d_step { half[me] == listed -> half[me] = pending /* a new one */; commit(me, (FAULT != RESEND_DOES_NOT_CLAIM)) }
+    :: d_step { half[me] == halted -> move(me, claiming) }
 
     /* A round of the claimer, and requests of earlier ones. */
     :: d_step { half[me] == claiming && unasked[me] == 0 -> unasked[me] = recorded | BIT(me) }

@@ -6,6 +6,7 @@
  * half waits for a person, but not for ever: it is rolled back when log_first passes it. */
 #include "broker/machine/history_table.h"
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/transactions/transaction_life.h"
 
 static uint64_t queues_cut(struct machine *machine, uint64_t number);
 static uint64_t expired_drop(struct machine *machine, uint64_t log_first);
@@ -172,7 +173,7 @@ static uint64_t expired_drop(struct machine *machine, uint64_t log_first)
         struct transaction *transaction = CONTAINER_OF(node, struct transaction, due);
         ASSERT(transaction->state == TRANSACTION_EXPIRED);
         transaction->dropped_by_cut = true;
-        transaction_set_state(machine, transaction, TRANSACTION_ROLLED_BACK, 0);
+        transaction_move(machine, transaction, MOVE_ROLL_BACK, 0);
         machine->meta.counters.rollbacks++;
     }
 }

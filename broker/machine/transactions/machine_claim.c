@@ -4,6 +4,7 @@
  * A twin gives way only to a twin that is committed or has an open claim. An open claim ends in a
  * commit, gives way in turn, or halts for an operator. So one twin is always left. */
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/transactions/transaction_life.h"
 
 #include <stdlib.h>
 
@@ -11,7 +12,7 @@ void end_as_duplicate(struct machine *machine, struct transaction *transaction)
 {
     ASSERT(transaction_is_open(transaction) && transaction->has_identity &&
            transaction->claim != CLAIM_LOST);
-    transaction_set_state(machine, transaction, TRANSACTION_ROLLED_BACK, 0);
+    transaction_move(machine, transaction, MOVE_GIVE_WAY, 0);
     transaction->claim = CLAIM_LOST;
     machine->meta.counters.rollbacks++;
     machine->meta.counters.half_duplicates++;
@@ -27,7 +28,7 @@ bool claim_open(struct machine *machine, struct transaction *transaction,
     ASSERT(transaction->claim != CLAIM_LOST);
     result->transaction.changed = transaction->claim == CLAIM_NONE;
     // It may have expired. From here on it is not checked, so it changes schedules.
-    transaction_set_state(machine, transaction, TRANSACTION_PENDING, 0);
+    transaction_move(machine, transaction, MOVE_CLAIM, 0);
     if (transaction->claim == CLAIM_NONE) {
         heap_remove(&transaction->schedule->due, &transaction->due);
         transaction_count_wait(transaction, -1);

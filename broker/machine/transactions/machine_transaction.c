@@ -1,15 +1,10 @@
-/* Transactions: half messages and their one outcome.
- *
- * PENDING -> COMMITTED | ROLLED_BACK    a decision of its producer group, or of a person
- * PENDING -> EXPIRED                    checks or age exhausted, its topic is gone, or its claim
- * halts EXPIRED -> COMMITTED | ROLLED_BACK    a late decision is still one EXPIRED -> PENDING a
- * person has the checks begin anew EXPIRED -> ROLLED_BACK                retention cuts the half
- * itself
+/* Transactions: half messages and their one outcome. transaction_life.h has the phases and moves.
  *
  * The first decision in the log stands. Outcomes are remembered for a while, so that the same
  * decision again is answered alike and a contrary one refused (contradictions.h). From feature
  * level 4 on, a check-back's rollback decides only when a later check confirms it. */
 #include "broker/machine/foreign_halves.h"
+#include "broker/machine/transactions/transaction_life.h"
 
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
@@ -50,12 +45,13 @@ static bool is_open(const struct transaction *transaction)
 /* Of one that is open: as if it had just been stored. */
 static void check_anew(struct machine *machine, struct transaction *transaction, uint64_t due_ms)
 {
+    transaction_move(machine, transaction,
+                     transaction->claim == CLAIM_OPEN ? MOVE_CLAIM : MOVE_RECHECK, due_ms);
     transaction->attempts = 0;
     transaction->notes.provisional_ms = 0;
     transaction->notes.denied_late = false;
     transaction->expired_by_age = false;
     transaction->decided_ms = machine->meta.clock_ms; // Its age begins anew, too.
-    transaction_set_state(machine, transaction, TRANSACTION_PENDING, due_ms);
 }
 
 /* Its local transaction begins only now: the next check waits, and the answers to those before say
@@ -99,6 +95,7 @@ static bool take_provisional(struct machine *machine, struct transaction *transa
             transaction->decided_ms != 0 ? transaction->decided_ms : transaction->stored_ms;
         (transaction->state == TRANSACTION_EXPIRED ? check_anew : reschedule)(machine, transaction,
                                                                               until_ms);
+        ASSERT(transaction_may_move(transaction_phase(transaction), MOVE_DENY));
         transaction->notes.provisional_ms = until_ms;
         transaction->notes.denied_late = machine->meta.clock_ms >= begun_ms + end->grace_ms;
     }
@@ -341,7 +338,7 @@ static void decide(struct machine *machine, struct transaction *transaction, enu
         result->status = transaction_commit(machine, transaction, position);
         result->transaction.changed = result->status == STATUS_OK;
     } else {
-        transaction_set_state(machine, transaction, TRANSACTION_ROLLED_BACK, 0);
+        transaction_move(machine, transaction, MOVE_ROLL_BACK, 0);
         machine->meta.counters.rollbacks++;
         result->status = STATUS_OK;
         result->transaction.changed = true;
@@ -385,7 +382,7 @@ enum status transaction_commit(struct machine *machine, struct transaction *tran
         struct queue *queue = &topic->queues[transaction->queue_id];
         transaction->visible_offset = message_show(machine, queue, &message, position);
     }
-    transaction_set_state(machine, transaction, TRANSACTION_COMMITTED, 0);
+    transaction_move(machine, transaction, MOVE_COMMIT, 0);
     machine->meta.counters.commits++;
     claim_note_commit(machine, transaction, position);
     return STATUS_OK;
@@ -484,7 +481,8 @@ static void expire(struct machine *machine, struct transaction *transaction, boo
     message.key_count = 0; // Found by key where it belongs, or not at all.
     message_show(machine, &topic->queues[0], &message, position);
     transaction->expired_by_age = age;
-    transaction_set_state(machine, transaction, TRANSACTION_EXPIRED, 0);
+    transaction_move(machine, transaction,
+                     transaction->claim == CLAIM_OPEN ? MOVE_HALT : MOVE_EXPIRE, 0);
     machine->meta.counters.expirations++;
 }
 
@@ -630,7 +628,7 @@ static void adopt(struct machine *machine, enum transaction_state state, struct 
             machine->orphans--;
             if (machine->feature_level >= FEATURE_LEVEL_3 && state == TRANSACTION_EXPIRED &&
                 transaction->claim == CLAIM_OPEN) {
-                transaction_set_state(machine, transaction, TRANSACTION_PENDING, 0);
+                transaction_move(machine, transaction, MOVE_CLAIM, 0);
             }
             transaction_mark_dirty(machine, transaction);
         }

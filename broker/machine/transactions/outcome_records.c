@@ -1,6 +1,7 @@
 /* The rows of contradictions.h. A key is the family, the stage and the half message's position. */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged.h"
+#include "broker/machine/transactions/transaction_life.h"
 
 enum {
     KIND_MESSAGE = RECORD_STAGES, /* In the place of a stage. */
@@ -165,6 +166,8 @@ void record_advance(struct machine *machine, struct outcome_record *record, enum
     const struct key key = key_of(record->stage, record->position);
     const struct key copy = key_of(KIND_MESSAGE, record->position);
     ASSERT(to > record->stage && (to == STAGE_LISTED || message.size == 0));
+    ASSERT(to == STAGE_NOTED || transaction_may_move(outcome_record_phase(record),
+                                                     to == STAGE_LISTED ? MOVE_LIST : MOVE_CLOSE));
     paged_delete(machine, key_slice(&key));
     count(machine, record, -1);
     if (message.size > 0) {

@@ -3,6 +3,7 @@
  * A carried half message and its imported commit have one identity, so whichever of them comes
  * second finds the other, and so do the claims of other broker groups. */
 #include "broker/machine/foreign_halves.h"
+#include "broker/machine/transactions/transaction_life.h"
 
 #include "common/base/decimal.h"
 #include "common/remoting/properties.h"
@@ -75,7 +76,7 @@ enum status transaction_carry(struct machine *machine, const struct foreign_half
     transaction_mark_dirty(machine, transaction);
     transaction_schedule(machine, transaction, first_check_ms(half));
     if (half->expired) {
-        transaction_set_state(machine, transaction, TRANSACTION_EXPIRED, 0);
+        transaction_move(machine, transaction, MOVE_EXPIRE, 0);
         machine->meta.counters.expirations++;
     }
     *position = transaction->position;
@@ -87,7 +88,7 @@ void transaction_withdraw(struct machine *machine, uint64_t position)
     struct transaction *transaction =
         transaction_index_find_position(&machine->transactions, position);
     if (is_open(transaction)) {
-        transaction_set_state(machine, transaction, TRANSACTION_ROLLED_BACK, 0);
+        transaction_move(machine, transaction, MOVE_WITHDRAW, 0);
         machine->meta.counters.rollbacks++;
     }
 }
