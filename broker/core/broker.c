@@ -8,7 +8,6 @@
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/dispatch.h"
-#include "broker/core/lite/lite_service.h"
 #include "broker/core/manage/process_client.h"
 #include "broker/core/manage/withdrawals.h"
 #include "broker/core/metadata/queue_drains.h"
@@ -23,6 +22,7 @@
 #include "broker/core/replication/relay.h"
 #include "broker/core/services.h"
 #include "broker/core/stats/meters.h"
+#include "broker/features/lite/requests/lite_service.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 

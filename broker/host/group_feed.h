@@ -7,8 +7,8 @@
 #include "broker/core/history/history_service.h"
 #include "broker/core/read/pack_cache.h"
 #include "broker/core/stats/meters.h"
+#include "broker/features/lite/state/lite.h"
 #include "broker/host/backup_view.h"
-#include "broker/machine/lite.h"
 #include "raft-glue/replica_host.h"
 
 /* Published at every tick, and once on closing. */

@@ -6,7 +6,7 @@
 #ifndef BROKER_MACHINE_MIRROR_LITE_H
 #define BROKER_MACHINE_MIRROR_LITE_H
 
-#include "broker/machine/lite.h"
+#include "broker/features/lite/state/lite.h"
 
 /* The offset of that message; INT64_MAX if there is none. It reads a paged row, whose miss shows in
  * the scope. The place is valid for LITE_SEEK. */

@@ -1,8 +1,8 @@
 /* raftmq restore topic: finds each broker group's part of the topic, and then copies them all. */
 #include "admin/cluster/topic_places.h"
+#include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/fork.h"
 #include "broker/machine/items.h"
-#include "broker/machine/lmq_feeds.h"
 #include "broker/tools/running_cluster.h"
 #include "broker/tools/topic_refill.h"
 #include "common/remoting/extension.h"

@@ -3,7 +3,7 @@
 #include "admin/cluster/topic_places.h"
 #include "broker/core/history/history_walk.h"
 #include "broker/core/metadata/topic_attributes.h"
-#include "broker/machine/lite.h"
+#include "broker/features/lite/state/lite.h"
 #include "broker/tools/refill_plan.h"
 #include "common/base/clock.h"
 #include "common/base/crc32c.h"

@@ -60,7 +60,8 @@ file(GLOB_RECURSE SIM_PRODUCT_SOURCES CONFIGURE_DEPENDS
      ${CMAKE_SOURCE_DIR}/common/net/*.c ${CMAKE_SOURCE_DIR}/common/store/*.c
      ${CMAKE_SOURCE_DIR}/raft-glue/*.c ${CMAKE_SOURCE_DIR}/broker/machine/*.c
      ${CMAKE_SOURCE_DIR}/broker/filter/*.c ${CMAKE_SOURCE_DIR}/broker/core/*.c
-     ${CMAKE_SOURCE_DIR}/broker/host/*.c
+     ${CMAKE_SOURCE_DIR}/broker/host/*.c ${CMAKE_SOURCE_DIR}/broker/features/*/state/*.c
+     ${CMAKE_SOURCE_DIR}/broker/features/*/requests/*.c ${CMAKE_SOURCE_DIR}/broker/features/*/io/*.c
      ${CMAKE_SOURCE_DIR}/common/archive/*.c ${CMAKE_SOURCE_DIR}/admin/agent/*.c
      ${CMAKE_SOURCE_DIR}/nameserver/*.c ${CMAKE_SOURCE_DIR}/client/*.c)
 list(FILTER SIM_PRODUCT_SOURCES EXCLUDE

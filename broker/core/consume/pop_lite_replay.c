@@ -3,7 +3,7 @@
 #include "broker/core/consume/pop_lite_replay.h"
 
 #include "broker/core/broker.h"
-#include "broker/machine/lite.h"
+#include "broker/features/lite/state/lite.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"

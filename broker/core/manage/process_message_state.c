@@ -4,7 +4,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/stats/delivered.h"
-#include "broker/machine/lite.h"
+#include "broker/features/lite/state/lite.h"
 #include "broker/machine/readers.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/extension.h"

@@ -1,7 +1,7 @@
 #include "broker/core/metadata/hidden_lmq.h"
 
+#include "broker/features/lite/state/lite.h"
 #include "broker/machine/feature.h"
-#include "broker/machine/lite.h"
 #include "common/remoting/lite_names.h"
 
 enum status new_topic_check_lmq(const struct machine *machine, struct slice topic)

@@ -6,7 +6,7 @@
 #include "broker/core/history/history_service.h"
 #include "broker/core/metadata/retention.h"
 #include "broker/core/mirror/mirror_service.h"
-#include "broker/core/produce/send_lite.h"
+#include "broker/features/lite/requests/sends/send_lite.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/mirror_lite.h"
 #include "broker/machine/pending.h"

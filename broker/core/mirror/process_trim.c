@@ -2,8 +2,8 @@
  */
 #include "broker/core/broker.h"
 #include "broker/core/history/history_parts.h"
-#include "broker/core/lite/lite_parts.h"
 #include "broker/core/mirror/mirror_service.h"
+#include "broker/features/lite/requests/lite_parts.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/history.h"
 #include "common/remoting/lite_names.h"

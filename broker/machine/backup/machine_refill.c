@@ -1,8 +1,8 @@
 /* REFILL and REFILL_LITE: the messages of a restored topic take the offsets and store times that
  * they had. */
+#include "broker/features/lite/state/lite_life.h"
 #include "broker/machine/backup_life.h"
 #include "broker/machine/imports.h"
-#include "broker/machine/lite_life.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/message.h"

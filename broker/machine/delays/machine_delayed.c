@@ -5,8 +5,8 @@
  */
 #include "broker/machine/delays/delay_rows.h"
 
+#include "broker/features/lite/state/lite_life.h"
 #include "broker/machine/delays/timer_index.h"
-#include "broker/machine/lite_life.h"
 #include "broker/machine/queues/key_window.h"
 #include "broker/machine/queues/late_copies.h"
 #include "broker/machine/queues/window.h"

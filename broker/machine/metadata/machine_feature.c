@@ -1,10 +1,10 @@
 /* The feature level has a row only above level 1, so a level 1 store is as its release wrote it. */
 #include "broker/machine/feature.h"
 
+#include "broker/features/lite/state/lite.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/history_table.h"
 #include "broker/machine/imports.h"
-#include "broker/machine/lite.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/lives.h"
 #include "broker/machine/metadata/machine_item.h"

@@ -5,9 +5,9 @@
  * its end and notes what became visible meanwhile. */
 #include "broker/machine/remains.h"
 
+#include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/history_table.h"
-#include "broker/machine/lmq_feeds.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/names.h"
 

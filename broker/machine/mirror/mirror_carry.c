@@ -1,8 +1,8 @@
 /* CARRY: the state of the source that is not in its queues. Records are independent: one that is
  * rejected changes nothing, and does not harm the others. */
+#include "broker/features/lite/state/lite_life.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/foreign_halves.h"
-#include "broker/machine/lite_life.h"
 #include "broker/machine/mirror/mirror_internal.h"
 #include "broker/machine/mirror_lite.h"
 #include "broker/machine/queues/window.h"

@@ -1,7 +1,7 @@
 /* Imported messages in lite queues, and the order of those (mirror_lite.h). */
 #include "broker/machine/mirror_lite.h"
 
-#include "broker/machine/lite_life.h"
+#include "broker/features/lite/state/lite_life.h"
 #include "broker/machine/mirror/mirror_internal.h"
 #include "common/base/decimal.h"
 #include "common/remoting/lite_names.h"

@@ -1,6 +1,6 @@
 /* MIRROR: the phases of a mirror, and which operations each admits. */
+#include "broker/features/lite/state/lite.h"
 #include "broker/machine/consumers/forks.h"
-#include "broker/machine/lite.h"
 #include "broker/machine/mirror/mirror_internal.h"
 
 enum {

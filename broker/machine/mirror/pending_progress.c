@@ -2,9 +2,9 @@
  *
  * A cursor is `u32` queue, `u64` offset, and the key of the next row: one of offsets, or, after all
  * of those, a cursor of a lite queue. */
+#include "broker/features/lite/state/lite.h"
 #include "broker/machine/backlog.h"
 #include "broker/machine/consumers/pop_spill.h"
-#include "broker/machine/lite.h"
 #include "broker/machine/pending.h"
 
 enum {

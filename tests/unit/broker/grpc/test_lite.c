@@ -1,7 +1,7 @@
 /* Lite topics, from the gateway down to the state machine. */
+#include "broker/features/lite/state/lite.h"
 #include "broker/machine/clock_steps.h"
 #include "broker/machine/feature.h"
-#include "broker/machine/lite.h"
 #include "broker/machine/remains.h"
 #include "tests/unit/broker/grpc/actions.h"
 

@@ -1,10 +1,10 @@
 #include "tests/unit/broker/machine/state_samples.h"
 
+#include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/history.h"
 #include "broker/machine/items.h"
-#include "broker/machine/lmq_feeds.h"
 #include "broker/machine/users.h"
 #include "common/remoting/mirror_protocol.h"
 #include "tests/support/test.h"

@@ -1,7 +1,7 @@
 /* What a group records of its backup, and the messages of a restored topic. */
+#include "broker/features/lite/state/lite.h"
 #include "broker/machine/backup.h"
 #include "broker/machine/feature.h"
-#include "broker/machine/lite.h"
 #include "common/remoting/message.h"
 #include "tests/support/machine_fixture.h"
 

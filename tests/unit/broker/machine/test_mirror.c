@@ -1,10 +1,10 @@
 /* A broker group as a mirror: its phases, imports and carried state. */
+#include "broker/features/lite/state/lite.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/imports.h"
 #include "broker/machine/items.h"
-#include "broker/machine/lite.h"
 #include "broker/machine/mirror.h"
 #include "broker/machine/pending.h"
 #include "tests/support/machine_fixture.h"

@@ -1,6 +1,6 @@
 /* Retention by topic and purges, with packs in the store. */
+#include "broker/features/lite/state/lite.h"
 #include "broker/machine/delays.h"
-#include "broker/machine/lite.h"
 #include "broker/machine/relocation.h"
 #include "broker/machine/remains.h"
 #include "common/remoting/reserve_time.h"

@@ -1,7 +1,7 @@
 /* Lite topics and LMQs as the broker's frame sees them. Reads and subscriptions are the leader's.
  * Loop thread only. */
-#ifndef BROKER_CORE_LITE_LITE_SERVICE_H
-#define BROKER_CORE_LITE_LITE_SERVICE_H
+#ifndef BROKER_FEATURES_LITE_REQUESTS_LITE_SERVICE_H
+#define BROKER_FEATURES_LITE_REQUESTS_LITE_SERVICE_H
 
 #include "broker/core/broker.h"
 

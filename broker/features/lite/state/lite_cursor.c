@@ -2,7 +2,7 @@
  *
  * As in an ordered pop, one batch is in delivery at a time, and only the failures of its first
  * message count against the retry limit. A handle stays valid until its message is popped again. */
-#include "broker/machine/lite/lite_internal.h"
+#include "broker/features/lite/state/lite_internal.h"
 
 /* Drops the first `steps` offsets, and the acknowledged ones behind them. */
 static void advance(struct lite_cursor *cursor, int64_t steps)

@@ -3,7 +3,7 @@
  * Every broker group has all subscriptions, because a name moves with the topic's queues. They must
  * agree on the owner although requests reach them in any order. So the name's home group stamps an
  * ADD, and the others let the later stamp win. A change is written with the next checkpoint. */
-#include "broker/machine/lite/lite_internal.h"
+#include "broker/features/lite/state/lite_internal.h"
 #include "common/remoting/group_attributes.h"
 #include "common/remoting/lite_names.h"
 

@@ -1,5 +1,5 @@
 /* How many lite queues and entries each topic has. */
-#include "broker/machine/lite/lite_internal.h"
+#include "broker/features/lite/state/lite_internal.h"
 
 #include <stdlib.h>
 

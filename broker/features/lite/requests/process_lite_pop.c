@@ -4,12 +4,12 @@
  * have nothing, so its work does not grow with the idle ones. Source: PopLiteMessageProcessor. */
 #include "broker/core/access/access.h"
 #include "broker/core/channel/response_room.h"
-#include "broker/core/lite/lite_parts.h"
 #include "broker/core/produce/dead_letter.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/read_service.h"
 #include "broker/core/read/reader.h"
 #include "broker/core/stats/delivered.h"
+#include "broker/features/lite/requests/lite_parts.h"
 #include "broker/machine/history.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/lite_names.h"

@@ -4,8 +4,8 @@
  * entries and their groups' cursors are paged rows (paged.h), so every function here that returns a
  * status may also fail as paged_get() does. Subscriptions and the counts of each topic are
  * resident. Feature level 3. Loop thread only. */
-#ifndef BROKER_MACHINE_LITE_H
-#define BROKER_MACHINE_LITE_H
+#ifndef BROKER_FEATURES_LITE_STATE_LITE_H
+#define BROKER_FEATURES_LITE_STATE_LITE_H
 
 #include "broker/machine/machine.h"
 #include "broker/machine/paged.h"

@@ -1,10 +1,10 @@
 /* What the files of broker/machine/lite share. Loop thread only. */
-#ifndef BROKER_MACHINE_LITE_LITE_INTERNAL_H
-#define BROKER_MACHINE_LITE_LITE_INTERNAL_H
+#ifndef BROKER_FEATURES_LITE_STATE_LITE_INTERNAL_H
+#define BROKER_FEATURES_LITE_STATE_LITE_INTERNAL_H
 
-#include "broker/machine/lite.h"
-#include "broker/machine/lite_life.h"
-#include "broker/machine/lmq_feeds.h"
+#include "broker/features/lite/state/lite.h"
+#include "broker/features/lite/state/lite_life.h"
+#include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/machine_internal.h"
 
 enum {

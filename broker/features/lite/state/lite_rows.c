@@ -17,8 +17,8 @@
  *
  * Deleting a group's offsets walks nothing: a cursor counts only while its owner is current. That
  * is OWNER_BY_DELETION plus the group's last deletion, or before feature level 4 the group's id. */
+#include "broker/features/lite/state/lite_internal.h"
 #include "broker/machine/history.h"
-#include "broker/machine/lite/lite_internal.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* The lite queues' part in the machine's life. */
-#include "broker/machine/lite/lite_internal.h"
+#include "broker/features/lite/state/lite_internal.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 /* What the machine's frame does with its lite queues (lite.h). Private to broker/machine. */
-#ifndef BROKER_MACHINE_LITE_LIFE_H
-#define BROKER_MACHINE_LITE_LIFE_H
+#ifndef BROKER_FEATURES_LITE_STATE_LITE_LIFE_H
+#define BROKER_FEATURES_LITE_STATE_LITE_LIFE_H
 
-#include "broker/machine/lite.h"
+#include "broker/features/lite/state/lite.h"
 
 struct message;
 

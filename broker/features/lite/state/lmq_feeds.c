@@ -2,10 +2,10 @@
  *
  *   n  topic id            resident: u64 entries, u64 last position, u8 delays
  *   v  topic id, position  paged: the LMQs of that delayed message, as a list */
-#include "broker/machine/lmq_feeds.h"
+#include "broker/features/lite/state/lmq_feeds.h"
 
+#include "broker/features/lite/state/lite_internal.h"
 #include "broker/machine/history_table.h"
-#include "broker/machine/lite/lite_internal.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"

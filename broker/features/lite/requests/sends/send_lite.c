@@ -1,4 +1,4 @@
-#include "broker/core/produce/send_lite.h"
+#include "broker/features/lite/requests/sends/send_lite.h"
 
 #include "broker/core/access/access.h"
 #include "broker/core/metadata/topic_attributes.h"

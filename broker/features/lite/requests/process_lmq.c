@@ -3,15 +3,15 @@
  * Every such topic counts as existing, with one queue. Source: PullMessageProcessor,
  * LmqTopicConfigManager, LmqConsumerOffsetManager. */
 #include "broker/core/access/access.h"
-#include "broker/core/lite/lite_parts.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/positions/positions.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/read_index.h"
 #include "broker/core/read/reader.h"
+#include "broker/features/lite/requests/lite_parts.h"
+#include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/history.h"
-#include "broker/machine/lmq_feeds.h"
 #include "broker/machine/mirror.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"

@@ -1,7 +1,7 @@
 /* Which lite queues a message goes to besides its own queue: its lite topic, or its LMQs.
  * Source: SendMessageProcessor, LmqDispatch. Loop thread only. */
-#ifndef BROKER_CORE_PRODUCE_SEND_LITE_H
-#define BROKER_CORE_PRODUCE_SEND_LITE_H
+#ifndef BROKER_FEATURES_LITE_REQUESTS_SENDS_SEND_LITE_H
+#define BROKER_FEATURES_LITE_REQUESTS_SENDS_SEND_LITE_H
 
 #include "broker/core/broker.h"
 #include "common/remoting/send_header.h"

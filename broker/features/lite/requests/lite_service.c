@@ -1,9 +1,9 @@
 /* The lite service's life, and its requests that wait. */
-#include "broker/core/lite/lite_parts.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/positions/positions.h"
+#include "broker/features/lite/requests/lite_parts.h"
+#include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/feature.h"
-#include "broker/machine/lmq_feeds.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/lite_names.h"
 

@@ -1,10 +1,10 @@
 /* What each topic has in the LMQs. An LMQ may mix several topics, so each of its entries names its
  * feed, and lasts as long as that topic retains the message. Entries from before feature level 4
  * have feed 0, and share one horizon. Loop thread only. */
-#ifndef BROKER_MACHINE_LMQ_FEEDS_H
-#define BROKER_MACHINE_LMQ_FEEDS_H
+#ifndef BROKER_FEATURES_LITE_STATE_LMQ_FEEDS_H
+#define BROKER_FEATURES_LITE_STATE_LMQ_FEEDS_H
 
-#include "broker/machine/lite.h"
+#include "broker/features/lite/state/lite.h"
 
 /* It exists while it has entries, also after its topic is deleted, or while `delays` is set. */
 struct lmq_feed {

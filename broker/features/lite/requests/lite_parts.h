@@ -1,9 +1,9 @@
 /* What the files of broker/core/lite share. Loop thread only. */
-#ifndef BROKER_CORE_LITE_LITE_PARTS_H
-#define BROKER_CORE_LITE_LITE_PARTS_H
+#ifndef BROKER_FEATURES_LITE_REQUESTS_LITE_PARTS_H
+#define BROKER_FEATURES_LITE_REQUESTS_LITE_PARTS_H
 
-#include "broker/core/lite/lite_service.h"
-#include "broker/machine/lite.h"
+#include "broker/features/lite/requests/lite_service.h"
+#include "broker/features/lite/state/lite.h"
 
 /* A request that waits. Its owner sets the first two fields, and keeps it until `resume` is called:
  * once, at the end of a turn, or while the broker is stopping. */

@@ -6,7 +6,7 @@
  *
  * A queue that retention has emptied stays, with its cursors, or its next messages would have
  * offsets that its readers have passed. */
-#include "broker/machine/lite/lite_internal.h"
+#include "broker/features/lite/state/lite_internal.h"
 #include "broker/machine/mirror.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/message.h"

@@ -1,6 +1,6 @@
 /* What tools ask of an LMQ, or of a lite topic under its LMQ name: its offsets and lag, a reset,
  * and its deletion. Source: AdminBrokerProcessor. */
-#include "broker/core/lite/lite_parts.h"
+#include "broker/features/lite/requests/lite_parts.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/mirror.h"
 #include "common/remoting/body_heartbeat.h"
