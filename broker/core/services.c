@@ -4,7 +4,6 @@
 #include "broker/core/channel/consumer_nudges.h"
 #include "broker/core/cluster/cluster_service.h"
 #include "broker/core/consume/consume_service.h"
-#include "broker/core/history/history_service.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/metadata/metadata_service.h"
 #include "broker/core/mirror/mirror_service.h"
@@ -15,6 +14,7 @@
 #include "broker/core/read/read_service.h"
 #include "broker/core/txn/txn_service.h"
 #include "broker/features/lite/requests/lite_service.h"
+#include "broker/features/tiering/requests/history_service.h"
 
 #include <stdlib.h>
 

@@ -4,10 +4,10 @@
 #define BROKER_HOST_GROUP_FEED_H
 
 #include "broker/core/broker.h"
-#include "broker/core/history/history_service.h"
-#include "broker/core/read/pack_cache.h"
 #include "broker/core/stats/meters.h"
 #include "broker/features/lite/state/lite.h"
+#include "broker/features/tiering/requests/history_service.h"
+#include "broker/features/tiering/requests/readers/pack_cache.h"
 #include "broker/host/backup_view.h"
 #include "raft-glue/replica_host.h"
 

@@ -1,8 +1,8 @@
 /* Opening, applying and checkpointing: the frame around what the modules do. */
 #include "broker/features/lite/state/lite_life.h"
+#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/backup_life.h"
 #include "broker/machine/delays/timer_index.h"
-#include "broker/machine/history_table.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
 #include "broker/machine/mirror_life.h"

@@ -2,7 +2,7 @@
  *
  * Only paged rows need a snapshot: stored index entries, key runs and queue ends never change. They
  * are only deleted, by a CUT or a DISCARD or with their topic, which state_hash_end() detects. */
-#include "broker/machine/history_table.h"
+#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 
 #include <stdlib.h>

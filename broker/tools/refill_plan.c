@@ -1,7 +1,7 @@
 #include "broker/tools/refill_plan.h"
 
-#include "broker/core/history/history_walk.h"
-#include "broker/core/read/pack_names.h"
+#include "broker/features/tiering/requests/history_walk.h"
+#include "broker/features/tiering/requests/readers/pack_names.h"
 
 #include <stdlib.h>
 

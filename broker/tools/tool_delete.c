@@ -1,6 +1,6 @@
 /* raftmq backup delete. */
+#include "broker/features/tiering/state/history.h"
 #include "broker/host/restore/restored_state.h"
-#include "broker/machine/history.h"
 #include "broker/tools/source.h"
 #include "common/base/clock.h"
 

@@ -1,6 +1,6 @@
 /* raftmq backup verify: reads every object, and builds each group's state. */
-#include "broker/core/history/history_walk.h"
-#include "broker/core/read/pack_names.h"
+#include "broker/features/tiering/requests/history_walk.h"
+#include "broker/features/tiering/requests/readers/pack_names.h"
 #include "broker/host/restore/restored_state.h"
 #include "broker/tools/restore_plan.h"
 #include "common/base/clock.h"

@@ -1,9 +1,9 @@
 #include "broker/tools/topic_refill.h"
 
 #include "admin/cluster/topic_places.h"
-#include "broker/core/history/history_walk.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/features/lite/state/lite.h"
+#include "broker/features/tiering/requests/history_walk.h"
 #include "broker/tools/refill_plan.h"
 #include "common/base/clock.h"
 #include "common/base/crc32c.h"

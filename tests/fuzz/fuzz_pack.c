@@ -1,6 +1,6 @@
 /* Packs of history. The input makes a valid pack, and then changes its bytes. The readers get them
  * without their checksums, and must stay within them. */
-#include "broker/machine/pack.h"
+#include "broker/features/tiering/state/pack.h"
 #include "common/remoting/message.h"
 #include "tests/fuzz/fuzz.h"
 

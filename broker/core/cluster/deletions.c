@@ -3,7 +3,7 @@
 #include "broker/core/cluster/cluster_service.h"
 #include "broker/core/cluster/item_exchange.h"
 #include "broker/core/cluster/record_keys.h"
-#include "broker/core/history/history_service.h"
+#include "broker/features/tiering/requests/history_service.h"
 #include "broker/machine/feature.h"
 
 #include <stdlib.h>

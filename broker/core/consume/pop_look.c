@@ -2,7 +2,7 @@
 
 #include "broker/core/consume/pop_lite_replay.h"
 #include "broker/core/consume/queue_start.h"
-#include "broker/core/read/block_fetch.h"
+#include "broker/features/tiering/requests/readers/block_fetch.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/pops.h"
 #include "broker/machine/readers.h"

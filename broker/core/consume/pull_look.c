@@ -1,7 +1,7 @@
 #include "broker/core/consume/pull_look.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/read/block_fetch.h"
+#include "broker/features/tiering/requests/readers/block_fetch.h"
 #include "broker/machine/pops.h"
 #include "common/remoting/body_heartbeat.h"
 

@@ -6,7 +6,7 @@
 #include "broker/core/manage/summary.h"
 #include "broker/core/stats/delivered.h"
 #include "broker/core/stats/queue_owners.h"
-#include "broker/machine/history.h"
+#include "broker/features/tiering/state/history.h"
 #include "broker/machine/pops.h"
 #include "broker/machine/readers.h"
 #include "common/remoting/body_heartbeat.h"

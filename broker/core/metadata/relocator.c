@@ -1,7 +1,7 @@
 #include "broker/core/metadata/relocator.h"
 
 #include "broker/core/read/reader.h"
-#include "broker/machine/history.h"
+#include "broker/features/tiering/state/history.h"
 #include "broker/machine/relocation.h"
 
 #include <stdlib.h>

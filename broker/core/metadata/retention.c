@@ -2,7 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/mirror_source.h"
-#include "broker/core/history/history_service.h"
+#include "broker/features/tiering/requests/history_service.h"
 #include "broker/machine/backup.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/relocation.h"

@@ -3,10 +3,10 @@
  *
  * None is checked against the queue's end or the phase here: earlier ones may be on their way. */
 #include "broker/core/broker.h"
-#include "broker/core/history/history_service.h"
 #include "broker/core/metadata/retention.h"
 #include "broker/core/mirror/mirror_service.h"
 #include "broker/features/lite/requests/sends/send_lite.h"
+#include "broker/features/tiering/requests/history_service.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/mirror_lite.h"
 #include "broker/machine/pending.h"

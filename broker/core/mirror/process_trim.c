@@ -1,11 +1,11 @@
 /* MIRROR_TRIM: the mirror deletes what its source has deleted (common/remoting/mirror_protocol.h).
  */
 #include "broker/core/broker.h"
-#include "broker/core/history/history_parts.h"
 #include "broker/core/mirror/mirror_service.h"
 #include "broker/features/lite/requests/lite_parts.h"
+#include "broker/features/tiering/requests/history_parts.h"
+#include "broker/features/tiering/state/history.h"
 #include "broker/machine/feature.h"
-#include "broker/machine/history.h"
 #include "common/remoting/lite_names.h"
 
 static void on_trimmed(struct broker *broker, const struct waiter *waiter,

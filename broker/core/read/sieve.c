@@ -1,7 +1,7 @@
 #include "broker/core/read/sieve.h"
 
-#include "broker/core/read/block_fetch.h"
 #include "broker/core/read/reader.h"
+#include "broker/features/tiering/requests/readers/block_fetch.h"
 
 #include <stdlib.h>
 

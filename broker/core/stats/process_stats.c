@@ -4,7 +4,7 @@
 #include "broker/core/stats/delivered.h"
 #include "broker/core/stats/processors.h"
 #include "broker/core/stats/runtime_load.h"
-#include "broker/machine/history.h"
+#include "broker/features/tiering/state/history.h"
 #include "broker/machine/pops.h"
 #include "broker/machine/readers.h"
 #include "common/base/config.h"

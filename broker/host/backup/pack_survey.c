@@ -1,6 +1,6 @@
 #include "broker/host/backup/pack_survey.h"
 
-#include "broker/core/read/pack_names.h"
+#include "broker/features/tiering/requests/readers/pack_names.h"
 
 #include <inttypes.h>
 #include <stdio.h>

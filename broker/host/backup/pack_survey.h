@@ -2,7 +2,7 @@
 #ifndef BROKER_HOST_BACKUP_PACK_SURVEY_H
 #define BROKER_HOST_BACKUP_PACK_SURVEY_H
 
-#include "broker/machine/history.h"
+#include "broker/features/tiering/state/history.h"
 #include "common/archive/archive.h"
 
 struct surveyed_pack {

@@ -1,6 +1,6 @@
 /* The sweep compares the archive with what the log records, and deletes what no restore within the
  * window needs. */
-#include "broker/core/read/pack_names.h"
+#include "broker/features/tiering/requests/readers/pack_names.h"
 #include "broker/host/backup/uploader_internal.h"
 
 #include <inttypes.h>

@@ -1,9 +1,9 @@
 #include "broker/host/monitor/group_describe.h"
 
 #include "broker/core/cluster/roster.h"
-#include "broker/core/history/history_service.h"
-#include "broker/core/read/pack_cache.h"
 #include "broker/core/txn/claimer.h"
+#include "broker/features/tiering/requests/history_service.h"
+#include "broker/features/tiering/requests/readers/pack_cache.h"
 #include "broker/host/backup/uploader.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/storage/start_notice.h"

@@ -2,7 +2,7 @@
 
 #include "broker/core/config/live_settings.h"
 #include "broker/core/metadata/retention.h"
-#include "broker/machine/history.h"
+#include "broker/features/tiering/state/history.h"
 #include "broker/machine/imports.h"
 #include "common/remoting/reserve_time.h"
 

@@ -1,6 +1,6 @@
 #include "broker/host/standby/standby_host.h"
 
-#include "broker/core/read/pack_names.h"
+#include "broker/features/tiering/requests/readers/pack_names.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/standby/log_feed.h"
 #include "broker/host/standby/standby_jobs.h"

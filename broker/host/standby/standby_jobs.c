@@ -1,6 +1,6 @@
 #include "broker/host/standby/standby_jobs.h"
 
-#include "broker/machine/history.h"
+#include "broker/features/tiering/state/history.h"
 
 static enum status read_image(struct standby_job *job, struct shadow *shadow, struct buf *out)
 {

@@ -3,9 +3,9 @@
 #define BROKER_HOST_STANDBY_STANDBY_JOBS_H
 
 #include "broker/core/mirror/standby_identity.h"
+#include "broker/features/tiering/state/pack.h"
 #include "broker/host/standby/shadow.h"
 #include "broker/host/standby/standby_notes.h"
-#include "broker/machine/pack.h"
 
 struct standby_job {
     struct standby_call call;

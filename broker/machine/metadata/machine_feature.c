@@ -2,8 +2,8 @@
 #include "broker/machine/feature.h"
 
 #include "broker/features/lite/state/lite.h"
+#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/delays/timer_index.h"
-#include "broker/machine/history_table.h"
 #include "broker/machine/imports.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/lives.h"

@@ -6,8 +6,8 @@
 #include "broker/machine/remains.h"
 
 #include "broker/features/lite/state/lmq_feeds.h"
+#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/consumers/reader_items.h"
-#include "broker/machine/history_table.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/names.h"
 

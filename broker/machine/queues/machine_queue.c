@@ -1,6 +1,6 @@
 /* Queues: which message has which offset, and how far each goes. Their index:
  * machine_queue_index.c. */
-#include "broker/machine/history_table.h"
+#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 
 static void queue_touch(struct machine *machine, struct queue *queue)

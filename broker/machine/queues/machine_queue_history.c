@@ -1,5 +1,5 @@
 /* The index of a queue below its local first offset, which the blocks of packs hold. */
-#include "broker/machine/history_table.h"
+#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 
 const struct topic *machine_topic_by_id(const struct machine *machine, uint64_t id)

@@ -1,5 +1,5 @@
 /* Topics: create, change, delete. */
-#include "broker/machine/history_table.h"
+#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/reserve_time.h"
 

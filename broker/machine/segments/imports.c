@@ -1,6 +1,6 @@
 #include "broker/machine/imports.h"
 
-#include "broker/machine/history_table.h"
+#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 
 static uint64_t group_import_end(const struct machine *machine)

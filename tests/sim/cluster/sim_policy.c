@@ -2,7 +2,7 @@
  * moment it is proposed. */
 #include "tests/sim/cluster/sim_policy.h"
 
-#include "broker/core/history/history_parts.h"
+#include "broker/features/tiering/requests/history_parts.h"
 #include "broker/host/group_internal.h"
 #include "broker/machine/backup.h"
 #include "broker/machine/feature.h"

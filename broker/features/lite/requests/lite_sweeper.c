@@ -3,8 +3,8 @@
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/features/lite/state/lmq_feeds.h"
+#include "broker/features/tiering/state/history.h"
 #include "broker/machine/clock_steps.h"
-#include "broker/machine/history.h"
 
 enum {
     MINUTE_MS = LIMITS_PICK(60000, 1000),

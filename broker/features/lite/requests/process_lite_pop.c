@@ -10,7 +10,7 @@
 #include "broker/core/read/reader.h"
 #include "broker/core/stats/delivered.h"
 #include "broker/features/lite/requests/lite_parts.h"
-#include "broker/machine/history.h"
+#include "broker/features/tiering/state/history.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/message.h"

@@ -1,9 +1,9 @@
 #include "tests/unit/broker/machine/state_samples.h"
 
 #include "broker/features/lite/state/lmq_feeds.h"
+#include "broker/features/tiering/state/history.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/delays.h"
-#include "broker/machine/history.h"
 #include "broker/machine/items.h"
 #include "broker/machine/users.h"
 #include "common/remoting/mirror_protocol.h"

@@ -1,5 +1,5 @@
 /* The format of packs. */
-#include "broker/machine/pack.h"
+#include "broker/features/tiering/state/pack.h"
 #include "common/remoting/message.h"
 #include "tests/support/test.h"
 

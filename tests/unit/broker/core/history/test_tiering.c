@@ -1,8 +1,8 @@
 /* History in an archive that lags, fails, hangs and rots. */
-#include "broker/core/history/history_service.h"
-#include "broker/core/history/history_walk.h"
-#include "broker/core/read/pack_cache.h"
-#include "broker/core/read/pack_names.h"
+#include "broker/features/tiering/requests/history_service.h"
+#include "broker/features/tiering/requests/history_walk.h"
+#include "broker/features/tiering/requests/readers/pack_cache.h"
+#include "broker/features/tiering/requests/readers/pack_names.h"
 #include "broker/machine/pops.h"
 #include "tests/support/history_scene.h"
 

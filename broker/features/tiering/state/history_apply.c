@@ -1,0 +1,328 @@
+/* The operations of operation_history.h. */
+#include "broker/features/tiering/state/history_table.h"
+#include "broker/machine/machine_internal.h"
+#include "broker/machine/paged.h"
+
+static struct queue *queue_of(const struct machine *machine, uint64_t topic_id, int32_t queue_id)
+{
+    struct topic *topic = topic_by_id(machine, topic_id);
+    return topic != NULL && (uint32_t)queue_id < topic->queue_count ? &topic->queues[queue_id]
+                                                                    : NULL;
+}
+
+static uint64_t *usage_of(struct machine *machine, struct topic *topic, const struct pack *pack)
+{
+    struct topic_usage *usage = &topic_history_change(machine, topic)->usage;
+    return pack->lineage == 0 ? &usage->store : &usage->archive;
+}
+
+static void run_remove(struct machine *machine, const struct pack_run *run)
+{
+    struct key key = key_pack_run(run->topic_id, run->queue_id, pack_run_end(run));
+    struct topic *topic = topic_by_id(machine, run->topic_id);
+    paged_delete(machine, key_slice(&key));
+    if (run->pack_id == 0) {
+        return;
+    }
+    if (topic != NULL) {
+        const struct held_pack *held = machine_pack_find(machine, run->pack_id);
+        ASSERT(held != NULL);
+        uint64_t *usage = usage_of(machine, topic, &held->pack);
+        ASSERT(*usage >= run->block.size);
+        *usage -= run->block.size;
+    }
+    pack_lose_run(machine, run);
+}
+
+/* --- Packs -------------------------------------------------------------------------------- */
+
+static void close_pack(struct machine *machine, bool keep_parts)
+{
+    struct history_state *state = machine->packs;
+    if (state->part_count > 0 && !keep_parts) {
+        pack_parts_delete(machine, state->pack_last);
+    }
+    state->pack_open = false;
+    state->part_count = 0;
+    state->part_bytes = 0;
+}
+
+static enum status begin_pack(struct machine *machine, struct operation_result *result)
+{
+    struct history_state *state = machine->packs;
+    if (state->pack_count >= PACKS_MAX) {
+        return STATUS_LIMIT;
+    }
+    close_pack(machine, false);
+    state->pack_open = true;
+    result->pack_id = ++state->pack_last;
+    history_head_write(machine);
+    return STATUS_OK;
+}
+
+static bool is_open(const struct machine *machine, uint64_t id)
+{
+    return machine->packs->pack_open && machine->packs->pack_last == id;
+}
+
+static enum status add_part(struct machine *machine, const struct operation_history *part)
+{
+    struct history_state *state = machine->packs;
+    if (!is_open(machine, part->id) || part->number != state->part_count) {
+        return STATUS_STALE;
+    }
+    if (part->data.size == 0 || part->data.size > PACK_PART_SIZE ||
+        state->part_bytes % PACK_PART_SIZE != 0 || state->part_bytes >= PACK_SIZE_MAX) {
+        return STATUS_MALFORMED;
+    }
+    struct key key = key_pack_part(part->id, state->part_count++);
+    paged_put(machine, key_slice(&key), part->data);
+    state->part_bytes += part->data.size;
+    history_head_write(machine);
+    return STATUS_OK;
+}
+
+/* The rows that end within a run. */
+static void covered_begin(struct paged_walk *walk, const struct machine *machine,
+                          const struct pack_run *run)
+{
+    struct key from = key_pack_run(run->topic_id, run->queue_id, run->first + 1);
+    struct key to = key_pack_run(run->topic_id, run->queue_id, pack_run_end(run) + 1);
+    paged_walk_begin(walk, machine, key_slice(&from), key_slice(&to), PACK_BLOCK_MESSAGES_MAX);
+}
+
+static bool covered_next(struct paged_walk *walk, struct pack_run *row)
+{
+    struct slice key;
+    struct slice value;
+    return paged_walk_next(walk, &key, &value) == STATUS_OK &&
+           run_row_decode(walk->machine, value, row) == STATUS_OK;
+}
+
+/* Does it have exactly the retained messages of some runs? */
+static bool replaces_runs(const struct machine *machine, const struct queue *queue,
+                          const struct pack_run *run)
+{
+    struct paged_walk walk;
+    struct pack_run row;
+    int64_t end = 0;
+    covered_begin(&walk, machine, run);
+    while (covered_next(&walk, &row)) {
+        if (row.pack_id == 0 || row.pack_id == run->pack_id ||
+            (row.first < run->first && run->first > queue->offset_first)) {
+            return false;
+        }
+        end = pack_run_end(&row);
+    }
+    return end == pack_run_end(run);
+}
+
+static bool run_adopt(struct machine *machine, const struct pack *pack, const struct pack_run *run,
+                      bool rewritten)
+{
+    struct queue *queue = queue_of(machine, run->topic_id, run->queue_id);
+    int64_t end = pack_run_end(run);
+    if (queue == NULL || end <= queue->offset_first || end > queue->offset_next) {
+        return false;
+    }
+    int64_t packed = queue_packed_end(queue);
+    if (rewritten) {
+        if (!replaces_runs(machine, queue, run)) {
+            return false;
+        }
+        struct paged_walk walk;
+        struct pack_run row;
+        covered_begin(&walk, machine, run);
+        while (covered_next(&walk, &row)) {
+            run_remove(machine, &row);
+        }
+    } else if (run->first == packed || (run->first < packed && packed == queue->offset_first)) {
+        queue_history_of(queue)->packed = end;
+        queue_history_write(machine, queue);
+    } else {
+        return false;
+    }
+    run_put(machine, run);
+    *usage_of(machine, queue->topic, pack) += run->block.size;
+    return true;
+}
+
+/* The runs of the operation PACK; false if any is malformed. */
+static bool pack_check(const struct operation_history *operation, struct pack *pack,
+                       struct slice *runs)
+{
+    struct slice data = operation->data;
+    if (data.size < PACK_ENCODED_SIZE || !pack_decode(data.data, pack) ||
+        pack->id != operation->id) {
+        return false;
+    }
+    *runs = slice_from(data, PACK_ENCODED_SIZE);
+    if (runs->size % PACK_RUN_SIZE != 0 || runs->size > (size_t)PACK_RUNS_MAX * PACK_RUN_SIZE) {
+        return false;
+    }
+    uint64_t end = 0;
+    for (size_t at = 0; at < runs->size; at += PACK_RUN_SIZE) {
+        struct pack_run run;
+        if (!pack_run_decode(runs->data + at, &run) || run.block.size == 0 || run.block.at != end ||
+            run.count > PACK_BLOCK_MESSAGES_MAX) {
+            return false;
+        }
+        end += run.block.size;
+    }
+    return end == pack->blocks_size;
+}
+
+static enum status record_pack(struct machine *machine, const struct operation_history *operation)
+{
+    struct held_pack held = {.changed_ms = machine->meta.clock_ms};
+    struct slice runs;
+    if (!is_open(machine, operation->id)) {
+        return STATUS_STALE;
+    }
+    if (!pack_check(operation, &held.pack, &runs) ||
+        machine->packs->part_bytes != (held.pack.lineage == 0 ? held.pack.size : 0)) {
+        return STATUS_MALFORMED;
+    }
+    pack_add(machine, &held); // Its rows are valid only while it is in the table.
+    for (size_t at = 0; at < runs.size; at += PACK_RUN_SIZE) {
+        struct pack_run run;
+        bool valid = pack_run_decode(runs.data + at, &run);
+        ASSERT(valid);
+        run.pack_id = held.pack.id;
+        if (run_adopt(machine, &held.pack, &run, operation->number != 0)) {
+            held.live_runs++;
+            held.live_size += run.block.size;
+        }
+    }
+    pack_set_live(machine, &held);
+    close_pack(machine, true);
+    history_head_write(machine);
+    return STATUS_OK;
+}
+
+static enum status forget_pack(struct machine *machine, uint64_t id)
+{
+    const struct held_pack *held = machine_pack_find(machine, id);
+    if (held == NULL || held->live_runs > 0) {
+        return STATUS_STALE;
+    }
+    pack_remove(machine, id);
+    return STATUS_OK;
+}
+
+/* --- Deletion ----------------------------------------------------------------------------- */
+
+static enum status discard_front(struct machine *machine, const struct operation_history *discard,
+                                 struct operation_result *result)
+{
+    struct topic *topic = topic_by_id(machine, discard->id);
+    if (topic == NULL || discard->data.size % DISCARD_ITEM_SIZE != 0) {
+        return topic == NULL ? STATUS_TOPIC_UNKNOWN : STATUS_MALFORMED;
+    }
+    if (discard->number == 0 && machine_gate(machine) != STATUS_OK) {
+        return machine_gate(machine);
+    }
+    if (discard->number != 0 && discard->number != topic->changed_index) {
+        return STATUS_STALE; // Its retention may be longer now.
+    }
+    for (size_t at = 0; at < discard->data.size; at += DISCARD_ITEM_SIZE) {
+        struct queue *queue =
+            queue_of(machine, topic->id, (int32_t)le32_get(discard->data.data + at));
+        int64_t offset = (int64_t)le64_get(discard->data.data + at + 4);
+        if (queue != NULL && offset > queue->offset_first && offset <= queue->offset_next) {
+            result->discarded += (uint64_t)(offset - queue->offset_first);
+            queue_cut(machine, queue, offset);
+            STATE_RAISE(front_deleted, machine, queue, offset);
+            queue_report(machine, queue); // An ordered pop may have waited behind one of them.
+        }
+    }
+    uint64_t bound = machine->entry_position;
+    topic_horizon_raise(machine, topic, discard->extra < bound ? discard->extra : bound);
+    machine->packs->totals.discards++;
+    return STATUS_OK;
+}
+
+static struct key swept_key(struct slice data, size_t at)
+{
+    return key_pack_run(le64_get(data.data + at), (int32_t)le32_get(data.data + at + 8),
+                        (int64_t)le64_get(data.data + at + 12));
+}
+
+static enum status sweep_runs(struct machine *machine, struct slice data)
+{
+    if (data.size % SWEEP_ITEM_SIZE != 0) {
+        return STATUS_MALFORMED;
+    }
+    for (size_t at = 0; at < data.size; at += SWEEP_ITEM_SIZE) {
+        struct key key = swept_key(data, at);
+        struct pack_run run;
+        if (run_get(machine, key_slice(&key), &run) == STATUS_OK &&
+            machine_run_is_dead(machine, &run)) {
+            run_remove(machine, &run);
+        }
+    }
+    return STATUS_OK;
+}
+
+void apply_pack_begin(struct machine *machine, const struct operation *operation,
+                      struct operation_result *result)
+{
+    (void)operation;
+    result->status = begin_pack(machine, result);
+}
+
+void apply_pack_part(struct machine *machine, const struct operation *operation,
+                     struct operation_result *result)
+{
+    result->status = add_part(machine, &operation->history);
+}
+
+void apply_pack(struct machine *machine, const struct operation *operation,
+                struct operation_result *result)
+{
+    result->status = record_pack(machine, &operation->history);
+}
+
+void apply_discard(struct machine *machine, const struct operation *operation,
+                   struct operation_result *result)
+{
+    result->status = discard_front(machine, &operation->history, result);
+}
+
+void apply_run_sweep(struct machine *machine, const struct operation *operation,
+                     struct operation_result *result)
+{
+    result->status = sweep_runs(machine, operation->history.data);
+}
+
+void apply_pack_forget(struct machine *machine, const struct operation *operation,
+                       struct operation_result *result)
+{
+    result->status = forget_pack(machine, operation->history.id);
+}
+
+void history_foresee(const struct machine *machine, const struct operation *operation)
+{
+    const struct operation_history *history = &operation->history;
+    struct pack_run run;
+    if (operation->type == OPERATION_RUN_SWEEP) {
+        for (size_t at = 0; at + SWEEP_ITEM_SIZE <= history->data.size; at += SWEEP_ITEM_SIZE) {
+            struct key key = swept_key(history->data, at);
+            enum status status = run_get(machine, key_slice(&key), &run);
+            (void)status; // The scope has it.
+        }
+        return;
+    }
+    struct pack pack;
+    struct slice runs;
+    if (history->number == 0 || !pack_check(history, &pack, &runs)) {
+        return;
+    }
+    for (size_t at = 0; at < runs.size && pack_run_decode(runs.data + at, &run);
+         at += PACK_RUN_SIZE) {
+        struct paged_walk walk;
+        covered_begin(&walk, machine, &run);
+        while (covered_next(&walk, &run)) {
+        }
+    }
+}
