@@ -2,7 +2,7 @@
 
 #include "broker/core/consume/consume_service.h"
 
-#include "broker/core/cluster/cluster_service.h"
+#include "broker/features/record/requests/cluster_service.h"
 
 #include "broker/core/access/access.h"
 #include "broker/core/channel/consumer_notices.h"

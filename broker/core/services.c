@@ -2,7 +2,6 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/consumer_nudges.h"
-#include "broker/core/cluster/cluster_service.h"
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/metadata/metadata_service.h"
@@ -14,6 +13,7 @@
 #include "broker/core/read/read_service.h"
 #include "broker/core/txn/txn_service.h"
 #include "broker/features/lite/requests/lite_service.h"
+#include "broker/features/record/requests/cluster_service.h"
 #include "broker/features/tiering/requests/history_service.h"
 
 #include <stdlib.h>

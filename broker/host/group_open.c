@@ -1,6 +1,6 @@
 /* Opening a group: data directory, store, machine, replica, listener, in this order; and what is
  * done about damage on the way. */
-#include "broker/core/cluster/catch_up.h"
+#include "broker/features/record/requests/catch_up.h"
 #include "broker/host/backup/uploader.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/recovery/space_wait.h"

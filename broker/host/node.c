@@ -2,12 +2,12 @@
 
 #include "broker/core/config/settings_rocketmq.h"
 #include "broker/core/config/settings_security.h"
+#include "broker/features/record/io/files/growth_mark.h"
+#include "broker/features/record/io/files/topology_file.h"
+#include "broker/features/record/io/steward.h"
 #include "broker/host/group_internal.h"
-#include "broker/host/steward.h"
 #include "broker/host/storage/archive_lanes.h"
 #include "broker/host/storage/directory_owner.h"
-#include "broker/host/storage/growth_mark.h"
-#include "broker/host/storage/topology_file.h"
 #include "common/base/config.h"
 #include "common/base/file.h"
 

@@ -1,8 +1,8 @@
 #include "broker/host/node_replicas.h"
 
+#include "broker/features/record/io/metadata_ports.h"
 #include "broker/host/group.h"
 #include "broker/host/group_feed.h"
-#include "broker/host/metadata_ports.h"
 #include "broker/host/storage/group_removal.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"

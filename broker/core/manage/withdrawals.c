@@ -1,11 +1,11 @@
 #include "broker/core/manage/withdrawals.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/cluster/cluster_service.h"
 #include "broker/core/consume/untracked_readers.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/metadata/topic_changes.h"
+#include "broker/features/record/requests/cluster_service.h"
 #include "broker/machine/items.h"
 #include "broker/machine/remains.h"
 

@@ -1,7 +1,7 @@
 #include "broker/core/mirror/standby_identity.h"
 
 #include "broker/core/access/user_stamps.h"
-#include "broker/core/cluster/sync_wire.h"
+#include "broker/features/record/requests/sync_wire.h"
 #include "broker/machine/items.h"
 #include "broker/machine/mirror.h"
 #include "broker/machine/users.h"

@@ -9,7 +9,7 @@
 #ifndef BROKER_CORE_MIRROR_STANDBY_WIRE_H
 #define BROKER_CORE_MIRROR_STANDBY_WIRE_H
 
-#include "broker/core/cluster/sync_wire.h"
+#include "broker/features/record/requests/sync_wire.h"
 
 enum { STANDBY_PIECE_MAX = LIMITS_PICK(4 * 1024, 32) * 1024 };
 

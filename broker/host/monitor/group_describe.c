@@ -1,7 +1,7 @@
 #include "broker/host/monitor/group_describe.h"
 
-#include "broker/core/cluster/roster.h"
 #include "broker/core/txn/claimer.h"
+#include "broker/features/record/requests/roster.h"
 #include "broker/features/tiering/requests/history_service.h"
 #include "broker/features/tiering/requests/readers/pack_cache.h"
 #include "broker/host/backup/uploader.h"

@@ -1,6 +1,6 @@
 #include "tests/sim/cluster/sim_names.h"
 
-#include "broker/core/cluster/cluster_service.h"
+#include "broker/features/record/requests/cluster_service.h"
 #include "common/base/feature_level.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"

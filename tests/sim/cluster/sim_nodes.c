@@ -1,7 +1,7 @@
 #include "tests/sim/cluster/sim_nodes.h"
 
+#include "broker/features/record/io/steward.h"
 #include "broker/host/group_internal.h"
-#include "broker/host/steward.h"
 #include "nameserver/nameserver.h"
 #include "nameserver/settings.h"
 #include "tests/sim/cluster/sim_ledger.h"

@@ -1,6 +1,6 @@
 #include "tests/sim/cluster/sim_operator.h"
 
-#include "broker/core/cluster/planner.h"
+#include "broker/features/record/requests/planner.h"
 #include "client/include/raftmq.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"

@@ -1,7 +1,7 @@
 #include "tests/sim/cluster/sim_record.h"
 
-#include "broker/core/cluster/controller_internal.h"
-#include "broker/core/cluster/planner.h"
+#include "broker/features/record/requests/controller_internal.h"
+#include "broker/features/record/requests/planner.h"
 #include "broker/host/storage/group_removal.h"
 #include "broker/machine/items.h"
 #include "raft-glue/replica_host.h"

@@ -3,8 +3,8 @@
 #include "tests/sim/os/sim_objects.h"
 #include "tests/sim/os/sim_thread.h"
 
+#include "broker/features/record/io/files/topology_file.h"
 #include "broker/host/address_file.h"
-#include "broker/host/storage/topology_file.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/log.h"

@@ -1,8 +1,8 @@
 /* Whom the record, a replica and its peers believe. Sets of nodes are written as digits. */
 #include "tests/support/test.h"
 
-#include "broker/core/cluster/driver.h"
-#include "broker/core/cluster/succession.h"
+#include "broker/features/record/requests/driver.h"
+#include "broker/features/record/requests/succession.h"
 #include "broker/host/rules/supersession.h"
 #include "broker/host/storage/departure.h"
 #include "raft-glue/wire/replica_hello.h"

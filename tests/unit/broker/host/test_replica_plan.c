@@ -1,8 +1,8 @@
 /* Which replicas a node runs, and which topologies it takes. */
 #include "tests/support/test.h"
 
+#include "broker/features/record/io/topology_offer.h"
 #include "broker/host/rules/replica_plan.h"
-#include "broker/host/rules/topology_offer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

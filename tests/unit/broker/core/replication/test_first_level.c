@@ -1,8 +1,8 @@
 /* A follower of a new group serves no client before the group's first command. */
 #include "tests/support/test.h"
 
-#include "broker/core/cluster/catch_up.h"
-#include "broker/core/cluster/cluster_service.h"
+#include "broker/features/record/requests/catch_up.h"
+#include "broker/features/record/requests/cluster_service.h"
 #include "tests/support/broker_expect.h"
 
 static void a_follower_does_not_time_out_of_waiting_for_the_level(void **state)

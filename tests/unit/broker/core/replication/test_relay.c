@@ -2,8 +2,8 @@
  * goes to a connection that has much to write yet. */
 #include "tests/support/test.h"
 
-#include "broker/core/cluster/catch_up.h"
 #include "broker/core/replication/relay.h"
+#include "broker/features/record/requests/catch_up.h"
 #include "common/remoting/extension.h"
 #include "tests/support/broker_expect.h"
 

@@ -1,0 +1,32 @@
+/* Whether a node may take the metadata group's default ports. They lie one below its own, where a
+ * separately configured broker may live, which must find them free after each of its restarts.
+ * Blocking; the steward's thread. Times are monotonic milliseconds. */
+#ifndef BROKER_FEATURES_RECORD_IO_METADATA_PORTS_H
+#define BROKER_FEATURES_RECORD_IO_METADATA_PORTS_H
+
+#include "broker/core/config/settings.h"
+
+struct metadata_ports {
+    const struct settings *settings;
+    const struct log *log;
+    enum { PORTS_OURS, PORTS_NEW, PORTS_CEDED } state;
+    uint64_t wait_until_ms; /* For a neighbour that restarts with this node; 0 on a new node. */
+};
+
+/* `has_data`: the node has run before. */
+struct metadata_ports metadata_ports_load(const struct settings *settings, const struct log *log,
+                                          bool has_data, uint64_t now);
+
+/* Call it before each start of the metadata group's replica. */
+bool metadata_ports_usable(struct metadata_ports *ports, const struct group_settings *group,
+                           uint64_t now);
+
+/* Another broker has one of them. Unless they are ours, that holds until an operator sets
+ * metadataPortOffset. */
+void metadata_ports_cede(struct metadata_ports *ports);
+
+#define PORTS_CEDED_TEXT                                                                           \
+    METADATA_GROUP " does not run, because another broker uses its default ports; set "            \
+                   "metadataPortOffset on all nodes, or set it to 0 to do without"
+
+#endif

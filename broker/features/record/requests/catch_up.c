@@ -1,0 +1,228 @@
+#include "broker/features/record/requests/catch_up.h"
+
+#include "broker/core/broker.h"
+#include "broker/core/channel/command_copy.h"
+#include "broker/core/replication/relay.h"
+#include "broker/features/record/requests/cluster_service.h"
+#include "broker/features/record/requests/peer_news.h"
+#include "broker/features/record/requests/user_inquiry.h"
+#include "broker/machine/feature.h"
+#include "broker/machine/items.h"
+#include "common/remoting/extension.h"
+
+#include <stdlib.h>
+
+#define REMARK_BEHIND "this replica has not caught up with a leader yet"
+
+enum {
+    AWAY_ELECTIONS = 2, /* Election timeouts without a leader. */
+    RECORD_WAIT_MS = 300,
+    LEADER_WAIT_MS = 1500,
+    FOLLOWER_WAIT_MS = 2 * LEADER_WAIT_MS,
+    RETRY_MS = 50,
+    HELD_SIZE_MAX = 8 * 1024 * 1024,
+};
+
+struct held {
+    struct list link;
+    struct reply_to to;
+    struct command *command;
+    size_t size;
+    uint64_t until_ms;
+};
+
+static uint64_t now_ms(const struct broker *broker)
+{
+    return clock_monotonic_ms(broker->ports->clock);
+}
+
+void catch_up_init(struct catch_up *catch_up)
+{
+    *catch_up = (struct catch_up){0};
+    list_init(&catch_up->held);
+    list_init(&catch_up->inquiries);
+}
+
+void catch_up_begin(struct broker *broker)
+{
+    struct catch_up *catch_up = &broker->cluster->catch_up;
+    catch_up->enabled = catch_up->behind = !broker->group->metadata;
+    catch_up->changed_index = machine_applied_index(broker->machine);
+    catch_up->leader_since_ms = now_ms(broker);
+}
+
+static bool is_away(const struct broker *broker)
+{
+    uint64_t away_ms = AWAY_ELECTIONS * (uint64_t)broker->group->election_timeout_ms;
+    return broker->cluster->catch_up.leader_id == 0 &&
+           now_ms(broker) >= broker->cluster->catch_up.leader_since_ms + away_ms;
+}
+
+void catch_up_on_state(struct broker *broker)
+{
+    struct catch_up *catch_up = &broker->cluster->catch_up;
+    uint64_t leader_id = broker->state.leader_id;
+    leader_id = leader_id == broker->self->id && !broker_leads(broker) ? 0 : leader_id;
+    if (leader_id == catch_up->leader_id) {
+        return;
+    }
+    catch_up->behind |= catch_up->enabled && is_away(broker);
+    catch_up->leader_id = leader_id;
+    catch_up->leader_since_ms = now_ms(broker);
+    catch_up->asked = catch_up->record_taken = false;
+}
+
+void catch_up_on_result(struct broker *broker, const struct operation *operation)
+{
+    enum operation_type type = operation->type;
+    uint8_t kind = type == OPERATION_ITEM ? operation->item.key.data[0] : 0;
+    if (type == OPERATION_USER_PUT || type == OPERATION_TOPIC_DELETE ||
+        type == OPERATION_GROUP_DELETE || type == OPERATION_FEATURE_LEVEL || kind == ITEM_USER ||
+        kind == ITEM_TOPIC || kind == ITEM_DELETION) {
+        broker->cluster->catch_up.changed_index = machine_applied_index(broker->machine) + 1;
+    }
+}
+
+enum status catch_up_hold(struct broker *broker, struct request *request)
+{
+    struct catch_up *catch_up = &broker->cluster->catch_up;
+    size_t size = sizeof(struct held) + command_copy_size(request->command);
+    if (broker->stopping || catch_up->held_size + size > HELD_SIZE_MAX) {
+        return takes_refusal_for_none(request->command)
+                   ? STATUS_PENDING
+                   : request_fail(request, STATUS_NO_LEADER, REMARK_BEHIND);
+    }
+    struct held *held = mem_alloc(sizeof *held);
+    *held = (struct held){.to = request->to,
+                          .command = command_copy(request->command),
+                          .size = size,
+                          .until_ms = now_ms(broker) + broker->settings->hold_ms};
+    list_append(&catch_up->held, &held->link);
+    catch_up->held_size += size;
+    return STATUS_PENDING;
+}
+
+enum status process_catch_up(struct broker *broker, struct request *request)
+{
+    if (!broker_leads(broker) || request->channel->via != NULL) {
+        return STATUS_NOT_LEADER;
+    }
+    if (broker->cluster->catch_up.behind) {
+        return catch_up_hold(broker, request);
+    }
+    request_add_i64(request, "index", (int64_t)broker->cluster->catch_up.changed_index);
+    return STATUS_OK;
+}
+
+static void take_commit_index(struct broker *broker)
+{
+    broker->cluster->catch_up.asked = broker->cluster->catch_up.target_is_commit = true;
+    broker->cluster->catch_up.target_index = broker->ports->commit_index(broker->ports->context);
+}
+
+static void on_index(void *context, const struct command *response)
+{
+    struct broker *broker = context;
+    struct catch_up *catch_up = &broker->cluster->catch_up;
+    int64_t index = 0;
+    catch_up->asking--;
+    if (response == NULL || broker->stopping || broker_leads(broker)) {
+        return;
+    }
+    if (response->code == status_response_code(STATUS_NOT_SUPPORTED)) {
+        take_commit_index(broker); // The leader is of an earlier release.
+    } else if (response->code == 0 && command_i64(response, "index", true, &index) == STATUS_OK) {
+        catch_up->asked = true;
+        catch_up->target_is_commit = false;
+        catch_up->target_index = (uint64_t)index;
+    }
+}
+
+static bool follower_step(struct broker *broker, uint64_t waited_ms)
+{
+    struct catch_up *catch_up = &broker->cluster->catch_up;
+    struct host host;
+    // A new group's leader does not respond before it has logged the feature level.
+    if (!catch_up->asked && waited_ms >= FOLLOWER_WAIT_MS &&
+        machine_applied_index(broker->machine) > 0) {
+        take_commit_index(broker);
+    }
+    if (!catch_up->asked && catch_up->asking == 0 && now_ms(broker) >= catch_up->ask_ms &&
+        broker_leader_host(broker, &host)) {
+        struct command request;
+        command_init_request(&request, REQUEST_RAFTMQ_CATCH_UP, 0);
+        catch_up->asking++;
+        catch_up->ask_ms = now_ms(broker) + RETRY_MS;
+        broker->ports->ask_peer(broker->ports->context, host, &request, on_index, broker);
+    }
+    // The machine counts no entries of Raft's own, so its index may be lower than a commit index.
+    return catch_up->asked &&
+           (catch_up->target_is_commit
+                ? broker->ports->applied_index(broker->ports->context)
+                : machine_applied_index(broker->machine)) >= catch_up->target_index;
+}
+
+/* Nothing changes in the absence of a cluster's only broker group. */
+static bool has_peers(const struct broker *broker)
+{
+    return broker->topology != NULL && broker->topology->group_count > 2;
+}
+
+bool catch_up_is_survivor(const struct broker *broker)
+{
+    return is_away(broker) && !has_peers(broker) && machine_applied_index(broker->machine) > 0;
+}
+
+void catch_up_on_leading(struct broker *broker)
+{
+    if (broker->cluster->catch_up.behind && has_peers(broker)) {
+        deletions_note_unaware(broker);
+    }
+}
+
+static bool leader_step(struct broker *broker, uint64_t waited_ms)
+{
+    struct catch_up *catch_up = &broker->cluster->catch_up;
+    uint32_t level = machine_feature_level(broker->machine);
+    if (!has_peers(broker) || level < FEATURE_LEVEL_3 || waited_ms >= LEADER_WAIT_MS) {
+        return true;
+    }
+    if (!catch_up->record_taken && !catch_up->asked && waited_ms >= RECORD_WAIT_MS) {
+        catch_up->asked = true;
+        if (level >= FEATURE_LEVEL_4) {
+            peer_news_ask(broker, &catch_up->asking);
+        }
+    }
+    bool peers_taken = catch_up->asked && catch_up->asking == 0 && !broker->record_reached;
+    return (catch_up->record_taken || peers_taken) && deletions_done(broker);
+}
+
+void catch_up_turn(struct broker *broker)
+{
+    struct catch_up *catch_up = &broker->cluster->catch_up;
+    if (catch_up->behind && catch_up->leader_id != 0 && !broker->stopping) {
+        uint64_t waited_ms = now_ms(broker) - catch_up->leader_since_ms;
+        catch_up->behind = !(broker_leads(broker) ? leader_step : follower_step)(broker, waited_ms);
+    }
+    user_inquiries_turn(broker);
+    LIST_FOREACH(at, &catch_up->held)
+    {
+        struct held *held = CONTAINER_OF(at, struct held, link);
+        struct channel *channel = channels_find(&broker->channels, held->to.channel_id);
+        if (catch_up->behind && !broker->stopping &&
+            (now_ms(broker) < held->until_ms || broker_leads(broker))) {
+            return;
+        }
+        list_remove(at);
+        catch_up->held_size -= held->size;
+        if (catch_up->behind || broker->stopping) {
+            if (!takes_refusal_for_none(held->command)) {
+                broker_reply_status(broker, &held->to, STATUS_NO_LEADER, REMARK_BEHIND);
+            }
+        } else if (channel != NULL) {
+            broker->redispatch->request(broker, channel, held->command);
+        }
+        free(held->command);
+        free(held);
+    }
+}

@@ -1,0 +1,57 @@
+/* Pins a group's leadership to a node, and ends such pins. A pin takes no part in the choice of
+ * preferred leaders: it moves no other group, and its end restores the balance. */
+#include "broker/features/record/requests/planner_internal.h"
+#include "common/base/feature_level.h"
+#include "common/remoting/group_intent.h"
+
+static struct topology_group *find_any_group(struct planning *planning)
+{
+    struct topology_group *group =
+        topology_group_named(planning->topology, planning->change->group);
+    if (group == NULL) {
+        plan_note(planning, NOTE_BLOCKER, "The cluster has no broker group of that name.");
+    }
+    return group;
+}
+
+void plan_pin(struct planning *planning)
+{
+    unsigned node = planning->change->node;
+    struct topology_group *group = find_any_group(planning);
+    if (group == NULL) {
+        return;
+    }
+    const char *name = group->name.text;
+    const struct group_sighting *sighting = sightings_group(planning->sightings, group);
+    if (planning->sightings->level < FEATURE_LEVEL_5 ||
+        (group->number != METADATA_NUMBER && sighting != NULL &&
+         sighting->report.level < FEATURE_LEVEL_5)) {
+        plan_note(planning, NOTE_BLOCKER, "A pin needs feature level 5. Upgrade all nodes.");
+    } else if (!node_set_has(&group->replicas, node)) {
+        plan_note(planning, NOTE_BLOCKER, "Node %u has no replica of %s.", node, name);
+    } else if (!intent_may_pin(planning->topology, group, node) ||
+               !node_set_has(&topology_group_numbered(planning->projected, group->number)->replicas,
+                             node)) {
+        plan_note(planning, NOTE_BLOCKER, "Node %u is leaving %s.", node, name);
+    } else {
+        planning->plan->changed = group->pinned != node;
+        group->pinned = (uint8_t)node;
+        plan_note(planning, NOTE_STEP, "Node %u leads %s whenever it can.", node, name);
+    }
+}
+
+void plan_unpin(struct planning *planning)
+{
+    struct topology *topology = planning->topology;
+    bool all = planning->change->group.size == 0;
+    const struct topology_group *only = all ? NULL : find_any_group(planning);
+    for (size_t i = 0; i < topology->group_count; i++) {
+        struct topology_group *group = &topology->groups[i];
+        if (group->pinned != 0 && (all || group == only)) {
+            plan_note(planning, NOTE_STEP, "%s is no longer pinned to node %u.", group->name.text,
+                      group->pinned);
+            group->pinned = 0;
+            planning->plan->changed = true;
+        }
+    }
+}

@@ -1,0 +1,207 @@
+/* A rebalance: first the replica counts, then the racks, then the load. */
+#include "broker/features/record/requests/placement.h"
+#include "broker/features/record/requests/planner_internal.h"
+#include "common/remoting/group_intent.h"
+
+#include <stdio.h>
+
+static bool is_movable(const struct planning *planning, const struct topology_group *group)
+{
+    return group->number != METADATA_NUMBER && group->state == GROUP_ACTIVE &&
+           sightings_group_up(planning->sightings, group) != NULL;
+}
+
+/* The replica that the group misses least: one that is down, shares a rack, or is on a busy node.
+ * A pinned leader that is up is the last. */
+static unsigned most_expendable(const struct planning *planning, const struct topology_group *group)
+{
+    const struct topology *projected = planning->projected;
+    unsigned best = 0;
+    unsigned best_score = 0;
+    NODE_SET_FOREACH(id, &group->replicas)
+    {
+        bool down = !node_set_has(&planning->sightings->up, id);
+        bool shares = placement_keeps_racks(projected, &group->replicas, id, 0);
+        unsigned rank = id == group->pinned && !down ? 0 : 1 + 2 * (unsigned)down + shares;
+        unsigned score = rank * TOPOLOGY_GROUPS_MAX + placement_load(projected, id);
+        if (score >= best_score) {
+            best = id;
+            best_score = score;
+        }
+    }
+    return best;
+}
+
+static bool set_count(struct planning *planning, struct topology_group *group, unsigned wanted)
+{
+    bool room = true;
+    while (room && node_set_count(&group->replicas) > wanted) {
+        room = plan_move(planning, group, most_expendable(planning, group), 0);
+    }
+    while (room && node_set_count(&group->replicas) < wanted) {
+        unsigned to = plan_choose(planning, group, &planning->sightings->up, &group->replicas);
+        if (to == 0) {
+            plan_note(planning, NOTE_BLOCKER, "Too few nodes are up to give %s %u replicas.",
+                      group->name.text, wanted);
+        }
+        room = to != 0 && plan_move(planning, group, 0, to);
+    }
+    return room;
+}
+
+/* The moves take the intended count the rest of the way, so that a canceled rebalance leaves the
+ * count that it has reached. True if it changes now. */
+static bool aim_at(struct planning *planning, const struct topology_group *projected,
+                   unsigned wanted)
+{
+    struct topology_group *group = topology_group_numbered(planning->topology, projected->number);
+    unsigned count = node_set_count(&projected->replicas);
+    unsigned low = count < wanted ? count : wanted;
+    unsigned high = count < wanted ? wanted : count;
+    unsigned before = group->intended;
+    if (before == 0 || (before >= low && before <= high)) {
+        return false;
+    }
+    group->intended = (uint8_t)(before < low ? low : high);
+    plan_note(planning, NOTE_STEP, "The intended replica count of %s goes from %u to %u.",
+              group->name.text, before, wanted);
+    return true;
+}
+
+/* A standby that was added by hand waits for an operator, and so is no future voter. */
+static struct node_set future_voters(const struct planning *planning,
+                                     const struct topology_group *group)
+{
+    struct node_set voters = group->replicas;
+    NODE_SET_FOREACH(id, &sightings_group_up(planning->sightings, group)->report.standbys)
+    {
+        if (!node_set_has(&group->placed, id)) {
+            node_set_put(&voters, id, false);
+        }
+    }
+    return voters;
+}
+
+/* Adds the replicas that the group lacks, as far as nodes qualify, and removes none. */
+static bool restore_count(struct planning *planning, struct topology_group *group)
+{
+    struct node_set voters = future_voters(planning, group);
+    struct intent_gap gap = intent_compare(planning->projected, group, &voters);
+    for (; gap.missing > 0; gap.missing--) {
+        unsigned to = plan_choose(planning, group, &planning->sightings->up, &group->replicas);
+        if (to == 0) {
+            snprintf(planning->operation->failure, FAILURE_SIZE,
+                     "%s is left with %u of %u replicas, because too few nodes are up",
+                     group->name.text, gap.intended - gap.missing, gap.intended);
+            return true;
+        }
+        if (!plan_move(planning, group, 0, to)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool spread_over_racks(struct planning *planning, struct topology_group *group)
+{
+    const struct topology *projected = planning->projected;
+    for (;;) {
+        unsigned from = most_expendable(planning, group);
+        unsigned to = placement_choose(projected, &planning->sightings->up, &group->replicas);
+        struct node_set after = placement_after(group->replicas, from, to);
+        if (to == 0 ||
+            placement_racks(projected, &after) <= placement_racks(projected, &group->replicas)) {
+            return true;
+        }
+        to = plan_choose(planning, group, &planning->sightings->up, &group->replicas);
+        if (!plan_move(planning, group, from, to)) {
+            return false;
+        }
+    }
+}
+
+struct shift {
+    struct topology_group *group;
+    unsigned from;
+    unsigned to;
+    unsigned gain;
+};
+
+/* Prefers the widest gap in load, and then a replica that does not lead. */
+static void consider(const struct planning *planning, struct topology_group *group,
+                     const unsigned *load, struct shift *best)
+{
+    const struct node_set welcome = plan_welcome_nodes(planning, group, planning->sightings->up);
+    NODE_SET_FOREACH(from, &group->replicas)
+    {
+        NODE_SET_FOREACH(to, &welcome)
+        {
+            if (load[from] < load[to] + 2 || from == group->pinned) {
+                continue;
+            }
+            unsigned gain = 2 * (load[from] - load[to]) + (from != group->leader);
+            if (gain > best->gain && planning->projected->nodes[to].state == NODE_ACTIVE &&
+                !node_set_has(&group->replicas, to) &&
+                placement_keeps_racks(planning->projected, &group->replicas, from, to)) {
+                *best = (struct shift){group, from, to, gain};
+            }
+        }
+    }
+}
+
+static void even_out(struct planning *planning)
+{
+    struct topology *projected = planning->projected;
+    unsigned load[NODE_ID_MAX + 1] = {0};
+    bool movable[TOPOLOGY_GROUPS_MAX];
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        load[id] = placement_load(projected, id);
+    }
+    size_t count = projected->group_count;
+    for (size_t i = 0; i < count; i++) {
+        movable[i] = is_movable(planning, &projected->groups[i]);
+    }
+    for (;;) {
+        struct shift best = {0};
+        for (size_t i = 0; i < count; i++) {
+            if (movable[i]) {
+                consider(planning, &projected->groups[i], load, &best);
+            }
+        }
+        if (best.group == NULL || !plan_move(planning, best.group, best.from, best.to)) {
+            return;
+        }
+        load[best.from]--;
+        load[best.to]++;
+    }
+}
+
+bool plan_rebalance(struct planning *planning)
+{
+    struct topology *projected = planning->projected;
+    const struct topology_operation *operation = planning->operation;
+    unsigned wanted = planning->change->replicas;
+    bool room = true;
+    bool resized = false;
+    for (size_t i = 0; room && i < projected->group_count; i++) {
+        struct topology_group *group = &projected->groups[i];
+        if (is_movable(planning, group)) {
+            resized |= wanted != 0 && aim_at(planning, group, wanted);
+            room =
+                wanted == 0 ? restore_count(planning, group) : set_count(planning, group, wanted);
+            room = room && spread_over_racks(planning, group);
+        } else if (group->number != METADATA_NUMBER && group->state == GROUP_ACTIVE) {
+            plan_note(planning, NOTE_STEP, "%s stays where it is, because it has no leader.",
+                      group->name.text);
+        }
+    }
+    if (room) {
+        even_out(planning);
+    }
+    // The moves that are possible still happen, and the operation then ends as failed.
+    if (operation->failure[0] != '\0') {
+        plan_note(planning, operation->moves_total == 0 ? NOTE_BLOCKER : NOTE_STEP,
+                  "%s. Add a node, or choose a lower count with --replicas.", operation->failure);
+    }
+    return resized;
+}

@@ -1,0 +1,184 @@
+#include "broker/core/replication/record_link.h"
+#include "broker/core/replication/relay.h"
+#include "broker/features/record/requests/controller_internal.h"
+#include "broker/features/record/requests/processors.h"
+#include "broker/machine/feature.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/names.h"
+#include "common/remoting/response_status.h"
+
+#include "broker/core/channel/request_table.h"
+#include "broker/features/record/requests/cluster_service.h"
+#include <stdlib.h>
+
+enum { PASSED_ON_MAX = 64, PASSED_FIELD_MAX = 64 * 1024 };
+
+/* --- In the metadata group ---------------------------------------------------------------- */
+
+static enum status serve(struct broker *broker, struct request *request)
+{
+    struct controller *controller = broker->controller;
+    if (!broker_leads(broker) && request->channel->via == NULL) {
+        return relay_request(broker->relay, request, RELAY_REQUEST);
+    }
+    enum status status = controller_refresh(controller);
+    if (status == STATUS_OK && request->command->code == REQUEST_RAFTMQ_NODE_REPORT) {
+        return controller_node_report(controller, request);
+    }
+    if (status != STATUS_OK || controller->topology == NULL) {
+        return status == STATUS_OK ? STATUS_NO_LEADER : status;
+    }
+    switch (request->command->code) {
+    case REQUEST_RAFTMQ_CLUSTER_STATUS:
+        return controller_status(controller, request);
+    case REQUEST_RAFTMQ_CLUSTER_CHANGE:
+        return controller_change(controller, request);
+    case REQUEST_RAFTMQ_CLUSTER_SPREAD:
+        return controller_spread(controller, request);
+    case REQUEST_RAFTMQ_GROUP_SYNC:
+        return controller_group_sync(controller, request);
+    case REQUEST_RAFTMQ_TOPIC_HOLDERS:
+        return controller_topic_holders(controller, request);
+    default:
+        UNREACHABLE();
+    }
+}
+
+/* --- In a broker group -------------------------------------------------------------------- */
+
+struct passed {
+    struct broker *broker;
+    struct reply_to to;
+};
+
+static void on_response(void *context, const struct command *response)
+{
+    struct passed *passed = context;
+    struct broker *broker = passed->broker;
+    struct command reply;
+    broker->cluster->record_requests--;
+    if (response == NULL) {
+        broker_reply_status(broker, &passed->to, STATUS_NO_LEADER,
+                            "the metadata group has no leader that this node can reach; "
+                            "run `raftmq doctor`");
+    } else {
+        reply_init(&reply, &passed->to, 0);
+        reply.body = response->body;
+        if (response->code != 0) {
+            response_set_status(&reply, response_status(response), response->remark);
+        }
+        broker_reply(broker, &passed->to, &reply);
+    }
+    free(passed);
+}
+
+/* The item as this group has it, or its deletion. */
+static enum status put_spread_item(const struct broker *broker, struct request *request,
+                                   struct buf *out)
+{
+    struct slice kind = {0};
+    struct slice name = {0};
+    bool deletes = false;
+    command_find(request->command, "kind", &kind);
+    command_find(request->command, "name", &name);
+    bool topic = slice_equals_text(kind, "topic") || slice_equals_text(kind, "new-topic");
+    bool group = slice_equals_text(kind, "group") || slice_equals_text(kind, "group-settings");
+    bool level_4 = broker->cluster->record_level >= FEATURE_LEVEL_4;
+    if (slice_equals_text(kind, "new-topic") && !level_4) { // It would replace a pending deletion.
+        return request_fail(request, STATUS_NOT_SUPPORTED, "this needs feature level 4");
+    }
+    if (command_bool(request->command, "delete", &deletes) != STATUS_OK ||
+        !(topic ? topic_name_valid(name) &&
+                      (topic_has_item(name) || (deletes && level_4 && !topic_is_system(name)))
+                : group && group_name_valid(name))) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT,
+                            "kind must be topic or group, and name that of an ordinary one");
+    }
+    struct item_key key = item_key(topic ? ITEM_TOPIC : ITEM_CONSUMER_GROUP, name);
+    const struct item *item = machine_item_find(broker->machine, item_key_slice(&key));
+    if (!deletes && (item == NULL || !item->present)) {
+        return topic ? STATUS_TOPIC_UNKNOWN : STATUS_GROUP_UNKNOWN;
+    }
+    struct buf value = {0};
+    if (!deletes) {
+        machine_item_value(broker->machine, item, &value);
+    }
+    // The operator's word is of now, however old the item is.
+    sync_put_item(out, broker_now_ms(broker), item_key_slice(&key), buf_slice(&value));
+    buf_close(&value);
+    return STATUS_OK;
+}
+
+/* Only these go on: the rest is the client's signature, or would speak for a node. */
+static bool copy_fields(const struct command *from, struct command *to)
+{
+    static const char *const names[] = {
+        "action",    "group",   "node",       "to",       "nodes",        "replicas",
+        "operation", "graceMs", "clientAddr", "raftAddr", "rack",         "force",
+        "confirm",   "dryRun",  "topic",      "kind",     "consumerGroup"};
+    size_t size = 0;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        struct slice value;
+        if (command_find(from, names[i], &value)) {
+            command_add(to, names[i], value);
+            size += value.size;
+        }
+    }
+    return size <= PASSED_FIELD_MAX;
+}
+
+static enum status pass_on(struct broker *broker, struct request *request)
+{
+    int32_t code = request->command->code;
+    struct command copy;
+    struct buf body = {0};
+    if (code != REQUEST_RAFTMQ_CLUSTER_STATUS && code != REQUEST_RAFTMQ_CLUSTER_CHANGE &&
+        code != REQUEST_RAFTMQ_CLUSTER_SPREAD) {
+        return request_fail(request, STATUS_NOT_SUPPORTED,
+                            "only the metadata group serves this request");
+    }
+    if (broker->topology == NULL) {
+        return request_fail(request, STATUS_NOT_FOUND,
+                            "this node has no cluster record; see docs/scaling.md");
+    }
+    if (broker->cluster->record_requests == PASSED_ON_MAX) {
+        return STATUS_OVERLOADED;
+    }
+    command_init_request(&copy, code, 0);
+    enum status status = copy_fields(request->command, &copy) ? STATUS_OK : STATUS_INVALID_ARGUMENT;
+    if (status == STATUS_OK && code == REQUEST_RAFTMQ_CLUSTER_SPREAD) {
+        status = put_spread_item(broker, request, &body);
+    }
+    if (status == STATUS_OK) {
+        struct passed *passed = mem_alloc(sizeof *passed);
+        *passed = (struct passed){broker, request->to};
+        copy.body = buf_slice(&body);
+        broker->cluster->record_requests++;
+        record_ask(broker, &copy, on_response, passed);
+    }
+    buf_close(&body);
+    return status == STATUS_OK ? STATUS_PENDING : status;
+}
+
+enum status process_record(struct broker *broker, struct request *request)
+{
+    return broker->group->metadata ? serve(broker, request) : pass_on(broker, request);
+}
+
+/* --- What a group serves ------------------------------------------------------------------ */
+
+enum status record_admits(const struct broker *broker, struct request *request)
+{
+    int32_t code = request->command->code;
+    if (broker->group->metadata && !request_has_trait(code, REQ_IN_RECORD)) {
+        return request_fail(request, STATUS_NOT_SUPPORTED,
+                            "this port is the metadata group's, which serves no clients");
+    }
+    if (broker->group_state >= GROUP_DRAINING && request_has_trait(code, REQ_SENDS)) {
+        return request_fail(request, STATUS_NO_PERMISSION,
+                            "%s is being retired and takes no more messages",
+                            broker->group->name.text);
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,24 @@
+/* A replica that is behind or has no leader may have missed a change of a user, and must still let
+ * operators repair it. So it asks the other members, the record and other broker groups for their
+ * copies of that user (RAFTMQ_NEWS), and judges the request by the merged copy. If none responds in
+ * time, its own copy decides. Loop thread only. */
+#ifndef BROKER_FEATURES_RECORD_REQUESTS_USER_INQUIRY_H
+#define BROKER_FEATURES_RECORD_REQUESTS_USER_INQUIRY_H
+
+#include "broker/core/channel/request.h"
+
+/* Is this a signed request of a local client, whose user this replica may know wrongly? */
+bool user_inquiry_applies(const struct broker *broker, const struct request *request);
+
+/* Copies the request, and dispatches it again. False if too many wait. Those that the replica's own
+ * copy has `verified` have places of their own. */
+WARN_UNUSED bool user_inquiry_begin(struct broker *broker, const struct request *request,
+                                    bool verified);
+
+/* Also when the broker stops, to reject what waits. */
+void user_inquiries_turn(struct broker *broker);
+
+/* Appends the user's item as this broker group or the record has it; nothing if there is none. */
+void user_inquiry_respond(const struct broker *broker, struct slice user, struct buf *out);
+
+#endif
