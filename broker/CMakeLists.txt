@@ -23,7 +23,7 @@ if(TARGET raftmq_glue)
   add_subdirectory(grpc)
   add_subdirectory(mirror)
   add_subdirectory(http)
-  add_subdirectory(tools)
+  add_subdirectory(features/backup/tools)
   raftmq_program(raftmq-broker SOURCES main.c
                  LINK raftmq_console raftmq_tools raftmq_grpc raftmq_mirror raftmq_host)
   if(RAFTMQ_LTO)

@@ -1,5 +1,5 @@
-#include "broker/host/backup/final_upload.h"
-#include "broker/host/backup/uploader.h"
+#include "broker/features/backup/io/final_upload.h"
+#include "broker/features/backup/io/uploader.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/node_view.h"
 #include "broker/host/standby/shadow.h"

@@ -5,10 +5,10 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/stats/meters.h"
+#include "broker/features/backup/io/backup_view.h"
 #include "broker/features/lite/state/lite.h"
 #include "broker/features/tiering/requests/history_service.h"
 #include "broker/features/tiering/requests/readers/pack_cache.h"
-#include "broker/host/backup_view.h"
 #include "raft-glue/replica_host.h"
 
 /* Published at every tick, and once on closing. */

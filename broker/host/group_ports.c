@@ -1,5 +1,5 @@
 /* How the broker core reaches the world: each port is a call into the host's parts. */
-#include "broker/host/backup/uploader.h"
+#include "broker/features/backup/io/uploader.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/monitor/group_describe.h"
 #include "broker/host/standby/standby_host.h"

@@ -5,7 +5,7 @@
 #ifndef BROKER_MACHINE_MACHINE_INTERNAL_H
 #define BROKER_MACHINE_MACHINE_INTERNAL_H
 
-#include "broker/machine/backup.h"
+#include "broker/features/backup/state/backup.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/clock_steps.h"
 #include "broker/machine/delay_table.h"

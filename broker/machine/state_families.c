@@ -1,7 +1,7 @@
 /* Which kind of state owns each family of keys, and how a start loads it. */
+#include "broker/features/backup/state/backup_life.h"
 #include "broker/features/lite/state/lite_life.h"
 #include "broker/features/tiering/state/history_table.h"
-#include "broker/machine/backup_life.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"

@@ -11,9 +11,9 @@
 #include "broker/core/consume/pull_look.h"
 #include "broker/core/consume/suggestion.h"
 #include "broker/core/metadata/auto_create.h"
-#include "broker/core/positions/reverts.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/stats/queue_owners.h"
+#include "broker/features/backup/requests/reverts.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
 

@@ -2,7 +2,7 @@
  * minutes. The caller follows the progress in the replica's status. */
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
-#include "broker/machine/backup.h"
+#include "broker/features/backup/state/backup.h"
 
 static void wish(const struct broker *broker, enum backup_wish what)
 {

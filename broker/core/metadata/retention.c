@@ -2,8 +2,8 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/mirror_source.h"
+#include "broker/features/backup/state/backup.h"
 #include "broker/features/tiering/requests/history_service.h"
-#include "broker/machine/backup.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/relocation.h"
 

@@ -1,10 +1,10 @@
 #include "broker/host/monitor/group_describe.h"
 
 #include "broker/core/txn/claimer.h"
+#include "broker/features/backup/io/uploader.h"
 #include "broker/features/record/requests/roster.h"
 #include "broker/features/tiering/requests/history_service.h"
 #include "broker/features/tiering/requests/readers/pack_cache.h"
-#include "broker/host/backup/uploader.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/storage/start_notice.h"
 #include "broker/machine/contradictions.h"

@@ -1,6 +1,6 @@
 #include "broker/host/monitor/group_monitor.h"
 
-#include "broker/host/backup/uploader.h"
+#include "broker/features/backup/io/uploader.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/group_preferred.h"
 #include "broker/machine/contradictions.h"

@@ -7,7 +7,7 @@
 #define BROKER_HOST_STANDBY_LOG_COPY_H
 
 #include "broker/core/mirror/standby_wire.h"
-#include "broker/host/restore/takeover.h"
+#include "broker/features/backup/io/restore/takeover.h"
 #include "broker/host/storage/group_data.h"
 
 /* Borrowed by the copies that use it. */

@@ -1,6 +1,6 @@
 #include "tests/sim/cluster/sim_backup.h"
 
-#include "broker/host/restore/restored_state.h"
+#include "broker/features/backup/io/restore/restored_state.h"
 #include "broker/machine/feature.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"

@@ -2,9 +2,9 @@
  * moment it is proposed. */
 #include "tests/sim/cluster/sim_policy.h"
 
+#include "broker/features/backup/state/backup.h"
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/host/group_internal.h"
-#include "broker/machine/backup.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/reserve_time.h"
 #include "tests/sim/cluster/sim_history.h"

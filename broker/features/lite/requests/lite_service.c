@@ -1,6 +1,6 @@
 /* The lite service's life, and its requests that wait. */
 #include "broker/core/metadata/topic_attributes.h"
-#include "broker/core/positions/positions.h"
+#include "broker/features/backup/requests/positions.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/feature.h"

@@ -4,10 +4,10 @@
  * LmqTopicConfigManager, LmqConsumerOffsetManager. */
 #include "broker/core/access/access.h"
 #include "broker/core/metadata/auto_create.h"
-#include "broker/core/positions/positions.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/read_index.h"
 #include "broker/core/read/reader.h"
+#include "broker/features/backup/requests/positions.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/features/tiering/state/history.h"

@@ -1,5 +1,5 @@
+#include "broker/features/backup/state/backup.h"
 #include "broker/features/tiering/requests/history_parts.h"
-#include "broker/machine/backup.h"
 #include "broker/machine/clock_steps.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/reserve_time.h"

@@ -2,9 +2,9 @@
  *
  * An object is deleted only if the state has no such pack and never will: that holds for a deposed
  * leader's view too. A dead pack stays in the state for the restore window. */
+#include "broker/features/backup/state/backup.h"
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/requests/readers/pack_names.h"
-#include "broker/machine/backup.h"
 
 enum {
     LOOK_MS = 1000,

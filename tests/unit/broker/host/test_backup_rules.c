@@ -1,6 +1,6 @@
 /* The names of a backup's objects, and who counts as a rival. */
-#include "broker/host/backup/backup_names.h"
-#include "broker/host/backup/rivals.h"
+#include "broker/features/backup/io/backup_names.h"
+#include "broker/features/backup/io/rivals.h"
 #include "tests/support/test.h"
 
 static const struct backup_place place = {0xAB, {6, "a@b%|c"}};

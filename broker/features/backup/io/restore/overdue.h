@@ -1,0 +1,27 @@
+/* What retention would delete from a restored state as soon as it runs. Blocking; one thread. */
+#ifndef BROKER_FEATURES_BACKUP_IO_RESTORE_OVERDUE_H
+#define BROKER_FEATURES_BACKUP_IO_RESTORE_OVERDUE_H
+
+#include "broker/core/config/settings.h"
+#include "common/base/buf.h"
+
+struct machine;
+
+/* Valid when zeroed. */
+struct overdue_topics {
+    uint64_t count;
+    struct buf example; /* The name of one. */
+};
+
+struct overdue {
+    struct overdue_topics by_node;  /* The node's configuration decides their retention, */
+    struct overdue_topics by_state; /* or their own attribute or a run-time setting. */
+};
+
+/* Counts the ordinary topics that have messages past their retention at now_ms.
+ * Errors: those of reading the store. */
+WARN_UNUSED enum status overdue_find(struct machine *machine, const struct settings *settings,
+                                     uint64_t now_ms, struct overdue *overdue);
+void overdue_close(struct overdue *overdue);
+
+#endif

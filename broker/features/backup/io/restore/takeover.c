@@ -1,0 +1,146 @@
+#include "broker/features/backup/io/restore/takeover.h"
+
+#include "broker/core/config/live_settings.h"
+#include "broker/machine/claims.h"
+#include "broker/machine/feature.h"
+#include "broker/machine/items.h"
+#include "common/base/config_syntax.h"
+#include "common/base/lineage.h"
+
+#include <stdlib.h>
+
+struct writing {
+    struct restored_state *state;
+    struct replica_import *import;
+    struct buf entry;
+};
+
+enum status import_explain(struct object_call *call, enum status status)
+{
+    return status == STATUS_OK
+               ? status
+               : object_fail(call, status, "cannot write the restored log: %s",
+                             status == STATUS_DISK_FULL   ? "the disk is full"
+                             : status == STATUS_MALFORMED ? "its entries do not fit together"
+                                                          : status_text(status));
+}
+
+/* Its time is the state's, so that all members write the same bytes. */
+static enum status commit_entry(struct writing *writing)
+{
+    struct restored_state *state = writing->state;
+    struct replica_entry entry;
+    entry_finish(&writing->entry, machine_clock_ms(state->machine));
+    enum status status = import_explain(
+        state->call, replica_import_command(writing->import, buf_slice(&writing->entry), &entry));
+    if (status == STATUS_OK) {
+        status = restored_state_apply(state, entry.index, entry.position, entry.payload);
+    }
+    buf_clear(&writing->entry);
+    entry_begin(&writing->entry);
+    return status;
+}
+
+/* These name nodes and the numbers of groups. A new record begins from the configuration, and the
+ * groups report their items again. */
+static enum status drop_topology(struct writing *writing, enum item_class class)
+{
+    enum status status = STATUS_OK;
+    uint64_t sequence = 0;
+    const struct item *item;
+    while (status == STATUS_OK &&
+           (item = machine_item_next(writing->state->machine, class, sequence)) != NULL) {
+        uint8_t kind = item->node.key.data[0];
+        sequence = item->sequence;
+        if (kind == ITEM_TOPOLOGY || kind == ITEM_MIRROR || kind == ITEM_INTENT ||
+            kind == ITEM_DELETION) {
+            entry_put_item(&writing->entry, &(struct operation_item){.mode = ITEM_DROP,
+                                                                     .stamp = sequence,
+                                                                     .key = item->node.key});
+        }
+        status = writing->entry.size >= ENTRY_SIZE_TARGET ? commit_entry(writing) : STATUS_OK;
+    }
+    return status;
+}
+
+static bool is_listed(struct slice groups, struct slice name)
+{
+    struct slice listed;
+    while (config_next_item(&groups, ';', &listed)) {
+        if (slice_equals(listed, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+/* Only the old topology knew that a group had retired. Sorted, since a table has no order. */
+static void forget_peers(struct writing *writing, struct slice groups)
+{
+    const struct map *peers = machine_peers(writing->state->machine);
+    struct slice *names = mem_alloc((peers->count + 1) * sizeof *names);
+    size_t count = 0;
+    MAP_FOREACH(node, peers)
+    {
+        names[count] = node->key;
+        count += CONTAINER_OF(node, struct stored_peer, node)->kind != PEER_FOREIGN &&
+                 !is_listed(groups, node->key);
+    }
+    qsort(names, count, sizeof *names, compare_names);
+    for (size_t i = 0; i < count; i++) {
+        entry_put_peer(&writing->entry, &(struct operation_peer){.name = names[i]});
+    }
+    free(names);
+}
+
+static void put_fork(struct writing *writing, const struct takeover *takeover)
+{
+    const struct machine *machine = writing->state->machine;
+    uint64_t time_ms = epoch_wall_ms(epoch_of(takeover->term));
+    if ((takeover->forks || takeover->pauses_retention) &&
+        machine_feature_level(machine) < FEATURE_LEVEL_4) {
+        entry_put_feature_level(&writing->entry, FEATURE_LEVEL_4);
+    }
+    if (takeover->forks && !takeover->metadata) {
+        entry_put_fork(&writing->entry, &(struct operation_fork){time_ms});
+    }
+    if (takeover->pauses_retention) {
+        // One stamp in all groups, so that the record sees one change.
+        const struct item_key key = live_item_key(LIVE_RETENTION_PAUSED, LIVE_FROM_CLUSTER);
+        entry_put_item(
+            &writing->entry,
+            &(struct operation_item){ITEM_SET, time_ms, item_key_slice(&key), slice_text("true")});
+    }
+}
+
+enum status takeover_write(const struct takeover *takeover, struct restored_state *state,
+                           struct replica_import *import)
+{
+    struct writing writing = {.state = state, .import = import};
+    enum status status =
+        import_explain(state->call, replica_import_take_over(import, takeover->term));
+    entry_begin(&writing.entry);
+    if (takeover->metadata) {
+        status = status == STATUS_OK ? drop_topology(&writing, ITEMS_PRIVATE) : status;
+    }
+    status = status == STATUS_OK ? drop_topology(&writing, ITEMS_SHARED) : status;
+    if (takeover->groups.size > 0) {
+        forget_peers(&writing, takeover->groups);
+    }
+    put_fork(&writing, takeover);
+    entry_put_backup(&writing.entry, &(struct operation_backup){.action = BACKUP_RESTORED});
+    status = status == STATUS_OK ? commit_entry(&writing) : status;
+    for (bool more = takeover->put_more != NULL; status == STATUS_OK && more;) {
+        more = takeover->put_more(takeover->context, state->machine, &writing.entry);
+        status = !more || writing.entry.size >= ENTRY_SIZE_TARGET ? commit_entry(&writing) : status;
+    }
+    buf_close(&writing.entry);
+    status =
+        status == STATUS_OK ? import_explain(state->call, replica_import_finish(import)) : status;
+    return status == STATUS_OK ? restored_state_flush(state) : status;
+}

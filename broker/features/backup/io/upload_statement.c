@@ -1,0 +1,102 @@
+/* Statements (statement.h). They are not logged, so an idle group still rests. */
+#include "broker/core/read/read_index.h"
+#include "broker/features/backup/io/uploader_internal.h"
+#include "broker/machine/feature.h"
+
+bool statement_of_now(const struct uploader *uploader, struct statement *statement)
+{
+    struct broker *broker = &uploader->host->broker;
+    const struct read_index committed = read_index_take(broker);
+    enum read_index_state state = read_index_state(broker, &committed);
+    uint64_t now_ms = broker_now_ms(broker);
+    if (state == READ_INDEX_UNKNOWN || now_ms == 0) {
+        return false;
+    }
+    if (broker_leads(broker)) {
+        // Or a clock that stands still could give a later change a time within the statement.
+        log_clock_saw(&broker->log_clock, now_ms);
+    }
+    *statement = (struct statement){
+        .time_ms = now_ms - 1, // This millisecond is not over.
+        .index = state == READ_INDEX_APPLIED ? machine_backup(broker->machine)->changed_index
+                                             : committed.index,
+        .period_ms = broker->settings->archive.interval_ms,
+    };
+    return true;
+}
+
+static enum status put(struct task *task, struct archive *archive, struct object_call *call)
+{
+    return statement_put(archive, call, &task->place, &task->uploader->statements.moving);
+}
+
+static void after_put(struct task *task)
+{
+    struct statements *statements = &task->uploader->statements;
+    task->failures = 0;
+    statements->published = statements->moving;
+    statements->due_ms = uploader_now_ms() + statements->moving.period_ms;
+}
+
+/* A follower's failure is no fault of the backup yet, so it stays out of the lane's health. A
+ * leader reads only to show that its archive responds, since a sweep may rightly take long. */
+static enum status get(struct task *task, struct archive *archive, struct object_call *call)
+{
+    call->hurried = true;
+    if (statement_get(archive, call, &task->place, &task->uploader->statements.moving) ==
+        STATUS_OK) {
+        call->error[0] = '\0';
+    }
+    return STATUS_OK;
+}
+
+/* A busy group always has newer changes, so one moment is held until the archive has reached it. */
+static void advance(struct statements *statements, uint64_t archived)
+{
+    if (statements->latest.index <= archived) {
+        statements->ready = statements->waiting = statements->latest;
+    } else if (statements->waiting.index <= archived) {
+        statements->ready = statements->waiting;
+        statements->waiting = statements->latest;
+    }
+}
+
+static bool is_due(const struct statements *statements, const struct machine_backup *backup)
+{
+    if (statements->ready.time_ms <= statements->published.time_ms ||
+        statements->ready.index > backup->index) {
+        return false;
+    }
+    return uploader_now_ms() >= statements->due_ms || statements->published.time_ms == 0 ||
+           (backup->index > statements->published.index && backup->changed_index <= backup->index);
+}
+
+void statements_tick(struct uploader *uploader, bool active)
+{
+    struct statements *statements = &uploader->statements;
+    struct task *task = &statements->task;
+    const struct machine *machine = uploader->host->machine;
+    const struct machine_backup *backup = machine_backup(machine);
+    bool states = machine_feature_level(machine) >= FEATURE_LEVEL_4 && backup->lineage != 0;
+    if (states && statement_of_now(uploader, &statements->latest)) {
+        advance(statements, backup->index);
+    }
+    if (statements->reading && task->state == TASK_IDLE) {
+        statements->reading = false;
+        statements->seen_ms = statements->moving.time_ms;
+        memcpy(statements->fault, task->job.call.error, sizeof statements->fault);
+    }
+    statements->read_wanted &= states;
+    if (!active) {
+        statements->published = (struct statement){0};
+    }
+    if (statements->read_wanted && task_begin(task)) {
+        statements->read_wanted = false;
+        statements->reading = true;
+        task_submit(task, ARCHIVE_LANE_STATEMENT, get, NULL);
+    } else if (active && states && is_due(statements, backup) && task_begin(task)) {
+        statements->moving = statements->ready;
+        statements->moving.index = backup->index;
+        task_submit(task, ARCHIVE_LANE_STATEMENT, put, after_put);
+    }
+}

@@ -1,0 +1,147 @@
+#include "broker/features/backup/tools/live_group.h"
+
+#include "admin/format/output.h"
+#include "broker/features/backup/tools/routed_group.h"
+#include "common/base/lineage.h"
+#include "common/net/tls_config.h"
+#include "raft-glue/net/fetch_client.h"
+
+/* By then a member that has lost its majority knows no leader. */
+enum { DOUBT_ELECTIONS = 3 };
+
+struct survey {
+    const struct settings *settings;
+    uint64_t term;  /* In which the restored groups begin, */
+    uint64_t epoch; /* and its epoch. */
+    struct fetch_client client;
+    struct node_set silent; /* Each question to these would wait for its timeout. */
+    bool begun;             /* A member has been restored to that epoch already. */
+};
+
+struct tally {
+    size_t running; /* Members whose data the restore supersedes, */
+    bool led;       /* and one of them knows a leader. */
+    bool elected;   /* A restored member has seen an election. */
+};
+
+static struct tally ask_members(struct survey *survey, const struct group_settings *group)
+{
+    struct tally tally = {0};
+    for (size_t i = 0; i < group->member_count; i++) {
+        const struct member_settings *member = &group->members[i];
+        const struct hello hello = {.version = HELLO_VERSION,
+                                    .feature_level = FEATURE_LEVEL_SUPPORTED,
+                                    .kind = HELLO_PROBE,
+                                    .sender = survey->settings->node_id,
+                                    .receiver = member->id,
+                                    .cluster = name_slice(&survey->settings->cluster),
+                                    .group = name_slice(&group->name)};
+        if (hello.receiver == hello.sender || node_set_has(&survey->silent, member->id)) {
+            continue;
+        }
+        struct probe probe;
+        enum status status = fetch_client_probe(&survey->client, member->raft_host, &hello, &probe);
+        node_set_put(&survey->silent, member->id, status == STATUS_TIMED_OUT);
+        bool has_data = status == STATUS_OK && probe.answer == HELLO_WELCOME && !probe.blank;
+        if (has_data && epoch_of(probe.term) < survey->epoch) {
+            tally.running++;
+            tally.led |= probe.leader_id != 0;
+        } else if (has_data) {
+            survey->begun = true;
+            tally.elected |= epoch_of(probe.term) == survey->epoch && probe.term > survey->term;
+        }
+        fetch_client_close(&survey->client);
+    }
+    return tally;
+}
+
+/* Replicas may have moved since the configuration was written, so fewer can have a leader too. */
+static bool serves(struct survey *survey, const struct group_settings *group, bool *late)
+{
+    struct tally tally = ask_members(survey, group);
+    *late = tally.elected;
+    return tally.running > group->member_count / 2 ||
+           (tally.led &&
+            fetch_client_pause(&survey->client,
+                               DOUBT_ELECTIONS * (uint64_t)group->election_timeout_ms) &&
+            ask_members(survey, group).led);
+}
+
+/* The first restored group that serves on its configured members; or NULL. */
+static const char *find_configured(struct source *source, struct survey *survey,
+                                   struct restore_plan *plan, const struct replica_plan *replicas)
+{
+    static const bool never = false;
+    const char *found = NULL;
+    struct node_tls tls = {0};
+    uv_loop_t loop;
+    int failed = uv_loop_init(&loop);
+    ASSERT(failed == 0);
+    survey->client = (struct fetch_client){.loop = &loop, .tls = &tls, .canceled = &never};
+    bool can_ask = tls_config_node(source->settings.config, &source->log, &tls) == STATUS_OK;
+    for (size_t i = 0; can_ask && i < replicas->count; i++) {
+        const struct group_settings *group = &replicas->replicas[i].group;
+        struct planned_group *planned = restore_plan_find(plan, group->name.text);
+        if (planned != NULL && serves(survey, group, &planned->late) && found == NULL) {
+            found = group->name.text;
+        }
+    }
+    survey->client = (struct fetch_client){0};
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&loop);
+    tls_free(tls.server);
+    tls_free(tls.client);
+    return found;
+}
+
+static const char *find_spent(const struct restore_plan *plan, const struct replica_plan *replicas)
+{
+    for (size_t i = 0; i < replicas->count; i++) {
+        const char *name = replicas->replicas[i].group.name.text;
+        const struct planned_group *planned = restore_plan_find(plan, name);
+        if (planned != NULL && planned->spent && !planned->late) {
+            return name;
+        }
+    }
+    return NULL;
+}
+
+enum cli_exit live_group_check(struct source *source, struct restore_plan *plan,
+                               const struct replica_plan *replicas)
+{
+    const struct settings *settings = &source->settings;
+    struct survey survey = {
+        .settings = settings, .term = plan->term, .epoch = epoch_of(plan->term)};
+    const char *name = find_configured(source, &survey, plan, replicas);
+    const char *spent = find_spent(plan, replicas);
+    if (spent != NULL) {
+        return cli_fail(source->cli, CLI_FAILED,
+                        "%s has already run from this point. To replace a lost disk, start this "
+                        "node with an empty directory. To restore all nodes again, make a new plan "
+                        "without --from and --point, since the cluster has a newer backup",
+                        spent);
+    }
+    enum routed_group found = name == NULL ? ROUTED_NONE : ROUTED_SERVES;
+    // The metadata group has no route, so any group of its cluster stands for it.
+    bool all = restore_plan_find(plan, METADATA_GROUP) != NULL;
+    for (size_t i = 0; found == ROUTED_NONE && !survey.begun && i < settings->group_count; i++) {
+        name = settings->groups[i].name.text;
+        if (all || restore_plan_find(plan, name) != NULL) {
+            found = routed_group_ask(source, &settings->groups[i], survey.epoch);
+        }
+    }
+    if (found == ROUTED_NONE) {
+        return CLI_OK;
+    }
+    // A rehearsal comes before the old nodes are stopped.
+    bool warns = source->cli->dry_run || source->options->accept_loss;
+    return cli_fail(source->cli, warns ? CLI_OK : CLI_FAILED,
+                    "%s still serves on other nodes, and this restore %s. To replace a lost disk, "
+                    "start this node with an empty directory. To go back to the backup, stop all "
+                    "nodes first",
+                    name,
+                    found == ROUTED_SERVES
+                        ? "would replace their data"
+                        : "may replace their data: it denies the status to these credentials, "
+                          "which RAFTMQ_CREDENTIALS_FILE can replace");
+}

@@ -1,0 +1,484 @@
+/* raftmq restore topic: finds each broker group's part of the topic, and then copies them all. */
+#include "admin/cluster/topic_places.h"
+#include "broker/features/backup/tools/running_cluster.h"
+#include "broker/features/backup/tools/topic_refill.h"
+#include "broker/features/lite/state/lmq_feeds.h"
+#include "broker/machine/fork.h"
+#include "broker/machine/items.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/names.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+static const struct column columns[] = {
+    {"BROKER", "broker"},       {"TIME", "pointTime"},  {"MESSAGES", "messages"},
+    {"UNDECIDED", "undecided"}, {"DELAYED", "delayed"},
+};
+
+enum { DELETION_MS = 60 * 1000 }; /* Within which a deletion reaches all running groups. */
+
+struct topic_restore {
+    struct source *source;
+    struct slice name;
+    struct topic_places places; /* Of the new topic. */
+    struct running_cluster running;
+    struct topic_part *parts;
+    size_t count;
+};
+
+/* ---- Finding ---- */
+
+static enum status open_state(struct topic_restore *restore, struct topic_part *part)
+{
+    struct buf path = {0};
+    buf_printf(&path, "%s/%s", restore->source->work,
+               id_text(part->log.signature.place.lineage).text);
+    restored_state_close(&part->state);
+    enum status status =
+        restored_state_open(&part->state, &part->log, &part->point, buf_text(&path));
+    part->topic =
+        status == STATUS_OK ? machine_topic_find(part->state.machine, restore->name) : NULL;
+    buf_close(&path);
+    return status;
+}
+
+struct deletion_search {
+    struct restored_state *state;
+    struct slice name;
+    uint64_t until_ms;
+    uint64_t index; /* Of the last entry that removed the topic. */
+};
+
+/* STATUS_PENDING ends the walk. */
+static enum status on_entry(void *context, const struct log_frame *frame, struct slice payload)
+{
+    struct deletion_search *search = context;
+    const struct machine *machine = search->state->machine;
+    if (frame->type != LOG_FRAME_COMMAND) {
+        return STATUS_OK;
+    }
+    bool existed = machine_topic_find(machine, search->name) != NULL;
+    enum status status = restored_state_apply(search->state, frame->index,
+                                              frame->position + LOG_FRAME_HEADER_SIZE, payload);
+    if (existed && machine_topic_find(machine, search->name) == NULL) {
+        search->index = frame->index;
+    }
+    return status == STATUS_OK && machine_clock_ms(machine) > search->until_ms ? STATUS_PENDING
+                                                                               : status;
+}
+
+/* The tombstone tells only about when: the deletion reaches a group by several ways. *index is 0 if
+ * the backup begins later. Replaces the part's state. */
+static enum status find_deletion(struct topic_restore *restore, struct topic_part *part,
+                                 uint64_t deleted_ms, uint64_t *index)
+{
+    const struct archived_log *log = &part->log;
+    struct deletion_search search = {&part->state, restore->name, deleted_ms + DELETION_MS, 0};
+    uint64_t oldest_ms = inventory_oldest(&log->inventory)->name.time_ms;
+    uint64_t from_ms = deleted_ms > oldest_ms + DELETION_MS ? deleted_ms - DELETION_MS : oldest_ms;
+    enum status status = restore_point_find(log, from_ms, &part->point);
+    status = status == STATUS_OK ? open_state(restore, part) : status;
+    if (status == STATUS_OK) {
+        uint64_t last = inventory_run_of(&log->inventory, part->point.index)->last;
+        status = archived_log_walk(log, part->point.index + 1, last, on_entry, &search);
+    }
+    part->topic = NULL;
+    *index = search.index;
+    return status == STATUS_PENDING || status == STATUS_STALE ? STATUS_OK : status;
+}
+
+/* Did the topic leave only this group? Otherwise the other groups' deletions are not archived yet.
+ */
+static bool lives_on(const struct topic_restore *restore, uint64_t deleted_ms)
+{
+    bool found = false;
+    for (size_t i = 0; i < restore->count; i++) {
+        const struct topic_part *part = &restore->parts[i];
+        found |= part->topic != NULL && part->point.time_ms > deleted_ms + DELETION_MS;
+    }
+    return found;
+}
+
+static enum cli_exit go_before_deletion(struct topic_restore *restore, struct topic_part *part)
+{
+    const struct archived_log *log = &part->log;
+    const char *group = log->signature.place.group.text;
+    struct item_key key = item_key(ITEM_TOPIC, restore->name);
+    const struct item *tombstone = machine_item_find(part->state.machine, item_key_slice(&key));
+    if (tombstone == NULL || tombstone->stamp <= STAMP_WEAK ||
+        lives_on(restore, tombstone->stamp)) {
+        return CLI_OK;
+    }
+    uint64_t deleted_ms = tombstone->stamp;
+    uint64_t index;
+    enum status status = find_deletion(restore, part, deleted_ms, &index);
+    if (status == STATUS_OK && index != 0) {
+        status = restore_point_find_up_to(log, RESTORE_NEWEST, index - 1, &part->point);
+        status = status == STATUS_OK ? open_state(restore, part) : status;
+    }
+    if (status == STATUS_OK && part->topic == NULL) {
+        return cli_fail(restore->source->cli, CLI_OK,
+                        "%s: the backup does not reach back to the topic's deletion at %s", group,
+                        time_text(deleted_ms).text);
+    }
+    return source_fail(restore->source, group, status);
+}
+
+/* Is the group's very first entry later than that time? */
+static bool began_later(const struct archived_log *log, uint64_t time_ms)
+{
+    struct restore_point point;
+    return log->signature.began_ms > time_ms && log->object_count > 0 &&
+           log->objects[0].first == 1 && restore_point_find(log, time_ms, &point) == STATUS_STALE &&
+           point.shortfall == SHORTFALL_NONE;
+}
+
+static const struct topic_place *place_of(const struct topic_restore *restore, const char *group)
+{
+    const char *into = restore->source->options->into;
+    return topic_places_find(&restore->places, into != NULL ? into : group);
+}
+
+/* The entry from whose state an interrupted restore was copying this part, or 0. */
+static uint64_t index_begun(const struct topic_restore *restore, const struct topic_part *part)
+{
+    const struct backup_place *backup = &part->log.signature.place;
+    const struct topic_place *place = place_of(restore, backup->group.text);
+    return place == NULL || place->state != PLACE_PRESENT
+               ? 0
+               : restore_mark_index(topic_attribute(&place->config, ATTRIBUTE_RESTORE),
+                                    backup->lineage, restore->name);
+}
+
+/* Another state could have other messages at the offsets that are copied already. */
+static enum cli_exit resume_part(struct topic_restore *restore, struct topic_part *part,
+                                 uint64_t index)
+{
+    struct source *source = restore->source;
+    const char *group = part->log.signature.place.group.text;
+    struct restore_point wanted = {.index = index};
+    enum status status = restore_point_find_up_to(&part->log, RESTORE_NEWEST, index, &part->point);
+    if (status == STATUS_OK && source->time_ms != RESTORE_NEWEST) {
+        status = restore_point_find(&part->log, source->time_ms, &wanted);
+    }
+    if (status == STATUS_STALE || (status == STATUS_OK && part->point.index != index)) {
+        return cli_fail(source->cli, CLI_FAILED,
+                        "%s: the backup lacks the state that %s was begun from; delete that topic",
+                        group, source->options->as);
+    }
+    if (status == STATUS_OK && wanted.index != index) {
+        return cli_fail(
+            source->cli, CLI_FAILED,
+            "%s: %s was begun from the state at %s; leave out --to, or delete that topic", group,
+            source->options->as, time_text(part->point.time_ms).text);
+    }
+    part->begun = part->marked = true;
+    part->published = !restore_mark_is_filling(
+        topic_attribute(&place_of(restore, group)->config, ATTRIBUTE_RESTORE));
+    status = status == STATUS_OK ? open_state(restore, part) : status;
+    if (status == STATUS_OK) {
+        cli_fail(source->cli, CLI_OK, "%s: continuing the restore of the state at %s", group,
+                 time_text(part->point.time_ms).text);
+    }
+    return source_fail(source, group, status);
+}
+
+static enum cli_exit find_part(struct topic_restore *restore, const struct signature *signature)
+{
+    struct source *source = restore->source;
+    struct topic_part *part = &restore->parts[restore->count++];
+    const char *group = signature->place.group.text;
+    enum cli_exit code = source_fail(source, group, source_open_log(source, signature, &part->log));
+    if (code != CLI_OK || began_later(&part->log, source->time_ms)) {
+        return code;
+    }
+    uint64_t begun_index = index_begun(restore, part);
+    if (begun_index != 0) {
+        return resume_part(restore, part, begun_index);
+    }
+    code = running_cluster_check(&restore->running, source, &part->log);
+    code = code == CLI_OK ? source_find_point(source, &part->log, &part->point) : code;
+    return code == CLI_OK ? source_fail(source, group, open_state(restore, part)) : code;
+}
+
+static size_t count_found(const struct topic_restore *restore)
+{
+    size_t found = 0;
+    for (size_t i = 0; i < restore->count; i++) {
+        found += restore->parts[i].topic != NULL;
+    }
+    return found;
+}
+
+static enum cli_exit find_parts(struct topic_restore *restore)
+{
+    struct source *source = restore->source;
+    const char *broker = source->options->broker;
+    enum cli_exit code = CLI_OK;
+    source_open_logs(source);
+    restore->parts = mem_zalloc(source->count * sizeof *restore->parts);
+    for (size_t i = 0; i < source->count && code == CLI_OK; i++) {
+        const char *group = source->signatures[i].place.group.text;
+        if (source_wants(source, group)) {
+            code = find_part(restore, &source->signatures[i]);
+        }
+    }
+    if (code == CLI_OK && restore->count == 0 && broker != NULL) {
+        return cli_fail(source->cli, CLI_NOT_FOUND, "there is no backup of %s", broker);
+    }
+    for (size_t i = 0; i < restore->count && code == CLI_OK; i++) {
+        struct topic_part *part = &restore->parts[i];
+        if (part->topic == NULL && !part->begun && source->time_ms == RESTORE_NEWEST) {
+            code = go_before_deletion(restore, part);
+        }
+    }
+    return code == CLI_OK && count_found(restore) == 0
+               ? cli_fail(source->cli, CLI_NOT_FOUND, "the backup has no topic %.*s%s",
+                          SLICE_ARGS(restore->name),
+                          source->time_ms == RESTORE_NEWEST ? "" : " at that time")
+               : code;
+}
+
+/* ---- Copying ---- */
+
+static bool is_resumed(const struct topic_restore *restore, const struct topic_place *place)
+{
+    bool found = false;
+    if (restore->parts == NULL) {
+        return topic_attribute(&place->config, ATTRIBUTE_RESTORE).size > 0;
+    }
+    for (size_t i = 0; i < restore->count; i++) {
+        const struct topic_part *part = &restore->parts[i];
+        found |= part->begun && part->target == place->broker &&
+                 index_begun(restore, part) == part->point.index;
+    }
+    return found;
+}
+
+/* Before the parts are found, any interrupted restore may be this one. */
+static enum cli_exit check_new(struct topic_restore *restore)
+{
+    const struct archive_tool_options *options = restore->source->options;
+    const char *only = options->into != NULL ? options->into : options->broker;
+    struct cli *cli = restore->source->cli;
+    enum cli_exit code = CLI_OK;
+    for (size_t i = 0; i < restore->places.count && code == CLI_OK; i++) {
+        struct topic_place *place = &restore->places.places[i];
+        if (!broker_chosen(place->broker, only)) {
+            continue;
+        }
+        code = topic_place_read(cli, options->as, place);
+        if (code == CLI_OK && place->state != PLACE_ABSENT && !is_resumed(restore, place)) {
+            code = cli_fail(cli, CLI_FAILED,
+                            "%s exists on %.*s; a restore changes no topic, so choose another name",
+                            options->as, SLICE_ARGS(place->broker->name));
+        }
+    }
+    return code;
+}
+
+static enum cli_exit find_targets(struct topic_restore *restore)
+{
+    const char *into = restore->source->options->into;
+    for (size_t i = 0; i < restore->count; i++) {
+        struct topic_part *part = &restore->parts[i];
+        const char *group = into != NULL ? into : part->log.signature.place.group.text;
+        part->target = brokers_group(&restore->places.brokers, group);
+        if (part->topic != NULL && part->target == NULL) {
+            return cli_fail(restore->source->cli, CLI_NOT_FOUND,
+                            "the cluster has no %s; restore one group at a time with --broker, and "
+                            "that one with --into",
+                            group);
+        }
+    }
+    return CLI_OK;
+}
+
+static json_t *row_of(const struct topic_part *part)
+{
+    json_int_t undecided = 0;
+    json_int_t delayed = 0;
+    for (uint32_t i = 0; i < part->topic->queue_count; i++) {
+        const struct queue_waits *waits = &part->topic->waits[i];
+        undecided += (json_int_t)waits->pending + waits->expired + waits->claims;
+        delayed += waits->delayed;
+    }
+    return json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:I}", "broker",
+                     json_slice(part->target->name), "index", (json_int_t)part->point.index,
+                     "pointTime", (json_int_t)part->point.time_ms, "messages",
+                     (json_int_t)part->messages, "renumbered", (json_int_t)part->renumbered,
+                     "undecided", undecided, "delayed", delayed);
+}
+
+static bool has_fed_lmqs(const struct topic_part *part)
+{
+    bool found = topic_fed_lmqs(part->topic);
+    MAP_FOREACH(node, lmq_feeds(part->state.machine))
+    {
+        const struct lmq_feed *feed = CONTAINER_OF(node, struct lmq_feed, node);
+        found |= feed->topic_id == part->topic->id && feed->entries > 0;
+    }
+    return found;
+}
+
+static void report(const struct topic_restore *restore)
+{
+    struct cli *cli = restore->source->cli;
+    json_t *rows = json_array();
+    json_int_t left_out = 0;
+    uint64_t renumbered = 0;
+    uint64_t return_ms = 0;
+    bool fed_lmqs = false;
+    for (size_t i = 0; i < restore->count; i++) {
+        if (restore->parts[i].topic != NULL) {
+            json_t *row = row_of(&restore->parts[i]);
+            left_out += json_member_number(row, "undecided") + json_member_number(row, "delayed");
+            renumbered += restore->parts[i].renumbered;
+            fed_lmqs |= has_fed_lmqs(&restore->parts[i]);
+            uint64_t own_ms =
+                machine_topic_return_ms(restore->parts[i].state.machine, restore->name);
+            return_ms = own_ms > return_ms ? own_ms : return_ms;
+            json_array_append_new(rows, row);
+        }
+    }
+    output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
+    fflush(cli->out);
+    if (return_ms != 0 && restore->source->time_ms == RESTORE_NEWEST) {
+        cli_fail(cli, CLI_OK,
+                 "%.*s was deleted, and created again at %s; for its earlier messages, use --to "
+                 "with a time before the deletion",
+                 SLICE_ARGS(restore->name), time_text(return_ms).text);
+    }
+    if (left_out > 0) {
+        cli_fail(cli, CLI_OK,
+                 "%lld undecided or delayed messages were left out; only `raftmq restore cluster` "
+                 "brings those back",
+                 (long long)left_out);
+    }
+    if (fed_lmqs) {
+        cli_fail(cli, CLI_OK,
+                 "the messages have not entered their LMQs again, which other topics "
+                 "and their consumers share");
+    }
+    if (renumbered > 0) {
+        cli_fail(cli, CLI_OK,
+                 "%" PRIu64 " messages followed a gap in their queue, and have lower "
+                 "offsets now",
+                 renumbered);
+    }
+}
+
+enum copy_step { STEP_CREATE, STEP_REFILL, STEP_PUBLISH, STEP_UNMARK, STEP_COUNT };
+
+static enum cli_exit take_step(struct source *source, struct topic_part *part, enum copy_step step)
+{
+    switch (step) {
+    case STEP_CREATE:
+        return part->begun ? CLI_OK : topic_part_create(source, part);
+    case STEP_REFILL:
+        return topic_part_refill(source, part);
+    case STEP_PUBLISH:
+        return part->published ? CLI_OK : topic_part_publish(source, part);
+    default:
+        return topic_part_unmark(source, part);
+    }
+}
+
+/* All parts take each step before any takes the next. So they are bound to their states from the
+ * start, clients see none before all are complete, and the marks outlast every other step. */
+static enum cli_exit copy_parts(struct topic_restore *restore)
+{
+    struct source *source = restore->source;
+    enum cli_exit code = CLI_OK;
+    bool resumable = true;
+    for (enum copy_step step = STEP_CREATE; step < STEP_COUNT && code == CLI_OK; step++) {
+        for (size_t i = 0; i < restore->count && code == CLI_OK; i++) {
+            struct topic_part *part = &restore->parts[i];
+            if (part->topic != NULL) {
+                code = take_step(source, part, step);
+                resumable &= part->marked;
+            }
+        }
+        if (code != CLI_OK && step == STEP_UNMARK) {
+            return cli_fail(source->cli, code,
+                            "%s is complete, but may keep the attribute " ATTRIBUTE_RESTORE,
+                            source->options->as);
+        }
+    }
+    if (code != CLI_OK) {
+        return cli_fail(source->cli, code, "%s may exist in part; %s", source->options->as,
+                        resumable ? "run the command again to continue"
+                                  : "delete it with `raftmq topic delete`, and try again");
+    }
+    report(restore);
+    return CLI_OK;
+}
+
+/* It counts offsets, so the gaps that a full disk has left count too. */
+static enum cli_exit preview_parts(struct topic_restore *restore)
+{
+    for (size_t i = 0; i < restore->count; i++) {
+        struct topic_part *part = &restore->parts[i];
+        for (uint32_t k = 0; part->topic != NULL && k < part->topic->queue_count; k++) {
+            const struct queue *queue = &part->topic->queues[k];
+            part->messages += (uint64_t)(queue->offset_next - queue->offset_first);
+        }
+    }
+    report(restore);
+    return CLI_OK;
+}
+
+static enum cli_exit check_options(struct cli *cli, const struct archive_tool_options *options,
+                                   const char *name)
+{
+    if (strlen(name) == 0 || strlen(name) > TOPIC_NAME_DERIVED_MAX) {
+        return cli_fail(cli, CLI_USAGE, "\"%s\" is not a topic's name", name);
+    }
+    if (options->as == NULL || !topic_name_valid(slice_text(options->as)) ||
+        !topic_has_item(slice_text(options->as))) {
+        return cli_fail(cli, CLI_USAGE, "--as: name the new topic, which must be an ordinary one");
+    }
+    return options->into != NULL && options->broker == NULL
+               ? cli_fail(cli, CLI_USAGE, "--into needs --broker")
+               : CLI_OK;
+}
+
+enum cli_exit tool_restore_topic(struct cli *cli, const struct archive_tool_options *options,
+                                 char **arguments)
+{
+    struct topic_restore restore = {.name = slice_text(arguments[0])};
+    enum cli_exit code = check_options(cli, options, arguments[0]);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = source_prepare(cli, options, &restore.source);
+    code =
+        code == CLI_OK ? topic_places_open(cli, options->as, options->into, &restore.places) : code;
+    code = code == CLI_OK ? check_new(&restore) : code;
+    if (code == CLI_OK) {
+        running_cluster_flush(&restore.running, restore.source, &restore.places.brokers);
+        code = source_list(restore.source);
+    }
+    code = code == CLI_OK ? source_choose(restore.source) : code;
+    code = code == CLI_OK ? running_cluster_match(&restore.running, restore.source) : code;
+    code = code == CLI_OK ? source_make_work(restore.source) : code;
+    code = code == CLI_OK ? find_parts(&restore) : code;
+    code = code == CLI_OK ? find_targets(&restore) : code;
+    for (size_t i = 0; i < restore.count && code == CLI_OK; i++) {
+        const struct topic_part *part = &restore.parts[i];
+        code = part->topic == NULL ? CLI_OK : topic_part_check(restore.source, part);
+    }
+    code = code == CLI_OK ? check_new(&restore) : code; // Finding may have taken long.
+    if (code == CLI_OK) {
+        code = cli->dry_run ? preview_parts(&restore) : copy_parts(&restore);
+    }
+    for (size_t i = 0; i < restore.count; i++) {
+        restored_state_close(&restore.parts[i].state);
+        archived_log_close(&restore.parts[i].log);
+    }
+    free(restore.parts);
+    running_cluster_close(&restore.running);
+    topic_places_close(&restore.places);
+    return source_end(restore.source, code);
+}
