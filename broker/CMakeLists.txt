@@ -21,7 +21,7 @@ if(TARGET raftmq_glue)
   raftmq_library(raftmq_host SOURCES ${HOST_SOURCES}
                  LINK raftmq_core raftmq_glue raftmq_net raftmq_store)
   add_subdirectory(grpc)
-  add_subdirectory(mirror)
+  add_subdirectory(features/mirror/engine)
   add_subdirectory(http)
   add_subdirectory(features/backup/tools)
   raftmq_program(raftmq-broker SOURCES main.c

@@ -1,11 +1,11 @@
 /* raftmq-broker: options, settings, signals. */
 #include "broker/features/backup/tools/tools.h"
+#include "broker/features/mirror/engine/service.h"
 #include "broker/grpc/service.h"
 #include "broker/host/allocator.h"
 #include "broker/host/node.h"
 #include "broker/host/node_view.h"
 #include "broker/http/service.h"
-#include "broker/mirror/service.h"
 #include "common/base/buf.h"
 #include "common/base/cgroup.h"
 #include "common/base/config.h"

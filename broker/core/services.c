@@ -5,7 +5,6 @@
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/metadata/metadata_service.h"
-#include "broker/core/mirror/mirror_service.h"
 #include "broker/core/observe/observe_service.h"
 #include "broker/core/produce/produce_service.h"
 #include "broker/core/quota/quotas.h"
@@ -13,6 +12,7 @@
 #include "broker/core/txn/txn_service.h"
 #include "broker/features/backup/requests/positions.h"
 #include "broker/features/lite/requests/lite_service.h"
+#include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/features/record/requests/cluster_service.h"
 #include "broker/features/tiering/requests/history_service.h"
 

@@ -1,10 +1,10 @@
 #include "broker/features/backup/io/final_upload.h"
 #include "broker/features/backup/io/uploader.h"
+#include "broker/features/mirror/io/shadow.h"
+#include "broker/features/mirror/io/standby_host.h"
+#include "broker/features/mirror/state/mirror.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/node_view.h"
-#include "broker/host/standby/shadow.h"
-#include "broker/host/standby/standby_host.h"
-#include "broker/machine/mirror.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
+#include "broker/features/mirror/state/mirror.h"
 #include "broker/host/group_internal.h"
-#include "broker/machine/mirror.h"
 #include "broker/machine/pops.h"
 
 enum { DOZE_AFTER_MS = LIMITS_PICK(2000, 100), DOZING_TICK_MS = 4 * BROKER_TICK_MS };

@@ -2,10 +2,10 @@
 #ifndef BROKER_HTTP_READINGS_H
 #define BROKER_HTTP_READINGS_H
 
+#include "broker/features/mirror/engine/stats.h"
 #include "broker/grpc/stats.h"
 #include "broker/host/group_feed.h"
 #include "broker/host/node_view.h"
-#include "broker/mirror/stats.h"
 
 #include <pthread.h>
 

@@ -1,11 +1,11 @@
 /* Opening, applying and checkpointing: the frame around what the modules do. */
 #include "broker/features/backup/state/backup_life.h"
 #include "broker/features/lite/state/lite_life.h"
+#include "broker/features/mirror/state/mirror_life.h"
 #include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
-#include "broker/machine/mirror_life.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,6 +6,7 @@
 #define BROKER_MACHINE_MACHINE_INTERNAL_H
 
 #include "broker/features/backup/state/backup.h"
+#include "broker/features/mirror/state/mirror.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/clock_steps.h"
 #include "broker/machine/delay_table.h"
@@ -13,7 +14,6 @@
 #include "broker/machine/identity.h"
 #include "broker/machine/items/item_table.h"
 #include "broker/machine/machine.h"
-#include "broker/machine/mirror.h"
 #include "broker/machine/operation_handlers.h"
 #include "broker/machine/paged_life.h"
 #include "broker/machine/pop_table.h"

@@ -1,11 +1,11 @@
 /* Which kind of state owns each family of keys, and how a start loads it. */
 #include "broker/features/backup/state/backup_life.h"
 #include "broker/features/lite/state/lite_life.h"
+#include "broker/features/mirror/state/mirror_life.h"
 #include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
-#include "broker/machine/mirror_life.h"
 #include "broker/machine/paged/expiring.h"
 #include "broker/machine/segments/segment_tally.h"
 

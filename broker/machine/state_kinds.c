@@ -1,12 +1,12 @@
 /* The registry of state_kind.h: what each event does to each kind of state. */
 #include "broker/features/backup/state/backup_life.h"
 #include "broker/features/lite/state/lite_life.h"
+#include "broker/features/mirror/state/mirror_life.h"
 #include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/consumers/forks.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
-#include "broker/machine/mirror_life.h"
 #include "broker/machine/paged/expiring.h"
 #include "broker/machine/segments/segment_tally.h"
 

@@ -35,16 +35,14 @@
  *             STATUS_EXISTS if the group holds messages, half messages or delays.
  *             Repeated with the same source, it sets the rate. It resumes a stopped mirror.
  *   standby   The same for a standby, which follows the log of a raftmq source and holds the
- *             copy beside its own (broker/core/mirror/standby_wire.h). Feature level 4, and only
- *             for a super user. Start repeats and resumes it too.
- *   source    Body: the source. Replaces its addresses and credentials, not its kind.
- *   throttle  ext rate.
- *   cutover   copying -> fencing. Succeeds in the later phases of a cut-over too.
- *   abort     -> aborting, and from there back to copying; with ext stop=true, to stopped.
- *   promote   -> done, from any phase before it, without a word to the source. A standby goes
- *             through promoting and taking-over.
- *   finish    done -> finished: the group leaves the source's nameservers, unless they are its
- *             own, and forgets the credentials.
+ *             copy beside its own (broker/features/mirror/requests/standby_wire.h). Feature level
+ * 4, and only for a super user. Start repeats and resumes it too. source    Body: the source.
+ * Replaces its addresses and credentials, not its kind. throttle  ext rate. cutover   copying ->
+ * fencing. Succeeds in the later phases of a cut-over too. abort     -> aborting, and from there
+ * back to copying; with ext stop=true, to stopped. promote   -> done, from any phase before it,
+ * without a word to the source. A standby goes through promoting and taking-over. finish    done ->
+ * finished: the group leaves the source's nameservers, unless they are its own, and forgets the
+ * credentials.
  *
  * The source is a JSON object of at most MIRROR_SOURCE_MAX bytes. The broker reads "kind"
  * ("apache" or "raftmq"), "nameservers" (host:port, separated by semicolons), "accessKey",

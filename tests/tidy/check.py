@@ -42,7 +42,7 @@ LAYERS = [
                                "broker/machine/identity_keys.h",
                                "broker/core/config/settings.h",
                                "broker/core/channel/command_copy.h",
-                               "broker/core/mirror/standby_wire.h"], []),
+                               "broker/features/mirror/requests/standby_wire.h"], []),
     ("broker/tools/", ["common/", "broker/", "admin/", "raft-glue/net/fetch_client.h"],
      ["jansson.h"]),
     ("broker/http/", BASE + ["common/", "broker/", "admin/"], ["jansson.h", "openssl"]),

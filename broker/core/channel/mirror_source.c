@@ -1,7 +1,7 @@
 #include "broker/core/channel/mirror_source.h"
 
 #include "broker/core/broker.h"
-#include "broker/machine/mirror.h"
+#include "broker/features/mirror/state/mirror.h"
 #include "common/remoting/body_mirror.h"
 
 bool mirror_copies_apache(const struct broker *broker)

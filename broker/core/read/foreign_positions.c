@@ -1,8 +1,8 @@
 #include "broker/core/read/foreign_positions.h"
 
+#include "broker/features/mirror/state/mirror.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/fork.h"
-#include "broker/machine/mirror.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/body_mirror.h"
 #include "common/remoting/properties.h"

@@ -12,9 +12,9 @@
 #include "broker/core/txn/reviewer.h"
 #include "broker/core/txn/twin_holders.h"
 #include "broker/core/txn/txn_service.h"
+#include "broker/features/mirror/state/mirror.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
-#include "broker/machine/mirror.h"
 #include "broker/machine/topic_birth.h"
 #include "common/base/base64url.h"
 

@@ -1,7 +1,7 @@
 #include "broker/host/links/registration_identity.h"
 
+#include "broker/features/mirror/state/mirror.h"
 #include "broker/machine/items.h"
-#include "broker/machine/mirror.h"
 #include "common/base/config.h"
 #include "common/remoting/body_register.h"
 #include "common/remoting/extension.h"

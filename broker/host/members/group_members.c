@@ -1,5 +1,5 @@
 /* The broker core's port to the group's members: what the replica knows of them. */
-#include "broker/core/mirror/mirror_service.h"
+#include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/group_preferred.h"
 #include "broker/host/rules/group_readers.h"

@@ -2,6 +2,7 @@
 
 #include "broker/core/txn/claimer.h"
 #include "broker/features/backup/io/uploader.h"
+#include "broker/features/mirror/state/mirror.h"
 #include "broker/features/record/requests/roster.h"
 #include "broker/features/tiering/requests/history_service.h"
 #include "broker/features/tiering/requests/readers/pack_cache.h"
@@ -10,7 +11,6 @@
 #include "broker/machine/contradictions.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"
-#include "broker/machine/mirror.h"
 #include "broker/machine/relocation.h"
 #include "common/base/config.h"
 #include "common/remoting/json_text.h"

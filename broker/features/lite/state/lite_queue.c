@@ -7,7 +7,7 @@
  * A queue that retention has emptied stays, with its cursors, or its next messages would have
  * offsets that its readers have passed. */
 #include "broker/features/lite/state/lite_internal.h"
-#include "broker/machine/mirror.h"
+#include "broker/features/mirror/state/mirror.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"

@@ -1,7 +1,7 @@
 #include "broker/features/record/requests/first_use.h"
 
+#include "broker/features/mirror/state/mirror.h"
 #include "broker/features/record/requests/record_keys.h"
-#include "broker/machine/mirror.h"
 #include "broker/machine/state/rows.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/lite_names.h"

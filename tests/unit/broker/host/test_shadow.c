@@ -1,5 +1,5 @@
 /* A standby member's copy: seeds, restarts, and a takeover that a crash interrupts. */
-#include "broker/host/standby/shadow.h"
+#include "broker/features/mirror/io/shadow.h"
 #include "broker/host/storage/tree.h"
 #include "broker/machine/feature.h"
 #include "common/base/crc32c.h"

@@ -1,12 +1,12 @@
 /* A broker group as a mirror: its phases, imports and carried state. */
 #include "broker/features/lite/state/lite.h"
+#include "broker/features/mirror/state/mirror.h"
+#include "broker/features/mirror/state/pending.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/imports.h"
 #include "broker/machine/items.h"
-#include "broker/machine/mirror.h"
-#include "broker/machine/pending.h"
 #include "tests/support/machine_fixture.h"
 
 enum { HOUR_MS = 3600 * 1000 };

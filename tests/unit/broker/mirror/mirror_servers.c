@@ -1,6 +1,6 @@
 /* What the scripted source and the model of the own group respond. */
-#include "broker/mirror/links/reader.h"
-#include "broker/mirror/pending/waiting.h"
+#include "broker/features/mirror/engine/links/reader.h"
+#include "broker/features/mirror/engine/pending/waiting.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/response_status.h"

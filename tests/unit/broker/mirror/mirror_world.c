@@ -1,6 +1,6 @@
 #include "tests/unit/broker/mirror/mirror_world.h"
 #include "broker/core/channel/command_copy.h"
-#include "broker/mirror/links/reader.h"
+#include "broker/features/mirror/engine/links/reader.h"
 #include "common/remoting/names.h"
 
 #include <inttypes.h>

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_BROKER_MIRROR_MIRROR_WORLD_H
 #define TESTS_UNIT_BROKER_MIRROR_MIRROR_WORLD_H
 
-#include "broker/mirror/engine.h"
+#include "broker/features/mirror/engine/engine.h"
 #include "common/base/random.h"
 
 #define WORLD_REVIVE_TOPIC "rmq_sys_REVIVE_LOG_Old"

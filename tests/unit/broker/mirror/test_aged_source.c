@@ -1,5 +1,5 @@
 /* A source with a past, and a target that loses things: the cut-over carries all, or refuses. */
-#include "broker/mirror/links/reader.h"
+#include "broker/features/mirror/engine/links/reader.h"
 #include "common/remoting/names.h"
 #include "tests/unit/broker/mirror/cutover_steps.h"
 

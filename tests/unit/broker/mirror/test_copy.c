@@ -1,4 +1,4 @@
-#include "broker/mirror/report.h"
+#include "broker/features/mirror/engine/report.h"
 #include "tests/support/test.h"
 #include "tests/unit/broker/mirror/mirror_world.h"
 

@@ -1,10 +1,10 @@
 #include "broker/features/backup/io/restore/restored_replica.h"
 
 #include "broker/features/backup/io/restore/takeover.h"
+#include "broker/features/mirror/state/mirror.h"
 #include "broker/host/storage/group_data.h"
 #include "broker/host/storage/tree.h"
 #include "broker/machine/feature.h"
-#include "broker/machine/mirror.h"
 #include "common/base/random.h"
 
 #include <inttypes.h>

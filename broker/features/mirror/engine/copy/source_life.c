@@ -1,0 +1,132 @@
+#include "broker/features/mirror/engine/copy/source_life.h"
+#include "common/remoting/topology.h"
+
+enum { PERIOD_MS = 1000, NOTE_PERIOD_MS = 10000 };
+
+static const char asking[] = "read the source's status";
+
+void source_life_close(struct source_life *life)
+{
+    call_reset(&life->call);
+    call_reset(&life->topology);
+}
+
+struct slice source_loss(const struct context *context)
+{
+    return json_get_text(context->notes, "lost");
+}
+
+static bool is_lineage(struct slice text)
+{
+    return text.size > 0 && !slice_equals_text(text, "0");
+}
+
+static bool knows_lineage(const struct context *context)
+{
+    return is_lineage(json_get_text(json_object_get(context->notes, "life"), "lineage"));
+}
+
+bool source_lacks_lineage(const struct context *context)
+{
+    return json_object_get(context->notes, "life") != NULL && !knows_lineage(context);
+}
+
+static void raise_alarm(struct context *context)
+{
+    static const char text[] =
+        "the source has begun anew or lost entries, as with empty disks or after a restore; the "
+        "mirror keeps what it has and copies no further. `raftmq migrate promote --force` serves "
+        "that. To copy the source as it is now, delete the mirror's data";
+    log_error(context->ports->log, "the source has lost what was copied", "group=%s; %s",
+              context->group->name.text, text);
+    json_object_set_new(context->notes, "lost", json_string(text));
+    notes_changed(context);
+}
+
+/* A leader has applied all that was committed before its term. */
+static bool is_same(struct source_life *life, struct context *context, const json_t *status)
+{
+    const json_t *known = json_object_get(context->notes, "life");
+    struct slice lineage = json_get_text(status, "lineage");
+    struct slice noted = json_get_text(known, "lineage");
+    int64_t index = json_get_i64(status, "appliedIndex", 0);
+    int64_t term = json_get_i64(status, "term", 0);
+    if ((is_lineage(noted) && !slice_equals(noted, lineage)) || index < life->index ||
+        index < json_get_i64(known, "index", 0) || term < json_get_i64(known, "term", 0)) {
+        raise_alarm(context);
+        return false;
+    }
+    life->index = index;
+    life->level = json_get_i64(status, "featureLevel", 0);
+    if (known == NULL || is_lineage(lineage) != is_lineage(noted) ||
+        (index > json_get_i64(known, "index", 0) &&
+         context->now_ms >= life->noted_ms + NOTE_PERIOD_MS)) {
+        life->noted_ms = context->now_ms;
+        json_object_set_new(context->notes, "life",
+                            json_pack("{s:O?, s:I, s:I}", "lineage",
+                                      json_object_get(status, "lineage"), "term", (json_int_t)term,
+                                      "index", (json_int_t)index));
+        notes_changed(context);
+    }
+    return true;
+}
+
+/* A cluster may have no record yet, but one that has shown a record must show it again. */
+static bool has_same_record(struct source_life *life, struct context *context)
+{
+    const struct slice noted = json_get_text(context->notes, "record");
+    struct body body = {0};
+    json_t *topology = NULL;
+    bool shown =
+        call_ok(&life->topology) &&
+        body_parse(call_body(&life->topology), TOPOLOGY_TEXT_MAX, &body, &topology) == STATUS_OK;
+    const struct slice id = json_get_text(shown ? topology : NULL, "id");
+    bool same = false;
+    if (id.size == 0 || id.size > DECIMAL_SIZE_MAX) {
+        same = noted.size == 0 && life->topology.status == STATUS_NOT_FOUND;
+        if (!same) {
+            problem_of_call(context, PART_LIFE, &life->topology,
+                            "read the source's cluster record");
+        }
+    } else if (noted.size == 0) {
+        json_object_set_new(context->notes, "record", json_stringn((const char *)id.data, id.size));
+        notes_changed(context);
+        same = true;
+    } else if (slice_equals(noted, id)) {
+        same = true;
+    } else {
+        raise_alarm(context);
+    }
+    body_close(&body);
+    return same;
+}
+
+void source_life_step(struct source_life *life, struct context *context)
+{
+    struct draft draft;
+    struct body body = {0};
+    json_t *status = NULL;
+    life->asking =
+        life->asking || (context->master.host.port != 0 && rounds_begin(context, &life->rounds));
+    draft_init(&draft, REQUEST_RAFTMQ_STATUS);
+    if (!life->asking ||
+        !request_succeeds(context, PART_LIFE, &life->call, &context->master, &draft, asking) ||
+        (!knows_lineage(context) &&
+         !call_ask(&life->topology, &context->master, REQUEST_RAFTMQ_TOPOLOGY))) {
+        return;
+    }
+    bool leads =
+        body_parse(call_body(&life->call), CLIENT_BODY_SIZE_MAX, &body, &status) == STATUS_OK &&
+        slice_equals_text(json_get_text(status, "role"), "leader") &&
+        json_get_bool(status, "quorumFresh", false);
+    if (!leads) {
+        problem_set(context, PART_LIFE, "cannot %s: its master does not lead", asking);
+    } else if ((knows_lineage(context) || has_same_record(life, context)) &&
+               is_same(life, context, status)) {
+        problem_clear(context, PART_LIFE);
+        life->asking = false;
+        rounds_end(context, &life->rounds, PERIOD_MS);
+    }
+    body_close(&body);
+    source_life_close(life);
+}

@@ -1,0 +1,83 @@
+/* The mirror of a broker group, as its core serves it (common/remoting/mirror_protocol.h). The
+ * state is the state machine's; only the engine's report is kept here. Loop thread only. */
+#ifndef BROKER_FEATURES_MIRROR_REQUESTS_MIRROR_SERVICE_H
+#define BROKER_FEATURES_MIRROR_REQUESTS_MIRROR_SERVICE_H
+
+#include "broker/core/replication/proposer.h"
+#include "broker/features/mirror/state/mirror.h"
+#include "common/remoting/topology.h"
+
+struct mirror_service {
+    /* As of the last turn. */
+    enum mirror_phase phase;
+    enum mirror_fence fence;
+    /* The engine's latest report: a JSON object, for this mirror and in this term. */
+    struct buf report;
+    uint64_t report_id;
+    uint64_t report_term;
+    uint64_t report_ms; /* Monotonic. */
+};
+
+struct mirror_service *mirror_service_new(void);
+/* Accepts NULL. */
+void mirror_service_free(struct mirror_service *service);
+
+/* At the end of a turn: logs a new phase, and has the nameservers told. */
+void mirror_turn(struct broker *broker);
+
+/* Rejects, with a remark, what a mirror or a fenced group does not serve. Apply has the last word.
+ * Errors: STATUS_MIRRORING, STATUS_FENCED, STATUS_MIRROR_PHASE. */
+WARN_UNUSED enum status mirror_admits(const struct broker *broker, struct request *request);
+
+enum mirror_detail {
+    MIRROR_AS_IF_NONE,
+    MIRROR_FOR_OPERATORS,
+    MIRROR_WITH_NOTES_TOO,
+    MIRROR_WITH_SECRET_TOO
+};
+
+/* Appends the JSON object of the STATUS request. */
+void mirror_describe(const struct broker *broker, enum mirror_detail detail, struct buf *out);
+
+/* Reads FIELD_MIRROR of an engine's request. None is relayed: a deposed leader's engine may have
+ * read the source long ago. Errors: STATUS_NOT_LEADER; with a remark, STATUS_FIELD_MISSING. */
+WARN_UNUSED enum status mirror_id_read(const struct broker *broker, struct request *request,
+                                       uint64_t *id);
+
+/* Whether the request is a super user's, or needs no user. */
+bool mirror_is_by_super(const struct broker *broker, const struct request *request);
+
+/* The members of a standby whose copies keep up, and those that are known to be behind, by the
+ * engine's report. False if none is recent. */
+bool mirror_copy_holders(const struct broker *broker, struct node_set *holders,
+                         struct node_set *behind);
+
+/* The outcome for a waiter: a success needs the operation, for its details. */
+enum status mirror_outcome(const struct operation *operation,
+                           const struct operation_result *result);
+
+/* process_mirror.c */
+enum status process_mirror_control(struct broker *broker, struct request *request);
+enum status process_mirror_status(struct broker *broker, struct request *request);
+enum status process_mirror_source(struct broker *broker, struct request *request);
+enum status process_mirror_step(struct broker *broker, struct request *request);
+enum status process_mirror_report(struct broker *broker, struct request *request);
+enum status process_mirror_fence(struct broker *broker, struct request *request);
+
+/* process_import.c */
+enum status process_mirror_import(struct broker *broker, struct request *request);
+enum status process_mirror_carry(struct broker *broker, struct request *request);
+enum status process_mirror_queues(struct broker *broker, struct request *request);
+enum status process_mirror_carried(struct broker *broker, struct request *request);
+
+/* process_trim.c */
+enum status process_mirror_trim(struct broker *broker, struct request *request);
+
+/* process_standby.c */
+enum status process_log_read(struct broker *broker, struct request *request);
+enum status process_standby(struct broker *broker, struct request *request);
+
+/* process_pending.c */
+enum status process_mirror_pending(struct broker *broker, struct request *request);
+
+#endif
