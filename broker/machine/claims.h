@@ -9,10 +9,10 @@
 #include "broker/machine/machine.h"
 
 enum {
-    HISTORY_ROW_COMMITS = LIMITS_PICK(512, 8),
-    HISTORY_ROWS_MAX = LIMITS_PICK(2048, 8),
+    COMMITS_PER_ROW = LIMITS_PICK(512, 8),
+    COMMIT_ROWS_MAX = LIMITS_PICK(2048, 8),
     /* At feature level 3, so many of the latest commits are always in memory. */
-    HISTORY_COMMITS_MIN = HISTORY_ROW_COMMITS * (HISTORY_ROWS_MAX - 1),
+    COMMITS_IN_MEMORY_MIN = COMMITS_PER_ROW * (COMMIT_ROWS_MAX - 1),
     PEERS_REMEMBERED_MAX = 1024,
     PEER_MARKS_MAX = LIMITS_PICK(64, 6),
 };

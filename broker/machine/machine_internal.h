@@ -116,7 +116,7 @@ struct check_schedule {
     uint64_t transaction_count; /* Open and remembered; at 0 the schedule is freed. */
 };
 
-/* The latest commits, numbered from 0 (machine_history.c). */
+/* The latest commits, numbered from 0 (commit_history.c). */
 struct commit_history {
     uint64_t first; /* [first, next) are in memory; first begins a row. */
     uint64_t next;
@@ -124,8 +124,8 @@ struct commit_history {
     uint64_t unindexed_ms; /* The same of commits that never got into the key index. */
     uint64_t written;      /* The first that no checkpoint has. */
     bool head_dirty;
-    struct history_row **rows; /* A ring of HISTORY_ROWS_MAX; NULL before the first commit. */
-    uint64_t *buckets;         /* 1 + the number of the latest commit in each; 0: none. */
+    struct commit_row **rows; /* A ring of COMMIT_ROWS_MAX; NULL before the first commit. */
+    uint64_t *buckets;        /* 1 + the number of the latest commit in each; 0: none. */
 };
 
 /* While loading: what has been read so far, by id. Rows come in order of their ids. */
@@ -206,7 +206,7 @@ struct machine {
     struct heap expired; /* struct transaction.due by position */
     struct heap claims;  /* The same, of pending transactions with an open claim. */
     uint64_t claims_halted;
-    struct commit_history history;
+    struct commit_history commit_history;
     struct map peers;
     struct list outcomes;
     struct list transactions_dirty;
@@ -468,19 +468,19 @@ bool claim_take_end(struct machine *machine, struct transaction *transaction,
 /* The operation at `position` has committed the transaction. */
 void claim_note_commit(struct machine *machine, struct transaction *transaction, uint64_t position);
 
-/* --- machine_history.c -------------------------------------------------------------------- */
+/* --- commit_history.c --------------------------------------------------------------------- */
 
 /* The feature level is about to reach 3. */
-void history_begin(struct machine *machine);
-/* Starts to fetch the memory that history_add() will need. */
-void history_expect(const struct machine *machine, const uint8_t *identity);
+void commit_history_begin(struct machine *machine);
+/* Starts to fetch the memory that commit_history_add() will need. */
+void commit_history_expect(const struct machine *machine, const uint8_t *identity);
 /* A commit with this identity, at that time. */
-void history_add(struct machine *machine, const uint8_t *identity, const struct variant *variant,
-                 uint64_t time_ms);
-enum status history_load(struct machine *machine, struct slice key, struct slice value);
-void history_checkpoint(struct machine *machine, struct kv_batch *batch);
-uint64_t history_hash(const struct machine *machine);
-void history_close(struct machine *machine);
+void commit_history_add(struct machine *machine, const uint8_t *identity,
+                        const struct variant *variant, uint64_t time_ms);
+enum status commit_history_load(struct machine *machine, struct slice key, struct slice value);
+void commit_history_checkpoint(struct machine *machine, struct kv_batch *batch);
+uint64_t commit_history_hash(const struct machine *machine);
+void commit_history_close(struct machine *machine);
 
 /* --- machine_peer.c ----------------------------------------------------------------------- */
 

@@ -51,7 +51,7 @@ static enum status head_load(struct machine *machine, struct slice key, struct s
     LOADED(PRODUCER_GROUP, TRANSACTIONS, "a producer group", producer_group_load)                  \
     LOADED(TRANSACTION, TRANSACTIONS, "a transaction", transaction_load)                           \
     LOADED(OUTCOMES, TRANSACTIONS, "transaction outcomes", outcomes_load)                          \
-    LOADED(HISTORY, CLAIMS, "the commit history", history_load)                                    \
+    LOADED(HISTORY, CLAIMS, "the commit history", commit_history_load)                                    \
     LOADED(PEER, CLAIMS, "another broker group", peer_load)                                        \
     LOADED(REVIEW, CONTRADICTIONS, "an identity rule or a granted claim", review_load)             \
     LOADED(DELAYED, DELAYS, "a delayed message", delayed_load)                                     \

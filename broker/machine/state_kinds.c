@@ -14,18 +14,18 @@
 
 static void claims_checkpoint(struct machine *machine, struct kv_batch *batch)
 {
-    history_checkpoint(machine, batch);
+    commit_history_checkpoint(machine, batch);
     peers_checkpoint(machine, batch);
 }
 
 static uint64_t claims_hash(const struct machine *machine)
 {
-    return history_hash(machine) + peers_hash(machine);
+    return commit_history_hash(machine) + peers_hash(machine);
 }
 
 static void claims_close(struct machine *machine)
 {
-    history_close(machine);
+    commit_history_close(machine);
     peers_close(machine);
     grants_close(machine);
 }

@@ -23,7 +23,7 @@ void apply_feature_level(struct machine *machine, const struct operation *operat
     uint32_t level = operation->feature_level;
     (void)result;
     if (level >= FEATURE_LEVEL_3 && machine->feature_level < FEATURE_LEVEL_3) {
-        history_begin(machine);
+        commit_history_begin(machine);
         topics_mark_ignored_retention(machine);
         items_begin(machine);
     }

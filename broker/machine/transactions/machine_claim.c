@@ -76,7 +76,7 @@ void commit_remember(struct machine *machine, const uint8_t *identity,
 {
     uint8_t key[TRANSACTION_IDENTITY_SIZE];
     if (machine->feature_level >= FEATURE_LEVEL_3) {
-        history_add(machine, identity, variant, machine->meta.clock_ms);
+        commit_history_add(machine, identity, variant, machine->meta.clock_ms);
     }
     key_add(machine, message_key_hash(topic_hash, slice_of(identity, sizeof key)), entry);
     if (variant->rule != RULE_NONE) {

@@ -372,7 +372,7 @@ enum status transaction_commit(struct machine *machine, struct transaction *tran
         return STATUS_TOPIC_UNKNOWN;
     }
     ASSERT(transaction->state == TRANSACTION_PENDING || transaction->state == TRANSACTION_EXPIRED);
-    history_expect(machine, transaction->identity);
+    commit_history_expect(machine, transaction->identity);
     const struct hidden_message message = hidden_of(transaction);
     uint64_t due_ms = delay_end_ms(machine, &transaction->delay);
     if (due_ms > machine->meta.clock_ms) {

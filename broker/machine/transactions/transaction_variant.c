@@ -43,7 +43,7 @@ void twin_supersede(struct machine *machine, struct transaction *transaction)
 
 void note_stale_commit(struct machine *machine)
 {
-    if (machine->meta.counters.commits > 0 || machine->history.next > 0) {
+    if (machine->meta.counters.commits > 0 || machine->commit_history.next > 0) {
         machine->review.stale_ms = machine->meta.clock_ms + 1;
     }
 }

@@ -104,7 +104,7 @@ static bool any_has_lost_commits(void)
     for (size_t i = 0; i < ledger_group_count(); i++) {
         const struct ledger_group *other = ledger_group_at(i);
         lost |= ((sim_levels_held() && other->feature_level < FEATURE_LEVEL_3) ||
-                 (other->commits > HISTORY_COMMITS_MIN && other->cut_position > 0));
+                 (other->commits > COMMITS_IN_MEMORY_MIN && other->cut_position > 0));
         LIST_FOREACH(at, &other->order)
         {
             lost |= CONTAINER_OF(at, struct ledger_half, in_order)->unprotected;
@@ -195,7 +195,7 @@ static bool is_documented(const struct ledger_half *half, const struct ledger_ha
                           size_t first_place)
 {
     const struct ledger_group *other = ledger_group_at(first_place);
-    bool out_of_memory = other->commits - first->commit_number > HISTORY_COMMITS_MIN;
+    bool out_of_memory = other->commits - first->commit_number > COMMITS_IN_MEMORY_MIN;
     bool cut = first->committed_at < other->cut_position;
     bool held_up = half->late_ms > 0 && (cut || half->late_ms > CLAIM_LOOK_BACK_MS);
     bool clock_ahead = half->born_ms > first->committed_ms;

@@ -16,14 +16,14 @@ enum {
     VARIANT_PRINT_SIZE = 4 + 8, /* Its rule, and the beginning of its digest. */
 };
 
-struct history_row {
+struct commit_row {
     /* As stored: the time of the row's latest commit, then the fingerprints. */
-    uint8_t value[TIME_SIZE + (HISTORY_ROW_COMMITS * FINGERPRINT_SIZE)];
+    uint8_t value[TIME_SIZE + (COMMITS_PER_ROW * FINGERPRINT_SIZE)];
     /* How many commits earlier the previous one of the bucket came; 0: it is gone. */
-    uint32_t back[HISTORY_ROW_COMMITS];
+    uint32_t back[COMMITS_PER_ROW];
     /* Stored behind the fingerprints, with a last byte that makes the size odd, unless all are 0.
      */
-    uint8_t variants[HISTORY_ROW_COMMITS][VARIANT_PRINT_SIZE];
+    uint8_t variants[COMMITS_PER_ROW][VARIANT_PRINT_SIZE];
 };
 
 static const uint8_t no_variant[VARIANT_PRINT_SIZE];
@@ -41,34 +41,34 @@ static uint64_t fingerprint_of(const uint8_t *identity)
     return le64_get(identity) ^ le64_get(identity + FINGERPRINT_SIZE);
 }
 
-static struct history_row **slot_of(const struct commit_history *history, uint64_t number)
+static struct commit_row **slot_of(const struct commit_history *history, uint64_t number)
 {
-    return &history->rows[number / HISTORY_ROW_COMMITS % HISTORY_ROWS_MAX];
+    return &history->rows[number / COMMITS_PER_ROW % COMMIT_ROWS_MAX];
 }
 
 static size_t offset_of(uint64_t number)
 {
-    return TIME_SIZE + (number % HISTORY_ROW_COMMITS * FINGERPRINT_SIZE);
+    return TIME_SIZE + (number % COMMITS_PER_ROW * FINGERPRINT_SIZE);
 }
 
 static void append(struct commit_history *history, uint64_t fingerprint, const uint8_t *variant,
                    uint64_t time_ms)
 {
     if (history->rows == NULL) {
-        history->rows = (struct history_row **)mem_zalloc(HISTORY_ROWS_MAX * sizeof(void *));
+        history->rows = (struct commit_row **)mem_zalloc(COMMIT_ROWS_MAX * sizeof(void *));
         history->buckets = mem_zalloc(BUCKETS * sizeof *history->buckets);
     }
     uint64_t number = history->next++;
-    ASSERT(history->next - history->first <= (uint64_t)HISTORY_ROWS_MAX * HISTORY_ROW_COMMITS);
-    struct history_row **slot = slot_of(history, number);
+    ASSERT(history->next - history->first <= (uint64_t)COMMIT_ROWS_MAX * COMMITS_PER_ROW);
+    struct commit_row **slot = slot_of(history, number);
     if (*slot == NULL) {
         *slot = mem_alloc(sizeof **slot);
     }
     uint64_t *bucket = &history->buckets[fingerprint % BUCKETS];
     le64_put((*slot)->value, time_ms);
     le64_put((*slot)->value + offset_of(number), fingerprint);
-    memcpy((*slot)->variants[number % HISTORY_ROW_COMMITS], variant, VARIANT_PRINT_SIZE);
-    (*slot)->back[number % HISTORY_ROW_COMMITS] =
+    memcpy((*slot)->variants[number % COMMITS_PER_ROW], variant, VARIANT_PRINT_SIZE);
+    (*slot)->back[number % COMMITS_PER_ROW] =
         *bucket > history->first ? (uint32_t)(history->next - *bucket) : 0;
     *bucket = history->next;
 }
@@ -80,36 +80,36 @@ static struct remembered_commits look_up(const struct commit_history *history, u
     struct remembered_commits found = {0};
     uint64_t end = history->rows == NULL ? 0 : history->buckets[fingerprint % BUCKETS];
     while (end > history->first && end > since && !found.twin) {
-        const struct history_row *row = *slot_of(history, end - 1);
+        const struct commit_row *row = *slot_of(history, end - 1);
         if (le64_get(row->value + offset_of(end - 1)) == fingerprint) {
-            const uint8_t *print = row->variants[(end - 1) % HISTORY_ROW_COMMITS];
+            const uint8_t *print = row->variants[(end - 1) % COMMITS_PER_ROW];
             found.twin = variant->rule == RULE_NONE ||
                          le64_get(print + 4) == le64_get(variant->digest.bytes);
             found.stale += le32_get(print) != variant->rule;
         }
-        uint32_t back = row->back[(end - 1) % HISTORY_ROW_COMMITS];
+        uint32_t back = row->back[(end - 1) % COMMITS_PER_ROW];
         end = back == 0 ? 0 : end - back;
     }
     return found;
 }
 
-void history_expect(const struct machine *machine, const uint8_t *identity)
+void commit_history_expect(const struct machine *machine, const uint8_t *identity)
 {
-    if (machine->history.rows != NULL) {
-        __builtin_prefetch(&machine->history.buckets[fingerprint_of(identity) % BUCKETS], 1);
+    if (machine->commit_history.rows != NULL) {
+        __builtin_prefetch(&machine->commit_history.buckets[fingerprint_of(identity) % BUCKETS], 1);
     }
 }
 
-void history_add(struct machine *machine, const uint8_t *identity, const struct variant *variant,
-                 uint64_t time_ms)
+void commit_history_add(struct machine *machine, const uint8_t *identity,
+                        const struct variant *variant, uint64_t time_ms)
 {
-    struct commit_history *history = &machine->history;
-    if (history->next - history->first == (uint64_t)HISTORY_ROWS_MAX * HISTORY_ROW_COMMITS) {
-        struct key key = key_history(history->first / HISTORY_ROW_COMMITS);
+    struct commit_history *history = &machine->commit_history;
+    if (history->next - history->first == (uint64_t)COMMIT_ROWS_MAX * COMMITS_PER_ROW) {
+        struct key key = key_history(history->first / COMMITS_PER_ROW);
         uint64_t last_ms = le64_get((*slot_of(history, history->first))->value);
         kv_batch_delete(machine->deletes, key_slice(&key));
         history->floor_ms = raised(history->floor_ms, last_ms);
-        history->first += HISTORY_ROW_COMMITS;
+        history->first += COMMITS_PER_ROW;
         history->head_dirty = true;
     }
     uint8_t print[VARIANT_SIZE];
@@ -133,9 +133,9 @@ static uint64_t outcomes_floor_ms(const struct machine *machine)
     return meta->clock_ms > OUTCOME_RETENTION_MS ? meta->clock_ms - OUTCOME_RETENTION_MS : 1;
 }
 
-void history_begin(struct machine *machine)
+void commit_history_begin(struct machine *machine)
 {
-    struct commit_history *history = &machine->history;
+    struct commit_history *history = &machine->commit_history;
     ASSERT(history->next == 0);
     history->floor_ms = outcomes_floor_ms(machine);
     history->unindexed_ms = machine->feature_level < FEATURE_LEVEL_2 ? history->floor_ms : 0;
@@ -144,7 +144,7 @@ void history_begin(struct machine *machine)
     {
         const struct transaction *outcome = CONTAINER_OF(at, struct transaction, outcome);
         if (outcome->state == TRANSACTION_COMMITTED && outcome->has_identity) {
-            history_add(machine, outcome->identity, &outcome->variant, outcome->decided_ms);
+            commit_history_add(machine, outcome->identity, &outcome->variant, outcome->decided_ms);
         }
     }
 }
@@ -156,23 +156,26 @@ struct remembered_commits machine_remembered_commits(const struct machine *machi
     const struct transaction *twin = twin_find(machine, identity, variant);
     return twin != NULL && twin->state == TRANSACTION_COMMITTED
                ? (struct remembered_commits){.twin = true}
-               : look_up(&machine->history, fingerprint_of(identity), variant, 0);
+               : look_up(&machine->commit_history, fingerprint_of(identity), variant, 0);
 }
 
 bool machine_twin_predates(const struct machine *machine, struct topic_birth birth,
                            const uint8_t *identity, const struct variant *variant)
 {
     uint64_t fingerprint = fingerprint_of(identity);
-    return variant->rule != RULE_NONE && look_up(&machine->history, fingerprint, variant, 0).twin &&
-           !look_up(&machine->history, fingerprint, variant, birth.commits).twin;
+    return variant->rule != RULE_NONE &&
+           look_up(&machine->commit_history, fingerprint, variant, 0).twin &&
+           !look_up(&machine->commit_history, fingerprint, variant, birth.commits).twin;
 }
 
 struct commit_horizon machine_commit_horizon(const struct machine *machine)
 {
-    uint64_t memory_ms = machine->feature_level >= FEATURE_LEVEL_3 ? machine->history.floor_ms
-                                                                   : outcomes_floor_ms(machine);
-    uint64_t index_ms =
-        machine->feature_level >= FEATURE_LEVEL_2 ? machine->history.unindexed_ms : memory_ms;
+    uint64_t memory_ms = machine->feature_level >= FEATURE_LEVEL_3
+                             ? machine->commit_history.floor_ms
+                             : outcomes_floor_ms(machine);
+    uint64_t index_ms = machine->feature_level >= FEATURE_LEVEL_2
+                            ? machine->commit_history.unindexed_ms
+                            : memory_ms;
     if (machine->meta.cut_position > 0) {
         const struct segment *oldest = segment_at(machine, machine->meta.cut_position);
         ASSERT(oldest != NULL);
@@ -196,8 +199,8 @@ static struct slice row_value(const struct commit_history *history, uint64_t num
                               struct buf *out)
 {
     uint64_t left = history->next - number;
-    size_t count = left < HISTORY_ROW_COMMITS ? left : HISTORY_ROW_COMMITS;
-    const struct history_row *row = *slot_of(history, number);
+    size_t count = left < COMMITS_PER_ROW ? left : COMMITS_PER_ROW;
+    const struct commit_row *row = *slot_of(history, number);
     buf_clear(out);
     buf_put(out, row->value, TIME_SIZE + (count * FINGERPRINT_SIZE));
     for (size_t i = 0; i < count; i++) {
@@ -211,23 +214,23 @@ static struct slice row_value(const struct commit_history *history, uint64_t num
 }
 
 /* The head's key sorts first. It is absent while all its members are 0. */
-enum status history_load(struct machine *machine, struct slice key, struct slice value)
+enum status commit_history_load(struct machine *machine, struct slice key, struct slice value)
 {
-    struct commit_history *history = &machine->history;
+    struct commit_history *history = &machine->commit_history;
     uint64_t row = 0;
     if (key.size == 1 && value.size == HEAD_SIZE) {
         history->first = history->next = history->written = le64_get(value.data);
         history->floor_ms = le64_get(value.data + 8);
         history->unindexed_ms = le64_get(value.data + 16);
-        return history->first % HISTORY_ROW_COMMITS == 0 ? STATUS_OK : STATUS_CORRUPT;
+        return history->first % COMMITS_PER_ROW == 0 ? STATUS_OK : STATUS_CORRUPT;
     }
     size_t wide = value.size % 2;
     size_t each = FINGERPRINT_SIZE + (wide * VARIANT_PRINT_SIZE);
     size_t count = value.size < TIME_SIZE ? 0 : (value.size - TIME_SIZE) / each;
-    if (!key_id_parse(key, &row) || history->next % HISTORY_ROW_COMMITS != 0 ||
-        row != history->next / HISTORY_ROW_COMMITS ||
-        row - (history->first / HISTORY_ROW_COMMITS) >= HISTORY_ROWS_MAX || count == 0 ||
-        count > HISTORY_ROW_COMMITS || value.size != TIME_SIZE + (count * each) + wide) {
+    if (!key_id_parse(key, &row) || history->next % COMMITS_PER_ROW != 0 ||
+        row != history->next / COMMITS_PER_ROW ||
+        row - (history->first / COMMITS_PER_ROW) >= COMMIT_ROWS_MAX || count == 0 ||
+        count > COMMITS_PER_ROW || value.size != TIME_SIZE + (count * each) + wide) {
         return STATUS_CORRUPT;
     }
     const uint8_t *variants = value.data + TIME_SIZE + (count * FINGERPRINT_SIZE);
@@ -239,9 +242,9 @@ enum status history_load(struct machine *machine, struct slice key, struct slice
     return STATUS_OK;
 }
 
-void history_checkpoint(struct machine *machine, struct kv_batch *batch)
+void commit_history_checkpoint(struct machine *machine, struct kv_batch *batch)
 {
-    struct commit_history *history = &machine->history;
+    struct commit_history *history = &machine->commit_history;
     if (history->head_dirty) {
         uint8_t head[HEAD_SIZE];
         struct key key = key_family_first(KEY_HISTORY);
@@ -252,36 +255,36 @@ void history_checkpoint(struct machine *machine, struct kv_batch *batch)
         return;
     }
     struct buf value = {0};
-    uint64_t number = history->written / HISTORY_ROW_COMMITS * HISTORY_ROW_COMMITS;
+    uint64_t number = history->written / COMMITS_PER_ROW * COMMITS_PER_ROW;
     for (number = number > history->first ? number : history->first; number < history->next;
-         number += HISTORY_ROW_COMMITS) {
-        struct key key = key_history(number / HISTORY_ROW_COMMITS);
+         number += COMMITS_PER_ROW) {
+        struct key key = key_history(number / COMMITS_PER_ROW);
         kv_batch_put(batch, key_slice(&key), row_value(history, number, &value));
     }
     buf_close(&value);
     history->written = history->next;
 }
 
-uint64_t history_hash(const struct machine *machine)
+uint64_t commit_history_hash(const struct machine *machine)
 {
-    const struct commit_history *history = &machine->history;
+    const struct commit_history *history = &machine->commit_history;
     uint8_t head[HEAD_SIZE];
     uint64_t hash = history->floor_ms == 0 ? 0
                                            : machine_item_hash(KEY_HISTORY, slice_of(NULL, 0),
                                                                head_encode(history, head));
     struct buf value = {0};
-    for (uint64_t number = history->first; number < history->next; number += HISTORY_ROW_COMMITS) {
-        struct key key = key_history(number / HISTORY_ROW_COMMITS);
+    for (uint64_t number = history->first; number < history->next; number += COMMITS_PER_ROW) {
+        struct key key = key_history(number / COMMITS_PER_ROW);
         hash += machine_item_hash(KEY_HISTORY, key_slice(&key), row_value(history, number, &value));
     }
     buf_close(&value);
     return hash;
 }
 
-void history_close(struct machine *machine)
+void commit_history_close(struct machine *machine)
 {
-    struct commit_history *history = &machine->history;
-    for (size_t i = 0; history->rows != NULL && i < HISTORY_ROWS_MAX; i++) {
+    struct commit_history *history = &machine->commit_history;
+    for (size_t i = 0; history->rows != NULL && i < COMMIT_ROWS_MAX; i++) {
         free(history->rows[i]);
     }
     free((void *)history->rows);
