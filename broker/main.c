@@ -1,6 +1,6 @@
 /* raftmq-broker: options, settings, signals. */
-#include "broker/features/backup/tools/tools.h"
-#include "broker/features/mirror/engine/service.h"
+#include "broker/features/backup/backup.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/grpc/service.h"
 #include "broker/host/allocator.h"
 #include "broker/host/node.h"
@@ -269,7 +269,7 @@ static int serve(const struct options *options, struct settings *settings, struc
     struct node *node;
     struct http_service *http;
     struct grpc_service *grpc;
-    struct mirror_service *mirror = NULL;
+    struct mirror_thread *mirror = NULL;
     struct node_view *view = NULL;
     int signal_number;
     // HTTP starts first and stops last, so that probes get a response during a long recovery.
@@ -279,7 +279,7 @@ static int serve(const struct options *options, struct settings *settings, struc
         return EXIT_FAILURE;
     }
     if (grpc_service_start(settings, board, http_service_gateway_stats(http), &grpc) != STATUS_OK ||
-        mirror_service_start(settings, board, http_service_mirror_stats(http), &mirror) !=
+        mirror_thread_start(settings, board, http_service_mirror_stats(http), &mirror) !=
             STATUS_OK) {
         grpc_service_stop(grpc);
         node_stop(node);
@@ -297,7 +297,7 @@ static int serve(const struct options *options, struct settings *settings, struc
     }
     notify_supervisor(log, "STOPPING=1");
     log_info(log, "stopping", "signal=%d", signal_number);
-    mirror_service_stop(mirror);
+    mirror_thread_stop(mirror);
     grpc_service_stop(grpc);
     node_stop(node);
     http_service_stop(http);
@@ -311,7 +311,7 @@ int main(int argc, char **argv)
     struct log log;
     sigset_t signals;
 
-    if (argc > 1 && strcmp(argv[1], ARCHIVE_TOOL_OPTION) == 0) {
+    if (argc > 1 && tools_are_asked(argv[1])) {
         return tools_main(argc - 1, argv + 1);
     }
     int status = parse(argc, argv, &options);

@@ -2,8 +2,6 @@
 
 #include "broker/core/consume/consume_service.h"
 
-#include "broker/features/record/requests/cluster_service.h"
-
 #include "broker/core/access/access.h"
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/consume/processors.h"
@@ -13,16 +11,16 @@
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/setting_changes.h"
+#include "broker/core/positions/positions.h"
+#include "broker/core/positions/reverts.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/record_link.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/services.h"
 #include "broker/core/stats/meters.h"
-#include "broker/features/backup/requests/positions.h"
-#include "broker/features/backup/requests/reverts.h"
-#include "broker/features/lite/requests/lite_service.h"
-#include "broker/features/tiering/requests/readers/block_fetch.h"
-#include "broker/features/tiering/requests/readers/pack_cache.h"
+#include "broker/features/lite/lite.h"
+#include "broker/features/record/record.h"
+#include "broker/features/tiering/tiering.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
@@ -373,7 +371,7 @@ void broker_tick(struct broker *broker)
     client_calls_tick(&broker->client_calls, now);
     rates_tick(&broker->rates, now);
     // A message that became visible now would outlive a deletion that the group has missed.
-    if (!broker->cluster->catch_up.behind || !broker_leads(broker)) {
+    if (!catch_up_is_behind(broker) || !broker_leads(broker)) {
         EACH_SERVICE(publish, broker);
     }
     EACH_SERVICE(tick, broker);

@@ -23,7 +23,7 @@
 #include "broker/core/replication/timekeeper.h"
 #include "broker/core/stats/rates.h"
 #include "broker/core/stats/traffic.h"
-#include "broker/features/mirror/state/mirror.h"
+#include "broker/machine/hooks.h"
 #include "broker/machine/machine.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"

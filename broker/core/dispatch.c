@@ -13,6 +13,7 @@
 #include "broker/core/manage/processors.h"
 #include "broker/core/metadata/processors.h"
 #include "broker/core/metadata/remains_requests.h"
+#include "broker/core/positions/reverts.h"
 #include "broker/core/produce/processors.h"
 #include "broker/core/produce/recaller.h"
 #include "broker/core/quota/quotas.h"
@@ -21,15 +22,11 @@
 #include "broker/core/stats/processors.h"
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/publication.h"
-#include "broker/features/backup/requests/reverts.h"
-#include "broker/features/lite/requests/lite_service.h"
-#include "broker/features/mirror/requests/mirror_service.h"
-#include "broker/features/record/requests/cluster_service.h"
-#include "broker/features/record/requests/peer_news.h"
-#include "broker/features/record/requests/processors.h"
-#include "broker/features/record/requests/roster.h"
-#include "broker/features/record/requests/user_inquiry.h"
-#include "broker/features/tiering/requests/history_service.h"
+#include "broker/features/backup/backup.h"
+#include "broker/features/lite/lite.h"
+#include "broker/features/mirror/mirror.h"
+#include "broker/features/record/record.h"
+#include "broker/features/tiering/tiering.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/users.h"
 #include "common/remoting/body.h"
@@ -217,13 +214,13 @@ static enum status admit(struct broker *broker, const struct processor *processo
         status = long_list_admit(broker, processor, request);
     }
     // A follower relays only once it has caught up itself.
-    bool behind = broker->cluster->catch_up.behind && channel->via == NULL;
+    bool behind = catch_up_is_behind(broker) && channel->via == NULL;
     bool local_only = behind && is_served_to_local_users(broker, processor->code);
     if (status == STATUS_OK && behind && !local_only && !is_served_while_behind(processor)) {
         return catch_up_hold(broker, request);
     }
     // The follower took this replica for the leader, but its state may be old or empty.
-    if (status == STATUS_OK && channel->via != NULL && broker->cluster->catch_up.behind &&
+    if (status == STATUS_OK && channel->via != NULL && catch_up_is_behind(broker) &&
         !broker_leads(broker) && !is_served_while_behind(processor)) {
         return STATUS_NOT_LEADER;
     }

@@ -6,15 +6,15 @@
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/metadata/metadata_service.h"
 #include "broker/core/observe/observe_service.h"
+#include "broker/core/positions/positions.h"
 #include "broker/core/produce/produce_service.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/read_service.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/features/backup/requests/positions.h"
-#include "broker/features/lite/requests/lite_service.h"
-#include "broker/features/mirror/requests/mirror_service.h"
-#include "broker/features/record/requests/cluster_service.h"
-#include "broker/features/tiering/requests/history_service.h"
+#include "broker/features/lite/lite.h"
+#include "broker/features/mirror/mirror.h"
+#include "broker/features/record/record.h"
+#include "broker/features/tiering/tiering.h"
 
 #include <stdlib.h>
 
@@ -23,41 +23,8 @@ static void open_quotas(struct broker *broker)
     broker->quotas = quotas_new();
 }
 
-static void open_lite(struct broker *broker)
-{
-    broker->lite = lite_service_new();
-}
-
-static void open_mirror(struct broker *broker)
-{
-    broker->mirror = mirror_service_new();
-}
-
-static void close_mirror(struct broker *broker)
-{
-    mirror_service_free(broker->mirror);
-    broker->mirror = NULL;
-}
-
-static void open_history(struct broker *broker)
-{
-    broker->history = history_service_new(broker);
-}
-
-static void close_history(struct broker *broker)
-{
-    history_service_free(broker->history);
-    broker->history = NULL;
-}
-
 static const struct service quotas = {open_quotas,       quotas_turn, NULL, quotas_tick, NULL, NULL,
                                       quotas_on_deposed, quotas_stop, NULL};
-static const struct service lite = {open_lite,    lite_turn,    NULL, lite_tick,        NULL,
-                                    lite_on_role, lite_on_role, NULL, lite_service_free};
-static const struct service mirror = {open_mirror, mirror_turn, NULL, NULL,        NULL,
-                                      NULL,        NULL,        NULL, close_mirror};
-static const struct service history = {open_history, history_turn, NULL, history_tick, NULL,
-                                       NULL,         NULL,         NULL, close_history};
 static const struct service nudges = {NULL, NULL, NULL, consumer_nudges_tick, NULL, NULL,
                                       NULL, NULL, NULL};
 static const struct service handover = {NULL, NULL, NULL, handover_tick, NULL,
@@ -67,8 +34,8 @@ static const struct service handover = {NULL, NULL, NULL, handover_tick, NULL,
 const struct service *const services[] = {&cluster_service, &quotas,
                                           &read_service,    &txn_service,
                                           &produce_service, &positions_service,
-                                          &consume_service, &lite,
-                                          &mirror,          &history,
+                                          &consume_service, &lite_service,
+                                          &mirror_service,  &history_service,
                                           &manage_service,  &metadata_service,
                                           &nudges,          &handover,
                                           &observe_service, NULL};

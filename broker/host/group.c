@@ -1,10 +1,8 @@
-#include "broker/features/backup/io/final_upload.h"
-#include "broker/features/backup/io/uploader.h"
-#include "broker/features/mirror/io/shadow.h"
-#include "broker/features/mirror/io/standby_host.h"
-#include "broker/features/mirror/state/mirror.h"
+#include "broker/features/backup/backup.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/node_view.h"
+#include "broker/machine/hooks.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -248,7 +246,7 @@ static void thread_main(void *argument)
 
 static void alert_mirror_engine(const struct group_host *host)
 {
-    enum mirror_phase phase = machine_mirror(host->broker.machine)->phase;
+    enum mirror_phase phase = mirror_standing(host->broker.machine).phase;
     if (host->board != NULL && broker_leads(&host->broker) && phase != MIRROR_NONE &&
         phase != MIRROR_FINISHED) {
         host->signals->mirror_ticks++;

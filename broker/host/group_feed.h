@@ -5,10 +5,9 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/stats/meters.h"
-#include "broker/features/backup/io/backup_view.h"
-#include "broker/features/lite/state/lite.h"
-#include "broker/features/tiering/requests/history_service.h"
-#include "broker/features/tiering/requests/readers/pack_cache.h"
+#include "broker/features/backup/backup.h"
+#include "broker/features/lite/lite.h"
+#include "broker/features/tiering/tiering.h"
 #include "raft-glue/replica_host.h"
 
 /* Published at every tick, and once on closing. */

@@ -1,7 +1,7 @@
 /* Opening a group: data directory, store, machine, replica, listener, in this order; and what is
  * done about damage on the way. */
-#include "broker/features/backup/io/uploader.h"
-#include "broker/features/record/requests/catch_up.h"
+#include "broker/features/backup/backup.h"
+#include "broker/features/record/record.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/recovery/space_wait.h"
 

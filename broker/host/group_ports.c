@@ -1,6 +1,6 @@
 /* How the broker core reaches the world: each port is a call into the host's parts. */
-#include "broker/features/backup/io/uploader.h"
-#include "broker/features/mirror/io/standby_host.h"
+#include "broker/features/backup/backup.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/monitor/group_describe.h"
 #include "common/remoting/extension.h"

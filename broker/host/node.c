@@ -2,9 +2,7 @@
 
 #include "broker/core/config/settings_rocketmq.h"
 #include "broker/core/config/settings_security.h"
-#include "broker/features/record/io/files/growth_mark.h"
-#include "broker/features/record/io/files/topology_file.h"
-#include "broker/features/record/io/steward.h"
+#include "broker/features/record/record.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/storage/archive_lanes.h"
 #include "broker/host/storage/directory_owner.h"

@@ -1,6 +1,6 @@
 #include "broker/host/node_replicas.h"
 
-#include "broker/features/record/io/metadata_ports.h"
+#include "broker/features/record/record.h"
 #include "broker/host/group.h"
 #include "broker/host/group_feed.h"
 #include "broker/host/storage/group_removal.h"

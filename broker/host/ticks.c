@@ -1,5 +1,5 @@
-#include "broker/features/mirror/state/mirror.h"
 #include "broker/host/group_internal.h"
+#include "broker/machine/hooks.h"
 #include "broker/machine/pops.h"
 
 enum { DOZE_AFTER_MS = LIMITS_PICK(2000, 100), DOZING_TICK_MS = 4 * BROKER_TICK_MS };
@@ -18,7 +18,7 @@ static bool has_deadlines(const struct broker *broker)
 {
     struct machine_counters counters;
     machine_counters(broker->machine, &counters);
-    enum mirror_phase phase = machine_mirror(broker->machine)->phase;
+    enum mirror_phase phase = mirror_standing(broker->machine).phase;
     return counters.delayed_waiting > 0 || counters.delayed_halves > 0 ||
            machine_transaction_next(broker->machine, TRANSACTION_PENDING, NULL) != NULL ||
            machine_popped_total(broker->machine) > 0 ||

@@ -2,7 +2,7 @@
 #ifndef BROKER_HTTP_READINGS_H
 #define BROKER_HTTP_READINGS_H
 
-#include "broker/features/mirror/engine/stats.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/grpc/stats.h"
 #include "broker/host/group_feed.h"
 #include "broker/host/node_view.h"

@@ -23,7 +23,7 @@ WARN_UNUSED enum status http_service_start(const struct settings *settings,
 
 /* For grpc_service_start(). */
 struct gateway_stats *http_service_gateway_stats(struct http_service *service);
-/* For mirror_service_start(). */
+/* For mirror_thread_start(). */
 struct mirror_stats *http_service_mirror_stats(struct http_service *service);
 
 /* Read the certificate again. */

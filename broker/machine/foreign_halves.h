@@ -1,5 +1,5 @@
-/* Transactions of a mirror's source (mirror.h), as the other parts of the machine see them. Private
- * to broker/machine. */
+/* Transactions of a mirror's source (mirror_state.h), as the other parts of the machine see them.
+ * Private to broker/machine. */
 #ifndef BROKER_MACHINE_FOREIGN_HALVES_H
 #define BROKER_MACHINE_FOREIGN_HALVES_H
 

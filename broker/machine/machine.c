@@ -1,8 +1,4 @@
 /* Opening, applying and checkpointing: the frame around what the modules do. */
-#include "broker/features/backup/state/backup_life.h"
-#include "broker/features/lite/state/lite_life.h"
-#include "broker/features/mirror/state/mirror_life.h"
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
@@ -31,7 +27,9 @@ enum status machine_open(struct kv *kv, const struct machine_events *events, str
     machine->paged = paged_open();
     machine->delay_topics = delay_topics_open();
     machine->lite = lite_open();
-    machine->packs = history_state_open();
+    machine->packs = pack_table_open();
+    machine->backup = backup_open();
+    machine->mirror = mirror_open();
     struct list *const heads[] = {
         &machine->topics_dirty,       &machine->queues_dirty,          &machine->queues_grown,
         &machine->parts_dirty,        &machine->parts_writing,         &machine->parts_clean,
@@ -40,6 +38,7 @@ enum status machine_open(struct kv *kv, const struct machine_events *events, str
         &machine->queues_touched,     &machine->locks_dirty,           &machine->delayed_dirty,
         &machine->popped_dirty,       &machine->spills_dirty,          &machine->spills_cut,
         &machine->modes_dirty,        &machine->items.dirty,           &machine->senders.dirty,
+        &machine->history.dirty,      &machine->history.growing,
     };
     for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++) {
         list_init(heads[i]);

@@ -278,7 +278,7 @@ struct machine_events {
     void (*on_queue_grown)(void *context, const struct queue *queue, int64_t first);
     /* A topic was created, changed or deleted (then topic is about to go). */
     void (*on_topic_changed)(void *context, const struct topic *topic, bool deleted);
-    /* Another client owns a lite topic that this one wanted (lite.h). */
+    /* Another client owns a lite topic that this one wanted (lite_state.h). */
     void (*on_lite_lost)(void *context, const struct lite_client *client, struct slice name);
     /* Called by reads, never by apply: the entries of a run's block (pack.h), borrowed until the
      * read returns. STATUS_BUSY: it has noted the miss in the scope, which may be NULL. */

@@ -1,7 +1,4 @@
 /* Reads the paged rows that an entry will need, so that its apply finds them resident. */
-#include "broker/features/lite/state/lite_life.h"
-#include "broker/features/mirror/state/mirror_life.h"
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/queues/key_window.h"

@@ -2,7 +2,6 @@
  *
  * Only paged rows need a snapshot: stored index entries, key runs and queue ends never change. They
  * are only deleted, by a CUT or a DISCARD or with their topic, which state_hash_end() detects. */
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 
 #include <stdlib.h>
@@ -86,7 +85,7 @@ struct state_hash *state_hash_begin(struct machine *machine)
         .sum = machine_memory_hash(machine),
         .cut_position = machine->meta.cut_position,
         .topics_version = machine->meta.topics_version.counter,
-        .discards = machine->packs->totals.discards,
+        .discards = machine->history.discards,
         .unstored_index = keys_unstored_index(machine),
         .paged = paged_hash_begin(machine),
     };
@@ -153,7 +152,7 @@ enum status state_hash_end(struct machine *machine, struct state_hash *job, uint
 {
     enum status status = job->status;
     bool topics_changed = job->topics_version != machine->meta.topics_version.counter ||
-                          job->discards != machine->packs->totals.discards;
+                          job->discards != machine->history.discards;
     if (job->cut_position != machine->meta.cut_position ||
         (status == STATUS_NOT_FOUND && topics_changed)) {
         status = STATUS_STALE;

@@ -5,12 +5,11 @@
 #ifndef BROKER_MACHINE_MACHINE_INTERNAL_H
 #define BROKER_MACHINE_MACHINE_INTERNAL_H
 
-#include "broker/features/backup/state/backup.h"
-#include "broker/features/mirror/state/mirror.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/clock_steps.h"
 #include "broker/machine/delay_table.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/hooks.h"
 #include "broker/machine/identity.h"
 #include "broker/machine/items/item_table.h"
 #include "broker/machine/machine.h"
@@ -20,6 +19,7 @@
 #include "broker/machine/queues/index_page.h"
 #include "broker/machine/relocation.h"
 #include "broker/machine/review_table.h"
+#include "broker/machine/runs/history_table.h"
 #include "broker/machine/segment_table.h"
 #include "broker/machine/senders.h"
 #include "broker/machine/state/keys.h"
@@ -144,10 +144,14 @@ struct machine {
     struct map users;
     uint64_t users_version;
     struct item_table items;
-    struct lite_state *lite;
     struct senders senders;
-    struct history_state *packs;
-    struct mirror mirror;
+    struct history_state history;
+
+    /* The add-ons' state, which only they can see into (hooks.h). */
+    struct lite_state *lite;
+    struct pack_table *packs;
+    struct machine_backup *backup;
+    struct mirror *mirror;
 
     /* The entry being applied. */
     uint64_t entry_index;
@@ -248,7 +252,6 @@ struct machine {
     uint64_t relocated_size;
     struct early_deletion early_deletion;
     struct clock_steps clock_steps;
-    struct machine_backup backup;
 
     struct paged *paged;
     struct index_scope *index_scope; /* NULL: reads of indexes and paged rows block. */

@@ -1,4 +1,4 @@
-/* The operations on lite queues (lite.h), all of feature level 3. They share one body:
+/* The operations on lite queues (lite_state.h), all of feature level 3. They share one body:
  *
  *   u8 action, u32 number, u64 offset, u64 duration_ms, u64 token, u64 version;
  *   topic, names, group and client, each as u32 size and text; then one stored message, or nothing.

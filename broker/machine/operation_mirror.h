@@ -1,4 +1,5 @@
-/* The operations of a mirror (mirror.h), of feature level 3 but for the last. They share one body:
+/* The operations of a mirror (mirror_state.h), of feature level 3 but for the last. They share one
+ * body:
  *
  *   u8 action, from, to and flags; u64 id, number, expected and extra; u16 size and `name`; `data`.
  *

@@ -64,4 +64,9 @@ void remains_scan_close(struct remains_scan *scan);
 WARN_UNUSED enum status machine_remains_step(const struct machine *machine,
                                              struct remains_scan *scan, size_t budget);
 
+/* For a kind of state that holds further readers of `parent`, which may be NULL: whether the scan
+ * of `topic` has yet to count their messages. Those of a topic that nobody consumes are counted. */
+bool remains_lacks(const struct remains_scan *scan, const struct topic *topic,
+                   const struct topic *parent);
+
 #endif

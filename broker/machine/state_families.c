@@ -1,8 +1,4 @@
 /* Which kind of state owns each family of keys, and how a start loads it. */
-#include "broker/features/backup/state/backup_life.h"
-#include "broker/features/lite/state/lite_life.h"
-#include "broker/features/mirror/state/mirror_life.h"
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
@@ -51,7 +47,7 @@ static enum status head_load(struct machine *machine, struct slice key, struct s
     LOADED(PRODUCER_GROUP, TRANSACTIONS, "a producer group", producer_group_load)                  \
     LOADED(TRANSACTION, TRANSACTIONS, "a transaction", transaction_load)                           \
     LOADED(OUTCOMES, TRANSACTIONS, "transaction outcomes", outcomes_load)                          \
-    LOADED(HISTORY, CLAIMS, "the commit history", commit_history_load)                                    \
+    LOADED(HISTORY, CLAIMS, "the commit history", commit_history_load)                             \
     LOADED(PEER, CLAIMS, "another broker group", peer_load)                                        \
     LOADED(REVIEW, CONTRADICTIONS, "an identity rule or a granted claim", review_load)             \
     LOADED(DELAYED, DELAYS, "a delayed message", delayed_load)                                     \

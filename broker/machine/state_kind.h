@@ -1,6 +1,6 @@
 /* The kinds of replicated state, and the events of their life.
  *
- * state_kinds.c says what each event does to each kind, or why it does nothing; the build fails
+ * A kind's row says what each event does to each kind, or why it does nothing; the build fails
  * without an answer. Whoever deletes something raises the event here, and knows no other kind.
  * Private to broker/machine; loop thread only. */
 #ifndef BROKER_MACHINE_STATE_KIND_H
@@ -70,6 +70,10 @@ struct state_kind {
     STATE_ANSWER(void, const struct machine *, struct remains_scan *, const struct topic *) remains;
 };
 
+#define STATE_KIND_ROW(name) extern const struct state_kind state_kind_##name;
+STATE_KINDS(STATE_KIND_ROW)
+#undef STATE_KIND_ROW
+
 extern const struct state_kind *const state_kinds[STATE_KIND_COUNT];
 
 /* STATE_RAISE(event, machine, arguments...) for an event that returns nothing. */
@@ -87,13 +91,18 @@ enum state_kind_id state_kind_of(enum key_family family);
 /* Loads the resident rows of all kinds. Errors: STATUS_CORRUPT, STATUS_IO; *what names the row. */
 WARN_UNUSED enum status state_kinds_load(struct machine *machine, const char **what);
 
-/* The answers of mirror/mirror_carry.c, */
+/* The add-ons' entries in the table of state_families.c. Each loads one row of the store. */
+typedef enum status load_cb(struct machine *machine, struct slice key, struct slice value);
+load_cb history_state_load, lite_load, lmq_feed_load, mirror_load, backup_load;
+
+/* The answers to `carry`, which the mirror defines. */
 typedef enum status carry_cb(struct machine *machine, const struct operation *carry,
                              const struct mirror_record *record);
 carry_cb carry_message, carry_offset, carry_pop, carry_lite_offset;
-/* and of metadata/machine_remains.c. */
+
+/* The answers to `remains`, in metadata/machine_remains.c. */
 typedef void remains_cb(const struct machine *machine, struct remains_scan *scan,
                         const struct topic *topic);
-remains_cb transactions_remain, contradictions_remain, delays_remain, lite_remains, lmq_remains;
+remains_cb transactions_remain, contradictions_remain, delays_remain;
 
 #endif

@@ -1,14 +1,12 @@
-/* The registry of state_kind.h: what each event does to each kind of state. */
-#include "broker/features/backup/state/backup_life.h"
-#include "broker/features/lite/state/lite_life.h"
-#include "broker/features/mirror/state/mirror_life.h"
-#include "broker/features/tiering/state/history_table.h"
+/* The registry of state_kind.h: what each event does to each kind of the trunk's state. Each add-on
+ * defines its own rows. */
 #include "broker/machine/consumers/forks.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
 #include "broker/machine/paged/expiring.h"
 #include "broker/machine/segments/segment_tally.h"
+#include "broker/machine/state_answers.h"
 
 /* --- Kinds that have several parts -------------------------------------------------------- */
 
@@ -96,11 +94,6 @@ static void queues_and_topics_close(struct machine *machine)
     queue_indexes_close(machine);
 }
 
-static void packs_close(struct machine *machine)
-{
-    history_state_close(machine->packs);
-}
-
 static void log_checkpoint(struct machine *machine, struct kv_batch *batch)
 {
     segment_tallies_checkpoint(machine, batch);
@@ -122,41 +115,6 @@ static void log_close(struct machine *machine)
 /* --- The registry ------------------------------------------------------------------------- */
 
 // clang-format off
-#define RUNS(function) {function, EFFECT_KEEPS, NULL}
-#define DROPS(function) {function, EFFECT_DROPS, NULL}
-#define KEEPS(why) {NULL, EFFECT_KEEPS, why}
-#define GOES(how) {NULL, EFFECT_DROPS, how}
-
-#define NO_TOPIC "It belongs to no topic."
-#define NO_GROUP "It belongs to no consumer group."
-#define NO_QUEUE "It refers to no message of a queue."
-#define NO_LOG "It refers to the log only through a queue, or not at all."
-#define NO_POSITION "It has no offset that can lie beyond the end of a queue."
-#define NO_EXPIRY "It does not expire."
-#define NO_MESSAGE "It holds no message that a consumer awaits."
-#define NO_MEMORY "It allocates nothing."
-#define BEGINS_EMPTY "A new topic or queue has none."
-#define HIDDEN "Its messages are in no queue yet."
-#define RUNS_ON "Its consumer is still running."
-#define RENEWED "Its consumer renews it at the new broker."
-#define A_SETTING "It is a setting, not progress."
-#define BY_NAME "A policy names topics and groups whether they exist or not."
-#define AS_METADATA "A mirror copies it with the requests that change it."
-#define OF_THIS_GROUP "It describes this broker group, and not its source."
-#define IN_STEPS "The scan counts it in steps, with the readers of each topic."
-#define FOLLOWED "items_follow() sees the operation after it has succeeded."
-#define VERIFIED "Its reader verifies that each message is still visible."
-#define A_RESPONSE "It is a late response, which was true when its operation was applied."
-#define PAGED "It has only paged rows."
-#define BELOW_HORIZON "Readers skip what lies below the topic's horizon, until a sweep removes it."
-#define SWEPT "Its runs are dead, and the leader's RUN_SWEEP forgets them."
-
-/* Fourteen answers, none of them twice, are one for every event. */
-#pragma GCC diagnostic error "-Woverride-init"
-#define KIND(name, a, b, c, d, e, f, g, h, i, j, k, l, m, n) \
-    static const struct state_kind kind_##name = {a, b, c, d, e, f, g, h, i, j, k, l, m, n};
-static_assert(sizeof(struct state_kind) == 14 * sizeof state_kinds[0]->close, "one is missing");
-
 /* Half messages and their remembered outcomes. */
 KIND(TRANSACTIONS,
     .checkpoint = RUNS(transactions_checkpoint),
@@ -310,91 +268,6 @@ KIND(MODES,
     .carry = KEEPS(AS_METADATA),
     .remains = KEEPS(NO_MESSAGE))
 
-/* Consumer groups' offsets and deliveries in lite topics and LMQs. */
-KIND(CURSORS,
-    .checkpoint = KEEPS(PAGED),
-    .hash = KEEPS(PAGED),
-    .close = KEEPS(NO_MEMORY),
-    .entry_ended = KEEPS("They go with a queue that expires."),
-    .topic_deleted = GOES("They go with its lite topics. An LMQ belongs to no topic."),
-    .topic_grown = KEEPS(BEGINS_EMPTY),
-    .front_deleted = KEEPS("An emptied queue stays, so that its offsets go on."),
-    .log_trimmed = KEEPS(NO_LOG),
-    .offset_reset = KEEPS("LITE_SEEK resets each lite queue."),
-    .progress_deleted = DROPS(lite_delete_cursors),
-    .group_deleted = KEEPS("They go only if the operator says so."),
-    .promoted = KEEPS("A carried cursor is never beyond the end."),
-    .carry = RUNS(carry_lite_offset),
-    .remains = KEEPS("All that their queues retain counts."))
-
-/* Lite topics: their messages and subscriptions. */
-KIND(LITE,
-    .checkpoint = RUNS(lite_checkpoint),
-    .hash = RUNS(lite_hash),
-    .close = RUNS(lite_close),
-    .entry_ended = KEEPS("The leader's LITE_SWEEP expires them."),
-    .topic_deleted = DROPS(lite_delete_topic),
-    .topic_grown = KEEPS(BEGINS_EMPTY),
-    .front_deleted = GOES(BELOW_HORIZON),
-    .log_trimmed = KEEPS(NO_LOG),
-    .offset_reset = KEEPS(NO_GROUP),
-    .progress_deleted = KEEPS(RUNS_ON),
-    .group_deleted = RUNS(lite_delete_group), /* Its subscriptions go. */
-    .promoted = KEEPS(NO_POSITION),
-    .carry = KEEPS("IMPORT dispatches the messages."),
-    .remains = RUNS(lite_remains))
-
-/* What each topic has in the LMQs, and its delayed messages for them. */
-KIND(LMQS,
-    .checkpoint = RUNS(lmq_checkpoint),
-    .hash = RUNS(lmq_hash),
-    .close = KEEPS("It shares the memory of the lite topics."),
-    .entry_ended = KEEPS(NO_EXPIRY),
-    .topic_deleted = DROPS(lmq_delete_topic), /* Its entries have the topic's id. */
-    .topic_grown = KEEPS(BEGINS_EMPTY),
-    .front_deleted = GOES(BELOW_HORIZON),
-    .log_trimmed = KEEPS(NO_LOG),
-    .offset_reset = KEEPS(NO_GROUP),
-    .progress_deleted = KEEPS(NO_GROUP),
-    .group_deleted = KEEPS(NO_GROUP),
-    .promoted = KEEPS(NO_POSITION),
-    .carry = KEEPS("IMPORT dispatches the messages, and a carried timer names its LMQs."),
-    .remains = RUNS(lmq_remains))
-
-/* A mirror's phase, its copied queues and its carried messages. */
-KIND(MIRROR,
-    .checkpoint = RUNS(mirror_checkpoint),
-    .hash = RUNS(mirror_hash),
-    .close = RUNS(mirror_close),
-    .entry_ended = KEEPS(NO_EXPIRY),
-    .topic_deleted = DROPS(mirror_delete_topic),
-    .topic_grown = KEEPS(BEGINS_EMPTY),
-    .front_deleted = KEEPS("Its checksum covers all that was copied."),
-    .log_trimmed = KEEPS(NO_LOG),
-    .offset_reset = KEEPS(NO_GROUP),
-    .progress_deleted = KEEPS(NO_GROUP),
-    .group_deleted = KEEPS(NO_GROUP),
-    .promoted = KEEPS("It raises the event."),
-    .carry = KEEPS(OF_THIS_GROUP),
-    .remains = KEEPS(NO_MESSAGE))
-
-/* How far the archive has the log. */
-KIND(BACKUP,
-    .checkpoint = RUNS(backup_checkpoint),
-    .hash = RUNS(backup_hash),
-    .close = KEEPS(NO_MEMORY),
-    .entry_ended = KEEPS(NO_EXPIRY),
-    .topic_deleted = KEEPS(NO_TOPIC),
-    .topic_grown = KEEPS(NO_TOPIC),
-    .front_deleted = KEEPS(NO_QUEUE),
-    .log_trimmed = KEEPS("The next upload notes a gap."),
-    .offset_reset = KEEPS(NO_GROUP),
-    .progress_deleted = KEEPS(NO_GROUP),
-    .group_deleted = KEEPS(NO_GROUP),
-    .promoted = KEEPS(NO_POSITION),
-    .carry = KEEPS(OF_THIS_GROUP),
-    .remains = KEEPS(NO_MESSAGE))
-
 /* Users with their policies. */
 KIND(USERS,
     .checkpoint = RUNS(users_checkpoint),
@@ -480,23 +353,6 @@ KIND(KEYS,
     .carry = KEEPS("IMPORT indexes the messages."),
     .remains = KEEPS(NO_MESSAGE))
 
-/* History: packs, their runs, and the topics' usage and horizons. */
-KIND(PACKS,
-    .checkpoint = RUNS(topic_histories_checkpoint),
-    .hash = RUNS(history_state_hash),
-    .close = RUNS(packs_close),
-    .entry_ended = KEEPS(NO_EXPIRY),
-    .topic_deleted = GOES(SWEPT),
-    .topic_grown = KEEPS(BEGINS_EMPTY),
-    .front_deleted = GOES(SWEPT),
-    .log_trimmed = KEEPS("They exist to outlast the log."),
-    .offset_reset = KEEPS(NO_GROUP),
-    .progress_deleted = KEEPS(NO_GROUP),
-    .group_deleted = KEEPS(NO_GROUP),
-    .promoted = KEEPS(NO_POSITION),
-    .carry = KEEPS(OF_THIS_GROUP),
-    .remains = KEEPS("Their messages count in their queues."))
-
 /* The results of numbered operations. */
 KIND(SENDERS,
     .checkpoint = RUNS(senders_checkpoint),
@@ -532,5 +388,5 @@ KIND(LOG,
     .remains = KEEPS(NO_MESSAGE))
 // clang-format on
 
-#define KIND_OF(name) &kind_##name,
+#define KIND_OF(name) &state_kind_##name,
 const struct state_kind *const state_kinds[STATE_KIND_COUNT] = {STATE_KINDS(KIND_OF)};

@@ -145,7 +145,7 @@
         "also the same one), or asks with `upload` for the node's. `keep` has the numbers of "     \
         "groups whose data it must not delete yet; `keeps` says that it still has such data")      \
     SERVED(GROUP_SYNC, 7175, HERE, ACL_ALL, NODE, NOTHING, REQ_IN_RECORD, process_record,          \
-        "`group`, `number`, optional `firstUse`; body: `broker/features/record/requests/sync_wire.h`",         \
+        "`group`, `number`, optional `firstUse`; body: `sync_wire.h` of the record",           \
         "To the metadata group: exchanges items, and returns the next step of a move")             \
     SERVED(TOPIC_HOLDERS, 7176, HERE, ACL_ALL, NODE, NOTHING, REQ_IN_RECORD, process_record,       \
         "`topic`",                                                                                 \

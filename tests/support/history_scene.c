@@ -1,6 +1,6 @@
 #include "tests/support/history_scene.h"
 
-#include "broker/features/backup/state/backup.h"
+#include "broker/features/backup/state/backup_state.h"
 #include "common/remoting/extension.h"
 #include "tests/support/temp_directory.h"
 

@@ -3,7 +3,7 @@
 #ifndef TESTS_SUPPORT_HISTORY_SCENE_H
 #define TESTS_SUPPORT_HISTORY_SCENE_H
 
-#include "broker/features/tiering/state/history.h"
+#include "broker/features/tiering/state/packs.h"
 #include "common/remoting/message.h"
 #include "tests/support/broker_expect.h"
 

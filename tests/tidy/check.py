@@ -13,6 +13,7 @@ import subprocess
 import sys
 
 sys.dont_write_bytecode = True
+import features
 from clang_tools import clang_tool
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
@@ -42,6 +43,7 @@ LAYERS = [
                                "broker/machine/identity_keys.h",
                                "broker/core/config/settings.h",
                                "broker/core/channel/command_copy.h",
+                               "broker/features/mirror/engine/stats.h",
                                "broker/features/mirror/requests/standby_wire.h"], []),
     ("broker/tools/", ["common/", "broker/", "admin/", "raft-glue/net/fetch_client.h"],
      ["jansson.h"]),
@@ -93,16 +95,16 @@ LAYERS = [
 # Sub-folders by level, lowest first. A sub-folder may include itself, lower levels and the headers
 # of its parent folder.
 LEVELS = {
-    "broker/machine/": ["items identity", "operations state", "paged", "packs", "segments",
-                        "queues", "lite", "consumers delays", "transactions", "mirror backup",
-                        "history", "metadata retention"],
+    "broker/machine/": ["items identity", "operations state", "paged", "runs", "segments",
+                        "queues", "consumers delays", "transactions", "metadata retention",
+                        "lite tiering", "mirror backup"],
     "broker/host/": ["rules storage links clients", "health", "members", "recovery backup",
                      "restore monitor", "standby"],
     "broker/grpc/": ["format links", "transport deliveries", "sessions", "methods"],
     "broker/mirror/": ["links", "copy", "pending follow", "cutover"],
     "broker/core/": ["config", "channel", "access", "replication read", "stats", "quota",
-                     "history", "metadata txn", "cluster", "produce positions", "lite",
-                     "consume observe", "manage mirror"],
+                     "tiering", "metadata txn", "record", "produce positions",
+                     "consume observe", "lite", "manage mirror backup"],
     "raft-glue/": ["disk", "log", "state", "wire", "replica", "net"],
     "client/": ["include", "runtime", "message net", "producer consumer pop"],
     "admin/": ["format", "cluster", "findings", "agent bench migrate", "commands"],
@@ -162,7 +164,7 @@ def code_of(text):
 
 
 def check_includes(name, text, say):
-    layer = next((l for l in LAYERS if name.startswith(l[0])), None)
+    layer = next((l for l in LAYERS if features.place(name).startswith(l[0])), None)
     if layer is None:
         return
     _, ours, libraries = layer
@@ -171,7 +173,8 @@ def check_includes(name, text, say):
         if not match:
             continue
         kind, target = match.groups()
-        if kind == '"' and not any(target.startswith(prefix) for prefix in ours):
+        if kind == '"' and not any(path.startswith(tuple(ours))
+                                   for path in (target, features.place(target))):
             say(name, number, f"{layer[0]} may not include {target}")
         library = "openssl" if target.startswith("openssl/") else target
         if kind == "<" and library in LIBRARIES and library not in libraries:
@@ -180,6 +183,7 @@ def check_includes(name, text, say):
 
 def sub_folder(parent, path):
     """The sub-folder of parent that path is in, or None."""
+    path = features.place(path)
     parts = path[len(parent):].split("/")
     return parts[0] if path.startswith(parent) and len(parts) > 1 else None
 
@@ -209,7 +213,7 @@ def definitions(parent):
     """The sub-folder of each external function below parent; None for the parent's own files."""
     found = {}
     for name in sources():
-        if name.startswith(parent) and name.endswith(".c"):
+        if features.place(name).startswith(parent) and name.endswith(".c"):
             with open(os.path.join(ROOT, name), encoding="utf-8") as file:
                 code = code_of(file.read())
             for match in re.finditer(r"^(?!static)[a-z][^\n;(]*?\b(\w+)\([^;{]*\)\n\{", code, re.M):
@@ -222,9 +226,10 @@ def check_call_levels(name, code, say):
         own, level, defined = sub_folder(parent, name), levels_of(parent), definitions(parent)
         if own not in level or not name.endswith(".c"):
             continue
+        code = re.sub(r"\bRUNS\(\w+\)", "", code)  # A row of a table calls nothing.
         for number, line in enumerate(code.split("\n"), 1):
             for word in re.findall(r"(?<![.>\w])(?<!struct )\w+", line):
-                other = defined.get(word, own)
+                other = own if word in features.hooks() else defined.get(word, own)
                 if other != own and level.get(other, len(level)) >= level[own]:
                     say(name, number, f"{parent}{own} may not call {word}, which is not below it")
 
@@ -241,7 +246,7 @@ def check_calls(name, code, say):
     if name.startswith("tests/"):
         return
     rules = dict(BANNED) if name == READS_REMARKS else BANNED | BY_REMARK
-    if name.startswith(PURE):
+    if features.place(name).startswith(PURE):
         rules.update(IMPURE)
     for number, line in enumerate(code.split("\n"), 1):
         for pattern, instead in rules.items():
@@ -305,6 +310,7 @@ def main():
         code = code_of(text)
         check_includes(name, text, say)
         check_levels(name, text, say)
+        features.check_direction(name, text, say)
         check_call_levels(name, code, say)
         check_markers(name, text, say)
         check_calls(name, code, say)

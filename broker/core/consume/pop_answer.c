@@ -1,8 +1,8 @@
 #include "broker/core/consume/pop_answer.h"
 
 #include "broker/core/channel/response_room.h"
-#include "broker/core/consume/pop_lite_replay.h"
 #include "broker/core/consume/pop_release.h"
+#include "broker/core/hooks.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/stats/delivered.h"
 #include "common/base/decimal.h"

@@ -1,11 +1,11 @@
 #include "broker/core/consume/pop_look.h"
 
-#include "broker/core/consume/pop_lite_replay.h"
 #include "broker/core/consume/queue_start.h"
-#include "broker/features/tiering/requests/readers/block_fetch.h"
+#include "broker/core/hooks.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/pops.h"
 #include "broker/machine/readers.h"
+#include "broker/machine/runs/queue_history.h"
 #include "common/remoting/names.h"
 
 enum {

@@ -43,7 +43,7 @@ enum pop_purpose {
     POP_TO_SHOW, /* PEEK_MESSAGE: the messages, which nobody gets by it. */
 };
 
-/* A consumer of lite topics that pops its group's retry topic (pop_lite_replay.h). */
+/* A consumer of lite topics that pops its group's retry topic (lite_replay_mark()). */
 struct lite_reader {
     struct name parent;
     struct name client; /* Empty: the pop is not of that kind. */

@@ -3,7 +3,7 @@
 #include "broker/core/channel/response_room.h"
 #include "broker/core/consume/pop_answer.h"
 #include "broker/core/consume/pop_dead_letter.h"
-#include "broker/features/tiering/state/history.h"
+#include "broker/machine/runs/queue_history.h"
 
 #include <stdlib.h>
 

@@ -3,17 +3,17 @@
  * Served by any replica from what it has applied, which is committed. Checks are in RocketMQ's
  * order. Source: PullMessageProcessor, PullMessageRequestHeader, PullSysFlag. */
 #include "broker/core/broker.h"
-#include "broker/core/channel/mirror_source.h"
 #include "broker/core/config/settings_addresses.h"
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/offset_commit.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/pull_look.h"
 #include "broker/core/consume/suggestion.h"
+#include "broker/core/hooks.h"
 #include "broker/core/metadata/auto_create.h"
+#include "broker/core/positions/reverts.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/stats/queue_owners.h"
-#include "broker/features/backup/requests/reverts.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
 

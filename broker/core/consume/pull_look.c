@@ -1,8 +1,9 @@
 #include "broker/core/consume/pull_look.h"
 
 #include "broker/core/broker.h"
-#include "broker/features/tiering/requests/readers/block_fetch.h"
+#include "broker/core/hooks.h"
 #include "broker/machine/pops.h"
+#include "broker/machine/runs/queue_history.h"
 #include "common/remoting/body_heartbeat.h"
 
 enum {

@@ -18,8 +18,8 @@
 
 #include "broker/core/channel/message_filter.h"
 #include "broker/core/channel/request.h"
+#include "broker/core/positions/positions.h"
 #include "broker/core/read/read_index.h"
-#include "broker/features/backup/requests/positions.h"
 #include "broker/machine/machine.h"
 
 struct pulls {

@@ -1,7 +1,7 @@
 #include "broker/core/consume/queue_start.h"
 
 #include "broker/core/broker.h"
-#include "broker/features/tiering/state/history.h"
+#include "broker/machine/runs/queue_history.h"
 
 /* By then a consumer has heard of a queue that was made while it ran: from the nameserver, after a
  * poll of the route and a rebalance. */

@@ -4,8 +4,8 @@
  * the tool's business. Source: AdminBrokerProcessor. */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
+#include "broker/core/hooks.h"
 #include "broker/core/manage/processors.h"
-#include "broker/core/read/foreign_positions.h"
 #include "broker/core/read/position_reader.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/response_status.h"

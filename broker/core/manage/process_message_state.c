@@ -2,9 +2,9 @@
  * states facts; the reader draws the conclusions. */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
+#include "broker/core/hooks.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/stats/delivered.h"
-#include "broker/features/lite/state/lite.h"
 #include "broker/machine/readers.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/extension.h"
@@ -146,37 +146,6 @@ static void put_queue(struct inquiry *inquiry, struct slice group,
     }
 }
 
-/* Where the message lies from the cursor's point of view. A failed read is in the scope. */
-static const char *lite_state(struct inquiry *inquiry, struct lite_place place, struct slice group)
-{
-    const struct machine *machine = inquiry->broker->machine;
-    uint64_t position = (uint64_t)inquiry->position;
-    struct lite_queue queue;
-    struct lite_cursor cursor;
-    struct lite_entry entries[LITE_WINDOW];
-    if (lite_cursor_read(machine, place, group, &queue, &cursor) != STATUS_OK ||
-        queue.first == queue.next || queue.first_position > position) {
-        return "gone";
-    }
-    if (cursor.offset >= queue.next) {
-        return "passed";
-    }
-    uint32_t count = cursor.count > 0 ? cursor.count : 1;
-    if (lite_entries_read(machine, place, cursor.offset, count, entries) != STATUS_OK) {
-        return "gone";
-    }
-    for (uint32_t i = 0; i < cursor.count; i++) {
-        const struct lite_slot *slot = &cursor.slots[i];
-        if (entries[i].entry.position == position && slot->state == LITE_SLOT_ACKED) {
-            return "acknowledged";
-        }
-        if (entries[i].entry.position == position) {
-            put_delivery(inquiry, slot->deliveries, slot->pop_ms, slot->due_ms);
-        }
-    }
-    return entries[0].entry.position > position ? "passed" : "ahead";
-}
-
 static void put_group(struct inquiry *inquiry, struct slice group)
 {
     const struct broker *broker = inquiry->broker;
@@ -186,9 +155,14 @@ static void put_group(struct inquiry *inquiry, struct slice group)
     json_begin(json, '{');
     json_member_text(json, "group", group);
     if (is_bound(inquiry, machine_group_find(broker->machine, group))) {
-        const struct lite_place place = {inquiry->topic, inquiry->lite_topic};
-        json_member_text(json, "lite", slice_text(lite_state(inquiry, place, group)));
-        json_member_bool(json, "connected", lite_owner(broker->machine, place, group) != NULL);
+        const struct lite_progress lite =
+            lite_progress_of(broker->machine, inquiry->topic, inquiry->lite_topic, group,
+                             (uint64_t)inquiry->position);
+        if (lite.popped) {
+            put_delivery(inquiry, lite.deliveries, lite.pop_ms, lite.due_ms);
+        }
+        json_member_text(json, "lite", slice_text(lite.state));
+        json_member_bool(json, "connected", lite.connected);
     } else {
         put_queue(inquiry, group, consumers);
         if (consumers != NULL) {

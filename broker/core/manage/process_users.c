@@ -8,7 +8,7 @@
 #include "broker/core/access/user_stamps.h"
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
-#include "broker/core/channel/mirror_source.h"
+#include "broker/core/hooks.h"
 #include "broker/core/manage/processors.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/items.h"

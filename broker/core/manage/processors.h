@@ -5,9 +5,6 @@
 
 #include "broker/core/channel/request.h"
 
-/* process_backup.c: extension.h */
-enum status process_backup_flush(struct broker *broker, struct request *request);
-enum status process_backup_check(struct broker *broker, struct request *request);
 /* process_config.c */
 enum status process_update_config(struct broker *broker, struct request *request);
 /* process_tools.c */

@@ -2,10 +2,10 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/consume/untracked_readers.h"
+#include "broker/core/hooks.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/metadata/topic_changes.h"
-#include "broker/features/record/requests/cluster_service.h"
 #include "broker/machine/items.h"
 #include "broker/machine/remains.h"
 
@@ -134,7 +134,7 @@ static bool advance(struct broker *broker, const struct item *item, const struct
         return false;
     }
     // Only the record knows of every consumer group that reads the topic.
-    bool informed = broker->topology == NULL || broker->cluster->record_current;
+    bool informed = broker->topology == NULL || record_is_current(broker);
     bool empty = informed && remains_empty(&withdrawals->scan.found) &&
                  broker->ports->quorum_fresh(broker->ports->context);
     if (empty && topic->perm != 0 &&

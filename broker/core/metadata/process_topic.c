@@ -4,9 +4,9 @@
  * TopicConfigManager. */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
+#include "broker/core/hooks.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/convert.h"
-#include "broker/core/metadata/hidden_lmq.h"
 #include "broker/core/metadata/processors.h"
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/core/metadata/remains_requests.h"
@@ -448,7 +448,7 @@ enum status process_get_topic(struct broker *broker, struct request *request)
     const struct topic_config config = topic_config_of(topic, &body);
     topic_config_encode(&config, &request->body);
     request_add_i64(request, FIELD_ROUTED_QUEUES, queue_drains_routed(broker, topic));
-    if (mirror_hides_group(machine_mirror(broker->machine))) {
+    if (mirror_standing(broker->machine).hidden) {
         request_add_text(request, FIELD_UNROUTED, slice_text("true"));
     }
     body_close(&body);

@@ -1,8 +1,8 @@
 #include "broker/core/metadata/relocator.h"
 
 #include "broker/core/read/reader.h"
-#include "broker/features/tiering/state/history.h"
 #include "broker/machine/relocation.h"
+#include "broker/machine/runs/queue_history.h"
 
 #include <stdlib.h>
 

@@ -1,9 +1,8 @@
 #include "broker/core/metadata/retention.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/channel/mirror_source.h"
-#include "broker/features/backup/state/backup.h"
-#include "broker/features/tiering/requests/history_service.h"
+#include "broker/core/hooks.h"
+#include "broker/features/tiering/tiering.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/relocation.h"
 
@@ -263,7 +262,8 @@ static uint64_t safe_until(struct retention *retention, uint64_t due, uint64_t s
         .forced = retention->forced,
     };
     uint64_t position = history_survey(broker, &demand);
-    position = archives ? lower(position, machine_backup(broker->machine)->position) : position;
+    position =
+        archives ? lower(position, machine_backup_progress(broker->machine).position) : position;
     uint64_t safe = higher(first, position / SEGMENT_SIZE);
     if (due > first && machine_index_status(broker->machine) == STATUS_OK) {
         if (safe > higher(first, retention->safe)) {

@@ -10,7 +10,7 @@
 
 int64_t topic_tables_state_version(const struct broker *broker)
 {
-    return (int64_t)(broker->state.term + mirror_version_floor(machine_mirror(broker->machine)));
+    return (int64_t)(broker->state.term + mirror_standing(broker->machine).version_floor);
 }
 
 static void begin(const struct broker *broker, size_t capacity, uint64_t unlogged,

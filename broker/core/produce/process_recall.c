@@ -5,10 +5,10 @@
  * on, recaller.h does the work.
  * Source: RecallMessageProcessor, RecallMessageRequestHeader. */
 #include "broker/core/broker.h"
+#include "broker/core/hooks.h"
 #include "broker/core/produce/processors.h"
 #include "broker/core/produce/recall_handle.h"
 #include "broker/core/produce/recaller.h"
-#include "broker/core/read/foreign_positions.h"
 #include "broker/core/read/position_reader.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/feature.h"

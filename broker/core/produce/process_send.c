@@ -6,8 +6,8 @@
  */
 #include "broker/core/broker.h"
 #include "broker/core/channel/client_mishaps.h"
+#include "broker/core/hooks.h"
 #include "broker/core/metadata/auto_create.h"
-#include "broker/core/metadata/hidden_lmq.h"
 #include "broker/core/metadata/queue_drains.h"
 #include "broker/core/produce/processors.h"
 #include "broker/core/produce/produce_service.h"
@@ -27,7 +27,6 @@
 #include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/features/lite/requests/sends/send_lite.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"

@@ -1,10 +1,10 @@
 #include "broker/core/produce/send_batch.h"
 
+#include "broker/core/hooks.h"
 #include "broker/core/produce/send_delay.h"
 #include "broker/core/produce/send_key.h"
 #include "broker/core/produce/send_priority.h"
 #include "broker/core/produce/send_properties.h"
-#include "broker/features/lite/requests/sends/send_lite.h"
 #include "common/base/limits.h"
 #include "common/remoting/properties.h"
 

@@ -1,9 +1,9 @@
 #include "broker/core/produce/send_key.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/hooks.h"
 #include "broker/core/produce/send_home.h"
 #include "broker/core/replication/relay.h"
-#include "broker/features/lite/requests/sends/send_lite.h"
 #include "broker/machine/idempotent_keys.h"
 #include "common/base/config_syntax.h"
 #include "common/base/crc32c.h"

@@ -2,7 +2,7 @@
 
 #include "broker/core/read/parked_reader.h"
 #include "broker/core/read/read_service.h"
-#include "broker/features/tiering/requests/readers/history_reader.h"
+#include "broker/features/tiering/tiering.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/relocation.h"

@@ -2,11 +2,11 @@
  * Source: QueryMessageProcessor, QueryMessageRequestHeader. */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
-#include "broker/core/read/foreign_positions.h"
+#include "broker/core/hooks.h"
 #include "broker/core/read/position_reader.h"
 #include "broker/core/read/processors.h"
 #include "broker/core/read/read_service.h"
-#include "broker/features/tiering/requests/readers/history_reader.h"
+#include "broker/features/tiering/tiering.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/properties.h"
 

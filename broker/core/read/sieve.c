@@ -1,7 +1,8 @@
 #include "broker/core/read/sieve.h"
 
+#include "broker/core/hooks.h"
 #include "broker/core/read/reader.h"
-#include "broker/features/tiering/requests/readers/block_fetch.h"
+#include "broker/machine/runs/queue_history.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 #include "broker/core/read/store_reads.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/hooks.h"
 #include "broker/core/read/read_service.h"
-#include "broker/features/tiering/requests/readers/block_fetch.h"
 
 #include <stdlib.h>
 

@@ -93,7 +93,7 @@ uint64_t record_stored_count(const struct broker *broker)
 bool record_lists_group(const struct broker *broker)
 {
     const struct topology_group *group = record_own_group(broker);
-    if (machine_mirror(broker->machine)->fence == FENCE_REPLACED) {
+    if (mirror_standing(broker->machine).fence == FENCE_REPLACED) {
         return false;
     }
     if (broker->group->metadata || broker->topology == NULL) {

@@ -1,8 +1,8 @@
 #include "broker/core/stats/meters.h"
 
 #include "broker/core/broker.h"
-#include "broker/features/tiering/state/history.h"
 #include "broker/machine/backlog.h"
+#include "broker/machine/runs/queue_history.h"
 #include "common/remoting/names.h"
 
 enum { STEP_QUEUES = 8192, STEP_TOPICS = 4096, PRUNE_SCANS = 60 };

@@ -379,7 +379,7 @@ static uint64_t twin_commit_min_ms(const struct broker *broker, const struct sto
         earliest_ms = claim->stored_ms;
     }
     // A carried one is older than the marks say: its twin's commit may have been imported first.
-    if ((uint64_t)claim->half_offset < machine_mirror(broker->machine)->carried_half_end &&
+    if ((uint64_t)claim->half_offset < mirror_standing(broker->machine).carried_half_end &&
         claim->stored_ms < earliest_ms) {
         earliest_ms = claim->stored_ms;
     }

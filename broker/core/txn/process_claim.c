@@ -5,16 +5,16 @@
  *
  * RAFTMQ_TXN_CLOCK, node-only: how far this group's log has come (peer_groups.h). */
 #include "broker/core/broker.h"
-#include "broker/core/read/foreign_positions.h"
+#include "broker/core/hooks.h"
 #include "broker/core/replication/several.h"
 #include "broker/core/txn/commit_search.h"
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/reviewer.h"
 #include "broker/core/txn/twin_holders.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/features/mirror/state/mirror.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/hooks.h"
 #include "broker/machine/topic_birth.h"
 #include "common/base/base64url.h"
 
@@ -85,18 +85,13 @@ static void on_all_applied(struct broker *broker, struct several *several, enum 
     }
 }
 
-static bool follows_raftmq(const struct mirror *mirror)
-{
-    return mirror_phase_is_passive(mirror->phase) && !mirror_source_is_apache(mirror);
-}
-
 /* Between the sites of a switch, only the group that serves knows the twins' outcomes. A mirror of
  * Apache grants claims, because its source would abstain. */
-static enum status check_serves(const struct machine *machine)
+static enum status check_serves(const struct broker *broker)
 {
-    const struct mirror *mirror = machine_mirror(machine);
-    return mirror->fence != FENCE_NONE || follows_raftmq(mirror) ? machine_gate(machine)
-                                                                 : STATUS_OK;
+    const struct mirror_standing mirror = mirror_standing(broker->machine);
+    bool follows_raftmq = mirror_phase_is_passive(mirror.phase) && !mirror_copies_apache(broker);
+    return mirror.fence != FENCE_NONE || follows_raftmq ? machine_gate(broker->machine) : STATUS_OK;
 }
 
 static void on_applied(struct broker *broker, const struct waiter *waiter,
@@ -118,7 +113,7 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
     }
     // Unless this replica applied it, its key index may lack earlier commits.
     several_result(broker, &call->several,
-                   operation != NULL ? check_serves(broker->machine) : STATUS_NOT_LEADER);
+                   operation != NULL ? check_serves(broker) : STATUS_NOT_LEADER);
 }
 
 static enum status propose(struct broker *broker, struct claim_call *call, bool outranks)
@@ -181,8 +176,8 @@ enum status process_txn_claim(struct broker *broker, struct request *request)
         return request_fail(request, STATUS_INVALID_ARGUMENT, "this claim is not for %s",
                             broker->group->name.text);
     }
-    if (check_serves(broker->machine) != STATUS_OK) {
-        return check_serves(broker->machine);
+    if (check_serves(broker) != STATUS_OK) {
+        return check_serves(broker);
     }
     struct claim_call *call = mem_zalloc(sizeof *call);
     if (!name_set(&call->search.topic, topic)) {

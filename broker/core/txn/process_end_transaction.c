@@ -7,7 +7,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/client_mishaps.h"
 #include "broker/core/config/dev_faults.h"
-#include "broker/core/read/foreign_positions.h"
+#include "broker/core/hooks.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/txn_service.h"

@@ -278,7 +278,7 @@ bool name_guard_admits(struct name_guard *guard, size_t index)
 const char *name_guard_holder(const struct name_guard *guard)
 {
     const struct machine *machine = guard->broker->machine;
-    if (machine != NULL && mirror_hides_group(machine_mirror(machine))) {
+    if (machine != NULL && mirror_standing(machine).hidden) {
         return NULL; // The name is meant to be another's.
     }
     for (size_t i = 0; i < NAME_CHECKS_MAX; i++) {

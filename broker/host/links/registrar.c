@@ -4,8 +4,8 @@
 #include "broker/core/config/settings_nameservers.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/topic_tables.h"
+#include "broker/core/positions/reverts.h"
 #include "broker/core/replication/record_link.h"
-#include "broker/features/backup/requests/reverts.h"
 #include "broker/host/links/name_guard.h"
 #include "broker/host/links/registration_identity.h"
 #include "common/net/rpc.h"
@@ -341,7 +341,7 @@ static void follow_source(struct registrar *registrar)
     if (source_route_is_current(&registrar->source, broker)) {
         return;
     }
-    if (machine_mirror(broker->machine)->phase == MIRROR_FINISHED) {
+    if (mirror_standing(broker->machine).phase == MIRROR_FINISHED) {
         unregister_from(registrar, first);
     }
     for (struct link *link = &registrar->links[first];
@@ -637,7 +637,7 @@ static void follow_record(struct registrar *registrar)
     struct broker *broker = registrar->broker;
     bool listed = record_lists_group(broker);
     bool read_only = broker->group_state >= GROUP_CLOSING;
-    bool bare = mirror_phase_is_passive(machine_mirror(broker->machine)->phase);
+    bool bare = mirror_phase_is_passive(mirror_standing(broker->machine).phase);
     if (!listed || (bare && !registrar->bare)) {
         unregister_from(registrar, 0);
     }
@@ -704,7 +704,7 @@ static void unregister_from(struct registrar *registrar, size_t first)
     struct command request;
     struct buf texts = {0};
     if (!registrar->listed ||
-        (machine != NULL && machine_mirror(machine)->fence == FENCE_REPLACED)) {
+        (machine != NULL && mirror_standing(machine).fence == FENCE_REPLACED)) {
         return;
     }
     command_init_request(&request, REQUEST_UNREGISTER_BROKER, 0);

@@ -1,6 +1,6 @@
 #include "broker/host/links/registration_identity.h"
 
-#include "broker/features/mirror/state/mirror.h"
+#include "broker/machine/hooks.h"
 #include "broker/machine/items.h"
 #include "common/base/config.h"
 #include "common/remoting/body_register.h"
@@ -27,7 +27,7 @@ void registration_add_identity(const struct broker *broker, struct command *comm
     add_address(command, FIELD_STABLE_ADDRESS, broker->group->stable_host, texts);
     add_address(command, FIELD_EXTERNAL_ADDRESS, broker->group->external_host, texts);
     if (broker->machine != NULL && machine_lineage_id(broker->machine) != 0 &&
-        machine_mirror(broker->machine)->phase == MIRROR_NONE &&
+        mirror_standing(broker->machine).phase == MIRROR_NONE &&
         config_text(broker->settings->config, "takeOverRouteFrom")[0] == '\0') {
         command_add_i64(command, FIELD_LINEAGE, (int64_t)machine_lineage_id(broker->machine),
                         texts);

@@ -10,8 +10,8 @@
 /* Empty before the switch and after the finish. */
 static struct slice wanted(const struct broker *broker)
 {
-    const struct mirror *mirror = machine_mirror(broker->machine);
-    return mirror_has_switched(mirror) ? buf_slice(&mirror->source) : slice_of(NULL, 0);
+    const struct mirror_standing mirror = mirror_standing(broker->machine);
+    return mirror.switched ? mirror.source : slice_of(NULL, 0);
 }
 
 bool source_route_is_current(const struct source_route *route, const struct broker *broker)
@@ -88,10 +88,10 @@ void source_route_close(struct source_route *route)
 
 bool source_route_displaces(const struct broker *broker, struct slice address)
 {
-    const struct mirror *mirror = machine_mirror(broker->machine);
-    struct slice rest = buf_slice(&mirror->displace);
+    const struct mirror_standing mirror = mirror_standing(broker->machine);
+    struct slice rest = mirror.displace;
     struct slice item;
-    while (mirror_has_switched(mirror) && config_next_item(&rest, ';', &item)) {
+    while (mirror.switched && config_next_item(&rest, ';', &item)) {
         if (slice_equals(item, address)) {
             return true;
         }
@@ -104,8 +104,7 @@ bool source_route_has(const struct broker *broker, struct host nameserver)
     struct body body = {0};
     struct mirror_origin origin;
     bool found = false;
-    if (mirror_origin_decode(buf_slice(&machine_mirror(broker->machine)->source), &body, &origin) ==
-        NULL) {
+    if (mirror_origin_decode(mirror_standing(broker->machine).source, &body, &origin) == NULL) {
         for (size_t i = 0; i < origin.host_count; i++) {
             found = found || host_equals(origin.hosts[i], nameserver);
         }

@@ -1,6 +1,6 @@
-/* The nameservers of the source that a group has replaced (broker/features/mirror/state/mirror.h).
- * Its clients go on asking them, so the group registers there too, from the switch until the mirror
- * is finished. Loop thread only. */
+/* The nameservers of the source that a group has replaced
+ * (broker/features/mirror/state/mirror_state.h). Its clients go on asking them, so the group
+ * registers there too, from the switch until the mirror is finished. Loop thread only. */
 #ifndef BROKER_HOST_LINKS_SOURCE_ROUTE_H
 #define BROKER_HOST_LINKS_SOURCE_ROUTE_H
 

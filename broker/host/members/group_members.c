@@ -1,5 +1,5 @@
 /* The broker core's port to the group's members: what the replica knows of them. */
-#include "broker/features/mirror/requests/mirror_service.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/group_preferred.h"
 #include "broker/host/rules/group_readers.h"
@@ -101,7 +101,7 @@ static enum status check_copies(const struct group_host *host, const struct repl
     uint64_t id = member->id;
     unsigned voters = 0;
     unsigned holding = 0;
-    if (!mirror_follows_log(machine_mirror(host->machine))) {
+    if (!standing_follows_log(mirror_standing(host->machine))) {
         return STATUS_OK;
     }
     bool known = mirror_copy_holders(&host->broker, &holders, &behind);
@@ -171,9 +171,9 @@ static enum status change(void *context, uint64_t id, enum member_action action,
     replica_host_view(host->replica, &view);
     const struct replica_member_view *member = find(&view, id);
     enum status status = STATUS_NOT_LEADER;
-    const struct mirror *mirror = machine_mirror(host->machine);
-    if (view.state.role == REPLICA_LEADER && mirror->standby &&
-        (mirror->phase == MIRROR_DRAINING || mirror->phase >= MIRROR_PROMOTING)) {
+    const struct mirror_standing standing = mirror_standing(host->machine);
+    if (view.state.role == REPLICA_LEADER && standing.standby &&
+        (standing.phase == MIRROR_DRAINING || standing.phase >= MIRROR_PROMOTING)) {
         *why = "the standby is taking over; try again";
         status = STATUS_BUSY;
     } else if (view.state.role == REPLICA_LEADER) {

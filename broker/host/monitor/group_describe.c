@@ -1,15 +1,14 @@
 #include "broker/host/monitor/group_describe.h"
 
 #include "broker/core/txn/claimer.h"
-#include "broker/features/backup/io/uploader.h"
-#include "broker/features/mirror/state/mirror.h"
-#include "broker/features/record/requests/roster.h"
-#include "broker/features/tiering/requests/history_service.h"
-#include "broker/features/tiering/requests/readers/pack_cache.h"
+#include "broker/features/backup/backup.h"
+#include "broker/features/record/record.h"
+#include "broker/features/tiering/tiering.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/storage/start_notice.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/hooks.h"
 #include "broker/machine/items.h"
 #include "broker/machine/relocation.h"
 #include "common/base/config.h"
@@ -272,7 +271,7 @@ void group_describe(const struct broker *broker, const struct replica_host *repl
     put_counters(&json, broker);
     put_rounds(&json, CONTAINER_OF(broker, struct group_host, broker));
     claimer_describe(broker, &json);
-    json_member_bool(&json, "mirrors", machine_mirror(broker->machine)->phase != MIRROR_NONE);
+    json_member_bool(&json, "mirrors", mirror_standing(broker->machine).phase != MIRROR_NONE);
     json_member_int(&json, "clientConnections", (int64_t)clients->count);
     json_member_int(&json, "applicationConnections",
                     (int64_t)(clients->applications.remoting + clients->applications.grpc));

@@ -1,6 +1,7 @@
 #include "broker/host/monitor/group_monitor.h"
 
-#include "broker/features/backup/io/uploader.h"
+#include "broker/features/backup/backup.h"
+#include "broker/features/tiering/tiering.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/group_preferred.h"
 #include "broker/machine/contradictions.h"

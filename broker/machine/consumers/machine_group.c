@@ -1,5 +1,4 @@
 /* Consumer groups: create, change, delete. */
-#include "broker/features/lite/state/lite_life.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/group_attributes.h"

@@ -4,8 +4,8 @@
  * has an entry here. It is delivered again from its queue once it is due, without a copy. A
  * delivery is named by (group, topic, queue, offset, time): one that is no longer the last of its
  * message can do nothing. Places hang off their topic, so that they move with its queues. */
-#include "broker/features/tiering/state/history.h"
 #include "broker/machine/consumers/pop_spill.h"
+#include "broker/machine/runs/queue_history.h"
 #include "common/base/feature_level.h"
 
 /* Which of the offsets were popped before: those below, [0, *again). False if one is out of order,

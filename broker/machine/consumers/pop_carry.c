@@ -1,5 +1,5 @@
-/* Deliveries that a mirror takes over from its source (mirror.h). They are all resident, because a
- * mirror begins without any and pops nothing before its switch. */
+/* Deliveries that a mirror takes over from its source (mirror_state.h). They are all resident,
+ * because a mirror begins without any and pops nothing before its switch. */
 #include "broker/machine/consumers/machine_popped.h"
 
 /* A queue's deliveries are kept by rising offset. A carried one may pass so many of them. */

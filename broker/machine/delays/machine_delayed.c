@@ -5,7 +5,6 @@
  */
 #include "broker/machine/delays/delay_rows.h"
 
-#include "broker/features/lite/state/lite_life.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/queues/key_window.h"
 #include "broker/machine/queues/late_copies.h"
@@ -304,9 +303,9 @@ void apply_revoke(struct machine *machine, const struct operation *operation,
     const struct operation_recall recall = {revoke->position, revoke->topic, revoke->key};
     if (revoke->position == 0) {
         result->status = STATUS_OK;
-    } else if (mirror_phase_is_passive(machine->mirror.phase)) {
+    } else if (mirror_phase_is_passive(mirror_standing(machine).phase)) {
         result->status = STATUS_MIRRORING; // The source would still fire it.
-    } else if (machine->mirror.fence != FENCE_NONE) {
+    } else if (mirror_standing(machine).fence != FENCE_NONE) {
         result->status = STATUS_FENCED;
     } else {
         take_back(machine, operation, &recall, result);

@@ -146,7 +146,7 @@ void apply_receipts(struct machine *machine, const struct operation *operation,
 enum timer_answer machine_timer_answer(const struct machine *machine,
                                        const struct timer_trace *trace)
 {
-    if (!trace->described || trace->stored_ms <= machine->mirror.switched_ms) {
+    if (!trace->described || trace->stored_ms <= mirror_standing(machine).switched_ms) {
         return ANSWER_UNRECORDED;
     }
     uint64_t upper = (trace->due_ms + PARTITION_MS / 2) / PARTITION_MS;

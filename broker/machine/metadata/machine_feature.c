@@ -1,8 +1,6 @@
 /* The feature level has a row only above level 1, so a level 1 store is as its release wrote it. */
 #include "broker/machine/feature.h"
 
-#include "broker/features/lite/state/lite.h"
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/imports.h"
 #include "broker/machine/machine_internal.h"
@@ -30,7 +28,7 @@ void apply_feature_level(struct machine *machine, const struct operation *operat
     bool reaches_4 = level >= FEATURE_LEVEL_4 && machine->feature_level < FEATURE_LEVEL_4;
     if (reaches_4) {
         timer_index_begin(machine);
-        if (lite_space_find(machine, slice_text("")) != NULL) {
+        if (lite_has_lmqs(machine)) {
             lmq_horizon_renew(machine);
         }
         note_stale_commit(machine);

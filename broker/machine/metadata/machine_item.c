@@ -252,7 +252,7 @@ static bool overrule(struct machine *machine, const struct operation_item *put,
                      const struct item *item, uint64_t stamp)
 {
     bool mirrored = put->key.data[0] == ITEM_TOPIC || put->key.data[0] == ITEM_CONSUMER_GROUP;
-    if (!mirror_phase_follows(machine->mirror.phase) || !mirrored || item == NULL ||
+    if (!mirror_phase_follows(mirror_standing(machine).phase) || !mirrored || item == NULL ||
         !item->present) {
         return false;
     }
@@ -310,7 +310,7 @@ static enum status carry_out(struct machine *machine, const struct operation_ite
     uint64_t before_ms = le64_get(put->value.data);
     bool whole = slice_equals_text(order->value, DELETION_WHOLE);
     // A mirror follows its source.
-    if (!mirror_phase_follows(machine->mirror.phase) &&
+    if (!mirror_phase_follows(mirror_standing(machine).phase) &&
         life_ended_by(machine, subject, before_ms)) {
         end_life(machine, subject, put->stamp, before_ms, whole);
     }

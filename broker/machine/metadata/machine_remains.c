@@ -5,8 +5,6 @@
  * its end and notes what became visible meanwhile. */
 #include "broker/machine/remains.h"
 
-#include "broker/features/lite/state/lmq_feeds.h"
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/names.h"
@@ -235,50 +233,11 @@ void delays_remain(const struct machine *machine, struct remains_scan *scan,
     }
 }
 
-/* The messages of a parent that nobody consumes are counted already. */
-static bool adds_to_scan(const struct remains_scan *scan, const struct topic *topic,
-                         const struct topic *parent)
+bool remains_lacks(const struct remains_scan *scan, const struct topic *topic,
+                   const struct topic *parent)
 {
     return parent != NULL && (topic == NULL || topic == parent) && is_consumed(scan, parent) &&
            scan->first_queue == 0;
-}
-
-/* Lite queues keep no sum of what their groups have read, so all that they retain counts. */
-void lite_remains(const struct machine *machine, struct remains_scan *scan,
-                  const struct topic *topic)
-{
-    MAP_FOREACH(node, lite_spaces(machine))
-    {
-        const struct lite_space *space = CONTAINER_OF(node, struct lite_space, node);
-        const struct topic *parent = topic_find(machine, name_slice(&space->topic));
-        if (adds_to_scan(scan, topic, parent)) {
-            scan->found.unconsumed += space->entries;
-        }
-    }
-}
-
-void lmq_remains(const struct machine *machine, struct remains_scan *scan,
-                 const struct topic *topic)
-{
-    const struct lite_space *space = lite_space_find(machine, slice_text(""));
-    uint64_t without_feed = space == NULL ? 0 : space->entries;
-    MAP_FOREACH(node, lmq_feeds(machine))
-    {
-        const struct lmq_feed *feed = CONTAINER_OF(node, struct lmq_feed, node);
-        const struct topic *feeder = topic_by_id(machine, feed->topic_id);
-        ASSERT(feed->entries <= without_feed);
-        without_feed -= feed->entries;
-        // Deleted entries stay behind another topic's retained ones.
-        if (adds_to_scan(scan, topic, feeder) && feed->last_position >= topic_horizon(feeder)) {
-            scan->found.unconsumed += feed->entries;
-        }
-    }
-    if (without_feed > 0 &&
-        (topic == NULL
-             ? machine->feature_level < FEATURE_LEVEL_4 || topics_lmq_horizon(machine) != UINT64_MAX
-             : adds_to_scan(scan, topic, topic) && topic_fed_lmqs(topic))) {
-        scan->found.unconsumed += without_feed;
-    }
 }
 
 static void begin(const struct step *step, const struct topic *topic)

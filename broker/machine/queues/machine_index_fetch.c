@@ -1,6 +1,5 @@
 /* Index entries that are not in memory: recorded on the loop, loaded by another thread. An entry
  * never changes and topic ids are never reused, so what was loaded stays true. */
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 
 #include <stdlib.h>

@@ -50,8 +50,8 @@ void machine_key_search_begin(const struct machine *machine, struct slice topic_
 bool machine_key_search_prepare(const struct machine *machine, struct key_search *search)
 {
     search->cut_position = machine->meta.cut_position;
-    uint64_t refill_end = machine->backup.refill_end;
-    uint64_t import_end = machine->mirror.import_end;
+    uint64_t refill_end = machine_backup_progress(machine).refill_end;
+    uint64_t import_end = mirror_standing(machine).import_end;
     search->import_end = refill_end > import_end ? refill_end : import_end;
     if (search->phase == KEY_SEARCH_MEMORY) {
         search->unstored_index = keys_unstored_index(machine);

@@ -1,6 +1,5 @@
 /* Queues: which message has which offset, and how far each goes. Their index:
  * machine_queue_index.c. */
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 
 static void queue_touch(struct machine *machine, struct queue *queue)
@@ -86,7 +85,7 @@ void queue_cut(struct machine *machine, struct queue *queue, int64_t offset_firs
 {
     ASSERT(offset_first >= queue->offset_first && offset_first <= queue->offset_next);
     int64_t before = queue_local_first(queue);
-    machine->packs->totals.discards += queue_packed_end(queue) > queue->offset_first;
+    machine->history.discards += queue_packed_end(queue) > queue->offset_first;
     queue->offset_first = offset_first;
     queue_mark_dirty(machine, queue);
     queue_index_cut(machine, queue, before);

@@ -1,5 +1,4 @@
 /* The index of a queue below its local first offset, which the blocks of packs hold. */
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 
 const struct topic *machine_topic_by_id(const struct machine *machine, uint64_t id)
@@ -25,10 +24,10 @@ uint64_t machine_lite_horizon(const struct machine *machine, struct slice name)
 {
     uint64_t cut = machine->meta.cut_position;
     if (name.size == 0 && machine->feature_level >= FEATURE_LEVEL_4) {
-        return machine->packs->lmq_horizon;
+        return machine->history.lmq_horizon;
     }
     if (name.size == 0) { // In the log, an LMQ outlasts the topics that feed it.
-        return machine->packs->lmq_horizon < cut ? machine->packs->lmq_horizon : cut;
+        return machine->history.lmq_horizon < cut ? machine->history.lmq_horizon : cut;
     }
     const struct topic *topic = topic_find(machine, name);
     return topic == NULL ? cut : topic_horizon(topic);

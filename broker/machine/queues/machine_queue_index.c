@@ -10,7 +10,6 @@
  *
  * Many new entries at once become a chunk of their own in a page (index_page.h), which is never
  * appended to. */
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 
 #include <stdlib.h>

@@ -1,5 +1,4 @@
 /* Offsets by time and by position: a queue's index rises in both. */
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 
 /* The offset in [low, high) with the most trailing zero bits. Unlike the middle it stays the same

@@ -1,5 +1,4 @@
 /* Topics: create, change, delete. */
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/reserve_time.h"
 

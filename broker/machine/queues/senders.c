@@ -214,7 +214,8 @@ void senders_begin(struct machine *machine)
 {
     const struct machine_counters *counters = &machine->meta.counters;
     bool has_stored = counters->messages + counters->halves + counters->delayed > 0;
-    if (machine->feature_level >= FEATURE_LEVEL_4 && (has_stored || machine->mirror.id != 0)) {
+    if (machine->feature_level >= FEATURE_LEVEL_4 &&
+        (has_stored || mirror_standing(machine).has_mirrored)) {
         machine->senders.blind_ms = machine->meta.clock_ms;
     }
 }

@@ -4,7 +4,6 @@
  * below are gone. `log_first` is where the needed part begins; it stays behind while a message that
  * can be read has its body further back. A pending half and a delayed message hold both; an expired
  * half waits for a person, but not for ever: it is rolled back when log_first passes it. */
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/transactions/transaction_life.h"
 

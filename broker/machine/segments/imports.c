@@ -1,12 +1,11 @@
 #include "broker/machine/imports.h"
 
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 
 static uint64_t group_import_end(const struct machine *machine)
 {
-    uint64_t mirrored = machine->mirror.import_end;
-    uint64_t refilled = machine->backup.refill_end;
+    uint64_t mirrored = mirror_standing(machine).import_end;
+    uint64_t refilled = machine_backup_progress(machine).refill_end;
     return mirrored > refilled ? mirrored : refilled;
 }
 

@@ -3,7 +3,6 @@
  * When the log enters a new segment, the one before is complete: where each queue that grew in it
  * stands then is written down once. To cut that segment is to move just these queues there, without
  * looking at any index. A queue that did not grow in a segment costs nothing. */
-#include "broker/features/tiering/state/history_table.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/segments/segment_tally.h"
 

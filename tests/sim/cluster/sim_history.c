@@ -1,7 +1,7 @@
 #include "tests/sim/cluster/sim_history.h"
 
 #include "broker/features/tiering/requests/history_walk.h"
-#include "broker/features/tiering/state/history.h"
+#include "broker/features/tiering/state/packs.h"
 #include "broker/machine/operation_handlers.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"

@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/sim_names.h"
 
+#include "broker/features/record/record.h"
 #include "broker/features/record/requests/cluster_service.h"
 #include "common/base/feature_level.h"
 #include "common/remoting/codes.h"

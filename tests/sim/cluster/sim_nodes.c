@@ -1,6 +1,6 @@
 #include "tests/sim/cluster/sim_nodes.h"
 
-#include "broker/features/record/io/steward.h"
+#include "broker/features/record/record.h"
 #include "broker/host/group_internal.h"
 #include "nameserver/nameserver.h"
 #include "nameserver/settings.h"

@@ -2,7 +2,7 @@
  * moment it is proposed. */
 #include "tests/sim/cluster/sim_policy.h"
 
-#include "broker/features/backup/state/backup.h"
+#include "broker/features/backup/state/backup_state.h"
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/host/group_internal.h"
 #include "broker/machine/feature.h"

@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/sim_tenants.h"
 
 #include "broker/core/quota/accounts.h"
+#include "broker/features/record/record.h"
 #include "broker/features/record/requests/cluster_service.h"
 #include "broker/machine/users.h"
 #include "client/include/raftmq.h"

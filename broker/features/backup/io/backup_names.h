@@ -11,7 +11,7 @@
 #ifndef BROKER_FEATURES_BACKUP_IO_BACKUP_NAMES_H
 #define BROKER_FEATURES_BACKUP_IO_BACKUP_NAMES_H
 
-#include "broker/features/backup/state/backup.h"
+#include "broker/features/backup/state/backup_state.h"
 #include "common/archive/archive.h"
 #include "common/base/name.h"
 

@@ -1,4 +1,7 @@
-#include "broker/features/backup/io/final_upload.h"
+/* The upload at a clean stop. A cluster may stop in any order, and its last replicas have no leader
+ * that could upload or record anything. So every replica that stops archives the committed entries
+ * that no record covers, under the name of the writer of their term, and then a statement. */
+#include "broker/features/backup/backup.h"
 
 #include "broker/features/backup/io/uploader_internal.h"
 #include "broker/machine/feature.h"

@@ -1,6 +1,7 @@
 #include "broker/features/backup/io/pack_survey.h"
 
 #include "broker/features/tiering/requests/readers/pack_names.h"
+#include "broker/features/tiering/state/packs.h"
 
 #include <inttypes.h>
 #include <stdio.h>

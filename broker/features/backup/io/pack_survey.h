@@ -2,7 +2,7 @@
 #ifndef BROKER_FEATURES_BACKUP_IO_PACK_SURVEY_H
 #define BROKER_FEATURES_BACKUP_IO_PACK_SURVEY_H
 
-#include "broker/features/tiering/state/history.h"
+#include "broker/machine/runs/queue_history.h"
 #include "common/archive/archive.h"
 
 struct surveyed_pack {

@@ -3,7 +3,7 @@
 #ifndef BROKER_FEATURES_BACKUP_IO_RIVALS_H
 #define BROKER_FEATURES_BACKUP_IO_RIVALS_H
 
-#include "broker/features/backup/state/backup.h"
+#include "broker/features/backup/state/backup_state.h"
 
 /* Zero it and set `known`. */
 struct rivals {

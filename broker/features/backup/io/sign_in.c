@@ -1,7 +1,7 @@
 /* What a new leader does before it uploads: it takes over in the log, looks for rivals in the
  * archive, and leaves its signature there. */
+#include "broker/core/positions/reverts.h"
 #include "broker/features/backup/io/uploader_internal.h"
-#include "broker/features/backup/requests/reverts.h"
 #include "broker/machine/feature.h"
 
 #include <inttypes.h>

@@ -1,4 +1,7 @@
-#include "broker/features/backup/io/uploader.h"
+/* The uploader: a group's leader copies its committed log and its checkpoints to the archive,
+ * records each upload in the log, and deletes what has left the restore window. Nothing waits for
+ * it. Loop thread only. */
+#include "broker/features/backup/backup.h"
 
 #include "broker/features/backup/io/uploader_internal.h"
 #include "broker/machine/feature.h"

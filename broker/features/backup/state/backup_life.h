@@ -1,14 +1,12 @@
-/* What machine.c calls for backups. */
+/* How a checkpoint stores the state of the backup. Loop thread only. */
 #ifndef BROKER_FEATURES_BACKUP_STATE_BACKUP_LIFE_H
 #define BROKER_FEATURES_BACKUP_STATE_BACKUP_LIFE_H
 
+#include "broker/features/backup/state/backup_state.h"
 #include "broker/machine/machine.h"
 
-/* For each operation, before it is applied. */
-void backup_note_operation(struct machine *machine, enum operation_type type);
-
-enum status backup_load(struct machine *machine, struct slice key, struct slice value);
 void backup_checkpoint(struct machine *machine, struct kv_batch *batch);
+void backup_close(struct machine *machine);
 uint64_t backup_hash(const struct machine *machine);
 
 #endif

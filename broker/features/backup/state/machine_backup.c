@@ -2,11 +2,23 @@
 #include "broker/features/backup/state/backup_life.h"
 #include "broker/machine/machine_internal.h"
 
+#include <stdlib.h>
+
 enum { WORDS = 18, WRITER_SIZE = 16, HEAD_SIZE = 1 + 8 * WORDS };
+
+struct machine_backup *backup_open(void)
+{
+    return mem_zalloc(sizeof(struct machine_backup));
+}
+
+void backup_close(struct machine *machine)
+{
+    free(machine->backup);
+}
 
 const struct machine_backup *machine_backup(const struct machine *machine)
 {
-    return &machine->backup;
+    return machine->backup;
 }
 
 static bool has_changes(const struct machine_backup *backup)
@@ -14,9 +26,22 @@ static bool has_changes(const struct machine_backup *backup)
     return backup->changed_index > backup->index;
 }
 
+struct backup_progress machine_backup_progress(const struct machine *machine)
+{
+    const struct machine_backup *backup = machine->backup;
+    return (struct backup_progress){
+        .lineage = backup->lineage,
+        .exclusive = backup->exclusive,
+        .position = backup->position,
+        .behind = has_changes(backup),
+        .behind_ms = backup->changed_ms,
+        .refill_end = backup->refill_end,
+    };
+}
+
 void backup_note_operation(struct machine *machine, enum operation_type type)
 {
-    struct machine_backup *backup = &machine->backup;
+    struct machine_backup *backup = machine->backup;
     // An idle group logs these too, and would go on uploading the records of its own uploads.
     if (backup->lineage != 0 && !operation_has(type, TRAIT_IDLE)) {
         backup->changed_ms = has_changes(backup) ? backup->changed_ms : machine->meta.clock_ms;
@@ -26,7 +51,7 @@ void backup_note_operation(struct machine *machine, enum operation_type type)
 
 static void forget_uploads(struct machine *machine)
 {
-    struct machine_backup *backup = &machine->backup;
+    struct machine_backup *backup = machine->backup;
     backup->first_position = backup->position = backup->index = 0;
     backup->checkpoint_index = backup->checkpoint_mark = 0;
     backup->changed_index = machine->entry_index;
@@ -35,7 +60,7 @@ static void forget_uploads(struct machine *machine)
 
 static void enter_lineage(struct machine *machine, uint64_t lineage)
 {
-    struct machine_backup *backup = &machine->backup;
+    struct machine_backup *backup = machine->backup;
     *backup = (struct machine_backup){
         .lineage = lineage,
         .parent = backup->lineage != 0 ? backup->lineage : backup->parent,
@@ -48,7 +73,7 @@ static void enter_lineage(struct machine *machine, uint64_t lineage)
 
 static enum status begin(struct machine *machine, const struct operation_backup *operation)
 {
-    struct machine_backup *backup = &machine->backup;
+    struct machine_backup *backup = machine->backup;
     if (operation->term < backup->term) {
         return STATUS_STALE;
     }
@@ -69,7 +94,7 @@ static enum status begin(struct machine *machine, const struct operation_backup 
 
 static enum status note_log(struct machine *machine, const struct operation_backup *operation)
 {
-    struct machine_backup *backup = &machine->backup;
+    struct machine_backup *backup = machine->backup;
     if (operation->after != backup->index || operation->first_index <= backup->index ||
         operation->index < operation->first_index || operation->index >= machine->entry_index) {
         return STATUS_STALE;
@@ -94,7 +119,7 @@ static enum status note_log(struct machine *machine, const struct operation_back
 static enum status note_checkpoint(struct machine *machine,
                                    const struct operation_backup *operation)
 {
-    struct machine_backup *backup = &machine->backup;
+    struct machine_backup *backup = machine->backup;
     if (backup->index == 0 || operation->position < backup->first_position) {
         return STATUS_STALE; // A gap has come in between.
     }
@@ -107,7 +132,7 @@ static enum status note_checkpoint(struct machine *machine,
 
 static enum status act(struct machine *machine, const struct operation_backup *operation)
 {
-    struct machine_backup *backup = &machine->backup;
+    struct machine_backup *backup = machine->backup;
     if (operation->action >= BACKUP_CLAIM &&
         (backup->writer_count == 0 || backup_current_writer(backup).id != operation->writer)) {
         return STATUS_STALE;
@@ -193,7 +218,7 @@ static void row_encode(struct machine_backup backup, struct buf *row)
 
 enum status backup_load(struct machine *machine, struct slice key, struct slice value)
 {
-    struct machine_backup *backup = &machine->backup;
+    struct machine_backup *backup = machine->backup;
     uint64_t *words[WORDS];
     if (key.size != 1 || value.size < HEAD_SIZE || value.data[0] > 1) {
         return STATUS_CORRUPT;
@@ -218,7 +243,7 @@ void backup_checkpoint(struct machine *machine, struct kv_batch *batch)
 {
     struct buf row = {0};
     struct key key = key_family_first(KEY_BACKUP);
-    row_encode(machine->backup, &row);
+    row_encode(*machine->backup, &row);
     if (row.size > 0) {
         kv_batch_put(batch, key_slice(&key), buf_slice(&row));
     }
@@ -228,7 +253,7 @@ void backup_checkpoint(struct machine *machine, struct kv_batch *batch)
 uint64_t backup_hash(const struct machine *machine)
 {
     struct buf row = {0};
-    row_encode(machine->backup, &row);
+    row_encode(*machine->backup, &row);
     uint64_t hash =
         row.size == 0 ? 0 : machine_item_hash(KEY_BACKUP, slice_of(NULL, 0), buf_slice(&row));
     buf_close(&row);

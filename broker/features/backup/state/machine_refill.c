@@ -1,6 +1,7 @@
 /* REFILL and REFILL_LITE: the messages of a restored topic take the offsets and store times that
  * they had. */
 #include "broker/features/backup/state/backup_life.h"
+#include "broker/features/backup/state/backup_state.h"
 #include "broker/features/lite/state/lite_life.h"
 #include "broker/machine/imports.h"
 #include "broker/machine/machine_internal.h"
@@ -65,7 +66,7 @@ static struct index_entry append(struct machine *machine, const struct operation
     }
     machine->meta.counters.messages++;
     machine->meta.counters.message_bytes += size;
-    machine->backup.refill_end = position + size;
+    machine->backup->refill_end = position + size;
     topic_note_import(machine, queue->topic, position + size);
     return entry;
 }

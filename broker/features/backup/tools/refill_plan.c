@@ -2,6 +2,7 @@
 
 #include "broker/features/tiering/requests/history_walk.h"
 #include "broker/features/tiering/requests/readers/pack_names.h"
+#include "broker/features/tiering/state/packs.h"
 
 #include <stdlib.h>
 

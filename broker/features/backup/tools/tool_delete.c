@@ -1,7 +1,7 @@
 /* raftmq backup delete. */
 #include "broker/features/backup/io/restore/restored_state.h"
 #include "broker/features/backup/tools/source.h"
-#include "broker/features/tiering/state/history.h"
+#include "broker/features/tiering/state/packs.h"
 #include "common/base/clock.h"
 
 /* A backup that was written within so many intervals counts as alive. */

@@ -3,6 +3,7 @@
 #include "broker/features/backup/tools/restore_plan.h"
 #include "broker/features/tiering/requests/history_walk.h"
 #include "broker/features/tiering/requests/readers/pack_names.h"
+#include "broker/features/tiering/state/packs.h"
 #include "common/base/clock.h"
 
 #include <inttypes.h>

@@ -1,5 +1,12 @@
 #include "broker/features/backup/tools/tools.h"
 
+#include "broker/features/backup/backup.h"
+
+bool tools_are_asked(const char *argument)
+{
+    return strcmp(argument, ARCHIVE_TOOL_OPTION) == 0;
+}
+
 int tools_main(int argc, char **argv)
 {
     static const struct archive_tools tools = {

@@ -4,9 +4,6 @@
 
 #include "admin/commands/admin_backup.h"
 
-/* Runs a command line of raftmq, whose argv[0] is ignored. Returns the exit status. */
-int tools_main(int argc, char **argv);
-
 archive_tool tool_list;
 archive_tool tool_verify;
 archive_tool tool_delete;

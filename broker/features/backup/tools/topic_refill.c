@@ -3,7 +3,7 @@
 #include "admin/cluster/topic_places.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/features/backup/tools/refill_plan.h"
-#include "broker/features/lite/state/lite.h"
+#include "broker/features/lite/state/lite_state.h"
 #include "broker/features/tiering/requests/history_walk.h"
 #include "common/base/clock.h"
 #include "common/base/crc32c.h"

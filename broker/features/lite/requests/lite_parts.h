@@ -2,8 +2,8 @@
 #ifndef BROKER_FEATURES_LITE_REQUESTS_LITE_PARTS_H
 #define BROKER_FEATURES_LITE_REQUESTS_LITE_PARTS_H
 
-#include "broker/features/lite/requests/lite_service.h"
-#include "broker/features/lite/state/lite.h"
+#include "broker/features/lite/lite.h"
+#include "broker/features/lite/state/lite_state.h"
 
 /* A request that waits. Its owner sets the first two fields, and keeps it until `resume` is called:
  * once, at the end of a turn, or while the broker is stopping. */

@@ -1,6 +1,7 @@
 /* The lite service's life, and its requests that wait. */
 #include "broker/core/metadata/topic_attributes.h"
-#include "broker/features/backup/requests/positions.h"
+#include "broker/core/positions/positions.h"
+#include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/feature.h"
@@ -17,11 +18,11 @@ struct waiting_room {
     uint8_t key[];
 };
 
-struct lite_service *lite_service_new(void)
+static void lite_open_service(struct broker *broker)
 {
     struct lite_service *service = mem_zalloc(sizeof *service);
     list_init(&service->soon);
-    return service;
+    broker->lite = service;
 }
 
 enum status lite_propose(struct broker *broker, enum operation_type type,
@@ -138,7 +139,7 @@ static void resume_some(struct broker *broker)
 
 /* --- The broker's life -------------------------------------------------------------------- */
 
-void lite_service_free(struct broker *broker)
+static void lite_service_free(struct broker *broker)
 {
     struct lite_service *service = broker->lite;
     wake_until(service, UINT64_MAX);
@@ -208,13 +209,13 @@ void lite_on_lost(void *context, const struct lite_client *client, struct slice 
     (void)channel_send_request(&broker->channels, channel, &notice);
 }
 
-void lite_on_role(struct broker *broker)
+static void lite_on_role(struct broker *broker)
 {
     broker->lite->leading_since_ms = clock_monotonic_ms(broker->ports->clock);
     wake_until(broker->lite, UINT64_MAX);
 }
 
-void lite_turn(struct broker *broker)
+static void lite_turn(struct broker *broker)
 {
     if (broker->machine == NULL) {
         return;
@@ -235,8 +236,11 @@ void lite_turn(struct broker *broker)
     }
 }
 
-void lite_tick(struct broker *broker)
+static void lite_tick(struct broker *broker)
 {
     wake_until(broker->lite, clock_monotonic_ms(broker->ports->clock));
     lite_sweeper_tick(broker);
 }
+
+const struct service lite_service = {lite_open_service, lite_turn,    NULL, lite_tick,        NULL,
+                                     lite_on_role,      lite_on_role, NULL, lite_service_free};

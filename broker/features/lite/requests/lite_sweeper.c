@@ -1,10 +1,11 @@
 /* The leader's housekeeping: it names the lite queues that retention has reached or that may have
  * expired, and the clients that have gone silent. Apply decides what a sweep removes. */
 #include "broker/core/metadata/topic_attributes.h"
+#include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/features/lite/state/lmq_feeds.h"
-#include "broker/features/tiering/state/history.h"
 #include "broker/machine/clock_steps.h"
+#include "broker/machine/runs/queue_history.h"
 
 enum {
     MINUTE_MS = LIMITS_PICK(60000, 1000),

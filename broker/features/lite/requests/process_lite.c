@@ -1,6 +1,7 @@
 /* RAFTMQ_LITE_SYNC (7190), RAFTMQ_LITE_SETTLE (7192).
  * Source: LiteSubscriptionRegistryImpl, AckMessageProcessor, ChangeInvisibleTimeProcessor. */
 #include "broker/core/metadata/topic_attributes.h"
+#include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "common/base/decimal.h"
 #include "common/remoting/group_attributes.h"

@@ -1,5 +1,6 @@
 /* RAFTMQ_LITE_LIST (7193): a page of a topic's lite topics, or of the LMQs, with their lag. */
 #include "broker/core/access/access.h"
+#include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "common/remoting/group_attributes.h"
 #include "common/remoting/json_text.h"

@@ -4,15 +4,16 @@
  * LmqTopicConfigManager, LmqConsumerOffsetManager. */
 #include "broker/core/access/access.h"
 #include "broker/core/metadata/auto_create.h"
+#include "broker/core/positions/positions.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/read_index.h"
 #include "broker/core/read/reader.h"
-#include "broker/features/backup/requests/positions.h"
+#include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/features/lite/state/lmq_feeds.h"
-#include "broker/features/mirror/state/mirror.h"
-#include "broker/features/tiering/state/history.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/hooks.h"
+#include "broker/machine/runs/queue_history.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/lite_names.h"
@@ -167,7 +168,7 @@ static void respond(struct broker *broker, struct lmq_pull *pull, int32_t code, 
 static bool is_trimmed(const struct machine *machine, const struct message *message)
 {
     const struct queue *queue = machine_queue_find(machine, message->topic, message->queue_id);
-    return (uint64_t)message->physical_offset < machine_mirror(machine)->import_end &&
+    return (uint64_t)message->physical_offset < mirror_standing(machine).import_end &&
            queue != NULL && message->queue_offset < queue->offset_first;
 }
 

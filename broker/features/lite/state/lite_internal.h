@@ -2,8 +2,8 @@
 #ifndef BROKER_FEATURES_LITE_STATE_LITE_INTERNAL_H
 #define BROKER_FEATURES_LITE_STATE_LITE_INTERNAL_H
 
-#include "broker/features/lite/state/lite.h"
 #include "broker/features/lite/state/lite_life.h"
+#include "broker/features/lite/state/lite_state.h"
 #include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/machine_internal.h"
 

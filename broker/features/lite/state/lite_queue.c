@@ -7,7 +7,7 @@
  * A queue that retention has emptied stays, with its cursors, or its next messages would have
  * offsets that its readers have passed. */
 #include "broker/features/lite/state/lite_internal.h"
-#include "broker/features/mirror/state/mirror.h"
+#include "broker/machine/hooks.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
@@ -245,7 +245,7 @@ static bool is_meant(const struct machine *machine, const struct operation_lite 
         return sweep->action != LITE_SWEEP_DELETE || queue->born_position == sweep->version;
     }
     return machine->feature_level >= FEATURE_LEVEL_5 &&
-           mirror_phase_is_passive(machine->mirror.phase) &&
+           mirror_phase_is_passive(mirror_standing(machine).phase) &&
            (sweep->version == 0 || queue->last_ms == sweep->version);
 }
 

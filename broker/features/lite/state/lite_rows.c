@@ -18,7 +18,7 @@
  * Deleting a group's offsets walks nothing: a cursor counts only while its owner is current. That
  * is OWNER_BY_DELETION plus the group's last deletion, or before feature level 4 the group's id. */
 #include "broker/features/lite/state/lite_internal.h"
-#include "broker/features/tiering/state/history.h"
+#include "broker/machine/runs/queue_history.h"
 
 #include <inttypes.h>
 #include <stdio.h>

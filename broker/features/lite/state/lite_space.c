@@ -44,6 +44,11 @@ struct lite_totals lite_totals(const struct machine *machine)
                                 lite->subscriptions.count};
 }
 
+bool lite_has_lmqs(const struct machine *machine)
+{
+    return lite_space_find(machine, slice_text("")) != NULL;
+}
+
 const struct map *lite_spaces(const struct machine *machine)
 {
     return &machine->lite->spaces;

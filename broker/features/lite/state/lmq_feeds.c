@@ -5,7 +5,6 @@
 #include "broker/features/lite/state/lmq_feeds.h"
 
 #include "broker/features/lite/state/lite_internal.h"
-#include "broker/features/tiering/state/history_table.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"

@@ -4,7 +4,7 @@
 #ifndef BROKER_FEATURES_LITE_STATE_LMQ_FEEDS_H
 #define BROKER_FEATURES_LITE_STATE_LMQ_FEEDS_H
 
-#include "broker/features/lite/state/lite.h"
+#include "broker/features/lite/state/lite_state.h"
 
 /* It exists while it has entries, also after its topic is deleted, or while `delays` is set. */
 struct lmq_feed {

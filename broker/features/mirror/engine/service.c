@@ -1,5 +1,5 @@
-#include "broker/features/mirror/engine/service.h"
 #include "broker/features/mirror/engine/engine.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/host/links/group_tls.h"
 #include "broker/host/node_view.h"
 #include "common/base/config.h"
@@ -11,7 +11,7 @@
 
 enum { REQUESTS_MAX = QUEUES_TOTAL_MAX, PUBLISH_PERIOD_MS = 200, TLS_LOG_PERIOD_MS = 30000 };
 
-struct mirror_service {
+struct mirror_thread {
     struct engine engine;
     struct mirror_ports ports;
     const struct settings *settings;
@@ -36,13 +36,13 @@ struct mirror_service {
 };
 
 struct outbound {
-    struct mirror_service *service;
+    struct mirror_thread *service;
     struct remote *remote;
     struct tls *tls; /* Its own, to the source. */
 };
 
 /* The node's client certificate serves here too, but never its cluster key. */
-static bool open_source_tls(struct mirror_service *service, const char *trust, struct tls **tls)
+static bool open_source_tls(struct mirror_thread *service, const char *trust, struct tls **tls)
 {
     char why[TLS_WHY_SIZE];
     const struct config *config = service->settings->config;
@@ -65,7 +65,7 @@ static bool open_source_tls(struct mirror_service *service, const char *trust, s
 static void *port_open(void *context, struct host host, const struct peer_options *peer)
 {
     static const struct remote_events events = {0};
-    struct mirror_service *service = context;
+    struct mirror_thread *service = context;
     struct tls *own = NULL;
     if (peer->kind == PEER_SOURCE && peer->tls && !open_source_tls(service, peer->trust, &own)) {
         return NULL;
@@ -108,7 +108,7 @@ static void port_close(void *remote)
     remote_close(outbound->remote, on_remote_closed, outbound);
 }
 
-static void follow_view(struct mirror_service *service)
+static void follow_view(struct mirror_thread *service)
 {
     const struct settings *settings = service->settings;
     const struct replica_plan *plan = &service->view->plan;
@@ -139,7 +139,7 @@ static void on_wakeup(uv_timer_t *timer)
     (void)timer; // It only ends the loop's wait; on_turn() follows.
 }
 
-static uint64_t turn_engine(struct mirror_service *service)
+static uint64_t turn_engine(struct mirror_thread *service)
 {
     service->log.level = service->settings->log_level;
     if (node_board_follow(service->board, &service->view)) {
@@ -162,7 +162,7 @@ static uint64_t turn_engine(struct mirror_service *service)
 
 static void on_turn(uv_prepare_t *turn)
 {
-    struct mirror_service *service = CONTAINER_OF(turn, struct mirror_service, turn);
+    struct mirror_thread *service = CONTAINER_OF(turn, struct mirror_thread, turn);
     uv_timer_start(&service->wakeup, on_wakeup, service->stopping ? 1 : turn_engine(service), 0);
     if (service->stopping && service->remote_count == 0) {
         rpc_close(service->rpc);
@@ -174,23 +174,23 @@ static void on_turn(uv_prepare_t *turn)
 
 static void on_stop(uv_async_t *stop)
 {
-    struct mirror_service *service = CONTAINER_OF(stop, struct mirror_service, stop);
+    struct mirror_thread *service = CONTAINER_OF(stop, struct mirror_thread, stop);
     service->stopping = true;
     engine_close(&service->engine);
 }
 
 static void *run(void *context)
 {
-    struct mirror_service *service = context;
+    struct mirror_thread *service = context;
     pthread_setname_np(pthread_self(), "mirror");
     uv_run(&service->loop, UV_RUN_DEFAULT);
     return NULL;
 }
 
-enum status mirror_service_start(const struct settings *settings, struct node_board *board,
-                                 struct mirror_stats *stats, struct mirror_service **out)
+enum status mirror_thread_start(const struct settings *settings, struct node_board *board,
+                                struct mirror_stats *stats, struct mirror_thread **out)
 {
-    struct mirror_service *service = mem_zalloc(sizeof *service);
+    struct mirror_thread *service = mem_zalloc(sizeof *service);
     *out = NULL;
     log_init(&service->log, stderr, settings->log_level, "mirror");
     enum status status = group_tls_open(&service->tls, settings, &service->log);
@@ -224,7 +224,7 @@ enum status mirror_service_start(const struct settings *settings, struct node_bo
     return STATUS_OK;
 }
 
-void mirror_service_stop(struct mirror_service *service)
+void mirror_thread_stop(struct mirror_thread *service)
 {
     if (service == NULL) {
         return;

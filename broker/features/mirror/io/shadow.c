@@ -1,6 +1,7 @@
 #include "broker/features/mirror/io/shadow.h"
 
-#include "broker/features/mirror/state/mirror.h"
+#include "broker/features/mirror/mirror.h"
+#include "broker/features/mirror/state/mirror_state.h"
 #include "broker/host/storage/tree.h"
 
 #include <stdio.h>

@@ -47,9 +47,4 @@ WARN_UNUSED enum status shadow_drop_seed(struct shadow *shadow);
 WARN_UNUSED enum status shadow_prepare(struct shadow *shadow, uint64_t index,
                                        const struct takeover *takeover);
 
-/* These two are for a group that is closed. After the second, its next opening takes the copy.
- * Errors: STATUS_IO. */
-bool shadow_is_ready(const char *directory);
-WARN_UNUSED enum status shadow_take_over(const char *directory);
-
 #endif

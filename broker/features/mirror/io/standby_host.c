@@ -1,7 +1,9 @@
-#include "broker/features/mirror/io/standby_host.h"
+#include "broker/features/mirror/mirror.h"
 
 #include "broker/features/mirror/io/log_feed.h"
 #include "broker/features/mirror/io/standby_jobs.h"
+#include "broker/features/mirror/requests/standby_wire.h"
+#include "broker/features/mirror/state/mirror_state.h"
 #include "broker/features/tiering/requests/readers/pack_names.h"
 #include "broker/host/group_internal.h"
 #include "broker/machine/feature.h"

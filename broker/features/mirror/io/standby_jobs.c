@@ -1,6 +1,6 @@
 #include "broker/features/mirror/io/standby_jobs.h"
 
-#include "broker/features/tiering/state/history.h"
+#include "broker/features/tiering/state/packs.h"
 
 static enum status read_image(struct standby_job *job, struct shadow *shadow, struct buf *out)
 {

@@ -4,6 +4,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/request_table.h"
 #include "broker/core/metadata/retention.h"
+#include "broker/features/mirror/mirror.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/body_mirror.h"
 #include "common/remoting/codes.h"
@@ -15,20 +16,20 @@
 
 enum { REPORT_RECENT_MS = 5000 };
 
-struct mirror_service *mirror_service_new(void)
+static void mirror_open_service(struct broker *broker)
 {
-    return mem_zalloc(sizeof(struct mirror_service));
+    broker->mirror = mem_zalloc(sizeof *broker->mirror);
 }
 
-void mirror_service_free(struct mirror_service *service)
+static void mirror_close_service(struct broker *broker)
 {
-    if (service != NULL) {
-        buf_close(&service->report);
-        free(service);
-    }
+    buf_close(&broker->mirror->report);
+    free(broker->mirror);
+    broker->mirror = NULL;
 }
 
-void mirror_turn(struct broker *broker)
+/* Logs a new phase, and has the nameservers told. */
+static void mirror_turn(struct broker *broker)
 {
     struct mirror_service *service = broker->mirror;
     if (broker->machine == NULL) {
@@ -224,3 +225,6 @@ void mirror_describe(const struct broker *broker, enum mirror_detail detail, str
     }
     json_end(&json, '}');
 }
+
+const struct service mirror_service = {
+    mirror_open_service, mirror_turn, NULL, NULL, NULL, NULL, NULL, NULL, mirror_close_service};

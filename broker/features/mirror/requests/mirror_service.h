@@ -4,7 +4,8 @@
 #define BROKER_FEATURES_MIRROR_REQUESTS_MIRROR_SERVICE_H
 
 #include "broker/core/replication/proposer.h"
-#include "broker/features/mirror/state/mirror.h"
+#include "broker/features/mirror/mirror.h"
+#include "broker/features/mirror/state/mirror_state.h"
 #include "common/remoting/topology.h"
 
 struct mirror_service {
@@ -17,17 +18,6 @@ struct mirror_service {
     uint64_t report_term;
     uint64_t report_ms; /* Monotonic. */
 };
-
-struct mirror_service *mirror_service_new(void);
-/* Accepts NULL. */
-void mirror_service_free(struct mirror_service *service);
-
-/* At the end of a turn: logs a new phase, and has the nameservers told. */
-void mirror_turn(struct broker *broker);
-
-/* Rejects, with a remark, what a mirror or a fenced group does not serve. Apply has the last word.
- * Errors: STATUS_MIRRORING, STATUS_FENCED, STATUS_MIRROR_PHASE. */
-WARN_UNUSED enum status mirror_admits(const struct broker *broker, struct request *request);
 
 enum mirror_detail {
     MIRROR_AS_IF_NONE,
@@ -47,37 +37,8 @@ WARN_UNUSED enum status mirror_id_read(const struct broker *broker, struct reque
 /* Whether the request is a super user's, or needs no user. */
 bool mirror_is_by_super(const struct broker *broker, const struct request *request);
 
-/* The members of a standby whose copies keep up, and those that are known to be behind, by the
- * engine's report. False if none is recent. */
-bool mirror_copy_holders(const struct broker *broker, struct node_set *holders,
-                         struct node_set *behind);
-
 /* The outcome for a waiter: a success needs the operation, for its details. */
 enum status mirror_outcome(const struct operation *operation,
                            const struct operation_result *result);
-
-/* process_mirror.c */
-enum status process_mirror_control(struct broker *broker, struct request *request);
-enum status process_mirror_status(struct broker *broker, struct request *request);
-enum status process_mirror_source(struct broker *broker, struct request *request);
-enum status process_mirror_step(struct broker *broker, struct request *request);
-enum status process_mirror_report(struct broker *broker, struct request *request);
-enum status process_mirror_fence(struct broker *broker, struct request *request);
-
-/* process_import.c */
-enum status process_mirror_import(struct broker *broker, struct request *request);
-enum status process_mirror_carry(struct broker *broker, struct request *request);
-enum status process_mirror_queues(struct broker *broker, struct request *request);
-enum status process_mirror_carried(struct broker *broker, struct request *request);
-
-/* process_trim.c */
-enum status process_mirror_trim(struct broker *broker, struct request *request);
-
-/* process_standby.c */
-enum status process_log_read(struct broker *broker, struct request *request);
-enum status process_standby(struct broker *broker, struct request *request);
-
-/* process_pending.c */
-enum status process_mirror_pending(struct broker *broker, struct request *request);
 
 #endif

@@ -3,12 +3,14 @@
  *
  * None is checked against the queue's end or the phase here: earlier ones may be on their way. */
 #include "broker/core/broker.h"
+#include "broker/core/hooks.h"
 #include "broker/core/metadata/retention.h"
-#include "broker/features/lite/requests/sends/send_lite.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/features/mirror/state/mirror_lite.h"
 #include "broker/features/mirror/state/pending.h"
 #include "broker/features/tiering/requests/history_service.h"
+#include "broker/features/tiering/tiering.h"
 #include "broker/machine/feature.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"

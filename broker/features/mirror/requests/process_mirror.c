@@ -2,6 +2,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/replication/relay.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/machine/feature.h"
 #include "common/base/utf8.h"

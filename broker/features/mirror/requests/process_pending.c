@@ -2,6 +2,7 @@
  * (common/remoting/mirror_protocol.h). */
 #include "broker/core/access/access.h"
 #include "broker/core/read/reader.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/features/mirror/state/pending.h"
 #include "broker/machine/delays.h"

@@ -1,5 +1,6 @@
 /* Admits the requests of standby_wire.h, which the host serves. */
 #include "broker/core/broker.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/features/mirror/requests/standby_wire.h"
 #include "broker/machine/feature.h"

@@ -2,10 +2,11 @@
  */
 #include "broker/core/broker.h"
 #include "broker/features/lite/requests/lite_parts.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/features/tiering/requests/history_parts.h"
-#include "broker/features/tiering/state/history.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/runs/queue_history.h"
 #include "common/remoting/lite_names.h"
 
 static void on_trimmed(struct broker *broker, const struct waiter *waiter,

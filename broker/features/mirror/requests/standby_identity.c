@@ -1,7 +1,7 @@
 #include "broker/features/mirror/requests/standby_identity.h"
 
 #include "broker/core/access/user_stamps.h"
-#include "broker/features/mirror/state/mirror.h"
+#include "broker/features/mirror/state/mirror_state.h"
 #include "broker/features/record/requests/sync_wire.h"
 #include "broker/machine/items.h"
 #include "broker/machine/users.h"

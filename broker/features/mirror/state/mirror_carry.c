@@ -82,7 +82,7 @@ enum status carry_pop(struct machine *machine, const struct operation *carry,
     (void)carry;
     if (record->kind == MIRROR_POPS_CLEAR) {
         popped_drop_all(machine);
-        machine->mirror.pops = 0;
+        machine->mirror->pops = 0;
         return STATUS_OK;
     }
     struct topic *topic;
@@ -91,7 +91,7 @@ enum status carry_pop(struct machine *machine, const struct operation *carry,
         return status;
     }
     status = popped_carry(machine, topic, record);
-    machine->mirror.pops = machine->popped_count;
+    machine->mirror->pops = machine->popped_count;
     return status;
 }
 

@@ -52,7 +52,7 @@ static void remember_unique(struct machine *machine, const struct queue *queue, 
 static void append(struct machine *machine, const struct operation *operation, struct queue *queue,
                    struct mirrored_queue *row, struct slice *rest)
 {
-    struct mirror *mirror = &machine->mirror;
+    struct mirror *mirror = machine->mirror;
     struct message message;
     struct message_terms terms;
     size_t size;
@@ -110,9 +110,9 @@ static bool continues(const struct operation_mirror *import, const struct queue 
 static void jump(struct machine *machine, struct queue *queue, int64_t offset, bool begun)
 {
     if (begun) {
-        machine->mirror.gaps++;
-        machine->mirror.gap_messages += (uint64_t)(offset - queue->offset_next);
-        machine->mirror.dropped_messages += (uint64_t)(queue->offset_next - queue->offset_first);
+        machine->mirror->gaps++;
+        machine->mirror->gap_messages += (uint64_t)(offset - queue->offset_next);
+        machine->mirror->dropped_messages += (uint64_t)(queue->offset_next - queue->offset_first);
     }
     queue_begin_at(machine, queue, offset);
     STATE_RAISE(front_deleted, machine, queue, offset);

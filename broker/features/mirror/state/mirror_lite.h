@@ -6,7 +6,7 @@
 #ifndef BROKER_FEATURES_MIRROR_STATE_MIRROR_LITE_H
 #define BROKER_FEATURES_MIRROR_STATE_MIRROR_LITE_H
 
-#include "broker/features/lite/state/lite.h"
+#include "broker/features/lite/state/lite_state.h"
 
 /* The offset of that message; INT64_MAX if there is none. It reads a paged row, whose miss shows in
  * the scope. The place is valid for LITE_SEEK. */

@@ -1,5 +1,5 @@
 /* MIRROR: the phases of a mirror, and which operations each admits. */
-#include "broker/features/lite/state/lite.h"
+#include "broker/features/lite/state/lite_state.h"
 #include "broker/features/mirror/state/mirror_internal.h"
 #include "broker/machine/consumers/forks.h"
 
@@ -17,24 +17,24 @@ const char *mirror_fence_name(enum mirror_fence fence)
 
 enum status machine_gate(const struct machine *machine)
 {
-    if (mirror_phase_is_passive(machine->mirror.phase)) {
+    if (mirror_phase_is_passive(machine->mirror->phase)) {
         return STATUS_MIRRORING;
     }
-    return machine->mirror.fence == FENCE_NONE ? STATUS_OK : STATUS_FENCED;
+    return machine->mirror->fence == FENCE_NONE ? STATUS_OK : STATUS_FENCED;
 }
 
 enum status mirror_gate(const struct machine *machine, enum operation_type type)
 {
     enum status status = machine_gate(machine);
     // Each member reads these for the same takeover, at a time of its own.
-    if (machine->mirror.phase == MIRROR_TAKING_OVER &&
+    if (machine->mirror->phase == MIRROR_TAKING_OVER &&
         (type == OPERATION_ITEM || type == OPERATION_USER_PUT)) {
         return status;
     }
     return status == STATUS_OK || operation_row_of(type)->gate == GATE_PASSES ? STATUS_OK : status;
 }
 
-uint64_t mirror_version_floor(const struct mirror *mirror)
+static uint64_t version_floor(const struct mirror *mirror)
 {
     uint64_t above = mirror->source_version + VERSION_HEADROOM;
     if (!mirror_has_switched(mirror)) {
@@ -44,17 +44,36 @@ uint64_t mirror_version_floor(const struct mirror *mirror)
     return above > mirror->half_first ? above : mirror->half_first;
 }
 
+struct mirror_standing mirror_standing(const struct machine *machine)
+{
+    const struct mirror *mirror = machine->mirror;
+    return (struct mirror_standing){
+        .phase = mirror->phase,
+        .fence = mirror->fence,
+        .has_mirrored = mirror->id != 0,
+        .standby = mirror->standby,
+        .hidden = mirror_hides_group(mirror),
+        .switched = mirror_has_switched(mirror),
+        .switched_ms = mirror->switched_ms,
+        .import_end = mirror->import_end,
+        .carried_half_end = mirror->carried_half_end,
+        .version_floor = version_floor(mirror),
+        .source = buf_slice(&mirror->source),
+        .displace = buf_slice(&mirror->displace),
+    };
+}
+
 /* The offsets and pops may be ahead of the messages, if the source was lost. */
 static void begin_serving(struct machine *machine)
 {
     STATE_RAISE(promoted, machine);
-    machine->mirror.switched_ms = machine->meta.clock_ms;
-    machine->mirror.carried_half_end = (uint64_t)machine->meta.half_offset_next;
+    machine->mirror->switched_ms = machine->meta.clock_ms;
+    machine->mirror->carried_half_end = (uint64_t)machine->meta.half_offset_next;
 }
 
 static enum status enter(struct machine *machine, enum mirror_phase phase)
 {
-    struct mirror *mirror = &machine->mirror;
+    struct mirror *mirror = machine->mirror;
     if (!state_allows(mirror_phases, mirror->phase, phase)) {
         return STATUS_MIRROR_PHASE;
     }
@@ -87,8 +106,8 @@ static bool is_empty(const struct machine *machine)
 static enum status start(struct machine *machine, const struct operation_mirror *start,
                          bool standby)
 {
-    struct mirror *mirror = &machine->mirror;
-    if (mirror_phase_follows(machine->mirror.phase)) {
+    struct mirror *mirror = machine->mirror;
+    if (mirror_phase_follows(machine->mirror->phase)) {
         bool repeats =
             slice_equals(buf_slice(&mirror->source), start->data) && (mirror->standby || !standby);
         mirror->rate = repeats ? start->number : mirror->rate;
@@ -129,24 +148,24 @@ static enum status start(struct machine *machine, const struct operation_mirror 
 
 static enum status resume(struct machine *machine, const struct operation_mirror *resume)
 {
-    if (machine->mirror.phase != MIRROR_STOPPED) {
+    if (machine->mirror->phase != MIRROR_STOPPED) {
         return start(machine, resume, false);
     }
-    machine->mirror.rate = resume->number;
+    machine->mirror->rate = resume->number;
     mirror_set_text(machine, ROW_SOURCE, resume->data);
     return enter(machine, MIRROR_COPYING);
 }
 
 static enum status cut_over(struct machine *machine)
 {
-    enum mirror_phase phase = machine->mirror.phase;
+    enum mirror_phase phase = machine->mirror->phase;
     bool begun = (phase >= MIRROR_FENCING && phase <= MIRROR_DONE) || phase == MIRROR_TAKING_OVER;
     return begun ? STATUS_OK : enter(machine, MIRROR_FENCING);
 }
 
 static enum status abort_mirror(struct machine *machine, bool stop)
 {
-    struct mirror *mirror = &machine->mirror;
+    struct mirror *mirror = machine->mirror;
     bool ended = mirror->phase == MIRROR_ABORTING || mirror->phase == MIRROR_STOPPED;
     enum status status = ended ? STATUS_OK : enter(machine, MIRROR_ABORTING);
     mirror->stop = mirror->stop || (stop && status == STATUS_OK);
@@ -155,7 +174,7 @@ static enum status abort_mirror(struct machine *machine, bool stop)
 
 static enum status serve_as_is(struct machine *machine)
 {
-    struct mirror *mirror = &machine->mirror;
+    struct mirror *mirror = machine->mirror;
     if (mirror->phase == MIRROR_DONE) {
         return STATUS_OK;
     }
@@ -170,16 +189,17 @@ static enum status serve_as_is(struct machine *machine)
 
 static enum status promote(struct machine *machine)
 {
-    if (!mirror_follows_log(&machine->mirror)) {
+    if (!mirror_follows_log(machine->mirror)) {
         return serve_as_is(machine);
     }
-    return machine->mirror.phase >= MIRROR_PROMOTING ? STATUS_OK : enter(machine, MIRROR_PROMOTING);
+    return machine->mirror->phase >= MIRROR_PROMOTING ? STATUS_OK
+                                                      : enter(machine, MIRROR_PROMOTING);
 }
 
 /* What the source knew as a mirror stays, for the messages that it has carried. */
 static void adopt(struct machine *machine, const struct operation_mirror *adopt)
 {
-    struct mirror *mirror = &machine->mirror;
+    struct mirror *mirror = machine->mirror;
     mirror->phase = (enum mirror_phase)adopt->to;
     mirror->fence = FENCE_NONE;
     mirror->fence_owner = 0;
@@ -196,7 +216,7 @@ static void adopt(struct machine *machine, const struct operation_mirror *adopt)
 
 static enum status finish(struct machine *machine)
 {
-    if (machine->mirror.phase == MIRROR_FINISHED) {
+    if (machine->mirror->phase == MIRROR_FINISHED) {
         return STATUS_OK;
     }
     enum status status = enter(machine, MIRROR_FINISHED);
@@ -231,7 +251,7 @@ static bool is_engine_step(const struct mirror *mirror, enum mirror_phase to)
 
 static enum status step(struct machine *machine, const struct operation_mirror *step)
 {
-    struct mirror *mirror = &machine->mirror;
+    struct mirror *mirror = machine->mirror;
     enum mirror_phase to = (enum mirror_phase)step->to;
     bool with_notes = (step->flags & MIRROR_WITH_NOTES) != 0;
     if (mirror->phase != step->from || mirror->phase == MIRROR_FINISHED ||
@@ -276,7 +296,7 @@ static bool changes_fence(const struct mirror *mirror, uint8_t to, uint64_t owne
 
 static enum status fence(struct machine *machine, uint8_t to, uint64_t owner)
 {
-    struct mirror *mirror = &machine->mirror;
+    struct mirror *mirror = machine->mirror;
     bool has_owners = machine->feature_level >= FEATURE_LEVEL_4;
     if (to > FENCE_REPLACED) {
         return STATUS_INVALID_ARGUMENT;
@@ -299,7 +319,7 @@ static enum status fence(struct machine *machine, uint8_t to, uint64_t owner)
 /* The actions that name their mirror. */
 static enum status steer(struct machine *machine, const struct operation_mirror *operation)
 {
-    if (machine->mirror.phase == MIRROR_TAKING_OVER && operation->action != MIRROR_CUT_OVER &&
+    if (machine->mirror->phase == MIRROR_TAKING_OVER && operation->action != MIRROR_CUT_OVER &&
         operation->action != MIRROR_PROMOTE) {
         return STATUS_MIRROR_PHASE;
     }
@@ -307,13 +327,13 @@ static enum status steer(struct machine *machine, const struct operation_mirror 
     case MIRROR_RESUME:
         return resume(machine, operation);
     case MIRROR_SET_SOURCE:
-        if (machine->mirror.phase == MIRROR_FINISHED) {
+        if (machine->mirror->phase == MIRROR_FINISHED) {
             return STATUS_MIRROR_PHASE;
         }
         mirror_set_text(machine, ROW_SOURCE, operation->data);
         return STATUS_OK;
     case MIRROR_THROTTLE:
-        machine->mirror.rate = operation->number;
+        machine->mirror->rate = operation->number;
         return STATUS_OK;
     case MIRROR_CUT_OVER:
         return cut_over(machine);
@@ -340,9 +360,9 @@ void apply_mirror(struct machine *machine, const struct operation *operation,
         adopt(machine, given);
     } else if (given->action == MIRROR_FENCE) {
         result->status = fence(machine, given->to, given->number);
-    } else if (given->id == 0 || given->id != machine->mirror.id ||
+    } else if (given->id == 0 || given->id != machine->mirror->id ||
                (operation->type != OPERATION_MIRROR &&
-                (!mirror_phase_follows(machine->mirror.phase) || machine->mirror.standby))) {
+                (!mirror_phase_follows(machine->mirror->phase) || machine->mirror->standby))) {
         result->status = STATUS_MIRROR_PHASE;
     } else if (operation->type == OPERATION_IMPORT) {
         apply_import(machine, operation, result);

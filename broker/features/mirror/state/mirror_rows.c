@@ -1,6 +1,8 @@
 /* The mirror's rows; docs/storage.md has their layout. */
 #include "broker/features/mirror/state/mirror_internal.h"
 
+#include <stdlib.h>
+
 enum { STATE_FLAGS_SIZE = 4, QUEUE_VALUE_SIZE = 24, CARRIED_VALUE_SIZE = 25 };
 enum { BY_TIME_KEY_SIZE = 18 };
 enum { FLAG_PROMOTED = 1, FLAG_STANDBY = 2 };
@@ -50,9 +52,14 @@ static void key_append(struct key *key, uint64_t number)
 
 /* --- Resident rows ------------------------------------------------------------------------ */
 
+struct mirror *mirror_open(void)
+{
+    return mem_zalloc(sizeof(struct mirror));
+}
+
 const struct mirror *machine_mirror(const struct machine *machine)
 {
-    return &machine->mirror;
+    return machine->mirror;
 }
 
 static struct buf *text_of(struct mirror *mirror, enum mirror_row row)
@@ -66,16 +73,16 @@ static struct buf *text_of(struct mirror *mirror, enum mirror_row row)
 
 void mirror_touch(struct machine *machine)
 {
-    machine->dirty_size += (machine->mirror.dirty & 1U << ROW_STATE) == 0 ? STATE_SIZE : 0;
-    machine->mirror.dirty |= 1U << ROW_STATE;
+    machine->dirty_size += (machine->mirror->dirty & 1U << ROW_STATE) == 0 ? STATE_SIZE : 0;
+    machine->mirror->dirty |= 1U << ROW_STATE;
 }
 
 void mirror_set_text(struct machine *machine, enum mirror_row row, struct slice text)
 {
-    struct buf *kept = text_of(&machine->mirror, row);
+    struct buf *kept = text_of(machine->mirror, row);
     buf_clear(kept);
     buf_put_slice(kept, text);
-    machine->mirror.dirty |= 1U << row;
+    machine->mirror->dirty |= 1U << row;
     machine->dirty_size += text.size;
     mirror_touch(machine);
 }
@@ -121,15 +128,15 @@ enum status mirror_load(struct machine *machine, struct slice key, struct slice 
         return STATUS_CORRUPT;
     }
     if (key.data[1] == ROW_STATE) {
-        return state_decode(value, &machine->mirror);
+        return state_decode(value, machine->mirror);
     }
-    buf_put_slice(text_of(&machine->mirror, (enum mirror_row)key.data[1]), value);
+    buf_put_slice(text_of(machine->mirror, (enum mirror_row)key.data[1]), value);
     return STATUS_OK;
 }
 
 void mirror_checkpoint(struct machine *machine, struct kv_batch *batch)
 {
-    struct mirror *mirror = &machine->mirror;
+    struct mirror *mirror = machine->mirror;
     uint8_t state[OWNED_STATE_SIZE];
     for (unsigned row = ROW_STATE; row < MIRROR_ROWS; row++) {
         if ((mirror->dirty >> row & 1) == 0) {
@@ -150,7 +157,7 @@ void mirror_checkpoint(struct machine *machine, struct kv_batch *batch)
 /* The size stands for the source, which holds a secret. */
 uint64_t mirror_hash(const struct machine *machine)
 {
-    const struct mirror *mirror = &machine->mirror;
+    const struct mirror *mirror = machine->mirror;
     uint8_t state[OWNED_STATE_SIZE];
     if (mirror->phase == MIRROR_NONE && mirror->fence == FENCE_NONE) {
         return 0;
@@ -162,9 +169,10 @@ uint64_t mirror_hash(const struct machine *machine)
 
 void mirror_close(struct machine *machine)
 {
-    buf_close(&machine->mirror.source);
-    buf_close(&machine->mirror.notes);
-    buf_close(&machine->mirror.displace);
+    buf_close(&machine->mirror->source);
+    buf_close(&machine->mirror->notes);
+    buf_close(&machine->mirror->displace);
+    free(machine->mirror);
 }
 
 /* --- Queues ------------------------------------------------------------------------------- */
@@ -250,7 +258,7 @@ enum status mirrored_queues_next(struct paged_walk *walk, struct mirrored_queue 
 void mirror_delete_topic(struct machine *machine, struct topic *deleted)
 {
     struct slice topic = name_slice(&deleted->name);
-    if (machine->mirror.phase != MIRROR_NONE && machine->mirror.phase != MIRROR_FINISHED) {
+    if (machine->mirror->phase != MIRROR_NONE && machine->mirror->phase != MIRROR_FINISHED) {
         struct key from = key_of_topic(topic, 0);
         struct key to = key_of_topic(topic, 1);
         paged_delete_range(machine, key_slice(&from), key_slice(&to));
@@ -301,7 +309,7 @@ void carried_write(struct machine *machine, uint64_t key, const struct carried *
     paged_add(machine, key_slice(&row), slice_of(value, sizeof value));
     row = key_by_time((struct carried_place){carried->due_ms, key});
     paged_add(machine, key_slice(&row), slice_text(""));
-    *(carried->kind == MIRROR_HALF ? &machine->mirror.halves : &machine->mirror.delays) += 1;
+    *(carried->kind == MIRROR_HALF ? &machine->mirror->halves : &machine->mirror->delays) += 1;
 }
 
 void carried_delete(struct machine *machine, uint64_t key, const struct carried *carried)
@@ -310,7 +318,7 @@ void carried_delete(struct machine *machine, uint64_t key, const struct carried 
     paged_delete(machine, key_slice(&row));
     row = key_by_time((struct carried_place){carried->due_ms, key});
     paged_delete(machine, key_slice(&row));
-    *(carried->kind == MIRROR_HALF ? &machine->mirror.halves : &machine->mirror.delays) -= 1;
+    *(carried->kind == MIRROR_HALF ? &machine->mirror->halves : &machine->mirror->delays) -= 1;
 }
 
 void carried_begin(struct paged_walk *walk, const struct machine *machine,

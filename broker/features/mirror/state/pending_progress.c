@@ -2,7 +2,7 @@
  *
  * A cursor is `u32` queue, `u64` offset, and the key of the next row: one of offsets, or, after all
  * of those, a cursor of a lite queue. */
-#include "broker/features/lite/state/lite.h"
+#include "broker/features/lite/state/lite_state.h"
 #include "broker/features/mirror/state/pending.h"
 #include "broker/machine/backlog.h"
 #include "broker/machine/consumers/pop_spill.h"

@@ -1,5 +1,6 @@
 #include "broker/features/record/io/metadata_ports.h"
 
+#include "broker/features/record/record.h"
 #include "broker/host/storage/group_removal.h"
 #include "common/base/config.h"
 #include "common/base/file.h"

@@ -17,10 +17,6 @@ struct metadata_ports {
 struct metadata_ports metadata_ports_load(const struct settings *settings, const struct log *log,
                                           bool has_data, uint64_t now);
 
-/* Call it before each start of the metadata group's replica. */
-bool metadata_ports_usable(struct metadata_ports *ports, const struct group_settings *group,
-                           uint64_t now);
-
 /* Another broker has one of them. Unless they are ours, that holds until an operator sets
  * metadataPortOffset. */
 void metadata_ports_cede(struct metadata_ports *ports);

@@ -1,4 +1,6 @@
-#include "broker/features/record/io/steward.h"
+/* A node's steward keeps the node's copy of the topology, runs the replicas that it calls for, and
+ * reports to the metadata group. It has a thread of its own if the cluster has a record. */
+#include "broker/features/record/record.h"
 
 #include "broker/features/record/io/files/growth_mark.h"
 #include "broker/features/record/io/files/topology_file.h"
@@ -8,6 +10,7 @@
 #include "broker/host/address_file.h"
 #include "broker/host/links/group_tls.h"
 #include "broker/host/machinery.h"
+#include "broker/host/node_replicas.h"
 #include "broker/host/storage/directory_owner.h"
 #include "broker/host/storage/loss_marks.h"
 #include "broker/host/storage/restored_from.h"

@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
 #include "broker/core/replication/relay.h"
+#include "broker/features/record/record.h"
 #include "broker/features/record/requests/cluster_service.h"
 #include "broker/features/record/requests/peer_news.h"
 #include "broker/features/record/requests/user_inquiry.h"
@@ -41,6 +42,11 @@ void catch_up_init(struct catch_up *catch_up)
     *catch_up = (struct catch_up){0};
     list_init(&catch_up->held);
     list_init(&catch_up->inquiries);
+}
+
+bool catch_up_is_behind(const struct broker *broker)
+{
+    return broker->cluster->catch_up.behind;
 }
 
 void catch_up_begin(struct broker *broker)

@@ -30,23 +30,9 @@ struct catch_up {
 };
 
 void catch_up_init(struct catch_up *catch_up);
-/* The host has opened the machine from a checkpoint. */
-void catch_up_begin(struct broker *broker);
-void catch_up_on_state(struct broker *broker);
 /* Once the log's time is set, and before waiting sends are proposed. */
 void catch_up_on_leading(struct broker *broker);
-void catch_up_on_result(struct broker *broker, const struct operation *operation);
 /* Also when the broker stops, to reject what is held. */
 void catch_up_turn(struct broker *broker);
-
-/* Is this a replica of the cluster's only broker group that has data, and has long had no leader?
- */
-bool catch_up_is_survivor(const struct broker *broker);
-
-/* Copies the request of a local channel, and dispatches it when the replica has caught up, or
- * rejects it after leaderWaitMs. Returns STATUS_PENDING, or STATUS_NO_LEADER if too much waits. */
-enum status catch_up_hold(struct broker *broker, struct request *request);
-
-enum status process_catch_up(struct broker *broker, struct request *request);
 
 #endif

@@ -1,6 +1,8 @@
 #include "broker/features/record/requests/cluster_service.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/hooks.h"
+#include "broker/features/record/record.h"
 #include "broker/features/record/requests/controller.h"
 #include "broker/features/record/requests/record_sync.h"
 
@@ -52,6 +54,11 @@ static void on_close(struct broker *broker)
     broker->cluster->record_sync = NULL;
     controller_free(broker->controller);
     broker->controller = NULL;
+}
+
+bool record_is_current(const struct broker *broker)
+{
+    return broker->cluster->record_current;
 }
 
 const struct service cluster_service = {on_open, on_turn,   on_flush, on_tick, NULL,

@@ -15,6 +15,4 @@ struct cluster_state {
     struct deletions deletions;
 };
 
-extern const struct service cluster_service;
-
 #endif

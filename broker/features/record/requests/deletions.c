@@ -1,9 +1,11 @@
 #include "broker/features/record/requests/deletions.h"
 
+#include "broker/features/record/record.h"
 #include "broker/features/record/requests/cluster_service.h"
 #include "broker/features/record/requests/item_exchange.h"
 #include "broker/features/record/requests/record_keys.h"
 #include "broker/features/tiering/requests/history_service.h"
+#include "broker/features/tiering/tiering.h"
 #include "broker/machine/feature.h"
 
 #include <stdlib.h>
@@ -97,7 +99,7 @@ static void on_purged(struct broker *broker, void *context, enum status status)
 static void begin(struct broker *broker, const struct item *order, struct slice subject)
 {
     uint64_t behind_ms = broker->cluster->deletions.behind_ms;
-    bool mirrors = mirror_phase_follows(machine_mirror(broker->machine)->phase);
+    bool mirrors = mirror_phase_follows(mirror_standing(broker->machine).phase);
     struct deletion *deletion = mem_alloc(sizeof *deletion);
     *deletion =
         (struct deletion){item_key(ITEM_DELETION, slice_from(order->node.key, 1)), order->stamp,

@@ -1,7 +1,7 @@
 #include "broker/features/record/requests/first_use.h"
 
-#include "broker/features/mirror/state/mirror.h"
 #include "broker/features/record/requests/record_keys.h"
+#include "broker/machine/hooks.h"
 #include "broker/machine/state/rows.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/lite_names.h"
@@ -79,7 +79,7 @@ enum status first_use_take(struct broker *broker, const struct operation_item *o
     if (topic_row_decode(offered->value, &row) != STATUS_OK ||
         machine_topic_find(broker->machine, row.config.name) != NULL ||
         !live_auto_create_topic(&broker->live) ||
-        mirror_phase_follows(machine_mirror(broker->machine)->phase)) {
+        mirror_phase_follows(mirror_standing(broker->machine).phase)) {
         return STATUS_STALE;
     }
     enum status status = proposer_begin(&broker->proposer, 64 + offered->value.size, &entry);

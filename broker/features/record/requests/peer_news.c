@@ -1,6 +1,7 @@
 /* The response is a sync_response and items, as from the record; for one user, only its item. */
 #include "broker/features/record/requests/peer_news.h"
 
+#include "broker/features/record/record.h"
 #include "broker/features/record/requests/deletions.h"
 #include "broker/features/record/requests/item_exchange.h"
 #include "broker/features/record/requests/record_keys.h"

@@ -9,6 +9,4 @@
  * must outlive the broker's requests and proposals. */
 void peer_news_ask(struct broker *broker, size_t *running);
 
-enum status process_news(struct broker *broker, struct request *request);
-
 #endif

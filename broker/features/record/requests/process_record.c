@@ -1,7 +1,7 @@
 #include "broker/core/replication/record_link.h"
 #include "broker/core/replication/relay.h"
+#include "broker/features/record/record.h"
 #include "broker/features/record/requests/controller_internal.h"
-#include "broker/features/record/requests/processors.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"

@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/replication/record_link.h"
+#include "broker/features/record/record.h"
 #include "broker/features/record/requests/cluster_service.h"
 #include "broker/features/record/requests/first_use.h"
 #include "broker/features/record/requests/item_exchange.h"
@@ -359,7 +360,7 @@ static void ask(struct record_sync *sync)
     describe_remains(sync, &report);
     struct item_key published = item_key(ITEM_PUBLISHED, (struct slice){0});
     report.guards = machine_item_find(broker->machine, item_key_slice(&published)) != NULL;
-    report.standby = mirror_follows_log(machine_mirror(broker->machine));
+    report.standby = standing_follows_log(mirror_standing(broker->machine));
     report.unread += report.standby; // Retiring it would delete the copy.
     report.level = machine_feature_level(broker->machine);
     report.session = sync->session;

@@ -1,6 +1,7 @@
-#include "broker/features/record/requests/roster.h"
-
+/* Lists the broker groups that should be running. A nameserver forgets a group of which no replica
+ * is up, so tools ask the other groups. */
 #include "broker/core/broker.h"
+#include "broker/features/record/record.h"
 
 /* The record keeps a group that an operator has taken out of `groups`. */
 static bool is_unconfigured(const struct settings *settings, const struct topology_group *group)

@@ -4,6 +4,7 @@
 #include "broker/core/access/user_merge.h"
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
+#include "broker/features/record/record.h"
 #include "broker/features/record/requests/cluster_service.h"
 #include "broker/features/record/requests/record_keys.h"
 #include "broker/features/record/requests/sync_wire.h"

@@ -7,14 +7,6 @@
 
 #include "broker/core/channel/request.h"
 
-/* Is this a signed request of a local client, whose user this replica may know wrongly? */
-bool user_inquiry_applies(const struct broker *broker, const struct request *request);
-
-/* Copies the request, and dispatches it again. False if too many wait. Those that the replica's own
- * copy has `verified` have places of their own. */
-WARN_UNUSED bool user_inquiry_begin(struct broker *broker, const struct request *request,
-                                    bool verified);
-
 /* Also when the broker stops, to reject what waits. */
 void user_inquiries_turn(struct broker *broker);
 

@@ -2,6 +2,8 @@
  * have died. Neither reads a pack, so a run expires as a whole. A topic without history and without
  * a retention of its own is left to CUT. */
 #include "broker/features/tiering/requests/history_parts.h"
+#include "broker/features/tiering/state/packs.h"
+#include "broker/features/tiering/tiering.h"
 #include "broker/machine/imports.h"
 #include "common/remoting/reserve_time.h"
 

@@ -4,6 +4,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/features/tiering/requests/history_service.h"
+#include "broker/features/tiering/tiering.h"
 
 enum { REWRITE_SOURCES_MAX = 8 };
 

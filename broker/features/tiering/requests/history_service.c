@@ -1,5 +1,6 @@
-#include "broker/features/backup/state/backup.h"
 #include "broker/features/tiering/requests/history_parts.h"
+#include "broker/features/tiering/state/packs.h"
+#include "broker/features/tiering/tiering.h"
 #include "broker/machine/clock_steps.h"
 #include "broker/machine/feature.h"
 #include "common/remoting/reserve_time.h"
@@ -15,22 +16,24 @@ enum {
     ARCHIVE_STEP = SEGMENT_SIZE / 2,
 };
 
-struct history_service *history_service_new(struct broker *broker)
+static void history_open_service(struct broker *broker)
 {
     struct history_service *service = mem_zalloc(sizeof *service);
     service->unpacked = UINT64_MAX;
     service->janitor.broker = broker;
-    return service;
+    broker->history = service;
 }
 
-void history_service_free(struct history_service *service)
+static void history_close_service(struct broker *broker)
 {
+    struct history_service *service = broker->history;
     pack_job_free(service->job);
     buf_close(&service->expirer.topics);
     buf_close(&service->sweeper.dead);
     buf_close(&service->janitor.doomed);
     buf_close(&service->janitor.batch);
     free(service);
+    broker->history = NULL;
 }
 
 bool history_leads(const struct broker *broker)
@@ -47,9 +50,9 @@ bool history_archives(const struct broker *broker)
 
 bool history_place(const struct broker *broker, uint64_t *lineage)
 {
-    const struct machine_backup *backup = machine_backup(broker->machine);
-    *lineage = history_archives(broker) ? backup->lineage : 0;
-    return !history_archives(broker) || (backup->lineage != 0 && backup->exclusive);
+    const struct backup_progress backup = machine_backup_progress(broker->machine);
+    *lineage = history_archives(broker) ? backup.lineage : 0;
+    return !history_archives(broker) || (backup.lineage != 0 && backup.exclusive);
 }
 
 void history_wake(struct broker *broker, enum work_state *state)
@@ -235,7 +238,7 @@ uint64_t history_foreign_bytes(const struct machine *machine)
     uint64_t bytes = 0;
     for (size_t i = 0; i < count; i++) {
         uint64_t lineage = packs[i].pack.lineage;
-        bool foreign = lineage != 0 && lineage != machine_backup(machine)->lineage;
+        bool foreign = lineage != 0 && lineage != machine_backup_progress(machine).lineage;
         bytes += foreign && packs[i].live_runs > 0 ? packs[i].pack.size : 0;
     }
     return bytes;
@@ -258,7 +261,7 @@ static void start_pack(struct broker *broker)
     }
 }
 
-void history_tick(struct broker *broker)
+static void history_tick(struct broker *broker)
 {
     watch_clock(broker);
     packer_tick(broker);
@@ -271,8 +274,12 @@ void history_tick(struct broker *broker)
     }
 }
 
-void history_turn(struct broker *broker)
+static void history_turn(struct broker *broker)
 {
     packer_turn(broker);
     expirer_turn(broker);
 }
+
+const struct service history_service = {
+    history_open_service, history_turn, NULL, history_tick, NULL, NULL, NULL, NULL,
+    history_close_service};

@@ -4,7 +4,7 @@
 #ifndef BROKER_FEATURES_TIERING_REQUESTS_HISTORY_WALK_H
 #define BROKER_FEATURES_TIERING_REQUESTS_HISTORY_WALK_H
 
-#include "broker/features/tiering/state/history.h"
+#include "broker/features/tiering/state/packs.h"
 #include "common/archive/archive.h"
 
 struct history_walk {

@@ -1,6 +1,7 @@
 /* Fills a pack with what is alive in others. It joins runs and never splits one, so each of its
  * runs replaces whole rows. */
 #include "broker/features/tiering/requests/pack_job.h"
+#include "broker/features/tiering/state/packs.h"
 
 #include <stdlib.h>
 

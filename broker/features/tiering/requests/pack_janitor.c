@@ -2,9 +2,10 @@
  *
  * An object is deleted only if the state has no such pack and never will: that holds for a deposed
  * leader's view too. A dead pack stays in the state for the restore window. */
-#include "broker/features/backup/state/backup.h"
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/requests/readers/pack_names.h"
+#include "broker/features/tiering/state/packs.h"
+#include "broker/features/tiering/tiering.h"
 
 enum {
     LOOK_MS = 1000,
@@ -224,10 +225,10 @@ static void forget_dead(struct broker *broker, struct pack_janitor *janitor)
     size_t count;
     const struct held_pack *packs = machine_packs(broker->machine, &count);
     uint64_t cutoff_ms = history_cutoff_ms(broker, broker->settings->archive.restore_window_ms);
-    const struct machine_backup *backup = machine_backup(broker->machine);
+    const struct backup_progress backup = machine_backup_progress(broker->machine);
     // However old the newest point that can be restored is, it keeps its packs.
-    if (backup->changed_index > backup->index && backup->changed_ms <= cutoff_ms) {
-        cutoff_ms = backup->changed_ms - 1;
+    if (backup.behind && backup.behind_ms <= cutoff_ms) {
+        cutoff_ms = backup.behind_ms - 1;
     }
     for (size_t i = 0; i < count && janitor->forgetting < FORGETS_MAX; i++) {
         const struct waiter waiter = {.done = on_forgotten, .number = packs[i].pack.lineage};

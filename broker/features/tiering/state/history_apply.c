@@ -1,5 +1,6 @@
 /* The operations of operation_history.h. */
-#include "broker/features/tiering/state/history_table.h"
+#include "broker/features/tiering/state/pack_table.h"
+#include "broker/features/tiering/state/packs.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged.h"
 
@@ -38,7 +39,7 @@ static void run_remove(struct machine *machine, const struct pack_run *run)
 
 static void close_pack(struct machine *machine, bool keep_parts)
 {
-    struct history_state *state = machine->packs;
+    struct pack_table *state = machine->packs;
     if (state->part_count > 0 && !keep_parts) {
         pack_parts_delete(machine, state->pack_last);
     }
@@ -49,7 +50,7 @@ static void close_pack(struct machine *machine, bool keep_parts)
 
 static enum status begin_pack(struct machine *machine, struct operation_result *result)
 {
-    struct history_state *state = machine->packs;
+    struct pack_table *state = machine->packs;
     if (state->pack_count >= PACKS_MAX) {
         return STATUS_LIMIT;
     }
@@ -67,7 +68,7 @@ static bool is_open(const struct machine *machine, uint64_t id)
 
 static enum status add_part(struct machine *machine, const struct operation_history *part)
 {
-    struct history_state *state = machine->packs;
+    struct pack_table *state = machine->packs;
     if (!is_open(machine, part->id) || part->number != state->part_count) {
         return STATUS_STALE;
     }
@@ -238,7 +239,7 @@ static enum status discard_front(struct machine *machine, const struct operation
     }
     uint64_t bound = machine->entry_position;
     topic_horizon_raise(machine, topic, discard->extra < bound ? discard->extra : bound);
-    machine->packs->totals.discards++;
+    machine->history.discards++;
     return STATUS_OK;
 }
 

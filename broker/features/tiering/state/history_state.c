@@ -1,5 +1,5 @@
 /* Loads and hashes the resident rows of history. */
-#include "broker/features/tiering/state/history_table.h"
+#include "broker/features/tiering/state/pack_table.h"
 #include "broker/machine/machine_internal.h"
 
 enum { ROW_KEY_SIZE = 10, QUEUE_KEY_SIZE = ROW_KEY_SIZE + 4 };

@@ -11,6 +11,7 @@
 #ifndef BROKER_FEATURES_TIERING_STATE_PACK_H
 #define BROKER_FEATURES_TIERING_STATE_PACK_H
 
+#include "broker/machine/runs/run.h"
 #include "common/base/buf.h"
 #include "common/base/limits.h"
 #include "common/base/status.h"
@@ -20,7 +21,6 @@ enum {
     PACK_BLOCK_TARGET = LIMITS_PICK(512, 4) * 1024,
     PACK_BLOCK_MESSAGES_MAX = LIMITS_PICK(2048, 16),
     PACK_SIZE_TARGET = SEGMENT_SIZE / 8 * 5,
-    PACK_SIZE_MAX = 3 * SEGMENT_SIZE,
     PACK_RUNS_MAX = LIMITS_PICK(4096, 48),
     PACK_MESSAGES_MAX = LIMITS_PICK(256 * 1024, 256),
     PACK_KEYS_MAX = 8 * PACK_MESSAGES_MAX,
@@ -29,23 +29,12 @@ enum {
     PACK_PART_SIZE = LIMITS_PICK(64, 2) * 1024, /* Of a row, where the store holds the pack. */
 
     PACK_ENCODED_SIZE = 88,
-    PACK_RUN_SIZE = 76,
-    PACK_ENTRY_SIZE = 32,
-    PACK_ENTRY_AT_ORIGIN = 8,
-    PACK_ENTRY_AT_PLACE = 28,
     PACK_KEY_SIZE = 12,
     PACK_FENCE_SIZE = 12,
     PACK_HEAD_FIXED_SIZE = 20,
     PACK_FOOTER_SIZE = 16,
     PACK_MAGIC = 0x70514D52, /* "RMQp" */
     PACK_FILTER_PROBES = 7,
-};
-
-/* Checked bytes of a pack. */
-struct pack_range {
-    uint32_t at;
-    uint32_t size;
-    uint32_t crc;
 };
 
 struct pack {
@@ -63,44 +52,14 @@ struct pack {
     struct pack_range head;
 };
 
-struct pack_run {
-    uint64_t pack_id; /* 0: a gap, whose messages were deleted. Not encoded. */
-    uint64_t topic_id;
-    int32_t queue_id;
-    int64_t first;
-    uint32_t count;
-    struct pack_range block;
-    uint64_t first_position; /* As the index entries of its first and last message say. */
-    uint64_t last_position;
-    uint64_t first_ms;
-    uint64_t last_ms;
-    uint64_t logged_ms; /* The log's time when it had them all: their age begins here. */
-};
-
-struct pack_entry {
-    uint64_t position;
-    uint64_t origin; /* Where it was first stored, as a half or delayed message; else `position`. */
-    uint64_t time_ms;
-    int32_t tags_hash;
-    uint32_t at; /* In its block. */
-    uint32_t size;
-};
-
-static inline int64_t pack_run_end(const struct pack_run *run)
-{
-    return run->first + run->count;
-}
-
 static inline uint64_t pack_topic_bit(uint64_t topic_id)
 {
     return UINT64_C(1) << (topic_id % 64);
 }
 
 void pack_encode(const struct pack *pack, uint8_t to[PACK_ENCODED_SIZE]);
-void pack_run_encode(const struct pack_run *run, uint8_t to[PACK_RUN_SIZE]);
 /* False if the numbers contradict each other. */
 WARN_UNUSED bool pack_decode(const uint8_t from[PACK_ENCODED_SIZE], struct pack *pack);
-WARN_UNUSED bool pack_run_decode(const uint8_t from[PACK_RUN_SIZE], struct pack_run *run);
 
 /* --- Reading ------------------------------------------------------------------------------ */
 
@@ -112,10 +71,8 @@ static inline struct slice pack_block_entries(const struct pack_run *run, struct
     return slice_from(block, run->block.size - (size_t)run->count * PACK_ENTRY_SIZE);
 }
 
-/* The entry of an offset of the run. False if it points outside the block. */
-WARN_UNUSED bool pack_entry_read(const struct pack_run *run, struct slice entries, int64_t offset,
-                                 struct pack_entry *entry);
-/* The same with its message, whose store host is zero. False also if that is no message. */
+/* pack_entry_read() together with the message, whose store host is zero. False if either is
+ * malformed. */
 WARN_UNUSED bool pack_message_read(const struct pack_run *run, struct slice block, int64_t offset,
                                    struct pack_entry *entry, struct slice *message);
 

@@ -1,5 +1,5 @@
 /* Lite topics, from the gateway down to the state machine. */
-#include "broker/features/lite/state/lite.h"
+#include "broker/features/lite/state/lite_state.h"
 #include "broker/machine/clock_steps.h"
 #include "broker/machine/feature.h"
 #include "broker/machine/remains.h"

@@ -1,5 +1,6 @@
 /* A standby member's copy: seeds, restarts, and a takeover that a crash interrupts. */
 #include "broker/features/mirror/io/shadow.h"
+#include "broker/features/mirror/mirror.h"
 #include "broker/host/storage/tree.h"
 #include "broker/machine/feature.h"
 #include "common/base/crc32c.h"

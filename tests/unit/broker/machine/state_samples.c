@@ -1,7 +1,7 @@
 #include "tests/unit/broker/machine/state_samples.h"
 
 #include "broker/features/lite/state/lmq_feeds.h"
-#include "broker/features/tiering/state/history.h"
+#include "broker/features/tiering/state/packs.h"
 #include "broker/machine/contradictions.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/items.h"

@@ -1,7 +1,7 @@
 /* The rows of LMQs: apply finds them resident after a restart, and none is left behind. */
 #include "tests/support/test.h"
 
-#include "broker/features/lite/state/lite.h"
+#include "broker/features/lite/state/lite_state.h"
 #include "common/base/feature_level.h"
 #include "common/remoting/message.h"
 #include "tests/support/machine_driver.h"

@@ -1,6 +1,6 @@
 /* A broker group as a mirror: its phases, imports and carried state. */
-#include "broker/features/lite/state/lite.h"
-#include "broker/features/mirror/state/mirror.h"
+#include "broker/features/lite/state/lite_state.h"
+#include "broker/features/mirror/state/mirror_state.h"
 #include "broker/features/mirror/state/pending.h"
 #include "broker/machine/claims.h"
 #include "broker/machine/delays.h"

@@ -2,8 +2,8 @@
 
 #include "broker/core/config/live_settings.h"
 #include "broker/core/metadata/retention.h"
-#include "broker/features/tiering/state/history.h"
 #include "broker/machine/imports.h"
+#include "broker/machine/runs/queue_history.h"
 #include "common/remoting/reserve_time.h"
 
 /* With `by_segment`, a message goes only when its whole segment does. */

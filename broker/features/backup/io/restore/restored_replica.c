@@ -1,10 +1,10 @@
 #include "broker/features/backup/io/restore/restored_replica.h"
 
 #include "broker/features/backup/io/restore/takeover.h"
-#include "broker/features/mirror/state/mirror.h"
 #include "broker/host/storage/group_data.h"
 #include "broker/host/storage/tree.h"
 #include "broker/machine/feature.h"
+#include "broker/machine/hooks.h"
 #include "common/base/random.h"
 
 #include <inttypes.h>
@@ -95,7 +95,7 @@ enum status restored_replica_write(struct replica_restore *restore,
     status = status == STATUS_OK ? check_history(&writing, restore, source) : status;
     if (status == STATUS_OK) {
         const struct machine *machine = writing.state.machine;
-        enum mirror_phase phase = machine_mirror(machine)->phase;
+        enum mirror_phase phase = mirror_standing(machine).phase;
         restore->migrating = machine_gate(machine) != STATUS_OK ||
                              (phase != MIRROR_NONE && phase != MIRROR_FINISHED);
         restore->hash = machine_hash(writing.state.machine);

@@ -54,7 +54,7 @@ static void count_rejections(struct carrier *carrier)
     }
 }
 
-bool carrier_flush(struct carrier *carrier, struct context *context, enum part part)
+bool carrier_flush(struct carrier *carrier, struct context *context, enum copy_part part)
 {
     while (carrier->queued.size > 0) {
         struct draft draft;

@@ -21,6 +21,6 @@ void carrier_withdraw(struct carrier *carrier, uint64_t key);
 /* Whoever reads more records should wait while this is true. */
 bool carrier_is_full(const struct carrier *carrier);
 /* True if all records have been applied or rejected. */
-bool carrier_flush(struct carrier *carrier, struct context *context, enum part part);
+bool carrier_flush(struct carrier *carrier, struct context *context, enum copy_part part);
 
 #endif

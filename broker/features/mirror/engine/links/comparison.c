@@ -42,7 +42,7 @@ static void add_message(void *argument, const struct message *message)
     ((struct comparison_side *)argument)->sum += mirror_checksum(message);
 }
 
-bool comparison_step(struct comparison *comparison, struct context *context, enum part part)
+bool comparison_step(struct comparison *comparison, struct context *context, enum copy_part part)
 {
     struct comparison_side *source = &comparison->source;
     struct comparison_side *own = &comparison->own;

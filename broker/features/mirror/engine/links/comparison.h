@@ -37,6 +37,6 @@ void comparison_open(struct comparison *comparison, struct context *context,
                      int64_t from, int64_t end, int64_t count_max);
 void comparison_close(struct comparison *comparison);
 /* True when the result is known. A queue that has become shorter is not equal. */
-bool comparison_step(struct comparison *comparison, struct context *context, enum part part);
+bool comparison_step(struct comparison *comparison, struct context *context, enum copy_part part);
 
 #endif

@@ -4,7 +4,7 @@
 
 enum { LOG_PERIOD_MS = 30000, SLOW_ROUND_FACTOR = 4, SLOW_ROUND_REST_MAX_MS = 30000 };
 
-void problem_set(struct context *context, enum part part, const char *format, ...)
+void problem_set(struct context *context, enum copy_part part, const char *format, ...)
 {
     struct problem *problem = &context->problems[part];
     va_list arguments;
@@ -20,19 +20,20 @@ void problem_set(struct context *context, enum part part, const char *format, ..
     }
 }
 
-void problem_of_call(struct context *context, enum part part, struct call *call, const char *what)
+void problem_of_call(struct context *context, enum copy_part part, struct call *call,
+                     const char *what)
 {
     char why[CALL_WHY_SIZE];
     problem_set(context, part, "cannot %s: %s", what, call_why(call, why));
     call_reset(call);
 }
 
-void problem_clear(struct context *context, enum part part)
+void problem_clear(struct context *context, enum copy_part part)
 {
     context->problems[part].text[0] = '\0';
 }
 
-bool part_rests(const struct context *context, enum part part)
+bool part_rests(const struct context *context, enum copy_part part)
 {
     return context->now_ms < context->problems[part].retry_ms;
 }
@@ -47,8 +48,8 @@ enum task task_fail(struct context *context, const char *format, ...)
     return TASK_FAILED;
 }
 
-bool request_succeeds(struct context *context, enum part part, struct call *call, struct peer *peer,
-                      struct draft *draft, const char *what)
+bool request_succeeds(struct context *context, enum copy_part part, struct call *call,
+                      struct peer *peer, struct draft *draft, const char *what)
 {
     if ((call->state == CALL_IDLE && part_rests(context, part)) || !call_run(call, peer, draft)) {
         return false;

@@ -14,7 +14,7 @@ enum { RETRY_MS = 500, PROBLEM_TEXT_SIZE = 1280 };
  * tries again. TASK_FAILED is for what waiting cannot cure. */
 enum task { TASK_WORKING, TASK_DONE, TASK_FAILED };
 
-enum part {
+enum copy_part {
     PART_LEDGER,
     PART_SOURCE,
     PART_LIFE,
@@ -83,19 +83,20 @@ struct context {
 };
 
 /* Shows the problem to the operator, and makes the part rest for RETRY_MS. */
-void problem_set(struct context *context, enum part part, const char *format, ...)
+void problem_set(struct context *context, enum copy_part part, const char *format, ...)
     PRINTF_LIKE(3, 4);
 /* The same for a failed call, which it resets. */
-void problem_of_call(struct context *context, enum part part, struct call *call, const char *what);
-void problem_clear(struct context *context, enum part part);
-bool part_rests(const struct context *context, enum part part);
+void problem_of_call(struct context *context, enum copy_part part, struct call *call,
+                     const char *what);
+void problem_clear(struct context *context, enum copy_part part);
+bool part_rests(const struct context *context, enum copy_part part);
 
 /* Keeps the reason, and returns TASK_FAILED. */
 enum task task_fail(struct context *context, const char *format, ...) PRINTF_LIKE(2, 3);
 
 /* Whether the task's request has succeeded. A failure becomes a problem, and is repeated later. */
-bool request_succeeds(struct context *context, enum part part, struct call *call, struct peer *peer,
-                      struct draft *draft, const char *what);
+bool request_succeeds(struct context *context, enum copy_part part, struct call *call,
+                      struct peer *peer, struct draft *draft, const char *what);
 
 void notes_changed(struct context *context);
 static inline bool notes_are_written(const struct context *context)

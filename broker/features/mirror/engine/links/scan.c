@@ -21,8 +21,8 @@ void scan_close(struct scan *scan)
     }
 }
 
-enum task scan_step(struct scan *scan, struct context *context, enum part part, scan_visit *visit,
-                    void *argument)
+enum task scan_step(struct scan *scan, struct context *context, enum copy_part part,
+                    scan_visit *visit, void *argument)
 {
     struct reader *reader = &scan->reader;
     char why[CALL_WHY_SIZE];
@@ -56,7 +56,7 @@ enum task scan_step(struct scan *scan, struct context *context, enum part part, 
     return reader->next >= scan->limit ? TASK_DONE : TASK_WORKING;
 }
 
-bool scan_search(struct context *context, enum part part, struct call *call, struct peer *peer,
+bool scan_search(struct context *context, enum copy_part part, struct call *call, struct peer *peer,
                  struct slice topic, int32_t queue_id, int64_t time_ms, int64_t *offset)
 {
     static const char what[] = "find an offset by its time";

@@ -20,11 +20,11 @@ void scan_open(struct scan *scan, struct peer *peer, struct flow *flow, struct s
                int32_t queue_id, int64_t from, int64_t limit);
 void scan_close(struct scan *scan);
 /* TASK_FAILED: the queue has become shorter. The scan stays open in any case. */
-enum task scan_step(struct scan *scan, struct context *context, enum part part, scan_visit *visit,
-                    void *argument);
+enum task scan_step(struct scan *scan, struct context *context, enum copy_part part,
+                    scan_visit *visit, void *argument);
 
 /* The first offset that was stored at or after time_ms, or a lower one. True when it is known. */
-bool scan_search(struct context *context, enum part part, struct call *call, struct peer *peer,
+bool scan_search(struct context *context, enum copy_part part, struct call *call, struct peer *peer,
                  struct slice topic, int32_t queue_id, int64_t time_ms, int64_t *offset);
 
 #endif

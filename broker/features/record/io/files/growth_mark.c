@@ -1,5 +1,6 @@
 #include "broker/features/record/io/files/growth_mark.h"
 
+#include "broker/features/record/record.h"
 #include "common/base/config.h"
 #include "common/base/file.h"
 

@@ -7,8 +7,6 @@
 
 #include "broker/core/config/settings.h"
 
-bool settings_found_alone(const struct settings *settings);
-
 /* Writes wherever it may. False if a mark is needed and no place takes it. */
 bool growth_mark_store(const struct settings *settings, const struct topology *topology);
 

@@ -1,5 +1,6 @@
 #include "broker/features/record/io/files/topology_file.h"
 
+#include "broker/features/record/record.h"
 #include "common/base/file.h"
 
 #include <stdio.h>

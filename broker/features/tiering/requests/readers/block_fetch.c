@@ -1,7 +1,11 @@
-#include "broker/features/tiering/requests/readers/block_fetch.h"
+/* The index entries in packs that an attempt (store_reads.h) has missed. Once loaded they stay with
+ * it, without their messages, so it makes progress whatever the cache holds. Loop thread only. */
+#include "broker/features/tiering/tiering.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/hooks.h"
 #include "broker/features/tiering/requests/readers/pack_cache.h"
+#include "broker/features/tiering/state/packs.h"
 
 #include <stdlib.h>
 

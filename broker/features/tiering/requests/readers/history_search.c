@@ -2,6 +2,7 @@
  * whatever the cache evicts. */
 #include "broker/core/broker.h"
 #include "broker/features/tiering/requests/readers/history_reader.h"
+#include "broker/features/tiering/state/packs.h"
 #include "common/remoting/message.h"
 
 #include <stdlib.h>

@@ -2,6 +2,8 @@
 
 #include "broker/core/broker.h"
 #include "broker/features/tiering/requests/readers/pack_names.h"
+#include "broker/features/tiering/state/packs.h"
+#include "broker/features/tiering/tiering.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #ifndef BROKER_FEATURES_TIERING_REQUESTS_READERS_PACK_CACHE_H
 #define BROKER_FEATURES_TIERING_REQUESTS_READERS_PACK_CACHE_H
 
-#include "broker/features/tiering/state/history.h"
+#include "broker/features/tiering/state/packs.h"
 
 struct broker;
 struct pack_cache;
@@ -23,11 +23,6 @@ struct pack_wait {
     struct list link;     /* private */
     uint64_t until_ms;    /* private */
 };
-
-struct pack_cache *pack_cache_new(struct broker *broker);
-/* No load is under way. */
-void pack_cache_free(struct pack_cache *cache);
-void pack_cache_tick(struct pack_cache *cache);
 
 /* The bytes are borrowed until the next fetch. False if they are not in the cache. */
 bool pack_cached(struct pack_cache *cache, uint64_t pack_id, struct pack_range range,
@@ -45,15 +40,5 @@ bool pack_prefetch(struct pack_cache *cache, uint64_t pack_id, struct pack_range
 void pack_cache_start(struct pack_cache *cache);
 /* A reader has reached the end of this range: it is the first to go. */
 void pack_finished(struct pack_cache *cache, uint64_t pack_id, struct pack_range range);
-
-struct pack_cache_counters {
-    uint64_t size;
-    uint64_t loads;
-    uint64_t loaded_bytes;
-    uint64_t waits;
-    uint64_t failures;
-    uint64_t corrupt; /* Of the failures. */
-};
-struct pack_cache_counters pack_cache_counters(const struct pack_cache *cache);
 
 #endif

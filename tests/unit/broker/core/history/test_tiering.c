@@ -3,6 +3,8 @@
 #include "broker/features/tiering/requests/history_walk.h"
 #include "broker/features/tiering/requests/readers/pack_cache.h"
 #include "broker/features/tiering/requests/readers/pack_names.h"
+#include "broker/features/tiering/state/packs.h"
+#include "broker/features/tiering/tiering.h"
 #include "broker/machine/pops.h"
 #include "tests/support/history_scene.h"
 

@@ -1,5 +1,6 @@
 /* Retention by topic and purges, with packs in the store. */
-#include "broker/features/lite/state/lite.h"
+#include "broker/features/lite/state/lite_state.h"
+#include "broker/features/tiering/state/packs.h"
 #include "broker/machine/delays.h"
 #include "broker/machine/relocation.h"
 #include "broker/machine/remains.h"

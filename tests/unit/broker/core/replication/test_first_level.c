@@ -1,6 +1,7 @@
 /* A follower of a new group serves no client before the group's first command. */
 #include "tests/support/test.h"
 
+#include "broker/features/record/record.h"
 #include "broker/features/record/requests/catch_up.h"
 #include "broker/features/record/requests/cluster_service.h"
 #include "tests/support/broker_expect.h"

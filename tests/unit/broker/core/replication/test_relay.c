@@ -3,6 +3,7 @@
 #include "tests/support/test.h"
 
 #include "broker/core/replication/relay.h"
+#include "broker/features/record/record.h"
 #include "broker/features/record/requests/catch_up.h"
 #include "common/remoting/extension.h"
 #include "tests/support/broker_expect.h"

@@ -1,0 +1,504 @@
+#include "broker/core/positions/positions.h"
+
+#include "broker/core/broker.h"
+#include "broker/core/positions/recent.h"
+#include "broker/machine/feature.h"
+#include "common/remoting/body_heartbeat.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/lite_names.h"
+#include "common/remoting/names.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    /* A consumer group's JOIN vouches for all members after so long. Until then, one that has not
+     * found this broker yet may still hold the queue. Clients refresh their routes every 30 s. */
+    SETTLE_MS = LIMITS_PICK(120000, 3000),
+    JOIN_AGAIN_MS = 5000,
+    JOIN_SIZE_ABOUT = 64,
+    PULL_LITE = 16,
+};
+
+/* Ids of a replica's own watches. */
+#define LOCAL_WATCH (UINT64_C(1) << 63)
+
+struct positions {
+    struct recent absent;   /* Names of deleted topics, whatever their age. */
+    struct recent watches;  /* By name; the number is the id, and the time the log's. */
+    struct recent evidence; /* By watch, queue, connection and consumer group. */
+    uint64_t watch_count;
+};
+
+/* What a connection has shown. The note's number is an offset. */
+enum evidence {
+    EVIDENCE_TOLD,    /* It was told that offset. */
+    EVIDENCE_SEEKS,   /* Likewise, and it has asked for the first offset. */
+    EVIDENCE_REWOUND, /* It was sent back from there, and has not followed yet. */
+    EVIDENCE_DEAF,    /* Likewise, twice in a row. */
+    EVIDENCE_READS,   /* Its position is a new one. Its file may still have that old offset. */
+    EVIDENCE_JOINED,  /* The log vouches for it. */
+};
+
+/* Stands for a consumer group in the key of a search's result. No group has this name. */
+#define SEARCH " search"
+
+static uint64_t now_of(const struct broker *broker)
+{
+    return clock_monotonic_ms(broker->ports->clock);
+}
+
+/* --- Watches -------------------------------------------------------------------------------- */
+
+static void watch_locally(struct broker *broker, uint64_t name_hash)
+{
+    struct positions *positions = broker->positions;
+    struct note *note = recent_put(&positions->watches, name_hash, now_of(broker));
+    note->number = (int64_t)++positions->watch_count;
+    note->time_ms = machine_clock_ms(broker->machine);
+}
+
+void positions_on_topic_absent(struct broker *broker, struct slice name)
+{
+    recent_put(&broker->positions->absent, map_hash(name), now_of(broker));
+}
+
+void positions_on_topic_changed(struct broker *broker, const struct topic *topic, bool deleted)
+{
+    struct slice name = name_slice(&topic->name);
+    if (!deleted && recent_take(&broker->positions->absent, map_hash(name))) {
+        watch_locally(broker, map_hash(name));
+    } else if (deleted) {
+        positions_on_topic_absent(broker, name);
+    }
+}
+
+static uint64_t lite_hash(struct slice parent, struct slice name)
+{
+    return (map_hash(parent) * 31) ^ map_hash(name);
+}
+
+void positions_on_queue_gone(struct broker *broker, struct slice parent, struct slice name)
+{
+    watch_locally(broker, lite_hash(parent, name));
+}
+
+/* One that the log began at the same time, or later, takes its place. */
+static int64_t local_watch(const struct broker *broker, const struct fork_watch *logged,
+                           uint64_t name_hash)
+{
+    const struct note *note = recent_find(&broker->positions->watches, name_hash, now_of(broker));
+    return note == NULL || note->time_ms + FORK_WATCH_MS <= logged->until_ms ? 0 : note->number;
+}
+
+static int64_t higher(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+static struct fork_watch watch_of(const struct broker *broker, struct slice topic, int32_t queue_id)
+{
+    struct fork_watch watch = {0};
+    struct slice parent;
+    struct slice name;
+    (void)machine_fork_watch(broker->machine, topic, queue_id, &watch);
+    if (broker->positions->watches.notes.count == 0) {
+        return watch;
+    }
+    int64_t local = local_watch(broker, &watch, map_hash(topic));
+    if (lmq_topic_parse(topic, &parent, &name)) {
+        local = higher(local, local_watch(broker, &watch, lite_hash(parent, name)));
+        local = higher(local, local_watch(broker, &watch, lite_hash(parent, slice_text(""))));
+    }
+    return local == 0 ? watch : (struct fork_watch){.id = LOCAL_WATCH | (uint64_t)local};
+}
+
+uint64_t position_watch_id(const struct broker *broker, struct slice topic)
+{
+    return watch_of(broker, topic, 0).id;
+}
+
+/* --- Evidence ------------------------------------------------------------------------------- */
+
+static uint64_t evidence_key(const struct fork_watch *watch, const struct position *at,
+                             struct slice group)
+{
+    return fork_join_key(watch->id, at->topic, at->queue_id, group,
+                         slice_of(&at->channel->id, sizeof at->channel->id));
+}
+
+static const struct note *evidence_of(const struct broker *broker, const struct fork_watch *watch,
+                                      const struct position *at, struct slice group)
+{
+    return recent_find(&broker->positions->evidence, evidence_key(watch, at, group),
+                       now_of(broker));
+}
+
+void position_note_told(struct broker *broker, const struct position *at, int32_t code)
+{
+    const struct fork_watch watch = watch_of(broker, at->topic, at->queue_id);
+    if (watch.id == 0) {
+        return;
+    }
+    struct slice group =
+        code == REQUEST_SEARCH_OFFSET_BY_TIMESTAMP ? slice_text(SEARCH) : at->group;
+    struct note *note =
+        recent_put(&broker->positions->evidence, evidence_key(&watch, at, group), now_of(broker));
+    if (code == REQUEST_GET_MIN_OFFSET) {
+        note->state = EVIDENCE_SEEKS;
+    } else {
+        note->number = at->offset;
+    }
+}
+
+/* A consumer without an offset at the broker begins exactly where it was told. One with an offset
+ * may only show its lag, and the end passes through its lost position, also after it was set back.
+ * Java's lite one asks for the first offset only to seek. */
+static bool was_told(const struct broker *broker, const struct fork_watch *watch,
+                     const struct position *at, bool broadcasts)
+{
+    const struct note *end = evidence_of(broker, watch, at, slice_text(""));
+    const struct note *found = evidence_of(broker, watch, at, slice_text(SEARCH));
+    if (end != NULL && at->puller.lite && end->state == EVIDENCE_SEEKS) {
+        return true;
+    }
+    return ((found != NULL && found->number == at->offset) ||
+            (end != NULL && end->number == at->offset)) &&
+           (at->stored < 0 || broadcasts);
+}
+
+struct puller puller_of(const struct command *pull, int32_t sys_flag)
+{
+    struct slice file;
+    return (struct puller){(sys_flag & PULL_LITE) != 0,
+                           command_find(pull, FIELD_OFFSETS_FILE, &file) ? map_hash(file) : 0};
+}
+
+static const struct name *client_of(const struct channel *channel,
+                                    const struct client_group *members)
+{
+    LIST_FOREACH(node, &channel->memberships)
+    {
+        const struct membership *member = CONTAINER_OF(node, struct membership, in_channel);
+        if (member->group == members) {
+            return &member->client_id;
+        }
+    }
+    return NULL;
+}
+
+/* Clients in containers on different hosts can have one id, but each has its own offsets. That of
+ * libraftmq changes behind its address with every start, so it names its file. `client` is NULL
+ * for the consumer group. */
+static uint64_t join_key(uint64_t watch_id, const struct position *at, const struct name *client)
+{
+    const struct host *host = &at->channel->host;
+    struct buf who = {0};
+    if (client != NULL) {
+        size_t size = at->puller.file == 0 ? strlen(client->text) : strcspn(client->text, "@");
+        buf_printf(&who, "%" PRIu32 " %s %.*s %" PRIu64, host->address,
+                   host->name == NULL ? "" : host->name, (int)size, client->text, at->puller.file);
+    }
+    uint64_t key = fork_join_key(watch_id, at->topic, at->queue_id, at->group,
+                                 client == NULL ? slice_text("") : buf_slice(&who));
+    buf_close(&who);
+    return key;
+}
+
+/* The offsets of a consumer that has missed an earlier fork are from before that one. */
+static void mind_earlier_fork(const struct broker *broker, const struct position *at,
+                              const struct name *client, struct fork_watch *watch)
+{
+    if (watch->earlier_id != 0 &&
+        machine_fork_joined_ms(broker->machine, join_key(watch->earlier_id, at, client)) == 0) {
+        watch->kept_end = watch->earliest_end;
+    }
+}
+
+/* Whether the log vouches for the consumer. `client` is NULL unless it keeps its own offsets. */
+static bool has_joined(const struct broker *broker, const struct position *at,
+                       const struct name *client, struct position_judgment *judgment)
+{
+    const struct machine *machine = broker->machine;
+    uint64_t id = judgment->watch.id;
+    if ((id & LOCAL_WATCH) != 0) {
+        return false;
+    }
+    uint64_t key = join_key(id, at, NULL);
+    uint64_t joined_ms = machine_fork_joined_ms(machine, key);
+    judgment->joins[0] = joined_ms == 0 ? key : 0;
+    if (client == NULL) {
+        return joined_ms != 0 && joined_ms + SETTLE_MS <= broker_now_ms(broker);
+    }
+    key = join_key(id, at, client);
+    judgment->joins[1] = machine_fork_joined_ms(machine, key) == 0 ? key : 0;
+    // Its file may still have an offset from which it was sent back.
+    key += 1 + (uint64_t)at->offset;
+    bool old = machine_fork_joined_ms(machine, key) != 0;
+    judgment->old_offset_key = old ? 0 : key;
+    return judgment->joins[1] == 0 && !old;
+}
+
+/* --- Judging -------------------------------------------------------------------------------- */
+
+struct position position_in_queue(const struct broker *broker, const struct channel *channel,
+                                  struct slice group, struct slice topic, int32_t queue_id,
+                                  int64_t offset)
+{
+    struct position at = {channel, group, topic, queue_id, offset, .stored = -1};
+    if (position_watch_id(broker, topic) != 0) {
+        const struct queue *queue = machine_queue_find(broker->machine, topic, queue_id);
+        at.first = queue == NULL ? 0 : queue->offset_first;
+        (void)machine_offset_find(broker->machine, group, topic, queue_id, &at.stored);
+    }
+    return at;
+}
+
+/* Up to here a position skips nothing. One between the group's offset and the fork proves nothing:
+ * the lost history may have had another life of the topic, or another fork. */
+static int64_t safe_end(const struct position *at, const struct fork_watch *watch)
+{
+    return higher(at->stored >= 0 ? at->stored : watch->kept_end, at->first);
+}
+
+/* What it holds and has not consumed is dropped, so it goes back to its last commit. */
+static int64_t target_of(const struct position *at, const struct fork_watch *watch, int64_t commit)
+{
+    int64_t last = commit > 0 && commit < watch->kept_end ? commit : watch->kept_end;
+    return higher(at->stored >= 0 ? at->stored : last, at->first);
+}
+
+struct position_judgment position_judge(const struct broker *broker, const struct position *at,
+                                        int64_t commit, bool waits)
+{
+    struct position_judgment judgment = {.watch = watch_of(broker, at->topic, at->queue_id)};
+    const struct fork_watch *watch = &judgment.watch;
+    const struct client_group *members =
+        watch->id == 0 ? NULL : channels_group(&broker->channels, MEMBER_CONSUMER, at->group);
+    bool maybe_tool = members == NULL && commit < 0 && !waits;
+    bool bare = maybe_tool && at->stored < 0;
+    if (watch->id == 0 || group_is_system(at->group)) {
+        return judgment;
+    }
+    const struct note *shown = evidence_of(broker, watch, at, at->group);
+    judgment.verdict = POSITION_TRUSTED;
+    if (shown != NULL && shown->state == EVIDENCE_JOINED) {
+        return judgment;
+    }
+    bool broadcasts = members != NULL && members->message_model == MODEL_BROADCASTING;
+    const struct name *client = broadcasts ? client_of(at->channel, members) : NULL;
+    if (broadcasts && client == NULL) {
+        judgment.verdict = POSITION_UNKNOWN;
+        return judgment;
+    }
+    // It joins by its address, and vouches for no member.
+    static const struct name nameless = {0};
+    client = bare ? &nameless : client;
+    mind_earlier_fork(broker, at, client, &judgment.watch);
+    int64_t kept_end = higher(watch->kept_end, at->first);
+    judgment.only_here = !has_joined(broker, at, client, &judgment);
+    judgment.joins[0] = maybe_tool ? 0 : judgment.joins[0];
+    if (!judgment.only_here || at->offset <= (broadcasts ? kept_end : safe_end(at, watch)) ||
+        (shown != NULL && shown->state == EVIDENCE_READS) ||
+        was_told(broker, watch, at, broadcasts)) {
+        return judgment;
+    }
+    // libraftmq never takes a lower offset from "nothing matched".
+    bool deaf = shown != NULL && shown->state == EVIDENCE_DEAF && shown->number == at->offset;
+    judgment.verdict = broadcasts && !deaf ? POSITION_REWOUND : POSITION_MOVED;
+    judgment.target = broadcasts ? kept_end : target_of(at, watch, commit);
+    return judgment;
+}
+
+static void propose_join(struct broker *broker, uint64_t key, const struct fork_watch *watch)
+{
+    struct buf *entry;
+    if (key != 0 && proposer_begin(&broker->proposer, JOIN_SIZE_ABOUT, &entry) == STATUS_OK) {
+        entry_put_join(entry, &(struct operation_join){key, watch->until_ms});
+        proposer_add(&broker->proposer, &(struct waiter){0});
+    }
+}
+
+/* Java's lite consumer follows a move, but its timer repeats its last commit until the application
+ * makes another. So the first commit that such a connection sends counts as an old one. The note's
+ * number is that commit, and its state has these bits. */
+enum { ECHO_KNOWN = 1, ECHO_MOVED = 2 };
+
+static uint64_t echo_key(const struct fork_watch *watch, const struct position *at)
+{
+    return evidence_key(watch, at, at->group) + 1;
+}
+
+static void note_echo(struct broker *broker, const struct fork_watch *watch,
+                      const struct position *at)
+{
+    struct note *note =
+        recent_put(&broker->positions->evidence, echo_key(watch, at), now_of(broker));
+    note->number = at->offset;
+    note->state |= ECHO_KNOWN;
+}
+
+static bool is_echo(struct broker *broker, const struct fork_watch *watch,
+                    const struct position *at)
+{
+    struct recent *evidence = &broker->positions->evidence;
+    uint64_t key = echo_key(watch, at);
+    const struct note *echo = recent_find(evidence, key, now_of(broker));
+    if (echo == NULL || (echo->state & ECHO_MOVED) == 0) {
+        return false;
+    }
+    if ((echo->state & ECHO_KNOWN) == 0) {
+        note_echo(broker, watch, at);
+    } else if (echo->number != at->offset) {
+        (void)recent_take(evidence, key);
+        return false;
+    }
+    return at->offset > higher(safe_end(at, watch), watch->kept_end);
+}
+
+static void note_set_back(struct broker *broker, const struct position *at,
+                          const struct position_judgment *judgment)
+{
+    struct recent *evidence = &broker->positions->evidence;
+    const struct fork_watch *watch = &judgment->watch;
+    const struct note *shown = evidence_of(broker, watch, at, at->group);
+    bool rewound = judgment->verdict == POSITION_REWOUND;
+    if (!rewound && at->puller.lite) {
+        recent_put(evidence, echo_key(watch, at), now_of(broker))->state |= ECHO_MOVED;
+    }
+    if (rewound || (shown != NULL && shown->state == EVIDENCE_DEAF)) {
+        struct note *note =
+            recent_put(evidence, evidence_key(watch, at, at->group), now_of(broker));
+        bool again = note->state == EVIDENCE_REWOUND && note->number == at->offset;
+        note->state = again ? EVIDENCE_DEAF : EVIDENCE_REWOUND;
+        note->number = at->offset;
+        propose_join(broker, judgment->old_offset_key, watch);
+    }
+}
+
+void position_note(struct broker *broker, const struct position *at,
+                   const struct position_judgment *judgment)
+{
+    uint64_t now_ms = now_of(broker);
+    if (judgment->verdict == POSITION_MOVED || judgment->verdict == POSITION_REWOUND) {
+        note_set_back(broker, at, judgment);
+    }
+    if (judgment->verdict != POSITION_TRUSTED) {
+        return;
+    }
+    struct note *note = recent_put(&broker->positions->evidence,
+                                   evidence_key(&judgment->watch, at, at->group), now_ms);
+    note->number = note->state == EVIDENCE_TOLD || at->puller.file != 0 ? 0 : note->number;
+    bool lacks = (judgment->joins[0] | judgment->joins[1]) != 0;
+    note->state = lacks || judgment->only_here ? EVIDENCE_READS : EVIDENCE_JOINED;
+    // The offset in Java's file only rises, so a restart may bring the old one back.
+    if (lacks && at->offset >= note->number && now_ms >= note->time_ms) {
+        note->time_ms = now_ms + JOIN_AGAIN_MS;
+        propose_join(broker, judgment->joins[0], &judgment->watch);
+        propose_join(broker, judgment->joins[1], &judgment->watch);
+    }
+}
+
+static bool lacks_evidence(const struct broker *broker, const struct position *at,
+                           struct position_judgment *judgment)
+{
+    const struct note *shown = evidence_of(broker, &judgment->watch, at, at->group);
+    // A running consumer may ask for the group's offset too, so only its pulls count.
+    return (shown == NULL || shown->state == EVIDENCE_TOLD) &&
+           !was_told(broker, &judgment->watch, at, false) &&
+           !has_joined(broker, at, NULL, judgment);
+}
+
+/* The clients for Go and Node.js do not flag their commits as one-way. The latter pose as Java's
+ * client 3. */
+static bool is_one_way(const struct request *request)
+{
+    enum { VERSION_4_ABOUT = 200 };
+    const struct command *command = request->command;
+    return request->to.oneway || command->language == LANGUAGE_GO ||
+           (command->language == LANGUAGE_JAVA && command->version < VERSION_4_ABOUT);
+}
+
+/* A commit may come before the heartbeat. */
+bool position_commit_is_consumers(const struct request *request, struct slice group)
+{
+    return is_one_way(request) || channel_consumes_in(request->channel, group) != NULL;
+}
+
+enum status position_commit_ignore(struct broker *broker, struct request *request,
+                                   struct slice group)
+{
+    const struct client_group *joined = channel_consumes_in(request->channel, group);
+    struct slice value;
+    if (is_one_way(request) || joined == NULL || joined->consume_type != CONSUME_ACTIVELY ||
+        command_find(request->command, FIELD_PROGRESS, &value)) {
+        return STATUS_OK;
+    }
+    enum status read = machine_index_status(broker->machine);
+    return read != STATUS_OK ? read
+                             : request_fail(request, STATUS_STALE,
+                                            "this offset may be from before the queue was restored "
+                                            "or created again; pull first, or use raftmq offset "
+                                            "reset");
+}
+
+bool position_commit_is_stale(struct broker *broker, const struct position *at)
+{
+    struct position_judgment judgment = {.watch = watch_of(broker, at->topic, at->queue_id)};
+    const struct fork_watch *watch = &judgment.watch;
+    if (watch->id == 0) {
+        return false;
+    }
+    mind_earlier_fork(broker, at, NULL, &judgment.watch);
+    bool doubted = at->offset > safe_end(at, watch) && lacks_evidence(broker, at, &judgment);
+    if (machine_index_status(broker->machine) != STATUS_OK || is_echo(broker, watch, at)) {
+        return true;
+    }
+    if (doubted) {
+        note_echo(broker, watch, at);
+    }
+    return doubted;
+}
+
+/* --- The service ---------------------------------------------------------------------------- */
+
+static void on_open(struct broker *broker)
+{
+    broker->positions = mem_zalloc(sizeof *broker->positions);
+}
+
+/* Before any message can take the offset of a lost one. */
+static void fork_if_due(struct broker *broker)
+{
+    struct buf *entry;
+    if (!broker->went_back || !broker_leads(broker)) {
+        return;
+    }
+    if (broker->group->metadata || !broker_drives(broker) ||
+        machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+        broker->went_back = false;
+    } else if (proposer_begin(&broker->proposer, JOIN_SIZE_ABOUT, &entry) == STATUS_OK) {
+        entry_put_fork(entry, &(struct operation_fork){broker_now_ms(broker)});
+        proposer_add(&broker->proposer, &(struct waiter){0});
+        broker->went_back = false;
+    }
+}
+
+static void on_tick(struct broker *broker)
+{
+    fork_if_due(broker);
+    recent_expire(&broker->positions->watches, now_of(broker));
+    recent_expire(&broker->positions->evidence, now_of(broker));
+}
+
+static void on_close(struct broker *broker)
+{
+    recent_close(&broker->positions->absent);
+    recent_close(&broker->positions->watches);
+    recent_close(&broker->positions->evidence);
+}
+
+const struct service positions_service = {on_open,     NULL, NULL, on_tick, NULL,
+                                          fork_if_due, NULL, NULL, on_close};

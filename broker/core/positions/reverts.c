@@ -1,0 +1,145 @@
+#include "broker/core/positions/reverts.h"
+
+#include "broker/core/broker.h"
+#include "broker/machine/feature.h"
+#include "common/remoting/body_heartbeat.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+
+enum {
+    FORK_SIZE_ABOUT = 64,
+    /* Within this time after a revert, its witnesses speak up and the nodes have started. */
+    AFTERMATH_MS = LIMITS_PICK(600000, 10000),
+};
+
+static bool can_fork(const struct broker *broker)
+{
+    return broker_drives(broker) && !broker->group->metadata &&
+           machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
+}
+
+static bool has_just_forked(const struct broker *broker)
+{
+    uint64_t forked_ms = machine_group_fork(broker->machine).time_ms;
+    return forked_ms != 0 && broker_now_ms(broker) < forked_ms + AFTERMATH_MS;
+}
+
+static bool has_just_restarted(const struct broker *broker)
+{
+    return broker->restarted_ms != 0 &&
+           clock_monotonic_ms(broker->ports->clock) - broker->restarted_ms < AFTERMATH_MS;
+}
+
+void revert_on_stored(struct broker *broker)
+{
+    broker->stored_unforked = broker->stored_unforked ||
+                              (machine_clock_ms(broker->machine) >= broker->started_ms &&
+                               machine_group_fork(broker->machine).time_ms < broker->started_ms);
+}
+
+static void on_forked(struct broker *broker, const struct waiter *waiter,
+                      const struct operation *operation, const struct operation_result *result)
+{
+    broker->forks_under_way--;
+    if (waiter->to.channel_id == 0) {
+        return;
+    }
+    if (result->status != STATUS_OK || !broker->stored_unforked) {
+        reply_with_status(broker, waiter, operation, result);
+        return;
+    }
+    struct command response;
+    reply_init(&response, &waiter->to, 0);
+    command_add(&response, FIELD_TOO_LATE, slice_text("true"));
+    broker_reply(broker, &waiter->to, &response);
+}
+
+/* A deposed leader may be told that its successor's log is longer. Its FORK ends with its term. */
+static enum status propose_fork(struct broker *broker, struct reply_to to)
+{
+    struct buf *entry = NULL;
+    enum status status = proposer_begin(&broker->proposer, FORK_SIZE_ABOUT, &entry);
+    if (status == STATUS_OK) {
+        entry_put_fork(entry, &(struct operation_fork){broker_now_ms(broker)});
+        proposer_add(&broker->proposer, &(struct waiter){.done = on_forked, .to = to});
+        broker->forks_under_way++;
+    }
+    return status;
+}
+
+void revert_note(struct broker *broker, const char *witness)
+{
+    if (can_fork(broker) && broker->forks_under_way == 0 && !has_just_forked(broker) &&
+        propose_fork(broker, (struct reply_to){0}) == STATUS_OK) {
+        log_warn(broker->log, "the group has gone back to an earlier state",
+                 "says %s; what it acknowledged since is lost, and consumers return to their "
+                 "stored offsets; see docs/recovery.md",
+                 witness);
+    }
+}
+
+/* An application can ask for any offset. But a push consumer, or Java's lite one, has its position
+ * from this group. Its timer commits before its next heartbeat tells a restarted node what it is.
+ */
+static bool was_given(const struct broker *broker, const struct request *request,
+                      const struct position *at, bool has_offset)
+{
+    const struct client_group *joined = channel_consumes_in(at->channel, at->group);
+    if (joined == NULL) {
+        return request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET &&
+               has_just_restarted(broker) && has_offset;
+    }
+    if (joined->message_model != MODEL_CLUSTERING) { // Its file may be from another cluster.
+        return false;
+    }
+    if (!has_offset) { // Its position may be from a deleted topic.
+        return joined->consume_type == CONSUME_PASSIVELY && has_just_restarted(broker) &&
+               position_watch_id(broker, at->topic) == 0;
+    }
+    return joined->consume_type == CONSUME_PASSIVELY || at->puller.lite;
+}
+
+/* A follower, or a leader with a slow disk, may be behind what another replica has served. */
+static bool knows_every_message(const struct broker *broker)
+{
+    const struct broker_ports *ports = broker->ports;
+    return ports->quorum_fresh(ports->context) &&
+           ports->applied_index(ports->context) >= ports->commit_index(ports->context);
+}
+
+bool revert_holds_back(struct broker *broker, const struct request *request,
+                       const struct position *at)
+{
+    if (broker->forks_under_way > 0) {
+        return true;
+    }
+    const struct queue *queue = machine_queue_find(broker->machine, at->topic, at->queue_id);
+    int64_t stored = -1;
+    if (queue == NULL || at->offset <= queue->offset_next || !can_fork(broker)) {
+        return false;
+    }
+    bool has_offset =
+        machine_offset_find(broker->machine, at->group, at->topic, at->queue_id, &stored);
+    if (stored > queue->offset_next || !was_given(broker, request, at, has_offset) ||
+        has_just_forked(broker)) {
+        return false;
+    }
+    if (knows_every_message(broker)) {
+        revert_note(broker, "a consumer's position beyond the end of its queue");
+    }
+    return true;
+}
+
+enum status process_accept_revert(struct broker *broker, struct request *request)
+{
+    if (!can_fork(broker)) {
+        return request_fail(request, STATUS_REFUSED,
+                            "a mirror, or a broker group below feature level 4, cannot correct "
+                            "its consumers; restart them");
+    }
+    enum status status = propose_fork(broker, request->to);
+    if (status == STATUS_REHEARSED && broker->stored_unforked) {
+        request_add_text(request, FIELD_TOO_LATE, slice_text("true"));
+    }
+    return status == STATUS_OK ? STATUS_PENDING : status;
+}

@@ -1,0 +1,16 @@
+/* How much a broker group holds in lite topics and LMQs. Loop thread only. */
+#ifndef BROKER_FEATURES_LITE_STATE_LITE_TOTALS_H
+#define BROKER_FEATURES_LITE_STATE_LITE_TOTALS_H
+
+#include <stdint.h>
+
+struct machine;
+
+struct lite_totals {
+    uint64_t queues; /* Without the emptied ones. */
+    uint64_t entries;
+    uint64_t subscriptions;
+};
+struct lite_totals lite_totals(const struct machine *machine);
+
+#endif

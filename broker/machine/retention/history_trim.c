@@ -1,0 +1,139 @@
+/* What a CUT does to queues that have history, and to the bytes of topics. */
+#include "broker/machine/feature.h"
+#include "broker/machine/machine_internal.h"
+#include "broker/machine/paged.h"
+
+static void gap_add(struct machine *machine, const struct queue *queue, int64_t end,
+                    uint64_t number)
+{
+    const struct segment *segment = segment_at(machine, number * SEGMENT_SIZE);
+    int64_t first = queue_packed_end(queue);
+    uint64_t position = (number + 1) * SEGMENT_SIZE - 1;
+    uint64_t time_ms = segment->row.last_ms;
+    const struct pack_run gap = {
+        .topic_id = queue->topic->id,
+        .queue_id = queue->id,
+        .first = first,
+        .count = (uint32_t)(end - first),
+        .first_position = position,
+        .last_position = position,
+        .first_ms = time_ms,
+        .last_ms = time_ms,
+        .logged_ms = segment->row.last_ms,
+    };
+    run_put(machine, &gap);
+    queue_history_of(queue)->packed = end;
+}
+
+/* Lite topics and LMQs lose all entries below the horizon, so it must not pass retained history.
+ * Their readers step over what the trim has taken. */
+static void raise_horizon(struct machine *machine, struct topic *topic, uint64_t position)
+{
+    bool kept = false;
+    for (uint32_t i = 0; machine->feature_level >= FEATURE_LEVEL_4 && !kept &&
+                         position > topic_horizon(topic) && i < topic->queue_count;
+         i++) {
+        kept = queue_packed_end(&topic->queues[i]) > topic->queues[i].offset_first;
+    }
+    if (!kept) {
+        topic_horizon_raise(machine, topic, position);
+    }
+}
+
+uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, uint64_t segment)
+{
+    int64_t local = queue_local_first(queue);
+    int64_t packed = queue_packed_end(queue);
+    ASSERT(queue->offset_first <= local && local <= packed && packed <= queue->offset_next);
+    uint64_t lost = end > packed ? (uint64_t)(end - packed) : 0;
+    if (end < local) {
+        return 0; // They were discarded, or a mirror's queue has stepped over them.
+    }
+    if (lost > 0) {
+        raise_horizon(machine, queue->topic, (segment + 1) * SEGMENT_SIZE);
+    }
+    if (packed == queue->offset_first) {
+        queue_cut(machine, queue, end);
+        STATE_RAISE(front_deleted, machine, queue, end);
+        return lost;
+    }
+    if (lost > 0) {
+        gap_add(machine, queue, end, segment);
+    }
+    queue_history_of(queue)->local = end;
+    queue_history_write(machine, queue);
+    queue_index_cut(machine, queue, local);
+    return lost;
+}
+
+static enum status usage_get(const struct machine *machine, uint64_t number, struct slice *row)
+{
+    struct key key = key_segment_usage(number);
+    enum status status = machine->feature_level < FEATURE_LEVEL_3
+                             ? STATUS_NOT_FOUND
+                             : paged_get(machine, key_slice(&key), row);
+    return status == STATUS_OK && row->size % USAGE_ITEM_SIZE != 0 ? paged_contradiction(machine)
+                                                                   : status;
+}
+
+void segment_usage_cut(struct machine *machine, uint64_t number)
+{
+    struct slice row;
+    if (usage_get(machine, number, &row) != STATUS_OK) {
+        return;
+    }
+    for (size_t at = 0; at < row.size; at += USAGE_ITEM_SIZE) {
+        struct topic *topic = topic_by_id(machine, le64_get(row.data + at));
+        if (topic != NULL) {
+            topic_history_change(machine, topic)->usage.log -= le64_get(row.data + at + 8);
+        }
+    }
+    struct key key = key_segment_usage(number);
+    paged_delete(machine, key_slice(&key));
+}
+
+void segment_usage_foresee(const struct machine *machine, const struct operation *cut)
+{
+    uint64_t end = machine_segment_newest(machine) + 1;
+    end = cut->cut.position / SEGMENT_SIZE < end ? cut->cut.position / SEGMENT_SIZE : end;
+    for (uint64_t at = machine->meta.cut_position / SEGMENT_SIZE; at < end; at++) {
+        struct slice row;
+        (void)usage_get(machine, at, &row); // The scope has it.
+    }
+}
+
+enum status machine_segment_usage(const struct machine *machine, uint64_t number,
+                                  struct segment_usage *usage)
+{
+    struct slice row = {0};
+    bool empty = segment_at(machine, number * SEGMENT_SIZE)->row.ends_count == 0;
+    enum status status = empty ? STATUS_OK : usage_get(machine, number, &row);
+    *usage = (struct segment_usage){0};
+    for (size_t at = 0; status == STATUS_OK && at < row.size; at += USAGE_ITEM_SIZE) {
+        const struct topic *topic = topic_by_id(machine, le64_get(row.data + at));
+        if (topic != NULL) {
+            bool gone = topic_horizon(topic) >= (number + 1) * SEGMENT_SIZE;
+            *(gone ? &usage->discarded : &usage->retained) += le64_get(row.data + at + 8);
+        }
+    }
+    return status;
+}
+
+uint32_t machine_expired_messages(const struct machine *machine, uint64_t end, uint64_t since_ms,
+                                  uint32_t max, struct index_entry *out)
+{
+    const struct heap_node *lowest = heap_first(&machine->expired);
+    const struct transaction *half = NULL;
+    uint32_t count = 0;
+    while (lowest != NULL && lowest->due < end && count < max &&
+           (half = machine_transaction_next(machine, TRANSACTION_EXPIRED, half)) != NULL) {
+        uint64_t body = machine_body_position(machine, half->position);
+        if (body < end && (half->stored_ms >= since_ms || half->last_check_ms >= since_ms)) {
+            out[count++] = (struct index_entry){.position = half->position,
+                                                .body_position = body,
+                                                .size = half->size,
+                                                .crc = half->crc};
+        }
+    }
+    return count;
+}
