@@ -4,8 +4,8 @@
 #ifndef BROKER_CORE_HOOKS_H
 #define BROKER_CORE_HOOKS_H
 
+#include "broker/machine/consumers/pops.h"
 #include "broker/machine/hooks.h"
-#include "broker/machine/pops.h"
 #include "broker/machine/store_access.h"
 
 struct broker;

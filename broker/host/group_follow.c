@@ -1,6 +1,6 @@
 /* A group follows its node's view: the topology, its members, and its share of the node. */
 #include "broker/host/group_internal.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 
 static void adopt(struct group_settings *own, const struct group_settings *planned)
 {

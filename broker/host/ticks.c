@@ -1,6 +1,6 @@
 #include "broker/host/group_internal.h"
+#include "broker/machine/consumers/pops.h"
 #include "broker/machine/hooks.h"
-#include "broker/machine/pops.h"
 
 enum { DOZE_AFTER_MS = LIMITS_PICK(2000, 100), DOZING_TICK_MS = 4 * BROKER_TICK_MS };
 

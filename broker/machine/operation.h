@@ -11,7 +11,7 @@
 #ifndef BROKER_MACHINE_OPERATION_H
 #define BROKER_MACHINE_OPERATION_H
 
-#include "broker/machine/operation_table.h"
+#include "broker/machine/operations/operation_table.h"
 
 enum { ENTRY_HEADER_SIZE = 8 + 4, OPERATION_HEADER_SIZE = 4 + 1 + 1 + 2 };
 

@@ -1,8 +1,8 @@
 /* Golden transcripts depend on when this file hashes and checkpoints. */
 #include "tests/formats/transcript.h"
 
-#include "broker/machine/feature.h"
 #include "broker/machine/machine.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/bytes.h"
 
 enum { RECORD_HEADER_SIZE = 5, ENTRY_PREFIX_SIZE = 16, CHECKPOINTS = 6, HASHES = 48 };

@@ -1,6 +1,6 @@
 #include "tests/support/broker_harness.h"
 
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/config.h"
 #include "common/remoting/signature.h"
 #include "tests/support/test.h"

@@ -2,7 +2,7 @@
 
 #include "tests/support/test.h"
 
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 #include "broker/machine/store_access.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"

@@ -40,7 +40,7 @@ LAYERS = [
      ["openssl"]),
     ("broker/mirror/service.", ["common/", "broker/"], ["uv.h"]),
     ("broker/mirror/", BASE + ["common/remoting/", "broker/mirror/", "broker/grpc/links/draft.h",
-                               "broker/machine/identity_keys.h",
+                               "broker/machine/identity/identity_keys.h",
                                "broker/core/config/settings.h",
                                "broker/core/channel/command_copy.h",
                                "broker/features/mirror/engine/stats.h",

@@ -5,7 +5,7 @@
 #include "broker/core/access/user_record.h"
 #include "broker/core/broker.h"
 #include "broker/core/channel/client_mishaps.h"
-#include "broker/machine/users.h"
+#include "broker/machine/items/users.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/remoting/audit.h"

@@ -4,7 +4,7 @@
 #include "broker/core/access/policy.h"
 #include "broker/core/access/user_record.h"
 #include "broker/core/access/user_stamps.h"
-#include "broker/machine/users.h"
+#include "broker/machine/items/users.h"
 
 struct side {
     struct user_copy copy;

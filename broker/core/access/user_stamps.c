@@ -2,7 +2,7 @@
 
 #include "broker/core/access/entry_edit.h"
 #include "broker/core/access/policy.h"
-#include "broker/machine/users.h"
+#include "broker/machine/items/users.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/body_json.h"
 

@@ -1,10 +1,10 @@
 /* When each part of a user last changed, from feature level 4 on. Pure.
  *
- * The record's member USER_STAMPS maps parts to stamps (broker/machine/items.h). A part is a field,
- * a policy type, or a policy type and a resource. A part with a stamp and no content was revoked.
- * A grant or deny changes less than all entries of its resource, so its part also names its
- * actions: "+3 Custom Topic:T" is a grant of Pub and Sub, and "-2 Custom Topic:T" a deny of Sub.
- * A grant for some addresses names them too: "~2 10.0.0.0/8 Custom Topic:T".
+ * The record's member USER_STAMPS maps parts to stamps (broker/machine/items/items.h). A part is a
+ * field, a policy type, or a policy type and a resource. A part with a stamp and no content was
+ * revoked. A grant or deny changes less than all entries of its resource, so its part also names
+ * its actions: "+3 Custom Topic:T" is a grant of Pub and Sub, and "-2 Custom Topic:T" a deny of
+ * Sub. A grant for some addresses names them too: "~2 10.0.0.0/8 Custom Topic:T".
  */
 #ifndef BROKER_CORE_ACCESS_USER_STAMPS_H
 #define BROKER_CORE_ACCESS_USER_STAMPS_H

@@ -7,7 +7,7 @@
 #define BROKER_CORE_CONFIG_LIVE_SETTINGS_H
 
 #include "broker/core/config/settings.h"
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 
 #define LIVE_ID(id, ...) LIVE_##id,
 enum live_key {

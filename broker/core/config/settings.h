@@ -7,7 +7,7 @@
 
 #include "broker/core/config/delay_levels.h"
 #include "broker/core/config/settings_table.h"
-#include "broker/machine/identity.h"
+#include "broker/machine/identity/identity.h"
 #include "common/archive/archive.h"
 #include "common/base/buf.h"
 #include "common/base/credentials.h"

@@ -1,7 +1,7 @@
 #include "broker/core/consume/offset_commit.h"
 
 #include "broker/core/broker.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 enum { LIFETIME_MS = 3000 }; /* Of an OFFSET_SET. */
 

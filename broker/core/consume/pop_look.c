@@ -2,10 +2,10 @@
 
 #include "broker/core/consume/queue_start.h"
 #include "broker/core/hooks.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/pops.h"
-#include "broker/machine/readers.h"
+#include "broker/machine/consumers/pops.h"
+#include "broker/machine/consumers/readers.h"
 #include "broker/machine/runs/queue_history.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/names.h"
 
 enum {

@@ -1,6 +1,6 @@
 #include "broker/core/consume/pop_release.h"
 
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 enum { OPERATION_SIZE_ABOUT = 96 /* Without names. */ };
 

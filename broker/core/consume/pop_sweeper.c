@@ -2,7 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/consume/consume_service.h"
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
 
 enum { DELIVERY_SIZE_ABOUT = 24 };
 

@@ -8,7 +8,7 @@
 #include "broker/core/consume/pop_subscribe.h"
 #include "broker/core/consume/pop_take.h"
 #include "broker/core/read/read_service.h"
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
 #include "common/remoting/codes.h"
 
 #include <stdlib.h>

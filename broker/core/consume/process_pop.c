@@ -10,7 +10,7 @@
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/quota/quotas.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/group_attributes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/pop_handle.h"

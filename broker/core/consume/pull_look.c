@@ -2,7 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/hooks.h"
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
 #include "broker/machine/runs/queue_history.h"
 #include "common/remoting/body_heartbeat.h"
 

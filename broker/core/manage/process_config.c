@@ -4,7 +4,7 @@
 #include "broker/core/manage/processors.h"
 #include "broker/core/manage/setting_effects.h"
 #include "broker/core/replication/several.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/config.h"
 #include "common/base/config_syntax.h"
 #include "common/base/config_value.h"

@@ -5,7 +5,7 @@
 #include "broker/core/hooks.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/stats/delivered.h"
-#include "broker/machine/readers.h"
+#include "broker/machine/consumers/readers.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/group_attributes.h"

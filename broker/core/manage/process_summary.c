@@ -6,7 +6,7 @@
 #include "broker/core/manage/viewer.h"
 #include "broker/core/stats/delivered.h"
 #include "broker/core/stats/meters.h"
-#include "broker/machine/backlog.h"
+#include "broker/machine/consumers/backlog.h"
 #include "broker/machine/runs/queue_history.h"
 #include "common/base/decimal.h"
 #include "common/remoting/extension.h"

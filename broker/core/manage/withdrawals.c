@@ -6,8 +6,8 @@
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/metadata/topic_changes.h"
-#include "broker/machine/items.h"
-#include "broker/machine/remains.h"
+#include "broker/machine/items/items.h"
+#include "broker/machine/metadata/remains.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "broker/core/metadata/cut_planner.h"
 
-#include "broker/machine/feature.h"
-#include "broker/machine/relocation.h"
+#include "broker/machine/segments/relocation.h"
+#include "broker/machine/state/feature.h"
 
 enum {
     /* Relocation may write so many eighths of what it lets go, so it always ends. */

@@ -7,7 +7,7 @@
 #include "broker/core/metadata/processors.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/relay.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/group_attributes.h"
 #include "common/remoting/names.h"

@@ -3,7 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/metadata/metadata_service.h"
 #include "broker/core/metadata/route_changes.h"
-#include "broker/machine/remains.h"
+#include "broker/machine/metadata/remains.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>

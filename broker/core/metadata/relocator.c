@@ -1,8 +1,8 @@
 #include "broker/core/metadata/relocator.h"
 
 #include "broker/core/read/reader.h"
-#include "broker/machine/relocation.h"
 #include "broker/machine/runs/queue_history.h"
+#include "broker/machine/segments/relocation.h"
 
 #include <stdlib.h>
 

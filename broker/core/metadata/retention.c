@@ -3,8 +3,8 @@
 #include "broker/core/broker.h"
 #include "broker/core/hooks.h"
 #include "broker/features/tiering/tiering.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/relocation.h"
+#include "broker/machine/segments/relocation.h"
+#include "broker/machine/state/feature.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,8 +2,8 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/metadata/topic_attributes.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/idempotent_keys.h"
+#include "broker/machine/queues/idempotent_keys.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/idempotent.h"
 #include "common/remoting/names.h"
 

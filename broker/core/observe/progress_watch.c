@@ -3,7 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/stats/delivered.h"
 #include "broker/core/stats/queue_owners.h"
-#include "broker/machine/backlog.h"
+#include "broker/machine/consumers/backlog.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
 

@@ -3,7 +3,7 @@
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/observe/progress_watch.h"
 #include "broker/core/stats/queue_owners.h"
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
 

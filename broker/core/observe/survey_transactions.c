@@ -2,7 +2,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/observe/survey.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/machine/contradictions.h"
+#include "broker/machine/transactions/contradictions.h"
 
 enum {
     SAMPLES_MAX = 8, /* Pending transactions of one producer group. */

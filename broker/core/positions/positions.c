@@ -2,7 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/positions/recent.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"

@@ -2,14 +2,14 @@
  * (docs/decisions/0098).
  *
  * A pulling consumer keeps its position in memory, or in a file if it broadcasts. After a fork
- * (machine/fork.h) it would skip the new messages below that position. So in a watched queue, a
- * position beyond the group's offset, or without one beyond the fork, counts only with evidence
- * that it is a new one. Doubt repeats messages and skips none. Loop thread only. */
+ * (machine/consumers/fork.h) it would skip the new messages below that position. So in a watched
+ * queue, a position beyond the group's offset, or without one beyond the fork, counts only with
+ * evidence that it is a new one. Doubt repeats messages and skips none. Loop thread only. */
 #ifndef BROKER_CORE_POSITIONS_POSITIONS_H
 #define BROKER_CORE_POSITIONS_POSITIONS_H
 
 #include "broker/core/service.h"
-#include "broker/machine/fork.h"
+#include "broker/machine/consumers/fork.h"
 
 struct channel;
 struct command;

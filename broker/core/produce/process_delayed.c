@@ -1,8 +1,8 @@
 /* RAFTMQ_LIST_DELAYED (7185): a topic's waiting messages by due time; see docs/protocol.md. */
 #include "broker/core/broker.h"
 #include "broker/core/produce/processors.h"
-#include "broker/machine/delays.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/delays/delays.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/message.h"

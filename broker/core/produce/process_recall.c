@@ -10,8 +10,8 @@
 #include "broker/core/produce/recall_handle.h"
 #include "broker/core/produce/recaller.h"
 #include "broker/core/read/position_reader.h"
-#include "broker/machine/delays.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/delays/delays.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/names.h"
 #include "common/remoting/rehearsal.h"
 

@@ -1,7 +1,7 @@
 /* RAFTMQ_REFILL and RAFTMQ_REFILL_LITE: `raftmq restore topic` brings a topic's messages. */
 #include "broker/core/broker.h"
 #include "broker/core/produce/processors.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/names.h"
 
 static void on_refilled(struct broker *broker, const struct waiter *waiter,

@@ -27,7 +27,7 @@
 #include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/send_header.h"

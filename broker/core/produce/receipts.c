@@ -2,7 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/produce/produce_service.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
 #ifndef BROKER_CORE_PRODUCE_RETRY_SIGNS_H
 #define BROKER_CORE_PRODUCE_RETRY_SIGNS_H
 
-#include "broker/machine/recalls.h"
+#include "broker/machine/queues/recalls.h"
 
 enum { RETRY_BUDGET_MS = 15000 }; /* Three attempts of three seconds, and a failover. */
 

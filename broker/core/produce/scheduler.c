@@ -2,9 +2,9 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/produce/produce_service.h"
-#include "broker/machine/delays.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/recalls.h"
+#include "broker/machine/delays/delays.h"
+#include "broker/machine/queues/recalls.h"
+#include "broker/machine/state/feature.h"
 
 #include <stdlib.h>
 

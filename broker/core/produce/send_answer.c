@@ -2,7 +2,7 @@
 
 #include "broker/core/produce/produce_service.h"
 #include "broker/core/produce/recall_handle.h"
-#include "broker/machine/delays.h"
+#include "broker/machine/delays/delays.h"
 #include "common/base/decimal.h"
 
 #include <stdlib.h>

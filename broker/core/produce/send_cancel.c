@@ -3,7 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/produce/recaller.h"
 #include "broker/core/replication/relay.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/decimal.h"
 #include "common/remoting/names.h"
 

@@ -4,7 +4,7 @@
 #include "broker/core/hooks.h"
 #include "broker/core/produce/send_home.h"
 #include "broker/core/replication/relay.h"
-#include "broker/machine/idempotent_keys.h"
+#include "broker/machine/queues/idempotent_keys.h"
 #include "common/base/config_syntax.h"
 #include "common/base/crc32c.h"
 #include "common/remoting/idempotent.h"

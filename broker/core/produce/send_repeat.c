@@ -3,8 +3,8 @@
 #include "broker/core/broker.h"
 #include "broker/core/read/position_reader.h"
 #include "broker/core/read/read_service.h"
-#include "broker/machine/identity.h"
-#include "broker/machine/old_window.h"
+#include "broker/machine/identity/identity.h"
+#include "broker/machine/queues/old_window.h"
 
 #include <stdlib.h>
 

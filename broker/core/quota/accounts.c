@@ -5,7 +5,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/stats/meters.h"
-#include "broker/machine/delays.h"
+#include "broker/machine/delays/delays.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "broker/core/quota/accounts.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/relay.h"
-#include "broker/machine/serials.h"
+#include "broker/machine/queues/serials.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 

@@ -5,7 +5,7 @@
 #ifndef BROKER_CORE_QUOTA_QUOTA_TABLE_H
 #define BROKER_CORE_QUOTA_QUOTA_TABLE_H
 
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 #include "common/base/name.h"
 
 /* The numbers of both enums are stored in the keys of items. */

@@ -2,8 +2,8 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/read/read_service.h"
-#include "broker/machine/contradictions.h"
-#include "broker/machine/delays.h"
+#include "broker/machine/delays/delays.h"
+#include "broker/machine/transactions/contradictions.h"
 
 #include <stdlib.h>
 

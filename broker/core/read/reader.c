@@ -3,7 +3,7 @@
 #include "broker/core/read/cold_reads.h"
 #include "broker/core/read/read_service.h"
 #include "broker/features/tiering/tiering.h"
-#include "broker/machine/relocation.h"
+#include "broker/machine/segments/relocation.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"

@@ -1,7 +1,7 @@
 #include "broker/core/replication/batch_serials.h"
 
 #include "broker/core/broker.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 static struct serial take_own(struct proposer *proposer, struct batch *batch)
 {

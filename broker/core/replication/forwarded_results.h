@@ -5,7 +5,7 @@
 #ifndef BROKER_CORE_REPLICATION_FORWARDED_RESULTS_H
 #define BROKER_CORE_REPLICATION_FORWARDED_RESULTS_H
 
-#include "broker/machine/operation_result.h"
+#include "broker/machine/operations/operation_result.h"
 
 struct proposer;
 struct batch;

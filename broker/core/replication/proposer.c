@@ -3,8 +3,8 @@
 #include "broker/core/broker.h"
 #include "broker/core/replication/batch_serials.h"
 #include "broker/core/replication/forwarded_results.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/serials.h"
+#include "broker/machine/queues/serials.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>

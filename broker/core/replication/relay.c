@@ -4,7 +4,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/request_table.h"
 #include "broker/core/channel/response_room.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/rehearsal.h"

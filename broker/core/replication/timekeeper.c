@@ -1,8 +1,8 @@
 #include "broker/core/replication/timekeeper.h"
 
 #include "broker/core/broker.h"
-#include "broker/machine/clock_steps.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/clock_steps.h"
+#include "broker/machine/state/feature.h"
 
 #include <inttypes.h>
 

@@ -2,7 +2,7 @@
  *
  * A step forward is age only if a majority of clocks agreed both before and after it, as when a
  * whole group was down. The leader logs any other step, and whether the clocks agree, with CLOCK
- * (broker/machine/clock_steps.h). Times are milliseconds. Loop thread only. */
+ * (broker/machine/state/clock_steps.h). Times are milliseconds. Loop thread only. */
 #ifndef BROKER_CORE_REPLICATION_TIMEKEEPER_H
 #define BROKER_CORE_REPLICATION_TIMEKEEPER_H
 

@@ -1,7 +1,7 @@
 #include "broker/core/stats/meters.h"
 
 #include "broker/core/broker.h"
-#include "broker/machine/backlog.h"
+#include "broker/machine/consumers/backlog.h"
 #include "broker/machine/runs/queue_history.h"
 #include "common/remoting/names.h"
 

@@ -2,7 +2,7 @@
  * Source: ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper. */
 #include "broker/core/broker.h"
 #include "broker/core/stats/processors.h"
-#include "broker/machine/backlog.h"
+#include "broker/machine/consumers/backlog.h"
 #include "common/base/decimal.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/json_text.h"

@@ -3,7 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/txn/twin_holders.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 

@@ -2,8 +2,8 @@
 
 #include "broker/core/read/read_service.h"
 #include "broker/core/read/reader.h"
-#include "broker/machine/claims.h"
-#include "broker/machine/topic_birth.h"
+#include "broker/machine/transactions/claims.h"
+#include "broker/machine/transactions/topic_birth.h"
 
 #include <stdlib.h>
 

@@ -3,8 +3,8 @@
 #include "broker/core/broker.h"
 #include "broker/core/txn/commit_probe.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/machine/claims.h"
-#include "broker/machine/topic_birth.h"
+#include "broker/machine/transactions/claims.h"
+#include "broker/machine/transactions/topic_birth.h"
 
 #include <stdlib.h>
 

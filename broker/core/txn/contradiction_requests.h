@@ -1,10 +1,10 @@
 /* The part of RAFTMQ_TXN_LIST, _SHOW and _SETTLE that concerns contradicted transactions
- * (broker/machine/contradictions.h). Statuses are a processor's. Loop thread only. */
+ * (broker/machine/transactions/contradictions.h). Statuses are a processor's. Loop thread only. */
 #ifndef BROKER_CORE_TXN_CONTRADICTION_REQUESTS_H
 #define BROKER_CORE_TXN_CONTRADICTION_REQUESTS_H
 
 #include "broker/core/broker.h"
-#include "broker/machine/contradictions.h"
+#include "broker/machine/transactions/contradictions.h"
 #include "common/remoting/json_text.h"
 
 /* STATUS_NOT_FOUND unless that transaction is or was contradicted. */

@@ -3,7 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/config/settings_addresses.h"
 #include "broker/core/txn/claimer.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/config.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"

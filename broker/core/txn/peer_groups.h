@@ -6,7 +6,7 @@
 #ifndef BROKER_CORE_TXN_PEER_GROUPS_H
 #define BROKER_CORE_TXN_PEER_GROUPS_H
 
-#include "broker/machine/claims.h"
+#include "broker/machine/transactions/claims.h"
 #include "common/base/host.h"
 #include "common/remoting/body_route.h"
 

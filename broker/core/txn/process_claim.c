@@ -12,10 +12,10 @@
 #include "broker/core/txn/reviewer.h"
 #include "broker/core/txn/twin_holders.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/machine/claims.h"
-#include "broker/machine/feature.h"
 #include "broker/machine/hooks.h"
-#include "broker/machine/topic_birth.h"
+#include "broker/machine/state/feature.h"
+#include "broker/machine/transactions/claims.h"
+#include "broker/machine/transactions/topic_birth.h"
 #include "common/base/base64url.h"
 
 #include <inttypes.h>

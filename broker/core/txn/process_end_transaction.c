@@ -11,8 +11,8 @@
 #include "broker/core/replication/relay.h"
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/machine/contradictions.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
+#include "broker/machine/transactions/contradictions.h"
 
 #include <inttypes.h>
 

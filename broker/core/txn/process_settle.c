@@ -5,7 +5,7 @@
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/twin_holders.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 #include <inttypes.h>
 

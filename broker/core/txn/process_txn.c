@@ -5,7 +5,7 @@
 #include "broker/core/txn/contradiction_requests.h"
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/machine/relocation.h"
+#include "broker/machine/segments/relocation.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/properties.h"
 

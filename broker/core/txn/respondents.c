@@ -3,7 +3,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/codes.h"
 
 #include <stdlib.h>

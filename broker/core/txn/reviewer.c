@@ -1,10 +1,10 @@
 #include "broker/core/txn/reviewer.h"
 
 #include "broker/core/read/reader.h"
-#include "broker/machine/claims.h"
-#include "broker/machine/contradictions.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/relocation.h"
+#include "broker/machine/segments/relocation.h"
+#include "broker/machine/state/feature.h"
+#include "broker/machine/transactions/claims.h"
+#include "broker/machine/transactions/contradictions.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #include "broker/core/replication/record_link.h"
 #include "broker/core/txn/peer_groups.h"
 #include "broker/core/txn/publication.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"

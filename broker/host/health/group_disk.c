@@ -6,7 +6,7 @@
  * some is group_fitness.c's.
  */
 #include "broker/host/group_internal.h"
-#include "broker/machine/relocation.h"
+#include "broker/machine/segments/relocation.h"
 
 #include <sys/statvfs.h>
 

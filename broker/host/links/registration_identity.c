@@ -1,7 +1,7 @@
 #include "broker/host/links/registration_identity.h"
 
 #include "broker/machine/hooks.h"
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 #include "common/base/config.h"
 #include "common/remoting/body_register.h"
 #include "common/remoting/extension.h"

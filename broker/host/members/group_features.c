@@ -1,7 +1,7 @@
 /* The leader raises the group's feature level once every member supports a higher one. */
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/common_level.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 enum { OPERATION_SIZE = 32 };
 

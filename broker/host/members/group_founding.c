@@ -2,7 +2,7 @@
 
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/common_level.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 /* A serving leader has applied the whole log, so for it this means that the log has no command. */
 static bool is_new(const struct group_host *host)

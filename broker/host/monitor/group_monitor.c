@@ -4,9 +4,9 @@
 #include "broker/features/tiering/tiering.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/group_preferred.h"
-#include "broker/machine/contradictions.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
+#include "broker/machine/state/feature.h"
+#include "broker/machine/transactions/contradictions.h"
 #include "common/base/config.h"
 
 #include <stdatomic.h>

@@ -2,8 +2,8 @@
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/supersession.h"
 #include "broker/host/storage/directory_owner.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
+#include "broker/machine/state/feature.h"
 
 enum { RETRY_MS = 1000, OPERATION_SIZE = 64 };
 

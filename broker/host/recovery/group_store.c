@@ -4,7 +4,7 @@
  * a member wants a copy) closes the group, and its opening sets the store aside. */
 #include "broker/core/metadata/setting_changes.h"
 #include "broker/host/group_internal.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 
 enum {
     /* Between two times that the store is built again: at first, and at most. */

@@ -4,7 +4,7 @@
  * That of the group has no name, covers all other queues, and goes on with the fork's position. */
 #include "broker/machine/consumers/forks.h"
 
-#include "broker/machine/fork.h"
+#include "broker/machine/consumers/fork.h"
 #include "broker/machine/paged/expiring.h"
 #include "broker/machine/state/item_store.h"
 

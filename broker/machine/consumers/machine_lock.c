@@ -2,8 +2,8 @@
  *
  * A lease that ran out is anybody's, but is kept for a while: after a time without a leader, in
  * which its holder could not renew it, the new one extends it first (LOCK_EXTEND). */
-#include "broker/machine/feature.h"
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/lite_names.h"
 
 #include <stdlib.h>

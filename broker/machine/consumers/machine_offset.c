@@ -2,7 +2,7 @@
  *
  * An offset that was reset is held: running consumers go on committing where they were, which must
  * not undo it. A commit of the very offset shows that one has taken note, and ends that. */
-#include "broker/machine/backlog.h"
+#include "broker/machine/consumers/backlog.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/state/item_store.h"

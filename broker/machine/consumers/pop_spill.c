@@ -1,6 +1,6 @@
 #include "broker/machine/consumers/pop_spill.h"
 
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 
 #include <stdlib.h>
 

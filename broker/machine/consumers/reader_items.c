@@ -1,7 +1,7 @@
 /* The key of a reader is that of its offsets, with ITEM_READER as the first byte. */
 #include "broker/machine/consumers/reader_items.h"
 
-#include "broker/machine/readers.h"
+#include "broker/machine/consumers/readers.h"
 #include "broker/machine/state/item_store.h"
 #include "common/base/decimal.h"
 #include "common/remoting/names.h"

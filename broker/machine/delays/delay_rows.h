@@ -7,7 +7,7 @@
 #define BROKER_MACHINE_DELAYS_DELAY_ROWS_H
 
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 
 /* A copy of one waiting message. */
 struct waiting {

@@ -3,7 +3,7 @@
 #include "broker/machine/delays/timer_index.h"
 
 #include "broker/machine/delays/delay_rows.h"
-#include "broker/machine/recalls.h"
+#include "broker/machine/queues/recalls.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 

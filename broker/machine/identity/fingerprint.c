@@ -1,5 +1,5 @@
 /* The digests of identity_keys.h. */
-#include "broker/machine/identity_keys.h"
+#include "broker/machine/identity/identity_keys.h"
 
 struct fingerprint message_fingerprint(const struct identity_rule *rule,
                                        const struct message *message)

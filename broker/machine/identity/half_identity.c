@@ -1,5 +1,5 @@
 /* The identity and the variant of a half message (identity.h). */
-#include "broker/machine/identity.h"
+#include "broker/machine/identity/identity.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>

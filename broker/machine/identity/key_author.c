@@ -5,7 +5,7 @@
  * the last two in lower case. The gRPC SDKs write 01 and 16 bytes. An MD5 in upper case has the
  * first shape too, so the fields must also make sense. Source: MessageClientIDSetter, Go's
  * CreateUniqID, StringIdMaker. */
-#include "broker/machine/identity_keys.h"
+#include "broker/machine/identity/identity_keys.h"
 
 #include "common/remoting/properties.h"
 

@@ -1,5 +1,5 @@
 /* Which parts of a message count, and their digest (identity.h). */
-#include "broker/machine/identity.h"
+#include "broker/machine/identity/identity.h"
 
 #include "common/remoting/properties.h"
 

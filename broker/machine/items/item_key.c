@@ -1,5 +1,5 @@
 /* The keys of items. */
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 #include "common/remoting/names.h"
 
 struct item_key item_key(enum item_kind kind, struct slice name)

@@ -3,7 +3,7 @@
 #ifndef BROKER_MACHINE_ITEMS_ITEM_TABLE_H
 #define BROKER_MACHINE_ITEMS_ITEM_TABLE_H
 
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 
 struct item_slot {
     uint64_t sequence;

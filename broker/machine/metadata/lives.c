@@ -5,7 +5,7 @@
 
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/state/item_store.h"
-#include "broker/machine/topic_birth.h"
+#include "broker/machine/transactions/topic_birth.h"
 
 enum { AT_COMMITS = 8, VALUE_SIZE = 16 };
 

@@ -3,7 +3,7 @@
 #ifndef BROKER_MACHINE_METADATA_LIVES_H
 #define BROKER_MACHINE_METADATA_LIVES_H
 
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 #include "broker/machine/machine.h"
 
 /* The feature level has reached 4. */

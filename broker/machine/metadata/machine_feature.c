@@ -1,11 +1,11 @@
 /* The feature level has a row only above level 1, so a level 1 store is as its release wrote it. */
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 #include "broker/machine/delays/timer_index.h"
-#include "broker/machine/imports.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/lives.h"
 #include "broker/machine/metadata/machine_item.h"
+#include "broker/machine/segments/imports.h"
 #include "common/base/bytes.h"
 
 enum { ROW_SIZE = 4 };

@@ -3,10 +3,10 @@
 #include "broker/machine/metadata/machine_item.h"
 
 #include "broker/machine/consumers/reader_items.h"
+#include "broker/machine/items/users.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/lives.h"
 #include "broker/machine/state/item_store.h"
-#include "broker/machine/users.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>

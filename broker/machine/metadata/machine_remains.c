@@ -3,7 +3,7 @@
  * A message moves from hidden to visible to consumed, and back to hidden only as a retry, which is
  * stored before its consumer goes on. So a scan misses nothing if it counts the hidden messages at
  * its end and notes what became visible meanwhile. */
-#include "broker/machine/remains.h"
+#include "broker/machine/metadata/remains.h"
 
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/machine_internal.h"

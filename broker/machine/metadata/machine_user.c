@@ -1,5 +1,5 @@
+#include "broker/machine/items/users.h"
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/users.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "broker/machine/operation_result.h"
+#include "broker/machine/operations/operation_result.h"
 
 void operation_result_encode(enum operation_type type, const struct operation_result *result,
                              uint8_t to[OPERATION_RESULT_SIZE])

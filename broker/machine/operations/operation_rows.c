@@ -1,7 +1,7 @@
 /* OPERATION_TABLE as data: each operation's rules and layout. */
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
+#include "broker/machine/items/users.h"
 #include "broker/machine/operations/layout.h"
-#include "broker/machine/users.h"
 #include "common/base/feature_level.h"
 #include "common/base/name.h"
 #include "common/remoting/group_attributes.h"

@@ -1,6 +1,6 @@
 #include "broker/machine/paged/expiring.h"
 
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 
 #include <stdlib.h>
 

@@ -9,7 +9,7 @@
 #define BROKER_MACHINE_PAGED_PAGED_TABLE_H
 
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 
 enum { PAGED_LEVELS_MAX = 12, PAGED_FAMILY_COUNT = sizeof PAGED_FAMILIES - 1 };
 

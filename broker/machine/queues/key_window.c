@@ -1,7 +1,7 @@
 #include "broker/machine/queues/key_window.h"
 
-#include "broker/machine/idempotent_keys.h"
 #include "broker/machine/paged/expiring.h"
+#include "broker/machine/queues/idempotent_keys.h"
 #include "common/base/crc32c.h"
 #include "common/remoting/idempotent.h"
 #include "common/remoting/properties.h"

@@ -3,7 +3,7 @@
 #include "broker/machine/queues/late_copies.h"
 
 #include "broker/machine/paged/expiring.h"
-#include "broker/machine/recalls.h"
+#include "broker/machine/queues/recalls.h"
 #include "common/remoting/properties.h"
 
 enum { ROW_RECALLED = 0, ROW_CANCELLED = 1, ROW_RETRIED = 2 };

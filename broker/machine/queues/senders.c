@@ -1,9 +1,9 @@
 /* A sender's row: u64 used_ms, expiry_ms and settled; then u64 sequence and result, ascending. */
-#include "broker/machine/senders.h"
+#include "broker/machine/queues/senders.h"
 
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/operation_result.h"
-#include "broker/machine/serials.h"
+#include "broker/machine/operations/operation_result.h"
+#include "broker/machine/queues/serials.h"
 
 #include <stdlib.h>
 

@@ -3,10 +3,10 @@
  * producer share the store's blocks. */
 #include "broker/machine/queues/window.h"
 
-#include "broker/machine/old_window.h"
 #include "broker/machine/paged/expiring.h"
 #include "broker/machine/queues/key_window.h"
-#include "broker/machine/recalls.h"
+#include "broker/machine/queues/old_window.h"
+#include "broker/machine/queues/recalls.h"
 #include "common/remoting/idempotent.h"
 #include "common/remoting/properties.h"
 

@@ -4,7 +4,7 @@
 #ifndef BROKER_MACHINE_QUEUES_WINDOW_H
 #define BROKER_MACHINE_QUEUES_WINDOW_H
 
-#include "broker/machine/identity_keys.h"
+#include "broker/machine/identity/identity_keys.h"
 #include "broker/machine/machine_internal.h"
 
 /* A message on its way through the window. Borrows the topic and the message's bytes. */

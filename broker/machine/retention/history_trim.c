@@ -1,7 +1,7 @@
 /* What a CUT does to queues that have history, and to the bytes of topics. */
-#include "broker/machine/feature.h"
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
+#include "broker/machine/state/feature.h"
 
 static void gap_add(struct machine *machine, const struct queue *queue, int64_t end,
                     uint64_t number)

@@ -1,5 +1,5 @@
 /* CLOCK. The row exists only while it says something, so a group with good clocks has none. */
-#include "broker/machine/clock_steps.h"
+#include "broker/machine/state/clock_steps.h"
 
 #include "broker/machine/machine_internal.h"
 

@@ -4,7 +4,7 @@
  *   Y  number of the segment                for each topic that grew in it, u64 id and u64 bytes
  *   Z  enum pack_state_row (1), id          resident: pack_table.c and topic_history.c */
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 #include "broker/machine/runs/history_table.h"
 
 enum { RUN_ROW_SIZE = 8 + PACK_RUN_SIZE, RUNS_AHEAD = LIMITS_PICK(16, 2) };

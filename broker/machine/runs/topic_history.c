@@ -4,7 +4,7 @@
  *          u64 horizon, u8 feeds an LMQ; after an import at level 5, its u64 end and u64 time
  *   queue  (the key ends with the queue id) u64 local first offset, u64 packed end */
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 #include "broker/machine/runs/history_table.h"
 
 #include <stdlib.h>

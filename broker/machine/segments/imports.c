@@ -1,4 +1,4 @@
-#include "broker/machine/imports.h"
+#include "broker/machine/segments/imports.h"
 
 #include "broker/machine/machine_internal.h"
 

@@ -4,7 +4,7 @@
  * looks up where it is now. A copy lies behind the operation that made its message visible, so it
  * outlasts that reference and pins nothing. Pins and the places of copies are paged rows, which go
  * by whole ranges when their segments do. */
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 #include "broker/machine/segments/segment_tally.h"
 
 enum { ROW_PIN = 0, ROW_COPY = 1 };

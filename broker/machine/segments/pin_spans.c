@@ -1,4 +1,4 @@
-#include "broker/machine/pin_spans.h"
+#include "broker/machine/segments/pin_spans.h"
 
 #include "broker/machine/machine.h"
 

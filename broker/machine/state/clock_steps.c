@@ -1,5 +1,5 @@
 /* What every level may ask about the steps. CLOCK itself is applied in retention. */
-#include "broker/machine/clock_steps.h"
+#include "broker/machine/state/clock_steps.h"
 
 #include "broker/machine/machine_internal.h"
 

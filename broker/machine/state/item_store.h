@@ -2,7 +2,7 @@
 #ifndef BROKER_MACHINE_STATE_ITEM_STORE_H
 #define BROKER_MACHINE_STATE_ITEM_STORE_H
 
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 #include "broker/machine/state/keys.h"
 
 enum { ITEM_ROW_HEAD_SIZE = 17 };

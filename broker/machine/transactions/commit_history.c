@@ -4,7 +4,7 @@
  * commits displace them: no clock, no retention and no deletion of a topic. Below that level the
  * remembered outcomes take their place. Older commits are in the key index until retention. */
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/topic_birth.h"
+#include "broker/machine/transactions/topic_birth.h"
 
 #include <stdlib.h>
 

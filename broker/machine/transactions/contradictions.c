@@ -1,5 +1,5 @@
 /* What becomes of a decision that contradicts a final one (contradictions.h). */
-#include "broker/machine/foreign_halves.h"
+#include "broker/machine/transactions/foreign_halves.h"
 
 static bool is_committed(const struct transaction *transaction)
 {

@@ -3,7 +3,7 @@
  * The first decision in the log stands. Outcomes are remembered for a while, so that the same
  * decision again is answered alike and a contrary one refused (contradictions.h). From feature
  * level 4 on, a check-back's rollback decides only when a later check confirms it. */
-#include "broker/machine/foreign_halves.h"
+#include "broker/machine/transactions/foreign_halves.h"
 #include "broker/machine/transactions/transaction_life.h"
 
 #include "common/remoting/message.h"

@@ -1,6 +1,6 @@
 /* The rows of contradictions.h. A key is the family, the stage and the half message's position. */
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 #include "broker/machine/transactions/transaction_life.h"
 
 enum {

@@ -1,6 +1,6 @@
 /* Finds the pending transactions that a cancellation names (recalls.h). */
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/recalls.h"
+#include "broker/machine/queues/recalls.h"
 
 enum { PENDING_SEEN_MAX = 32768 };
 

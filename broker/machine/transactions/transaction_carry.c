@@ -2,7 +2,7 @@
  *
  * A carried half message and its imported commit have one identity, so whichever of them comes
  * second finds the other, and so do the claims of other broker groups. */
-#include "broker/machine/foreign_halves.h"
+#include "broker/machine/transactions/foreign_halves.h"
 #include "broker/machine/transactions/transaction_life.h"
 
 #include "common/base/decimal.h"

@@ -26,7 +26,7 @@
 #ifndef BROKER_MACHINE_TRANSACTIONS_TRANSACTION_LIFE_H
 #define BROKER_MACHINE_TRANSACTIONS_TRANSACTION_LIFE_H
 
-#include "broker/machine/contradictions.h"
+#include "broker/machine/transactions/contradictions.h"
 
 /* A phase is not stored. It follows from a transaction's state, claim and notes, and for the last
  * two from the record of its outcome. */

@@ -1,8 +1,8 @@
 #include "tests/sim/cluster/sim_audit.h"
 
 #include "broker/core/txn/txn_service.h"
-#include "broker/machine/delays.h"
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
+#include "broker/machine/delays/delays.h"
 #include "broker/machine/state/keys.h"
 #include "common/store/kv.h"
 #include "raft-glue/replica_host.h"

@@ -1,7 +1,7 @@
 #include "tests/sim/cluster/sim_backup.h"
 
 #include "broker/features/backup/io/restore/restored_state.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/os/sim_objects.h"

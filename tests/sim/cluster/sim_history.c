@@ -2,7 +2,7 @@
 
 #include "broker/features/tiering/requests/history_walk.h"
 #include "broker/features/tiering/state/packs.h"
-#include "broker/machine/operation_handlers.h"
+#include "broker/machine/operations/operation_handlers.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/message.h"

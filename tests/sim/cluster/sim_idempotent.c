@@ -1,6 +1,6 @@
 #include "tests/sim/cluster/sim_idempotent.h"
 
-#include "broker/machine/idempotent_keys.h"
+#include "broker/machine/queues/idempotent_keys.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/idempotent.h"

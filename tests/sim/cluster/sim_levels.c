@@ -2,7 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/request_table.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "tests/sim/os/sim_world.h"
 
 static bool held;

@@ -5,7 +5,7 @@
 #include "broker/features/backup/state/backup_state.h"
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/host/group_internal.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/reserve_time.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_nodes.h"

@@ -3,7 +3,7 @@
 #include "broker/features/record/requests/controller_internal.h"
 #include "broker/features/record/requests/planner.h"
 #include "broker/host/storage/group_removal.h"
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 #include "raft-glue/replica_host.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_levels.h"

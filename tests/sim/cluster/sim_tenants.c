@@ -3,7 +3,7 @@
 #include "broker/core/quota/accounts.h"
 #include "broker/features/record/record.h"
 #include "broker/features/record/requests/cluster_service.h"
-#include "broker/machine/users.h"
+#include "broker/machine/items/users.h"
 #include "client/include/raftmq.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"

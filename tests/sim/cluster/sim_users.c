@@ -1,7 +1,7 @@
 #include "tests/sim/cluster/sim_users.h"
 
-#include "broker/machine/feature.h"
-#include "broker/machine/users.h"
+#include "broker/machine/items/users.h"
+#include "broker/machine/state/feature.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_record.h"
 

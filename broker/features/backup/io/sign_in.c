@@ -2,7 +2,7 @@
  * archive, and leaves its signature there. */
 #include "broker/core/positions/reverts.h"
 #include "broker/features/backup/io/uploader_internal.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 #include <inttypes.h>
 

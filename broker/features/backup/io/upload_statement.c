@@ -1,7 +1,7 @@
 /* Statements (statement.h). They are not logged, so an idle group still rests. */
 #include "broker/core/read/read_index.h"
 #include "broker/features/backup/io/uploader_internal.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 bool statement_of_now(const struct uploader *uploader, struct statement *statement)
 {

@@ -4,7 +4,7 @@
 #include "broker/features/backup/backup.h"
 
 #include "broker/features/backup/io/uploader_internal.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/archive/archive_keys.h"
 
 #include <inttypes.h>

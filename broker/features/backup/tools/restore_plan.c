@@ -2,7 +2,7 @@
 
 #include "broker/features/backup/io/restore/restored_replica.h"
 #include "broker/features/backup/io/restore/restored_state.h"
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 #include "common/base/clock.h"
 #include "common/base/config_syntax.h"
 #include "common/base/crc32c.h"

@@ -3,8 +3,8 @@
 #include "broker/features/backup/tools/running_cluster.h"
 #include "broker/features/backup/tools/topic_refill.h"
 #include "broker/features/lite/state/lmq_feeds.h"
-#include "broker/machine/fork.h"
-#include "broker/machine/items.h"
+#include "broker/machine/consumers/fork.h"
+#include "broker/machine/items/items.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 

@@ -3,7 +3,7 @@
 #include "broker/core/hooks.h"
 
 #include "broker/features/lite/state/lite_state.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/lite_names.h"
 
 enum status new_topic_check_lmq(const struct machine *machine, struct slice topic)

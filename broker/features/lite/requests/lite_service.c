@@ -4,7 +4,7 @@
 #include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/features/lite/state/lmq_feeds.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/lite_names.h"
 

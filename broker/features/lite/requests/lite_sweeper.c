@@ -4,8 +4,8 @@
 #include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/features/lite/state/lmq_feeds.h"
-#include "broker/machine/clock_steps.h"
 #include "broker/machine/runs/queue_history.h"
+#include "broker/machine/state/clock_steps.h"
 
 enum {
     MINUTE_MS = LIMITS_PICK(60000, 1000),

@@ -1,8 +1,8 @@
 /* What tools ask of an LMQ, or of a lite topic under its LMQ name: its offsets and lag, a reset,
  * and its deletion. Source: AdminBrokerProcessor. */
 #include "broker/features/lite/requests/lite_parts.h"
-#include "broker/machine/feature.h"
 #include "broker/machine/hooks.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"

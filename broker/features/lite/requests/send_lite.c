@@ -5,7 +5,7 @@
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/metadata/topic_attributes.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"

@@ -2,7 +2,7 @@
 #include "broker/features/lite/state/lite_life.h"
 #include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/remains.h"
+#include "broker/machine/metadata/remains.h"
 
 /* Lite queues keep no sum of what their groups have read, so all that they retain counts. */
 void lite_remains(const struct machine *machine, struct remains_scan *scan,

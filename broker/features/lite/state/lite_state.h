@@ -8,9 +8,9 @@
 #define BROKER_FEATURES_LITE_STATE_LITE_STATE_H
 
 #include "broker/features/lite/state/lite_totals.h"
+#include "broker/machine/consumers/pops.h"
 #include "broker/machine/machine.h"
-#include "broker/machine/paged.h"
-#include "broker/machine/pops.h"
+#include "broker/machine/paged/paged.h"
 
 enum {
     LITE_WINDOW = POP_OFFSETS_MAX, /* Offsets of one queue that a group can have in delivery. */

@@ -1,8 +1,8 @@
 #include "broker/features/mirror/io/log_copy.h"
 
 #include "broker/host/storage/tree.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/random.h"
 
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 
 #include "broker/core/replication/record_link.h"
 #include "broker/host/group_internal.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "raft-glue/replica_export.h"
 
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "broker/features/mirror/state/mirror_state.h"
 #include "broker/features/tiering/requests/readers/pack_names.h"
 #include "broker/host/group_internal.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/json_text.h"
 
 #include <stdlib.h>

@@ -4,8 +4,8 @@
 
 #include "broker/core/broker.h"
 #include "broker/features/mirror/state/mirror_state.h"
-#include "broker/machine/contradictions.h"
-#include "broker/machine/fork.h"
+#include "broker/machine/consumers/fork.h"
+#include "broker/machine/transactions/contradictions.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/body_mirror.h"
 #include "common/remoting/message.h"

@@ -11,7 +11,7 @@
 #include "broker/features/mirror/state/pending.h"
 #include "broker/features/tiering/requests/history_service.h"
 #include "broker/features/tiering/tiering.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/remoting/json_text.h"

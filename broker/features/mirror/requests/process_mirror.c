@@ -4,7 +4,7 @@
 #include "broker/core/replication/relay.h"
 #include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/utf8.h"
 #include "common/remoting/body_mirror.h"
 

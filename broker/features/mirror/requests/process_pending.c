@@ -5,8 +5,8 @@
 #include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/features/mirror/state/pending.h"
-#include "broker/machine/delays.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/delays/delays.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/base64url.h"
 
 #include <inttypes.h>

@@ -3,7 +3,7 @@
 #include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/features/mirror/requests/standby_wire.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 static enum status serve(struct broker *broker, struct request *request,
                          enum standby_action last_action)

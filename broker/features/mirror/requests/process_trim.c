@@ -5,8 +5,8 @@
 #include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/features/tiering/requests/history_parts.h"
-#include "broker/machine/feature.h"
 #include "broker/machine/runs/queue_history.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/lite_names.h"
 
 static void on_trimmed(struct broker *broker, const struct waiter *waiter,

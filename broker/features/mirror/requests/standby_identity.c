@@ -3,8 +3,8 @@
 #include "broker/core/access/user_stamps.h"
 #include "broker/features/mirror/state/mirror_state.h"
 #include "broker/features/record/requests/sync_wire.h"
-#include "broker/machine/items.h"
-#include "broker/machine/users.h"
+#include "broker/machine/items/items.h"
+#include "broker/machine/items/users.h"
 
 static void capture_items(const struct machine *own, enum item_class class, struct buf *out)
 {

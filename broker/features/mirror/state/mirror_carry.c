@@ -4,8 +4,8 @@
 #include "broker/features/mirror/state/mirror_internal.h"
 #include "broker/features/mirror/state/mirror_lite.h"
 #include "broker/machine/delays/timer_index.h"
-#include "broker/machine/foreign_halves.h"
 #include "broker/machine/queues/window.h"
+#include "broker/machine/transactions/foreign_halves.h"
 
 #include <stdlib.h>
 

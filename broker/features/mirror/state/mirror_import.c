@@ -3,9 +3,9 @@
  * The message keeps its store time. Its index entry has the highest time so far in its queue, so a
  * search by time finds the first message at or after that time although store times step back. */
 #include "broker/features/mirror/state/mirror_internal.h"
-#include "broker/machine/foreign_halves.h"
-#include "broker/machine/imports.h"
 #include "broker/machine/queues/window.h"
+#include "broker/machine/segments/imports.h"
+#include "broker/machine/transactions/foreign_halves.h"
 
 /* A store time further ahead of the log's would hide all later messages from a search by time. */
 enum { AHEAD_MAX_MS = 60 * 1000, SECOND_MS = 1000 };

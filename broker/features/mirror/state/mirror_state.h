@@ -9,7 +9,7 @@
 
 #include "broker/machine/hooks.h"
 #include "broker/machine/machine.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 #include "common/remoting/mirror_protocol.h"
 
 const char *mirror_fence_name(enum mirror_fence fence);

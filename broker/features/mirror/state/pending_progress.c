@@ -4,7 +4,7 @@
  * of those, a cursor of a lite queue. */
 #include "broker/features/lite/state/lite_state.h"
 #include "broker/features/mirror/state/pending.h"
-#include "broker/machine/backlog.h"
+#include "broker/machine/consumers/backlog.h"
 #include "broker/machine/consumers/pop_spill.h"
 
 enum {

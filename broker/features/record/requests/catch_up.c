@@ -7,8 +7,8 @@
 #include "broker/features/record/requests/cluster_service.h"
 #include "broker/features/record/requests/peer_news.h"
 #include "broker/features/record/requests/user_inquiry.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>

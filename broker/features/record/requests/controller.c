@@ -4,7 +4,7 @@
 #include "broker/features/record/requests/planner.h"
 #include "broker/features/record/requests/record_sync.h"
 #include "broker/features/record/requests/succession.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* A repeated pass over the record, in steps of bounded work. It removes what groups no longer have
  * or have taken, compares what they have, and gives a starting group the consumer groups. */
 #include "broker/features/record/requests/controller_internal.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "broker/machine/state/rows.h"
 
 enum { STEP_LOOKUPS = 16384, STEP_WRITES = 256, REST_MS = 500 };

@@ -7,7 +7,7 @@
 #include "broker/features/record/requests/item_exchange.h"
 #include "broker/features/record/requests/record_sync.h"
 #include "broker/features/record/requests/succession.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/names.h"
 

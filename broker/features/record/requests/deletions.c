@@ -6,7 +6,7 @@
 #include "broker/features/record/requests/record_keys.h"
 #include "broker/features/tiering/requests/history_service.h"
 #include "broker/features/tiering/tiering.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 #define BROKER_FEATURES_RECORD_REQUESTS_FIRST_USE_H
 
 #include "broker/core/broker.h"
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 #include "common/remoting/topology.h"
 
 /* In GROUP_SYNC: those of the reported topics that a send has created, each followed by `;`. */

@@ -3,7 +3,7 @@
 #include "broker/core/access/user_merge.h"
 #include "broker/features/record/requests/record_keys.h"
 #include "broker/features/record/requests/sync_wire.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 
 void item_offer(const struct machine *machine, const struct item *item, uint64_t level,
                 struct buf *out)

@@ -4,7 +4,7 @@
 #define BROKER_FEATURES_RECORD_REQUESTS_ITEM_EXCHANGE_H
 
 #include "broker/core/broker.h"
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 
 /* Appends it as sync_put_item() does, unless a peer of this feature level cannot take it. */
 void item_offer(const struct machine *machine, const struct item *item, uint64_t level,

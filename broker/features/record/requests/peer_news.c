@@ -7,7 +7,7 @@
 #include "broker/features/record/requests/record_keys.h"
 #include "broker/features/record/requests/sync_wire.h"
 #include "broker/features/record/requests/user_inquiry.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "broker/core/replication/relay.h"
 #include "broker/features/record/record.h"
 #include "broker/features/record/requests/controller_internal.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"

@@ -3,7 +3,7 @@
 #ifndef BROKER_FEATURES_RECORD_REQUESTS_RECORD_KEYS_H
 #define BROKER_FEATURES_RECORD_REQUESTS_RECORD_KEYS_H
 
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 #include "common/remoting/topology.h"
 
 /* An intent's value is this byte and then the item's, so that a deletion is no tombstone. */

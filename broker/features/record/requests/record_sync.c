@@ -6,9 +6,9 @@
 #include "broker/features/record/requests/cluster_service.h"
 #include "broker/features/record/requests/first_use.h"
 #include "broker/features/record/requests/item_exchange.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/items.h"
-#include "broker/machine/remains.h"
+#include "broker/machine/items/items.h"
+#include "broker/machine/metadata/remains.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/states.h"
 #include "common/remoting/extension.h"
 

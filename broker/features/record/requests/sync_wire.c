@@ -1,6 +1,6 @@
 #include "broker/features/record/requests/sync_wire.h"
 
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 
 enum { COUNT_SIZE = 4, WORD_SIZE = 8, AT_KEY_SIZE = 8, AT_VALUE_SIZE = 10, AT_KEY = 14 };
 

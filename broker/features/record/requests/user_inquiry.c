@@ -8,7 +8,7 @@
 #include "broker/features/record/requests/cluster_service.h"
 #include "broker/features/record/requests/record_keys.h"
 #include "broker/features/record/requests/sync_wire.h"
-#include "broker/machine/users.h"
+#include "broker/machine/items/users.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/signature.h"
 

@@ -4,7 +4,7 @@
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/features/tiering/tiering.h"
-#include "broker/machine/imports.h"
+#include "broker/machine/segments/imports.h"
 #include "common/remoting/reserve_time.h"
 
 enum {

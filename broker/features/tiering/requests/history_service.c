@@ -1,8 +1,8 @@
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/features/tiering/tiering.h"
-#include "broker/machine/clock_steps.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/clock_steps.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/reserve_time.h"
 
 #include <stdlib.h>

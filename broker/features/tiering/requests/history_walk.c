@@ -3,7 +3,7 @@
 #include "broker/core/read/reader.h"
 #include "broker/features/tiering/requests/readers/pack_names.h"
 #include "broker/features/tiering/state/packs.h"
-#include "broker/machine/relocation.h"
+#include "broker/machine/segments/relocation.h"
 
 static enum status block_get(const struct history_walk *walk, const struct pack_run *run,
                              struct buf *block)

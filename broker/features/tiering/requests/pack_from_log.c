@@ -2,8 +2,8 @@
  * read once, in its own order. */
 #include "broker/core/read/reader.h"
 #include "broker/features/tiering/requests/pack_job.h"
-#include "broker/machine/imports.h"
-#include "broker/machine/relocation.h"
+#include "broker/machine/segments/imports.h"
+#include "broker/machine/segments/relocation.h"
 #include "common/remoting/message.h"
 
 #include <stdlib.h>

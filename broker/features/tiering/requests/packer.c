@@ -1,7 +1,7 @@
 /* The life of a pack job, and its last steps: seal, store, record. */
 #include "broker/features/tiering/requests/pack_job.h"
 #include "broker/features/tiering/tiering.h"
-#include "broker/machine/imports.h"
+#include "broker/machine/segments/imports.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

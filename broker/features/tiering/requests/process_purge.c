@@ -1,7 +1,7 @@
 /* RAFTMQ_PURGE_TOPIC and RAFTMQ_TOPIC_USAGE (docs/protocol.md). */
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/tiering.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/reserve_time.h"
 

@@ -2,7 +2,7 @@
 #include "broker/features/tiering/state/pack_table.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 
 static struct queue *queue_of(const struct machine *machine, uint64_t topic_id, int32_t queue_id)
 {

@@ -4,7 +4,7 @@
 #include "broker/features/tiering/state/pack_table.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 
 struct key key_pack_part(uint64_t pack_id, uint32_t part)
 {

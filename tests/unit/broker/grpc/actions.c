@@ -1,6 +1,6 @@
 #include "tests/unit/broker/grpc/actions.h"
 
-#include "broker/machine/backlog.h"
+#include "broker/machine/consumers/backlog.h"
 #include "common/remoting/extension.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* The gateway takes a consumer group's settings from the broker groups that hold its topic. */
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "tests/unit/broker/grpc/actions.h"
 
 static struct client *client;

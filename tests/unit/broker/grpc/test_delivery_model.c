@@ -10,7 +10,7 @@
  * because the broker cannot tell that from a consumer's crash.
  *
  *   test_broker_grpc_delivery_model [FIRST_SEED [COUNT]] */
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/decimal.h"
 #include "tests/unit/broker/grpc/actions.h"
 

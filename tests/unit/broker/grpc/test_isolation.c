@@ -1,7 +1,7 @@
 /* One gRPC client cannot hold up another, and whatever is inside the stated limits works. */
 #include "broker/grpc/methods/methods.h"
 #include "broker/grpc/transport/connection.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "tests/support/work_count.h"
 #include "tests/unit/broker/grpc/actions.h"
 

@@ -1,8 +1,8 @@
 /* Lite topics, from the gateway down to the state machine. */
 #include "broker/features/lite/state/lite_state.h"
-#include "broker/machine/clock_steps.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/remains.h"
+#include "broker/machine/metadata/remains.h"
+#include "broker/machine/state/clock_steps.h"
+#include "broker/machine/state/feature.h"
 #include "tests/unit/broker/grpc/actions.h"
 
 #include <stdio.h>

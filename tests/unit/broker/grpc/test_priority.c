@@ -1,5 +1,5 @@
 /* Priority messages, from the gateway down to the brokers' pops. */
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/codes.h"
 #include "tests/unit/broker/grpc/actions.h"
 

@@ -1,5 +1,5 @@
 /* Quotas as gRPC clients meet them. */
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "tests/unit/broker/grpc/actions.h"
 
 static struct client *client;

@@ -1,5 +1,5 @@
 /* ReceiveMessage, from the client's HTTP/2 frames down to the state machines. */
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "tests/unit/broker/grpc/actions.h"
 
 #include <zlib.h>

@@ -1,5 +1,5 @@
 /* SendMessage: the gateway's choice of a queue, and compressed bodies. */
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/unpack.h"
 #include "tests/unit/broker/grpc/actions.h"
 

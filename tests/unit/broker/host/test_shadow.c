@@ -2,7 +2,7 @@
 #include "broker/features/mirror/io/shadow.h"
 #include "broker/features/mirror/mirror.h"
 #include "broker/host/storage/tree.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/crc32c.h"
 #include "common/base/lineage.h"
 #include "raft-glue/log/segment_file.h"

@@ -2,10 +2,10 @@
 
 #include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/features/tiering/state/packs.h"
-#include "broker/machine/contradictions.h"
-#include "broker/machine/delays.h"
-#include "broker/machine/items.h"
-#include "broker/machine/users.h"
+#include "broker/machine/delays/delays.h"
+#include "broker/machine/items/items.h"
+#include "broker/machine/items/users.h"
+#include "broker/machine/transactions/contradictions.h"
 #include "common/remoting/mirror_protocol.h"
 #include "tests/support/test.h"
 

@@ -1,7 +1,7 @@
 /* What a group records of its backup, and the messages of a restored topic. */
 #include "broker/features/backup/state/backup_state.h"
 #include "broker/features/lite/state/lite_state.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/message.h"
 #include "tests/support/machine_fixture.h"
 

@@ -1,6 +1,6 @@
 /* Claims between the state machines of three broker groups that hold twins of one half message. */
-#include "broker/machine/claims.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
+#include "broker/machine/transactions/claims.h"
 #include "common/base/random.h"
 #include "tests/support/machine_driver.h"
 #include "tests/support/test.h"

@@ -1,6 +1,6 @@
 /* The consumer operations of feature levels 2 and 3: what apply rejects, and what a checkpoint
  * keeps. */
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
 #include "tests/support/machine_fixture.h"
 
 static void fill(void)

@@ -1,9 +1,9 @@
 /* Delayed messages from feature level 3 on: paged, and parked when retention reaches them. The
  * driver keeps no stored row resident. */
-#include "broker/machine/delays.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/paged.h"
-#include "broker/machine/relocation.h"
+#include "broker/machine/delays/delays.h"
+#include "broker/machine/paged/paged.h"
+#include "broker/machine/segments/relocation.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/message.h"
 #include "tests/support/machine_fixture.h"
 

@@ -1,8 +1,8 @@
 /* Delayed messages in the machine: when they fire, what is left of them, and what holds the log. */
 #include "tests/support/machine_fixture.h"
 
-#include "broker/machine/delays.h"
-#include "broker/machine/feature.h"
+#include "broker/machine/delays/delays.h"
+#include "broker/machine/state/feature.h"
 #include "broker/machine/state/keys.h"
 
 static const struct delay ten_seconds = {10000, false};

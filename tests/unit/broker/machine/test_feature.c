@@ -1,4 +1,4 @@
-#include "broker/machine/feature.h"
+#include "broker/machine/state/feature.h"
 #include "tests/support/machine_fixture.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
-#include "broker/machine/feature.h"
-#include "broker/machine/items.h"
-#include "broker/machine/users.h"
+#include "broker/machine/items/items.h"
+#include "broker/machine/items/users.h"
+#include "broker/machine/state/feature.h"
 #include "tests/support/machine_fixture.h"
 
 #include <stdio.h>

@@ -2,11 +2,11 @@
 #include "broker/features/lite/state/lite_state.h"
 #include "broker/features/mirror/state/mirror_state.h"
 #include "broker/features/mirror/state/pending.h"
-#include "broker/machine/claims.h"
-#include "broker/machine/delays.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/imports.h"
-#include "broker/machine/items.h"
+#include "broker/machine/delays/delays.h"
+#include "broker/machine/items/items.h"
+#include "broker/machine/segments/imports.h"
+#include "broker/machine/state/feature.h"
+#include "broker/machine/transactions/claims.h"
 #include "tests/support/machine_fixture.h"
 
 enum { HOUR_MS = 3600 * 1000 };

@@ -1,9 +1,9 @@
 /* What must hold for every row of OPERATION_TABLE, and the page that lists them. */
 #include "tests/support/test.h"
 
-#include "broker/machine/feature.h"
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
 #include "broker/machine/operations/layout.h"
+#include "broker/machine/state/feature.h"
 #include "tests/support/generated_page.h"
 #include "tests/support/machine_driver.h"
 
@@ -186,7 +186,8 @@ static void the_manual_lists_them(void **state)
     buf_put_text(
         &page,
         "# Log operations\n\n"
-        "<!-- Generated from broker/machine/operation_table.h by test_operation_table.c. -->\n\n"
+        "<!-- Generated from broker/machine/operations/operation_table.h by "
+        "test_operation_table.c. -->\n\n"
         "An entry's payload is a `u64` time (ms), a `u32` count, and that many operations. Each "
         "has a `u32` size of its\n"
         "body, a `u8` number, a `u8` version, a `u16` zero, and the body. [Storage "

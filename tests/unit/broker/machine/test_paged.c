@@ -1,5 +1,5 @@
-#include "broker/machine/feature.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
+#include "broker/machine/state/feature.h"
 #include "broker/machine/store_access.h"
 #include "common/base/bytes.h"
 #include "common/base/random.h"

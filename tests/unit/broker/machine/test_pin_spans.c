@@ -1,6 +1,6 @@
 /* The summary of a segment's pins stays small and never hides a pin. */
 #include "broker/machine/machine.h"
-#include "broker/machine/pin_spans.h"
+#include "broker/machine/segments/pin_spans.h"
 #include "tests/support/test.h"
 
 static uint64_t in_segment(uint64_t number)

@@ -1,5 +1,5 @@
 /* machine: popped messages, from the queue to the consumer, back, and done with. */
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
 #include "tests/support/machine_driver.h"
 #include "tests/support/test.h"
 

@@ -1,7 +1,7 @@
 /* Popped messages beyond the resident ones. The driver keeps no stored row resident. */
-#include "broker/machine/feature.h"
-#include "broker/machine/paged.h"
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
+#include "broker/machine/paged/paged.h"
+#include "broker/machine/state/feature.h"
 #include "tests/support/machine_fixture.h"
 
 #define GROUP slice_text("g")

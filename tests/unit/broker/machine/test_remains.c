@@ -1,8 +1,8 @@
 /* What would be lost with some queues, a topic or the whole broker group. */
 #include "tests/support/machine_fixture.h"
 
-#include "broker/machine/feature.h"
-#include "broker/machine/remains.h"
+#include "broker/machine/metadata/remains.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/names.h"
 
 #include <stdio.h>

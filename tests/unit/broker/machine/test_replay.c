@@ -6,7 +6,7 @@
 #include "tests/support/machine_driver.h"
 #include "tests/support/test.h"
 
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
 #include "common/base/random.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* A serial is applied once, in its order, and doubt is never taken for "not stored". */
-#include "broker/machine/senders.h"
+#include "broker/machine/queues/senders.h"
 #include "common/base/feature_level.h"
 #include "tests/support/machine_driver.h"
 #include "tests/support/test.h"

@@ -2,7 +2,7 @@
  * registry says what to expect. */
 #include "tests/support/test.h"
 
-#include "broker/machine/remains.h"
+#include "broker/machine/metadata/remains.h"
 #include "common/base/feature_level.h"
 #include "tests/unit/broker/machine/state_samples.h"
 

@@ -1,4 +1,4 @@
-#include "broker/machine/users.h"
+#include "broker/machine/items/users.h"
 #include "tests/support/machine_fixture.h"
 
 static enum status put(uint64_t revision, const char *record)

@@ -3,8 +3,8 @@
 #include "tests/support/test.h"
 
 #include "broker/machine/machine_internal.h"
-#include "broker/machine/paged.h"
-#include "broker/machine/recalls.h"
+#include "broker/machine/paged/paged.h"
+#include "broker/machine/queues/recalls.h"
 
 #include <inttypes.h>
 #include <stdio.h>

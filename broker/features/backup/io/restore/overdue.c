@@ -2,8 +2,8 @@
 
 #include "broker/core/config/live_settings.h"
 #include "broker/core/metadata/retention.h"
-#include "broker/machine/imports.h"
 #include "broker/machine/runs/queue_history.h"
+#include "broker/machine/segments/imports.h"
 #include "common/remoting/reserve_time.h"
 
 /* With `by_segment`, a message goes only when its whole segment does. */

@@ -3,8 +3,8 @@
 #include "broker/features/backup/io/restore/takeover.h"
 #include "broker/host/storage/group_data.h"
 #include "broker/host/storage/tree.h"
-#include "broker/machine/feature.h"
 #include "broker/machine/hooks.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/random.h"
 
 #include <inttypes.h>

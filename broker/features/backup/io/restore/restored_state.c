@@ -2,7 +2,7 @@
 
 #include "broker/host/storage/store_image.h"
 #include "broker/host/storage/tree.h"
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 #include "broker/features/backup/io/restore/takeover.h"
 
 #include "broker/core/config/live_settings.h"
-#include "broker/machine/claims.h"
-#include "broker/machine/feature.h"
-#include "broker/machine/items.h"
+#include "broker/machine/items/items.h"
+#include "broker/machine/state/feature.h"
+#include "broker/machine/transactions/claims.h"
 #include "common/base/config_syntax.h"
 #include "common/base/lineage.h"
 

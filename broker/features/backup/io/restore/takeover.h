@@ -15,7 +15,7 @@ struct takeover {
      * others. Empty: it is not known whether those still exist. */
     struct slice groups;
     /* These raise the feature level to 4. */
-    bool forks;            /* Clients may have seen later entries (machine/fork.h). */
+    bool forks;            /* Clients may have seen later entries (machine/consumers/fork.h). */
     bool pauses_retention; /* The state may be old. */
     /* Appends further operations to an entry, until it returns false. May be NULL. */
     bool (*put_more)(void *context, const struct machine *machine, struct buf *entry);

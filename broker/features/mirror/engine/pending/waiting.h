@@ -3,7 +3,7 @@
 #define BROKER_FEATURES_MIRROR_ENGINE_PENDING_WAITING_H
 
 #include "broker/features/mirror/engine/copy/copy.h"
-#include "broker/machine/identity_keys.h"
+#include "broker/machine/identity/identity_keys.h"
 
 /* Entries of one table, of about 130 bytes each. */
 enum { WAITING_MAX = 4 * 1024 * 1024 };

@@ -1,6 +1,6 @@
 #include "tests/unit/broker/core/access/secured_fixture.h"
 
-#include "broker/machine/users.h"
+#include "broker/machine/items/users.h"
 
 #include <stdio.h>
 

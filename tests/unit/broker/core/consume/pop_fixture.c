@@ -1,5 +1,5 @@
 #include "tests/unit/broker/core/consume/pop_fixture.h"
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* Requests that read paged rows before they propose, at a replica that has just started. */
+#include "broker/machine/consumers/pops.h"
 #include "broker/machine/operation.h"
-#include "broker/machine/pops.h"
 #include "common/remoting/codes.h"
 #include "tests/unit/broker/core/consume/pop_fixture.h"
 

@@ -1,5 +1,5 @@
 /* Consumers that keep running while their topic is deleted and created again. */
-#include "broker/machine/fork.h"
+#include "broker/machine/consumers/fork.h"
 #include "tests/unit/broker/core/consume/pop_fixture.h"
 
 enum { RETRY = 20, OFFSET_MOVED = 21, TOPIC_NOT_EXIST = 17 };

@@ -1,5 +1,5 @@
 /* One contract for an ordinary queue, a lite topic and an LMQ: each case runs against all three. */
-#include "broker/machine/remains.h"
+#include "broker/machine/metadata/remains.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "tests/support/history_scene.h"

@@ -5,7 +5,7 @@
 #include "broker/features/tiering/requests/readers/pack_names.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/features/tiering/tiering.h"
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
 #include "tests/support/history_scene.h"
 
 enum { LINEAGE = 0xA, UNAVAILABLE = 14, CORRUPT = 1 };

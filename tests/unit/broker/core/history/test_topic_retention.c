@@ -1,9 +1,9 @@
 /* Retention by topic and purges, with packs in the store. */
 #include "broker/features/lite/state/lite_state.h"
 #include "broker/features/tiering/state/packs.h"
-#include "broker/machine/delays.h"
-#include "broker/machine/relocation.h"
-#include "broker/machine/remains.h"
+#include "broker/machine/delays/delays.h"
+#include "broker/machine/metadata/remains.h"
+#include "broker/machine/segments/relocation.h"
 #include "common/remoting/reserve_time.h"
 #include "tests/support/halves.h"
 #include "tests/support/history_scene.h"

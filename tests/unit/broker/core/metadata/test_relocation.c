@@ -1,7 +1,7 @@
 /* Delayed and half messages move forward instead of pinning the log, and keep their identity. */
-#include "broker/machine/delays.h"
-#include "broker/machine/paged.h"
-#include "broker/machine/relocation.h"
+#include "broker/machine/delays/delays.h"
+#include "broker/machine/paged/paged.h"
+#include "broker/machine/segments/relocation.h"
 #include "common/remoting/message.h"
 #include "tests/support/broker_expect.h"
 #include "tests/support/halves.h"

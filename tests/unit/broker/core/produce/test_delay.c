@@ -1,6 +1,6 @@
 /* Delayed messages through the broker core: what clients may ask for, what consumers see when, and
  * that each is seen once. */
-#include "broker/machine/paged.h"
+#include "broker/machine/paged/paged.h"
 #include "tests/support/test.h"
 
 #include "broker/core/produce/produce_service.h"

@@ -1,7 +1,7 @@
 /* Quotas on messages and bytes a second. */
 #include "broker/core/quota/accounts.h"
 #include "broker/core/quota/quotas.h"
-#include "broker/machine/pops.h"
+#include "broker/machine/consumers/pops.h"
 #include "tests/support/halves.h"
 #include "tests/unit/broker/core/quota/quota_fixture.h"
 

@@ -1,5 +1,5 @@
 /* Claims between two broker groups: each case ends in one delivery, or waits and says why. */
-#include "broker/machine/claims.h"
+#include "broker/machine/transactions/claims.h"
 #include "common/remoting/extension.h"
 #include "tests/support/test.h"
 #include "tests/unit/broker/core/txn/twin_fixture.h"

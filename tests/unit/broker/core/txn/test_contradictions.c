@@ -1,5 +1,5 @@
 /* Provisional rollbacks, and decisions that contradict a final one. */
-#include "broker/machine/contradictions.h"
+#include "broker/machine/transactions/contradictions.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "tests/support/test.h"

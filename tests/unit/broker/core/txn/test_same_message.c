@@ -1,5 +1,5 @@
 /* Which half messages are one transaction: in one group, across groups, and across an upgrade. */
-#include "broker/machine/contradictions.h"
+#include "broker/machine/transactions/contradictions.h"
 #include "common/remoting/codes.h"
 #include "tests/support/test.h"
 #include "tests/unit/broker/core/txn/twin_fixture.h"

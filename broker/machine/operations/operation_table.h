@@ -1,0 +1,692 @@
+/* The log's operations, declared once. Their codecs, dispatch, forwarding rules, prefetching, fuzz
+ * target and docs/log-operations.md follow from OPERATION_TABLE.
+ *
+ * To add one, declare its struct and its row here, and write its apply function. A row is the log's
+ * format: a new meaning is a new row or version, at a new feature level. Pure; any thread. */
+#ifndef BROKER_MACHINE_OPERATIONS_OPERATION_TABLE_H
+#define BROKER_MACHINE_OPERATIONS_OPERATION_TABLE_H
+
+#include "broker/machine/identity/identity.h"
+#include "broker/machine/operations/operation_backup.h"
+#include "broker/machine/operations/operation_fork.h"
+#include "broker/machine/operations/operation_history.h"
+#include "broker/machine/operations/operation_lite.h"
+#include "broker/machine/operations/operation_mirror.h"
+#include "broker/machine/operations/operation_review.h"
+#include "broker/machine/operations/operation_revoke.h"
+#include "common/base/buf.h"
+#include "common/base/limits.h"
+#include "common/base/status.h"
+#include "common/remoting/retry_policy.h"
+#include "common/remoting/serial.h"
+
+/* A log that is applied again must come to what it came to at first: so a new meaning is a new
+ * version, and all versions are read. Most types have one. The second of
+ *
+ *   HALF, HALF_DELAYED  is not taken for one that was rolled back; if it is the first one sent
+ *                       again, checks begin anew, and answers to earlier ones do not roll it back
+ *   OFFSETS             takes no offset beyond the queue's end, and replaces one that is there
+ *   GROUP_DELETE        leaves what was popped and not acknowledged to those who pull
+ *   RECALL              has the message's UNIQ_KEY no longer recognised
+ *   POP                 takes nothing for a group that was told to pull
+ *   MODE_PUT            to pull: also returns what was popped by a group that was told nothing
+ *   MESSAGE, DELAYED, LITE_MESSAGE  (feature level 4, and only where needed) has been compared
+ *                       with the message that has its key in the earlier window (old_window.h) */
+enum { VERSION_FIRST = 1, VERSION_SECOND = 2 };
+
+enum decision {
+    DECISION_UNKNOWN = 0, /* Nothing is logged for it. */
+    DECISION_COMMIT = 8,  /* MessageSysFlag.TRANSACTION_COMMIT_TYPE */
+    DECISION_ROLLBACK = 12,
+    DECISION_RECHECK = 100, /* SETTLE only: attempts back to 0, due at once, age anew. */
+    DECISION_CLAIM = 101,   /* SETTLE only, feature level 3: a commit that opens a claim. */
+};
+
+/* MESSAGE body: the stored messages back to back (each begins with its size). Queue offset,
+ * physical offset, store time are zero there: apply gives them, reading fills them in. The leader
+ * has filled everything else, the queue id too. */
+
+/* HALF body: u64 first_check_ms (after the entry's time), u32 zero, then one stored message with
+ * its *real* topic and queue. Apply takes PGROUP and __transactionId__ from its properties. */
+enum { HALF_PREFIX_SIZE = 12 };
+/* No half waits longer for a check, whatever its message or the settings say. */
+#define CHECK_WAIT_MAX_MS (UINT64_C(366) * 24 * 3600 * 1000)
+
+/* How long a message stays invisible. On the disk: u64 ms, u32 absolute. */
+struct delay {
+    uint64_t ms;   /* After the time of the entry that begins it; 0: not at all. */
+    bool absolute; /* ms is since the epoch instead. */
+};
+enum { DELAY_SIZE = 12 };
+/* No message is delayed for longer, whatever its delay says. */
+#define DELAY_MAX_MS (UINT64_C(366) * 24 * 3600 * 1000)
+
+/* DELAYED body: its delay, then one stored message with its real topic and queue. The stored
+ * message's prepared offset is DELAYED_PREPARED_OFFSET, by which readers know that what was made
+ * visible later is no half.
+ * HALF_DELAYED body: u64 first_check_ms as in HALF, the delay, then one stored message as in HALF.
+ */
+enum {
+    DELAYED_PREFIX_SIZE = DELAY_SIZE,
+    HALF_DELAYED_PREFIX_SIZE = 8 + DELAY_SIZE,
+    DELAYED_PREPARED_OFFSET = -1,
+};
+
+struct operation_end {
+    uint64_t half_position; /* commitLogOffset */
+    int64_t half_offset;    /* tranStateTableOffset */
+    enum decision decision; /* COMMIT or ROLLBACK */
+    bool from_check;
+    struct slice producer_group;
+    uint64_t grace_ms; /* Feature level 4: a check-back's rollback is provisional for so long. */
+};
+
+enum { CHECKED_MAX = 512 };
+struct operation_checked {
+    uint64_t next_check_ms; /* After the entry's time; at most CHECK_WAIT_MAX_MS. */
+    uint32_t count;
+    uint64_t half_positions[CHECKED_MAX];
+};
+
+/* Why an open claim cannot go on without an operator. */
+enum claim_halt {
+    HALT_NONE = 0,
+    HALT_TOPIC_DELETED = 1,
+    HALT_IN_DOUBT = 2, /* Another group no longer knows whether it has committed a twin. */
+};
+
+struct operation_expire {
+    uint64_t half_position;
+    bool age;             /* Too old, else too many checks. */
+    enum claim_halt halt; /* Feature level 3: it expires an open claim, and nothing else. */
+};
+
+struct operation_settle {
+    uint64_t half_position;
+    enum decision decision; /* Any but UNKNOWN. */
+};
+
+/* Result: STATUS_OK grants the claim; STATUS_EXISTS says that this group delivers the message;
+ * STATUS_BUSY that it holds an open half message which cannot be compared yet. */
+struct operation_claim {
+    uint8_t identity[TRANSACTION_IDENTITY_SIZE];
+    bool outranks;          /* The claimant wins if both groups are claiming. */
+    struct variant variant; /* Feature level 4 in both groups; else zeroed. */
+};
+
+struct operation_resolve {
+    uint64_t half_position;
+    bool granted; /* By every other group; otherwise the half message is a duplicate. */
+};
+
+/* What runs under the name of another broker group. */
+enum peer_kind {
+    PEER_FORGOTTEN = 0, /* In an operation only: removes the group. */
+    PEER_UNKNOWN = 1,   /* It has not responded yet. */
+    PEER_FOREIGN = 2,   /* Not raftmq: it takes no part in claims. */
+    PEER_RAFTMQ = 3,
+};
+
+/* Result: STATUS_LIMIT if PEERS_REMEMBERED_MAX others are known. */
+struct operation_peer {
+    struct slice name;
+    enum peer_kind kind;
+    uint64_t clock_ms; /* A time that its log has reached; 0: none is known. */
+    bool complete;     /* At that time it still knew every commit that it had made. */
+};
+
+struct offset_commit {
+    struct slice group;
+    struct slice topic;
+    int32_t queue_id;
+    int64_t offset;
+    bool reset; /* May go back, and is held; otherwise offsets only rise. */
+};
+
+struct operation_offset_set {
+    struct offset_commit commit; /* Never a reset. */
+    uint64_t deadline_ms;        /* Log time after which it no longer lowers the offset. */
+};
+
+enum { OFFSETS_MAX = 1024 };
+struct operation_offsets {
+    uint32_t count;
+    struct offset_commit commits[OFFSETS_MAX];
+};
+
+enum { TOPIC_ATTRIBUTES_MAX = 4096, UNIQUE_WINDOW_MAX_S = 24 * 3600 };
+
+/* The fields of TopicConfig. */
+struct topic_spec {
+    struct slice name;
+    int32_t read_queue_count;
+    int32_t write_queue_count;
+    int32_t perm;
+    int32_t sys_flag;
+    bool order;
+    bool multi_tag;          /* topicFilterType MULTI_TAG */
+    struct slice attributes; /* JSON object text, "" = {}; at most TOPIC_ATTRIBUTES_MAX. */
+    int32_t unique_window_s; /* For how long a UNIQ_KEY is recognised; 0: it is not. */
+};
+
+struct operation_topic_put {
+    struct topic_spec config;
+    bool create_only; /* Auto-creation: an existing topic is left as it is, with STATUS_OK. */
+};
+
+/* The fields of SubscriptionGroupConfig that mean something here; the rest of the JSON is kept. */
+struct group_spec {
+    struct slice name;
+    bool consume_enable;
+    bool consume_from_min_enable;
+    bool consume_broadcast_enable;
+    bool consume_orderly;
+    int32_t retry_queue_count;
+    int32_t retry_max_times;
+    int64_t broker_id;
+    int64_t broker_id_when_slow;
+    bool notify_changes;
+    int32_t sys_flag;
+    int32_t consume_timeout_minutes;
+    struct retry_policy retry_policy; /* Other than the default: feature level 2. */
+    struct slice attributes;          /* As kept (group_attributes.h). Any: feature level 3. */
+};
+
+struct operation_group_put {
+    struct group_spec config; /* Its attributes are changes to those that the group has. */
+    bool replaces_attributes; /* They are all that it keeps. Not encoded: an ITEM sets it. */
+    bool create_only;
+};
+
+struct operation_group_delete {
+    struct slice name;
+    bool clean_offsets;
+};
+
+/* What lies in the log below this position (rounded down to a segment) is no longer wanted. Apply
+ * clamps it to what may go. */
+struct operation_cut {
+    uint64_t position;
+    /* Feature level 2: so many segments right below `position` go only because disks are full. */
+    uint64_t early_segments;
+};
+
+struct operation_clock {
+    uint64_t step_ms; /* By which the log's time has stepped forward, and that is no age. */
+    bool unconfirmed; /* No majority of clocks agrees on the log's time from now on. */
+};
+
+/* A visible message whose body lies in an earlier segment (relocation.h). */
+struct pin_id {
+    uint64_t segment; /* Its number. */
+    uint64_t from;    /* The position of the operation that made the message visible. */
+};
+
+/* RELOCATE body: u64 position, then the stored message, byte for byte.
+ * RELOCATE_PINNED has u64 segment and u64 from between them. */
+enum { RELOCATE_PREFIX_SIZE = 8, RELOCATE_PINNED_PREFIX_SIZE = 24 };
+struct operation_relocate {
+    uint64_t position; /* Where the message was first stored. */
+    struct slice message;
+    struct pin_id pin; /* from is 0 in RELOCATE, and only there. */
+};
+
+enum lock_action {
+    LOCK_TAKE = 1, /* For lease_ms from the entry's time; by the holder: for so long again. */
+    LOCK_RELEASE = 2,
+    LOCK_EXTEND = 3, /* What had not run out at since_ms: then nobody led, to renew it with. */
+};
+
+enum { LOCK_PLACES_MAX = 64, LOCK_LEASE_MAX_MS = 60 * 60 * 1000 };
+struct operation_lock {
+    enum lock_action action;
+    struct slice group; /* Empty, like client and places, to EXTEND. */
+    struct slice client;
+    uint32_t lease_ms;
+    uint64_t since_ms; /* In the log's time; 0 but to EXTEND. */
+    uint32_t count;
+    struct {
+        struct slice topic;
+        int32_t queue_id;
+    } places[LOCK_PLACES_MAX];
+};
+
+struct operation_fire {
+    uint64_t position; /* Of the stored message. */
+};
+
+/* FIRE_DUE body: the three numbers as u64, then the message. They are its key in the schedule. */
+enum { FIRE_DUE_PREFIX_SIZE = 24 };
+struct operation_fire_due {
+    uint64_t topic_id;
+    uint64_t due_ms;
+    uint64_t position;
+    struct slice message; /* If the store held it: it is read from here afterwards. Else empty. */
+};
+
+/* Who takes it back must know more of it than where it is. */
+struct operation_recall {
+    uint64_t position;       /* Of the stored message. */
+    struct slice topic;      /* Its topic, */
+    struct slice unique_key; /* and its UNIQ_KEY, at most KEY_SIZE_MAX. */
+};
+
+/* Nothing is invisible for longer, whatever a consumer asks for. */
+#define INVISIBLE_MAX_MS (UINT64_C(3) * 24 * 3600 * 1000)
+
+enum { POP_OFFSETS_MAX = 32, POP_FROM_NOWHERE = -1 };
+
+/* Attempt of a pop. Higher values are hashes of an ordered pop's attempt id. */
+enum { POP_UNORDERED = 0, POP_ORDERED_NO_ID = 1 };
+
+/* Whoever proposes it has chosen the messages; apply takes all of them or none. */
+struct operation_pop {
+    struct slice group;
+    struct slice topic;
+    int32_t queue_id;
+    int64_t from; /* Where the group stands in the queue; POP_FROM_NOWHERE: it never began. */
+    int64_t next; /* Where it is to stand: what lies between and is not popped is passed over. */
+    uint64_t invisible_ms; /* After the entry's time; at most INVISIBLE_MAX_MS. */
+    uint64_t attempt;      /* Other than POP_UNORDERED: POP_ORDERED. */
+    uint32_t count;
+    int64_t offsets[POP_OFFSETS_MAX]; /* Rising. Those below `from` come again. */
+};
+
+/* One delivery of a message: a later one of the same message has a later time. */
+struct delivery {
+    int32_t queue_id;
+    int64_t offset;
+    uint64_t pop_ms; /* What POP, or INVISIBLE, was told. */
+};
+
+enum { ACKS_MAX = 256 };
+struct operation_ack {
+    struct slice group;
+    struct slice topic;
+    uint32_t count;
+    struct delivery deliveries[ACKS_MAX];
+};
+
+struct operation_invisible {
+    struct slice group;
+    struct slice topic;
+    struct delivery delivery;
+    uint64_t invisible_ms; /* From the entry's time on; at most INVISIBLE_MAX_MS. */
+    bool keep_handle;      /* RENEW. */
+};
+
+/* Ends a delivery so that it does not count as an attempt. */
+struct operation_release {
+    struct operation_invisible invisible; /* When the message is due; keep_handle is unused. */
+    uint64_t origin; /* In a retry topic, a hash of the message's original topic; else 0. */
+};
+
+/* Stores the message and ends the delivery, both or neither. Body: u32 size of a map like ACK's
+ * with one delivery, that map, one stored message. */
+struct operation_dead_letter {
+    struct slice group;
+    struct slice topic;
+    struct delivery delivery;
+    struct slice message;
+};
+
+enum request_mode { REQUEST_MODE_PULL = 1, REQUEST_MODE_POP = 2 };
+
+struct operation_mode_put {
+    struct slice group;
+    struct slice topic;
+    enum request_mode mode;
+    int32_t share_count; /* popShareQueueNum: of how many further members one pops the queues. */
+};
+
+/* Fails with STATUS_BUSY if the user has changed since the proposer read it. */
+struct operation_user_put {
+    struct slice name;
+    uint64_t revision;   /* Expected; 0: no such user. */
+    struct slice record; /* Empty: delete. */
+};
+
+/* What `stamp` means, and when the operation fails with STATUS_STALE. */
+enum item_mode {
+    ITEM_WRITE = 1, /* Nothing: apply stamps it. Never. */
+    ITEM_MERGE = 2, /* The stamp that another log gave it. If the stored one is not earlier. */
+    ITEM_SWAP = 3,  /* The expected sequence number; 0: there is no item. If that differs. */
+    ITEM_SET = 4,   /* The stamp. Never. */
+    ITEM_DROP = 5,  /* As ITEM_SWAP; removes the item and leaves no tombstone. */
+    /* From feature level 4 on. */
+    /* The stamp. The value begins with a u64, the expected sequence number; else STATUS_BUSY. */
+    ITEM_REPLACE = 6,
+    /* That of the ITEM_DELETION to carry out. If it differs. The value is a u64: the log time from
+     * which on everything is spared. */
+    ITEM_CARRY_OUT = 7,
+};
+
+/* Further results: STATUS_LIMIT, and those of the operation that changes a topic, a consumer group
+ * or a user. */
+struct operation_item {
+    enum item_mode mode;
+    uint64_t stamp;
+    struct slice key;
+    struct slice value; /* Empty: delete. */
+};
+
+/* Receipts: the responses for these timers went out on connections that stayed open. A recall takes
+ * an equal timer without one for a retry's copy (decision 0086). */
+enum { RECEIPTS_MAX = 512 };
+struct operation_receipts {
+    uint32_t count;
+    struct receipt {
+        uint64_t position;
+        uint64_t due_ms; /* Within hours. */
+        bool slow;       /* A producer with a short timeout may have given up before. */
+    } timers[RECEIPTS_MAX];
+};
+
+/* OWN(NAME, number, member, purpose,
+ *     (feature level, version written, highest version, author, gate, result, traits),
+ *     apply, foresee, valid,
+ *     form, fields...)
+ *
+ * OWN gives struct operation the member `struct operation_MEMBER MEMBER`, and defines
+ * entry_put_MEMBER(). SHARED uses a member that operation.h lists. The values in parentheses are
+ * those of struct operation_row. `foresee` reads the paged rows that `apply` will need, and `valid`
+ * checks what no single field shows. operations/operation_rows.c defines the kinds of fields. */
+// clang-format off
+#define OPERATION_TABLE(OWN, SHARED)                                                               \
+    SHARED(MESSAGE, 1, messages, "One message, or the messages of one batch: all or none.",        \
+        (1, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES), apply_message, foresee_nothing,        \
+        any_body,                                                                                  \
+        PACKED, REST(messages, 1, ANY_SIZE))                                                       \
+    SHARED(HALF, 2, half, "One half message.",                                                     \
+        (1, 2, 2, CLIENT, HELD, MESSAGE, STORES), apply_half, foresee_nothing, any_body,           \
+        PACKED, LE(half.first_check_ms, 8), ZERO(4), REST(half.message, 1, ANY_SIZE))              \
+    OWN(END, 3, end, "A producer's decision on a half message.",                                   \
+        (1, 1, 1, CLIENT, HELD, TRANSACTION, 0), apply_end, contradiction_foresee, end_valid,      \
+        MAP, SHOWN(end.half_position), INT(end.half_offset), INT(end.decision),                    \
+        INT(end.from_check), TEXT(end.producer_group, GROUP_NAME_MAX),                             \
+        UNLESS_ZERO(end.grace_ms, UINT64_MAX))                                                     \
+    OWN(CHECKED, 4, checked, "Checks that were handed to producers.",                              \
+        (1, 1, 1, LEADER, HELD, NONE, 0), apply_checked, foresee_nothing, any_body,                \
+        MAP, INT(checked.next_check_ms),                                                           \
+        LIST(checked.half_positions, checked.count, INT(checked.half_positions[0])))               \
+    OWN(EXPIRE, 5, expire, "A half message waits for an operator from now on.",                    \
+        (1, 1, 1, LEADER, HELD, TRANSACTION, 0), apply_expire, foresee_nothing, any_body,          \
+        MAP, SHOWN(expire.half_position), INT(expire.age),                                         \
+        UNLESS_ZERO(expire.halt, HALT_IN_DOUBT))                                                   \
+    OWN(SETTLE, 6, settle, "An operator's decision, or an order to check anew.",                   \
+        (1, 1, 1, CLIENT, HELD, TRANSACTION, 0), apply_settle, foresee_nothing, settle_valid,      \
+        MAP, SHOWN(settle.half_position), INT(settle.decision))                                    \
+    OWN(OFFSETS, 7, offsets, "Consumer offsets.",                                                  \
+        (1, 2, 2, CLIENT, HELD, NONE, 0), apply_offsets, foresee_nothing, any_body,                \
+        MAP, LIST(offsets.commits, offsets.count, TEXT(offsets.commits[0].group, GROUP_NAME_MAX),  \
+             TEXT(offsets.commits[0].topic, TOPIC_NAME_DERIVED_MAX),                               \
+             INT(offsets.commits[0].queue_id),                                                     \
+             INT(offsets.commits[0].offset), INT(offsets.commits[0].reset)))                       \
+    OWN(TOPIC_PUT, 8, topic_put, "Creates or changes a topic.",                                    \
+        (1, 1, 1, CLIENT, PASSES, NONE, 0), apply_topic_put, foresee_nothing, any_body,            \
+        MAP, TEXT(topic_put.config.name, TOPIC_NAME_DERIVED_MAX),                                  \
+        INT(topic_put.config.read_queue_count), INT(topic_put.config.write_queue_count),           \
+        INT(topic_put.config.perm), INT(topic_put.config.sys_flag), INT(topic_put.config.order),   \
+        INT(topic_put.config.multi_tag), TEXT(topic_put.config.attributes, TOPIC_ATTRIBUTES_MAX),  \
+        INT(topic_put.create_only), INT(topic_put.config.unique_window_s))                         \
+    SHARED(TOPIC_DELETE, 9, topic_delete, "Deletes a topic.",                                      \
+        (1, 1, 1, CLIENT, PASSES, NONE, 0), apply_topic_delete, foresee_nothing, any_body,         \
+        MAP, TEXT(topic_delete, TOPIC_NAME_DERIVED_MAX))                                           \
+    SHARED(GROUP_PUT, 10, group_put, "Creates or changes a consumer group.",                       \
+        (1, 1, 1, CLIENT, PASSES, NONE, 0), apply_group_put, foresee_nothing, any_body,            \
+        MAP, GROUP_FIELDS)                                                                         \
+    OWN(GROUP_DELETE, 11, group_delete, "Deletes a consumer group.",                               \
+        (1, 2, 2, CLIENT, PASSES, NONE, RETURNS_POPS), apply_group_delete, foresee_nothing,        \
+        any_body,                                                                                  \
+        MAP, TEXT(group_delete.name, GROUP_NAME_MAX), INT(group_delete.clean_offsets))             \
+    SHARED(TICK, 12, messages, "Time passes, so that old outcomes are forgotten.",                 \
+        (1, 1, 1, CLIENT, PASSES, NONE, IDLE), apply_tick, foresee_nothing, any_body,              \
+        MAP, NO_FIELD)                                                                             \
+    OWN(CUT, 13, cut, "Retention trims the oldest segments of the log.",                           \
+        (1, 1, 1, LEADER, PASSES, NONE, 0), apply_cut, segment_usage_foresee, any_body,            \
+        MAP, INT(cut.position), UNLESS_ZERO(cut.early_segments, UINT64_MAX))                       \
+    OWN(LOCK, 14, lock, "Queue locks of orderly consumers.",                                       \
+        (1, 1, 1, EITHER, HELD, LOCK, 0), apply_lock, foresee_nothing, any_body,                   \
+        MAP, RANGE(lock.action, LOCK_TAKE, LOCK_EXTEND), TEXT(lock.group, GROUP_NAME_MAX),         \
+        TEXT(lock.client, CLIENT_ID_MAX), RANGE(lock.lease_ms, 0, LOCK_LEASE_MAX_MS),              \
+        INT(lock.since_ms),                                                                        \
+        LIST(lock.places, lock.count, TEXT(lock.places[0].topic, TOPIC_NAME_DERIVED_MAX),          \
+             INT(lock.places[0].queue_id)))                                                        \
+    SHARED(DELAYED, 15, delayed, "One message that becomes visible later.",                        \
+        (1, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES), apply_delayed, foresee_nothing,        \
+        any_body,                                                                                  \
+        PACKED, DELAY_FIELDS(delayed.delay), REST(delayed.message, 1, ANY_SIZE))                   \
+    OWN(FIRE, 16, fire, "A delayed message is due, and becomes visible.",                          \
+        (1, 1, 1, LEADER, HELD, NONE, 0), apply_fire, delayed_foresee, any_body,                   \
+        MAP, SHOWN(fire.position))                                                                 \
+    SHARED(HALF_DELAYED, 17, half, "One half message whose delay begins with its commit.",         \
+        (1, 2, 2, CLIENT, HELD, MESSAGE, STORES), apply_half, foresee_nothing, any_body,           \
+        PACKED, LE(half.first_check_ms, 8), DELAY_FIELDS(half.delay),                              \
+        REST(half.message, 1, ANY_SIZE))                                                           \
+    OWN(RECALL, 18, recall, "The sender takes a delayed message back.",                            \
+        (1, 2, 2, CLIENT, HELD, NONE, 0), apply_recall, delayed_foresee, any_body,                 \
+        MAP, INT(recall.position), TEXT(recall.topic, TOPIC_NAME_DERIVED_MAX),                     \
+        TEXT(recall.unique_key, KEY_SIZE_MAX))                                                     \
+    SHARED(POP, 19, pop, "Messages of a queue are handed to a consumer.",                          \
+        (1, 2, 2, CLIENT, HELD, POP, 0), apply_pop, popped_foresee, any_body,                      \
+        MAP, POP_FIELDS)                                                                           \
+    OWN(ACK, 20, ack, "Popped messages are done with.",                                            \
+        (1, 1, 1, CLIENT, HELD, NONE, 0), apply_ack, popped_foresee, any_body,                     \
+        MAP, TEXT(ack.group, GROUP_NAME_MAX), TEXT(ack.topic, TOPIC_NAME_DERIVED_MAX),             \
+        LIST(ack.deliveries, ack.count, DELIVERY_FIELDS(ack.deliveries[0])))                       \
+    SHARED(INVISIBLE, 21, invisible, "A popped message comes again at another time.",              \
+        (1, 1, 1, CLIENT, HELD, POP, 0), apply_invisible, popped_foresee, any_body,                \
+        MAP, INVISIBLE_FIELDS(invisible))                                                          \
+    OWN(MODE_PUT, 22, mode_put, "Whether a consumer group pulls or pops a topic.",                 \
+        (1, 2, 2, CLIENT, PASSES, NONE, RETURNS_POPS), apply_mode_put, foresee_nothing, any_body,  \
+        MAP, TEXT(mode_put.group, GROUP_NAME_MAX), TEXT(mode_put.topic, TOPIC_NAME_DERIVED_MAX),   \
+        RANGE(mode_put.mode, REQUEST_MODE_PULL, REQUEST_MODE_POP), INT(mode_put.share_count))      \
+    SHARED(FEATURE_LEVEL, 23, feature_level,                                                       \
+        "Raises the feature level, once all members can read that level.",                         \
+        (1, 1, 1, LEADER, PASSES, NONE, 0), apply_feature_level, foresee_nothing, any_body,        \
+        MAP, RANGE(feature_level, FEATURE_LEVEL_2, FEATURE_LEVEL_SUPPORTED))                       \
+    SHARED(RELOCATE, 24, relocate, "A pending half or delayed message is copied forward.",         \
+        (2, 1, 1, LEADER, PASSES, NONE, LAX), apply_relocate_or_park, delayed_foresee, any_body,   \
+        PACKED, LE(relocate.position, 8), REST(relocate.message, 1, ANY_SIZE))                     \
+    OWN(CLAIM, 25, claim,                                                                          \
+        "Another broker group asks to deliver a transaction.",                                     \
+        (2, 1, 1, LEADER, PASSES, NONE, LAX), apply_claim, contradiction_foresee, any_body,        \
+        MAP, BYTES(claim.identity), INT(claim.outranks), VARIANT(claim.variant))                   \
+    OWN(RESOLVE, 26, resolve, "The outcome of this group's own claim.",                            \
+        (2, 1, 1, LEADER, HELD, NONE, LAX), apply_resolve, foresee_nothing, any_body,              \
+        MAP, SHOWN(resolve.half_position), INT(resolve.granted))                                   \
+    OWN(OFFSET_SET, 27, offset_set, "A consumer offset that may be lower than the stored one.",    \
+        (2, 1, 1, CLIENT, HELD, NONE, LAX), apply_offset_set, foresee_nothing, any_body,           \
+        MAP, TEXT(offset_set.commit.group, GROUP_NAME_MAX),                                        \
+        TEXT(offset_set.commit.topic, TOPIC_NAME_DERIVED_MAX), INT(offset_set.commit.queue_id),    \
+        INT(offset_set.commit.offset), INT(offset_set.deadline_ms))                                \
+    SHARED(POP_ORDERED, 28, pop, "POP that blocks the queue until its messages are done.",         \
+        (2, 1, 1, CLIENT, HELD, POP, LAX), apply_pop, popped_foresee, any_body,                    \
+        MAP, POP_FIELDS, RANGE(pop.attempt, POP_ORDERED_NO_ID, UINT64_MAX))                        \
+    OWN(DEAD_LETTER, 29, dead_letter, "A popped message moves to the dead-letter topic.",          \
+        (2, 1, 1, CLIENT, HELD, NONE, LAX | STORES | ARRIVES), apply_dead_letter, popped_foresee,  \
+        any_body,                                                                                  \
+        PACKED, SIZED_MAP(TEXT(dead_letter.group, GROUP_NAME_MAX),                                 \
+                  TEXT(dead_letter.topic, TOPIC_NAME_DERIVED_MAX),                                 \
+                  TUPLE(dead_letter.delivery, DELIVERY_FIELDS(dead_letter.delivery))),             \
+        REST(dead_letter.message, 1, ANY_SIZE))                                                    \
+    SHARED(GROUP_PUT_POLICY, 30, group_put, "GROUP_PUT with a retry policy.",                      \
+        (2, 1, 1, CLIENT, PASSES, NONE, LAX), apply_group_put, foresee_nothing, group_put_valid,   \
+        MAP, GROUP_FIELDS, POLICY_FIELD(group_put.config.retry_policy))                            \
+    SHARED(RENEW, 31, invisible, "INVISIBLE that keeps the delivery's handle valid.",              \
+        (2, 1, 1, CLIENT, HELD, POP, LAX), apply_invisible, popped_foresee, any_body,              \
+        MAP, INVISIBLE_FIELDS(invisible), IMPLIED(invisible.keep_handle))                          \
+    SHARED(USER_PUT, 32, user_put, "Replaces or deletes a user with its policies.",                \
+        (2, 1, 1, CLIENT, PASSES, NONE, LAX), apply_user_put, foresee_nothing, any_body,           \
+        PACKED, LE(user_put.revision, 8), SIZED(user_put.name, 1, 1, UINT8_MAX),                   \
+        REST(user_put.record, 0, USER_RECORD_MAX))                                                 \
+    OWN(PEER, 33, peer, "What is known of another broker group.",                                  \
+        (3, 1, 1, LEADER, PASSES, NONE, LAX | IDLE), apply_peer, foresee_nothing, peer_valid,      \
+        MAP, TEXT(peer.name, NAME_MAX_SIZE), RANGE(peer.kind, PEER_FORGOTTEN, PEER_RAFTMQ),        \
+        INT(peer.clock_ms), INT(peer.complete))                                                    \
+    OWN(ITEM, 34, item, "Changes an item.",                                                        \
+        (3, 1, 1, EITHER, PASSES, NONE, RETURNS_POPS), apply_item, foresee_nothing, item_valid,    \
+        PACKED, LE_RANGE(item.mode, 1, ITEM_WRITE, ITEM_CARRY_OUT),                                \
+        LE_RANGE(item.stamp, 8, 0, INT64_MAX), SIZED(item.key, 2, 0, ANY_SIZE),                    \
+        REST(item.value, 0, ITEM_VALUE_MAX))                                                       \
+    OWN(CLOCK, 40, clock, "The log's time has stepped.",                                           \
+        (3, 1, 1, LEADER, PASSES, NONE, LAX), apply_clock, foresee_nothing, any_body,              \
+        PACKED, LE(clock.step_ms, 8), LE(clock.unconfirmed, 1))                                    \
+    OWN(RELEASE, 47, release, "A popped message did not reach a consumer.",                        \
+        (3, 1, 1, CLIENT, HELD, NONE, LAX), apply_release, popped_foresee, any_body,               \
+        MAP, INVISIBLE_FIELDS(release.invisible), INT(release.origin))                             \
+    OWN(FIRE_DUE, 48, fire_due, "FIRE of a paged message, with a body from the store.",            \
+        (3, 1, 1, LEADER, HELD, NONE, LAX), apply_fire, delayed_foresee, any_body,                 \
+        PACKED, LE(fire_due.topic_id, 8), LE(fire_due.due_ms, 8), SHOWN(fire_due.position),        \
+        REST(fire_due.message, 0, ANY_SIZE))                                                       \
+    SHARED(RELOCATE_PINNED, 49, relocate, "RELOCATE of a visible message.",                        \
+        (3, 1, 1, LEADER, HELD, NONE, LAX), apply_relocate_or_park, pinned_foresee, any_body,      \
+        PACKED, LE(relocate.position, 8), LE(relocate.pin.segment, 8),                             \
+        LE_RANGE(relocate.pin.from, 8, 1, UINT64_MAX), REST(relocate.message, 1, ANY_SIZE))        \
+    SHARED(GROUP_PUT_ATTRIBUTES, 54, group_put, "GROUP_PUT that changes attributes.",              \
+        (3, 1, 1, CLIENT, PASSES, NONE, LAX), apply_group_put, foresee_nothing, group_put_valid,   \
+        MAP, GROUP_FIELDS, POLICY_FIELD(group_put.config.retry_policy),                            \
+        TEXT(group_put.config.attributes, GROUP_ATTRIBUTES_MAX))                                   \
+    SHARED(LITE_MESSAGE, 55, lite, "MESSAGE that also enters lite queues.",                        \
+        (3, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES), apply_lite_message, lite_foresee,      \
+        lite_valid,                                                                                \
+        PACKED, LITE_FIELDS)                                                                       \
+    SHARED(LITE_SYNC, 56, lite, "Changes a client's lite subscriptions.",                          \
+        (3, 1, 1, EITHER, HELD, POP, 0), apply_lite_sync, foresee_nothing, lite_valid,             \
+        PACKED, LITE_FIELDS)                                                                       \
+    SHARED(LITE_POP, 57, lite, "Messages of a lite queue are handed to a consumer.",               \
+        (3, 1, 1, CLIENT, HELD, POP, 0), apply_lite_pop, lite_foresee, lite_valid,                 \
+        PACKED, LITE_FIELDS)                                                                       \
+    SHARED(LITE_SETTLE, 58, lite, "Ends or changes such a delivery.",                              \
+        (3, 1, 1, CLIENT, HELD, NONE, ARRIVES), apply_lite_settle, lite_foresee, lite_valid,       \
+        PACKED, LITE_FIELDS)                                                                       \
+    SHARED(LITE_SEEK, 59, lite, "Sets a consumer group's offset in a lite queue.",                 \
+        (3, 1, 1, CLIENT, HELD, NONE, 0), apply_lite_seek, lite_foresee, lite_valid,               \
+        PACKED, LITE_FIELDS)                                                                       \
+    SHARED(LITE_SWEEP, 60, lite, "Removes deleted or expired messages from a lite queue.",         \
+        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_lite_sweep, lite_foresee, lite_valid,            \
+        PACKED, LITE_FIELDS)                                                                       \
+    SHARED(MIRROR, 63, mirror, "Starts, steers or ends a mirror.",                                 \
+        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_mirror, foresee_nothing, mirror_valid,           \
+        PACKED, MIRROR_FIELDS)                                                                     \
+    SHARED(IMPORT, 64, mirror, "Messages of a mirror's source.",                                   \
+        (3, 1, 1, LEADER, PASSES, NONE, ARRIVES), apply_mirror, import_foresee, mirror_valid,      \
+        PACKED, MIRROR_FIELDS)                                                                     \
+    SHARED(CARRY, 65, mirror, "Half messages, delays, offsets and pops of a mirror's source.",     \
+        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_mirror, carry_foresee, mirror_valid,             \
+        PACKED, MIRROR_FIELDS)                                                                     \
+    OWN(BACKUP, 66, backup, "Records an upload to the archive.",                                   \
+        (3, 1, 1, LEADER, PASSES, NONE, LAX | IDLE), apply_backup, foresee_nothing, backup_valid,  \
+        PACKED, LE_RANGE(backup.action, 1, BACKUP_BEGIN, BACKUP_REWIND), LE(backup.writer, 8),     \
+        LE(backup.lineage, 8), LE(backup.term, 8), LE(backup.first_index, 8),                      \
+        LE(backup.first_position, 8), LE(backup.index, 8), LE(backup.position, 8),                 \
+        LE(backup.time_ms, 8), LE(backup.size, 8), LE(backup.after, 8))                            \
+    OWN(REFILL, 67, refill, "Messages of a restored topic.",                                       \
+        (3, 1, 1, LEADER, HELD, NONE, LAX), apply_refill, foresee_nothing, any_body,               \
+        PACKED, LE_RANGE(refill.offset, 8, 0, INT64_MAX),                                          \
+        LE_RANGE(refill.queue_id, 4, 0, INT32_MAX),                                                \
+        SIZED(refill.topic, 2, 0, TOPIC_NAME_DERIVED_MAX), REST(refill.messages, 0, ANY_SIZE))     \
+    OWN(FORK, 68, fork, "The log goes on from an earlier state than clients saw.",                 \
+        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_fork, foresee_nothing, any_body,                 \
+        PACKED, LE_RANGE(fork.time_ms, 8, 0, UINT64_C(1) << 48))                                   \
+    OWN(JOIN, 69, join, "A consumer reads a queue by its offsets from after a fork.",              \
+        (4, 1, 1, CLIENT, HELD, NONE, 0), apply_join, foresee_nothing, any_body,                   \
+        PACKED, LE(join.key, 8), LE_RANGE(join.until_ms, 8, 0, INT64_MAX))                         \
+    SHARED(PACK_BEGIN, 70, history, "Opens a pack.",                                               \
+        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_begin, foresee_nothing, any_body,           \
+        PACKED, HISTORY_FIELDS)                                                                    \
+    SHARED(PACK_PART, 71, history, "A part of a pack that the store keeps.",                       \
+        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_part, foresee_nothing, any_body,            \
+        PACKED, HISTORY_FIELDS)                                                                    \
+    SHARED(PACK, 72, history, "Records the open pack.",                                            \
+        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack, history_foresee, any_body,                 \
+        PACKED, HISTORY_FIELDS)                                                                    \
+    SHARED(DISCARD, 73, history, "Deletes the front of a topic's queues, by age or for a purge.",  \
+        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_discard, foresee_nothing, any_body,              \
+        PACKED, HISTORY_FIELDS)                                                                    \
+    SHARED(RUN_SWEEP, 74, history, "Forgets runs whose messages are all deleted.",                 \
+        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_run_sweep, history_foresee, any_body,            \
+        PACKED, HISTORY_FIELDS)                                                                    \
+    SHARED(PACK_FORGET, 75, history, "Forgets a pack without runs.",                               \
+        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_forget, foresee_nothing, any_body,          \
+        PACKED, HISTORY_FIELDS)                                                                    \
+    OWN(REVOKE, 76, revoke,                                                                        \
+        "Bans the copies of a recalled timer. Only outside a mirror does it remove one.",          \
+        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_revoke, revoke_foresee, any_body,                \
+        PACKED, LE(revoke.position, 8), LE_RANGE(revoke.due_ms, 8, 0, INT64_MAX),                  \
+        LE(revoke.born_ms, 8), LE(revoke.born_host.address, 4), LE(revoke.born_host.port, 4),      \
+        LE(revoke.lag_ms, 8), LE(revoke.by_key, 1), BYTES(revoke.print),                           \
+        SIZED(revoke.topic, 1, 1, UINT8_MAX), REST(revoke.key, 1, KEY_SIZE_MAX))                   \
+    OWN(RECEIPTS, 77, receipts, "The responses for some timers have gone out.",                    \
+        (4, 1, 1, CLIENT, PASSES, NONE, 0), apply_receipts, foresee_nothing, any_body,             \
+        MAP, LIST(receipts.timers, receipts.count, INT(receipts.timers[0].position),               \
+             RANGE(receipts.timers[0].due_ms, 0, INT64_MAX), INT(receipts.timers[0].slow)))        \
+    SHARED(RULE, 80, review, "Changes the identity rule.",                                         \
+        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_rule, foresee_nothing, any_body,                 \
+        PACKED, LE(review.position, 8), REST(review.data, 0, IDENTITY_NAMES_MAX))                  \
+    SHARED(IDENTIFY, 81, review, "An open transaction's variant under the present rule.",          \
+        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_identify, foresee_nothing, any_body,             \
+        PACKED, LE(review.position, 8), REST(review.data, VARIANT_SIZE, VARIANT_SIZE))             \
+    SHARED(YIELD, 82, review, "A claim gives way to a commit that could not be compared.",         \
+        (4, 1, 1, LEADER, HELD, NONE, 0), apply_yield, foresee_nothing, any_body,                  \
+        PACKED, LE(review.position, 8), REST(review.data, 0, 0))                                   \
+    SHARED(LIST, 83, review, "Keeps the message of a contradiction.",                              \
+        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_contradiction, contradiction_foresee, any_body,  \
+        PACKED, LE(review.position, 8), REST(review.data, 0, MESSAGE_SIZE_MAX))                    \
+    SHARED(RESEND, 84, review, "Stores the message of a lost commit anew.",                        \
+        (4, 1, 1, LEADER, HELD, NONE, 0), apply_contradiction, contradiction_foresee, any_body,    \
+        PACKED, LE(review.position, 8), REST(review.data, 0, MESSAGE_SIZE_MAX))                    \
+    SHARED(DISMISS, 85, review, "An operator has dealt with a contradiction.",                     \
+        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_contradiction, contradiction_foresee, any_body,  \
+        PACKED, LE(review.position, 8), REST(review.data, 0, 0))                                   \
+    SHARED(STANDBY, 86, mirror, "Starts a standby, or makes the copy of a log its own.",           \
+        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_mirror, foresee_nothing, mirror_valid,           \
+        PACKED, MIRROR_FIELDS)                                                                     \
+    SHARED(SERIAL, 87, serial, "Numbers the operation before it, which is then applied once.",     \
+        (4, 1, 1, CLIENT, PASSES, NONE, IDLE), apply_tick, foresee_nothing, serial_body_valid,     \
+        PACKED, LE(serial.sender, 8), LE(serial.sequence, 8), LE(serial.settled, 8),               \
+        LE(serial.after, 8), LE(serial.age_ms, 4), LE(serial.probe, 1))                            \
+    OWN(REFILL_LITE, 90, refill_lite, "Messages of a restored topic that has lite topics.",        \
+        (4, 1, 1, LEADER, HELD, NONE, 0), apply_refill_lite, refill_lite_foresee, any_body,        \
+        PACKED, SIZED(refill_lite.topic, 2, 1, TOPIC_NAME_DERIVED_MAX),                            \
+        REST(refill_lite.messages, 0, ANY_SIZE))
+
+/* Fields that several rows have. */
+// NOLINTBEGIN(bugprone-macro-parentheses): these are paths of members.
+#define DELAY_FIELDS(of)                                                                           \
+    LE_RANGE(of.ms, 8, 1, UINT64_MAX), LE(of.absolute, 4)
+#define DELIVERY_FIELDS(of)                                                                        \
+    INT(of.queue_id), INT(of.offset), INT(of.pop_ms)
+#define INVISIBLE_FIELDS(of)                                                                       \
+    TEXT(of.group, GROUP_NAME_MAX), TEXT(of.topic, TOPIC_NAME_DERIVED_MAX),                        \
+    TUPLE(of.delivery, DELIVERY_FIELDS(of.delivery)), RANGE(of.invisible_ms, 0, INVISIBLE_MAX_MS)
+#define POLICY_FIELD(of)                                                                           \
+    HEADED_LIST(of.values, of.count, INT(of.type), INT(of.values[0]))
+#define POP_FIELDS                                                                                 \
+    TEXT(pop.group, GROUP_NAME_MAX), TEXT(pop.topic, TOPIC_NAME_DERIVED_MAX), INT(pop.queue_id),   \
+    INT(pop.from), INT(pop.next), RANGE(pop.invisible_ms, 0, INVISIBLE_MAX_MS),                    \
+    LIST(pop.offsets, pop.count, INT(pop.offsets[0]))
+#define GROUP_FIELDS                                                                               \
+    TEXT(group_put.config.name, GROUP_NAME_MAX), INT(group_put.config.consume_enable),             \
+    INT(group_put.config.consume_from_min_enable),                                                 \
+    INT(group_put.config.consume_broadcast_enable), INT(group_put.config.consume_orderly),         \
+    INT(group_put.config.retry_queue_count), INT(group_put.config.retry_max_times),                \
+    INT(group_put.config.broker_id), INT(group_put.config.broker_id_when_slow),                    \
+    INT(group_put.config.notify_changes), INT(group_put.config.sys_flag),                          \
+    INT(group_put.config.consume_timeout_minutes), INT(group_put.create_only)
+#define LITE_FIELDS                                                                                \
+    LE(lite.action, 1), LE(lite.number, 4), LE(lite.offset, 8), LE(lite.duration_ms, 8),           \
+    LE(lite.token, 8), LE(lite.version, 8), SIZED(lite.topic, 4, 0, ANY_SIZE),                     \
+    SIZED(lite.names, 4, 0, ANY_SIZE), SIZED(lite.group, 4, 0, ANY_SIZE),                          \
+    SIZED(lite.client, 4, 0, ANY_SIZE), REST(lite.message, 0, ANY_SIZE)
+#define MIRROR_FIELDS                                                                              \
+    LE(mirror.action, 1), LE(mirror.from, 1), LE(mirror.to, 1), LE(mirror.flags, 1),               \
+    LE(mirror.id, 8), LE(mirror.number, 8), LE(mirror.expected, 8), LE(mirror.extra, 8),           \
+    SIZED(mirror.name, 2, 0, MIRROR_DISPLACE_MAX), REST(mirror.data, 0, ANY_SIZE)
+#define HISTORY_FIELDS                                                                             \
+    LE(history.id, 8), LE(history.number, 8), LE(history.extra, 8),                                \
+    REST(history.data, 0, ANY_SIZE)
+// NOLINTEND(bugprone-macro-parentheses)
+// clang-format on
+
+#endif

@@ -1,0 +1,14 @@
+/* The replicated feature level of a broker group. It never falls, so any replica that has applied a
+ * level may propose its operations. Loop thread only. */
+#ifndef BROKER_MACHINE_STATE_FEATURE_H
+#define BROKER_MACHINE_STATE_FEATURE_H
+
+#include "common/base/feature_level.h"
+
+#include <stdint.h>
+
+struct machine;
+
+uint32_t machine_feature_level(const struct machine *machine);
+
+#endif
