@@ -8,7 +8,7 @@
 #include "common/base/buf.h"
 #include "common/base/decimal.h"
 #include "common/base/utf8.h"
-#include "common/remoting/credentials_file.h"
+#include "common/remoting/security/credentials_file.h"
 
 #include <getopt.h>
 #include <stdarg.h>

@@ -5,7 +5,7 @@
 #include "common/base/decimal.h"
 #include "common/base/nameserver_list.h"
 #include "common/net/resolver.h"
-#include "common/remoting/credentials_file.h"
+#include "common/remoting/security/credentials_file.h"
 
 #include <arpa/inet.h>
 #include <inttypes.h>

@@ -14,7 +14,7 @@
 #include "common/base/random.h"
 #include "common/net/remote.h"
 #include "common/net/tls.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 
 enum {
     NAMESERVERS_MAX = 16,

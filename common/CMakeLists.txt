@@ -6,7 +6,7 @@ raftmq_library(raftmq_crc SOURCES base/crc32c.c LINK raftmq_base PkgConfig::ISAL
 raftmq_library(raftmq_base SOURCES ${BASE_SOURCES} LINK raftmq_crc Threads::Threads)
 
 # remoting: the RocketMQ wire, pure. jansson for bodies, never on the hot path.
-file(GLOB REMOTING_SOURCES CONFIGURE_DEPENDS remoting/*.c)
+file(GLOB_RECURSE REMOTING_SOURCES CONFIGURE_DEPENDS remoting/*.c)
 raftmq_library(raftmq_remoting SOURCES ${REMOTING_SOURCES}
                LINK raftmq_base PkgConfig::JANSSON PkgConfig::DEFLATE ZLIB::ZLIB PkgConfig::LZ4
                     PkgConfig::ZSTD PkgConfig::YAML OpenSSL::Crypto)

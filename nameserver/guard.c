@@ -3,7 +3,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 #include "nameserver/nameserver_internal.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef NAMESERVER_MISSING_TOPICS_H
 #define NAMESERVER_MISSING_TOPICS_H
 
-#include "common/remoting/mishaps.h"
+#include "common/remoting/diagnosis/mishaps.h"
 
 void missing_topics_note(struct mishaps *mishaps, struct slice topic, struct host client,
                          uint64_t now_ms);

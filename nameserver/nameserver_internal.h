@@ -5,7 +5,7 @@
 #include "common/net/conn_share.h"
 #include "common/net/listener.h"
 #include "common/net/rpc.h"
-#include "common/remoting/audit.h"
+#include "common/remoting/security/audit.h"
 #include "nameserver/callers.h"
 #include "nameserver/kv_config.h"
 #include "nameserver/missing_topics.h"

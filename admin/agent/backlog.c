@@ -5,8 +5,8 @@
 #include "admin/agent/rejoin.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/idempotent.h"
 #include "common/remoting/response_status.h"
+#include "common/remoting/sends/idempotent.h"
 
 #include <stdlib.h>
 

@@ -4,9 +4,9 @@
 #include "common/base/map.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/idempotent.h"
 #include "common/remoting/message.h"
 #include "common/remoting/response_status.h"
+#include "common/remoting/sends/idempotent.h"
 
 #define CASE(name, place, right, resource, changes, traits, handler)                               \
     case REQUEST_##name:                                                                           \

@@ -7,7 +7,7 @@
 
 #include "admin/agent/probes.h"
 #include "common/base/name.h"
-#include "common/remoting/serial.h"
+#include "common/remoting/sends/serial.h"
 
 enum { AGENT_GROUPS_MAX = 1024, AGENT_GROUP_PORTS = 1000 };
 

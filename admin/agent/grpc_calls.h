@@ -7,7 +7,7 @@
 #define ADMIN_AGENT_GRPC_CALLS_H
 
 #include "admin/agent/agent.h"
-#include "common/remoting/serial.h"
+#include "common/remoting/sends/serial.h"
 
 #include <nghttp2/nghttp2.h>
 

@@ -12,7 +12,7 @@
 #include "admin/cluster/brokers.h"
 #include "common/base/name.h"
 #include "common/net/conn.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 
 #include <jansson.h>
 

@@ -2,9 +2,9 @@
 
 #include "common/base/arena.h"
 #include "common/base/clock.h"
+#include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/rehearsal.h"
 #include "common/remoting/response_status.h"
 
 static void take_response(struct cli_reply *reply);

@@ -2,7 +2,7 @@
 #ifndef ADMIN_CLUSTER_FIRST_PLACEMENT_H
 #define ADMIN_CLUSTER_FIRST_PLACEMENT_H
 
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 /* Fill groups[0..group_count) with sets of `replicas` node ids, from 1 to host_count, which is at
  * most NODE_ID_MAX. Each group is on as many racks as possible, and within that rule on the least

@@ -7,10 +7,10 @@
 #include "broker/filter/sql_filter.h"
 #include "common/base/config_syntax.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/decoding/unpack.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/subscription.h"
-#include "common/remoting/unpack.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #define ADMIN_CLUSTER_RECORD_H
 
 #include "admin/cluster/brokers.h"
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 #include <jansson.h>
 

@@ -3,9 +3,9 @@
 #include "admin/cluster/tolerance.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
+#include "common/remoting/cluster/topology.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/topology.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #ifndef ADMIN_CLUSTER_TOLERANCE_H
 #define ADMIN_CLUSTER_TOLERANCE_H
 
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -5,8 +5,8 @@
 #include "common/base/name.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/idempotent.h"
 #include "common/remoting/names.h"
+#include "common/remoting/sends/idempotent.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -4,7 +4,7 @@
 #include "admin/findings/diagnosis.h"
 #include "admin/findings/survey.h"
 #include "admin/format/output.h"
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 #include <string.h>
 

@@ -4,10 +4,10 @@
 #include "admin/cluster/lite_lag.h"
 #include "admin/commands/admin_recover.h"
 #include "admin/format/output.h"
+#include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/group_attributes.h"
 
 #include <stdlib.h>
 #include <string.h>

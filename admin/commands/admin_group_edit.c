@@ -5,10 +5,10 @@
 #include "admin/cluster/spread.h"
 #include "admin/format/output.h"
 #include "admin/format/prompt.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 
 struct edit_options {

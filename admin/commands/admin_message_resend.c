@@ -4,9 +4,9 @@
 #include "admin/cluster/replay.h"
 #include "admin/format/output.h"
 #include "common/base/limits.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/lite_names.h"
 #include "common/remoting/properties.h"
 
 static bool reads_topic(const json_t *detail, const char *topic)

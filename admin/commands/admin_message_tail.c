@@ -9,9 +9,9 @@
 #include "common/base/utf8.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/decoding/unpack.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/unpack.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/source_fence.h"
+#include "common/remoting/mirror/source_fence.h"
 
 struct unfence_options {
     struct source_options source;

@@ -3,9 +3,9 @@
 #include "admin/cluster/group_copies.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 
 enum { TIME_LATEST = -1, TIME_EARLIEST = 0, UNSET = -1 };

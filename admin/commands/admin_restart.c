@@ -6,7 +6,7 @@
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/credentials_file.h"
+#include "common/remoting/security/credentials_file.h"
 
 #include <spawn.h>
 #include <stdlib.h>

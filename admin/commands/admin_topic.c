@@ -9,10 +9,10 @@
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
 #include "common/base/config_syntax.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/body_topic.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
-#include "common/remoting/reserve_time.h"
 
 #include <string.h>
 #include <strings.h>

@@ -8,10 +8,10 @@
 #include "admin/commands/admin_topic_list.h"
 #include "admin/format/output.h"
 #include "admin/format/prompt.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/idempotent.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/sends/idempotent.h"
 
 const struct cli_flag topic_delete_flags[] = {
     {'b', "broker", CLI_TEXT, "BROKER", "only in this broker group",

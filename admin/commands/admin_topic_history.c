@@ -3,9 +3,9 @@
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
 #include "common/base/clock.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
-#include "common/remoting/reserve_time.h"
 
 #include <inttypes.h>
 

@@ -4,7 +4,7 @@
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
 #include "common/base/config_syntax.h"
-#include "common/remoting/idempotent.h"
+#include "common/remoting/sends/idempotent.h"
 
 enum { SECOND_MS = 1000 };
 

@@ -5,9 +5,9 @@
 #include "admin/cluster/topic_places.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/reserve_time.h"
 
 #include <stdlib.h>
 #include <unistd.h>

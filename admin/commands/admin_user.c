@@ -4,8 +4,8 @@
 #include "admin/format/output.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/credentials_file.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/security/credentials_file.h"
 
 #include <unistd.h>
 

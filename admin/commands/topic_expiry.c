@@ -5,8 +5,8 @@
 #include "common/base/clock.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/reserve_time.h"
 
 enum { HOUR_MS = 3600 * 1000 };
 

@@ -4,8 +4,8 @@
 #include "admin/findings/application_judge.h"
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/diagnosis/observations.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/observations.h"
 
 /* Nothing says beforehand whether a nameserver is up. */
 enum { NAMESERVER_TIMEOUT_MS = 500 };

@@ -2,7 +2,7 @@
 
 #include "admin/findings/finding.h"
 #include "admin/format/output.h"
-#include "common/remoting/observations.h"
+#include "common/remoting/diagnosis/observations.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* Turns the observations of replicas and nameservers (common/remoting/observations.h) into
- * findings. One mistake that several of them see is one finding. Pure; any thread. */
+/* Turns the observations of replicas and nameservers (common/remoting/diagnosis/observations.h)
+ * into findings. One mistake that several of them see is one finding. Pure; any thread. */
 #ifndef ADMIN_FINDINGS_APPLICATION_JUDGE_H
 #define ADMIN_FINDINGS_APPLICATION_JUDGE_H
 

@@ -4,7 +4,7 @@
 #include "admin/cluster/tolerance.h"
 #include "admin/findings/survey.h"
 #include "admin/format/output.h"
-#include "common/remoting/group_intent.h"
+#include "common/remoting/cluster/group_intent.h"
 
 static void add_pin(const struct topology_group *group, bool holds, json_t *findings)
 {

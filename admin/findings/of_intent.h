@@ -2,7 +2,7 @@
 #ifndef ADMIN_FINDINGS_OF_INTENT_H
 #define ADMIN_FINDINGS_OF_INTENT_H
 
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 #include <jansson.h>
 

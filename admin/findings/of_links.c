@@ -3,7 +3,7 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/findings/survey.h"
 #include "admin/format/output.h"
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 #include "admin/format/message_json.h"
 
 #include "common/base/utf8.h"
+#include "common/remoting/decoding/unpack.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/unpack.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,11 +2,11 @@
 #include "admin/format/output.h"
 #include "admin/migrate/verdicts.h"
 #include "common/base/decimal.h"
+#include "common/remoting/attributes/group_attributes.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/group_attributes.h"
 #include "common/remoting/names.h"
-#include "common/remoting/reserve_time.h"
 
 #include <arpa/inet.h>
 #include <stdlib.h>

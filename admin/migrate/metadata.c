@@ -3,12 +3,12 @@
 #include "admin/format/output.h"
 #include "admin/migrate/apache_policies.h"
 #include "common/base/decimal.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
-#include "common/remoting/reserve_time.h"
 
 #include <stdlib.h>
 

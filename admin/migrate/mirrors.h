@@ -4,7 +4,7 @@
 #define ADMIN_MIGRATE_MIRRORS_H
 
 #include "admin/cluster/brokers.h"
-#include "common/remoting/mirror_protocol.h"
+#include "common/remoting/mirror/mirror_protocol.h"
 
 #include <jansson.h>
 

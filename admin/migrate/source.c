@@ -4,7 +4,7 @@
 #include "admin/format/prompt.h"
 #include "admin/profile.h"
 #include "client/include/raftmq.h"
-#include "common/remoting/credentials_file.h"
+#include "common/remoting/security/credentials_file.h"
 
 #include <stdlib.h>
 

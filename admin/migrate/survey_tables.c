@@ -5,9 +5,9 @@
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/mirror/source_fence.h"
 #include "common/remoting/names.h"
 #include "common/remoting/response_status.h"
-#include "common/remoting/source_fence.h"
 
 enum { PAGE_ENTRIES = 2000, PAGES_MAX = 4096 };
 

@@ -28,8 +28,8 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/random.h"
-#include "common/remoting/mishaps.h"
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
+#include "common/remoting/diagnosis/mishaps.h"
 #include "raft-glue/replica_machine.h"
 
 /* A read of the log that may take its time. Owned by the caller until done is called. */

@@ -30,10 +30,10 @@
 #include "broker/machine/items/users.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/body.h"
+#include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/rehearsal.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "broker/core/channel/request_bounds.h"
 #include "broker/core/read/read_service.h"
 #include "common/remoting/body.h"
-#include "common/remoting/json_shape.h"
+#include "common/remoting/decoding/json_shape.h"
 
 #include <stdlib.h>
 

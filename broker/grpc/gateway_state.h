@@ -6,7 +6,7 @@
 #include "common/base/heap.h"
 #include "common/base/map.h"
 #include "common/base/random.h"
-#include "common/remoting/serial.h"
+#include "common/remoting/sends/serial.h"
 
 struct call;
 struct connection;

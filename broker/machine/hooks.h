@@ -5,7 +5,7 @@
 #define BROKER_MACHINE_HOOKS_H
 
 #include "broker/machine/machine.h"
-#include "common/remoting/mirror_protocol.h"
+#include "common/remoting/mirror/mirror_protocol.h"
 
 struct message;
 

@@ -2,10 +2,10 @@
 
 #include "common/base/buf.h"
 #include "common/base/limits.h"
+#include "common/remoting/decoding/unpack.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/unpack.h"
 
 enum { UNPACKED_MAX = 64 * 1024 * 1024 };
 

@@ -3,7 +3,7 @@
 #define CLIENT_PRODUCER_PRODUCER_H
 
 #include "client/client.h"
-#include "common/remoting/serial.h"
+#include "common/remoting/sends/serial.h"
 
 struct raftmq_producer {
     struct raftmq_client *client;

@@ -1,5 +1,5 @@
 /* A send whose outcome is unknown stays with its broker group and queue, and repeats its serial
- * (common/remoting/serial.h) there. Loop thread only. */
+ * (common/remoting/sends/serial.h) there. Loop thread only. */
 #ifndef CLIENT_PRODUCER_REPEAT_H
 #define CLIENT_PRODUCER_REPEAT_H
 

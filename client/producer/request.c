@@ -6,10 +6,10 @@
 #include "client/producer/producer.h"
 #include "common/base/decimal.h"
 #include "common/base/limits.h"
+#include "common/remoting/decoding/unpack.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/unpack.h"
 
 #include <stdlib.h>
 

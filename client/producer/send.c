@@ -13,9 +13,9 @@
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/idempotent.h"
 #include "common/remoting/names.h"
 #include "common/remoting/response_status.h"
+#include "common/remoting/sends/idempotent.h"
 
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
 
 #include "common/base/decimal.h"
 #include "common/remoting/body_json.h"
+#include "common/remoting/decoding/json_shape.h"
 #include "common/remoting/dialect.h"
-#include "common/remoting/json_shape.h"
 
 #include <strings.h>
 

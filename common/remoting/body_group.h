@@ -2,8 +2,8 @@
 #ifndef COMMON_REMOTING_BODY_GROUP_H
 #define COMMON_REMOTING_BODY_GROUP_H
 
+#include "common/remoting/attributes/retry_policy.h"
 #include "common/remoting/body.h"
-#include "common/remoting/retry_policy.h"
 
 struct group_config {
     struct slice name;

@@ -1,6 +1,6 @@
 /* Credentials files and cluster key files. Neither yields an empty secret. */
 #include "common/net/cluster_key.h"
-#include "common/remoting/credentials_file.h"
+#include "common/remoting/security/credentials_file.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,7 +1,7 @@
 /* Lines: gRPC authorization, timestamp, body, then field names and values. Only the right secret
  * verifies, and every rule can read any request. */
 #include "broker/core/access/resources.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 #include "tests/fuzz/fuzz.h"
 
 static bool visit(struct resource_visitor *visitor, enum resource_type type, struct slice name)

@@ -2,7 +2,7 @@
 
 #include "broker/machine/state/feature.h"
 #include "common/base/config.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 #include "tests/support/test.h"
 
 #include <stdio.h>

@@ -8,12 +8,12 @@
 #include "broker/machine/items/users.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
-#include "common/remoting/audit.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/response_status.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/audit.h"
+#include "common/remoting/security/signature.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/remoting/names.h"
-#include "common/remoting/yaml_nesting.h"
+#include "common/remoting/security/yaml_nesting.h"
 
 #include <yaml.h>
 

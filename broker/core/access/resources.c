@@ -1,13 +1,13 @@
 #include "broker/core/access/resources.h"
 
 #include "common/base/config_syntax.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/body_lock.h"
 #include "common/remoting/body_pop.h"
 #include "common/remoting/body_topic.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 
 static bool topic(struct resource_visitor *visitor, struct slice name)

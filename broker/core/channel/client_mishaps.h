@@ -4,7 +4,7 @@
 #define BROKER_CORE_CHANNEL_CLIENT_MISHAPS_H
 
 #include "broker/core/channel/request.h"
-#include "common/remoting/mishaps.h"
+#include "common/remoting/diagnosis/mishaps.h"
 
 /* In units of findingDelayMs: how long a topic that a send created may be reported as mistyped. */
 enum { CREATION_MEMORY_DELAYS = 60 };

@@ -5,7 +5,7 @@
 #include "broker/core/channel/channel.h"
 #include "common/base/status.h"
 #include "common/remoting/command.h"
-#include "common/remoting/serial.h"
+#include "common/remoting/sends/serial.h"
 
 struct broker;
 

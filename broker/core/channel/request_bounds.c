@@ -3,7 +3,7 @@
 #include "common/remoting/body.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/json_shape.h"
+#include "common/remoting/decoding/json_shape.h"
 
 static struct json_shape shape_to_parse(const struct command *command)
 {

@@ -14,8 +14,8 @@
 #include "common/base/limits.h"
 #include "common/base/log.h"
 #include "common/base/name.h"
+#include "common/remoting/cluster/topology.h"
 #include "common/remoting/message.h"
-#include "common/remoting/topology.h"
 
 enum { NAMESERVERS_MAX = 16 };
 

@@ -4,7 +4,7 @@
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/remoting/body_json.h"
-#include "common/remoting/credentials_file.h"
+#include "common/remoting/security/credentials_file.h"
 
 #include <strings.h>
 

@@ -11,7 +11,7 @@
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/machine/state/feature.h"
-#include "common/remoting/group_attributes.h"
+#include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/pop_handle.h"
 

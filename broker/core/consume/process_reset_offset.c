@@ -7,10 +7,10 @@
 #include "broker/core/consume/processors.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/replication/several.h"
+#include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/group_attributes.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

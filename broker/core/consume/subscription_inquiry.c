@@ -5,7 +5,7 @@
 #include "broker/core/consume/consume_service.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/json_shape.h"
+#include "common/remoting/decoding/json_shape.h"
 
 #include <stdlib.h>
 

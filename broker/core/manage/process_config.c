@@ -8,8 +8,8 @@
 #include "common/base/config.h"
 #include "common/base/config_syntax.h"
 #include "common/base/config_value.h"
+#include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/rehearsal.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 /* Requests of our own about a group's members (extension.h): add, promote, remove, drain. */
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
+#include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/rehearsal.h"
 
 #include <inttypes.h>
 

@@ -6,11 +6,11 @@
 #include "broker/core/manage/processors.h"
 #include "broker/core/stats/delivered.h"
 #include "broker/machine/consumers/readers.h"
+#include "common/remoting/attributes/group_attributes.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/group_attributes.h"
 #include "common/remoting/json_text.h"
-#include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 
 enum { LISTED_MAX = 100 };

@@ -8,9 +8,9 @@
 #include "broker/core/metadata/processors.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/several.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/json_text.h"
-#include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>

@@ -14,9 +14,9 @@
 #include "broker/machine/items/users.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/body_json.h"
+#include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/rehearsal.h"
 
 #include <stdlib.h>
 

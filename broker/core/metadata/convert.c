@@ -1,7 +1,7 @@
 #include "broker/core/metadata/convert.h"
 
 #include "broker/core/metadata/topic_attributes.h"
-#include "common/remoting/group_attributes.h"
+#include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/json_text.h"
 
 struct topic_config topic_config_of(const struct topic *topic, struct body *body)

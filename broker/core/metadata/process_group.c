@@ -8,8 +8,8 @@
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/relay.h"
 #include "broker/machine/state/feature.h"
+#include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/group_attributes.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>

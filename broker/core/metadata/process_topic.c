@@ -22,10 +22,10 @@
 #include "broker/machine/state/feature.h"
 #include "common/base/config_syntax.h"
 #include "common/base/config_value.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/body_list.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
-#include "common/remoting/reserve_time.h"
 
 #include <stdlib.h>
 

@@ -2,10 +2,10 @@
 
 #include "broker/machine/operation.h"
 #include "common/base/decimal.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/idempotent.h"
-#include "common/remoting/reserve_time.h"
+#include "common/remoting/sends/idempotent.h"
 
 #include <stdio.h>
 

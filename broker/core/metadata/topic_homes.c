@@ -4,8 +4,8 @@
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/machine/queues/idempotent_keys.h"
 #include "broker/machine/state/feature.h"
-#include "common/remoting/idempotent.h"
 #include "common/remoting/names.h"
+#include "common/remoting/sends/idempotent.h"
 
 #include <inttypes.h>
 

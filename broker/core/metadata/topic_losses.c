@@ -1,7 +1,7 @@
 #include "broker/core/metadata/topic_losses.h"
 
 #include "broker/core/metadata/topic_attributes.h"
-#include "common/remoting/reserve_time.h"
+#include "common/remoting/attributes/reserve_time.h"
 
 static bool shortens_retention(struct slice before, struct slice after, uint64_t default_ms)
 {

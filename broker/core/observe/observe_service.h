@@ -7,8 +7,8 @@
 
 extern const struct service observe_service;
 
-/* Appends a report (common/remoting/observations.h), with `leads` if it covers the whole broker
- * group. It changes nothing, and must run within an attempt (store_reads.h). */
+/* Appends a report (common/remoting/diagnosis/observations.h), with `leads` if it covers the whole
+ * broker group. It changes nothing, and must run within an attempt (store_reads.h). */
 void observe_report(struct broker *broker, struct buf *out);
 
 #endif

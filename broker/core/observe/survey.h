@@ -1,10 +1,10 @@
-/* One report of what applications get wrong (common/remoting/observations.h), while it is being
- * written. Times are monotonic milliseconds. Loop thread only. */
+/* One report of what applications get wrong (common/remoting/diagnosis/observations.h), while it is
+ * being written. Times are monotonic milliseconds. Loop thread only. */
 #ifndef BROKER_CORE_OBSERVE_SURVEY_H
 #define BROKER_CORE_OBSERVE_SURVEY_H
 
 #include "broker/core/channel/channel.h"
-#include "common/remoting/observations.h"
+#include "common/remoting/diagnosis/observations.h"
 
 struct broker;
 

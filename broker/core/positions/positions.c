@@ -3,10 +3,10 @@
 #include "broker/core/broker.h"
 #include "broker/core/positions/recent.h"
 #include "broker/machine/state/feature.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/lite_names.h"
 #include "common/remoting/names.h"
 
 #include <inttypes.h>

@@ -12,8 +12,8 @@
 #include "broker/core/read/position_reader.h"
 #include "broker/machine/delays/delays.h"
 #include "broker/machine/state/feature.h"
+#include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/names.h"
-#include "common/remoting/rehearsal.h"
 
 #include <stdlib.h>
 

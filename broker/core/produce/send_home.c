@@ -7,8 +7,8 @@
 #include "common/base/crc32c.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/idempotent.h"
 #include "common/remoting/response_status.h"
+#include "common/remoting/sends/idempotent.h"
 
 #include <stdlib.h>
 

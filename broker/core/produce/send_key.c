@@ -7,8 +7,8 @@
 #include "broker/machine/queues/idempotent_keys.h"
 #include "common/base/config_syntax.h"
 #include "common/base/crc32c.h"
-#include "common/remoting/idempotent.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/sends/idempotent.h"
 
 struct slice home_of_key(struct slice homes, struct slice key)
 {

@@ -7,9 +7,9 @@
 #include "broker/machine/state/feature.h"
 #include "common/base/config_syntax.h"
 #include "common/base/utf8.h"
+#include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/names.h"
-#include "common/remoting/rehearsal.h"
 
 #include <inttypes.h>
 

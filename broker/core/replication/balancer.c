@@ -2,7 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/replication/record_link.h"
-#include "common/remoting/group_intent.h"
+#include "common/remoting/cluster/group_intent.h"
 
 #include <inttypes.h>
 

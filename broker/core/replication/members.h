@@ -4,8 +4,8 @@
 
 #include "broker/core/replication/clock_vote.h"
 #include "common/base/status.h"
+#include "common/remoting/cluster/topology.h"
 #include "common/remoting/message.h"
-#include "common/remoting/topology.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,8 +3,8 @@
 #ifndef BROKER_CORE_REPLICATION_RECORD_LINK_H
 #define BROKER_CORE_REPLICATION_RECORD_LINK_H
 
+#include "common/remoting/cluster/topology.h"
 #include "common/remoting/command.h"
-#include "common/remoting/topology.h"
 
 struct broker;
 

@@ -5,9 +5,9 @@
 #include "broker/core/channel/request_table.h"
 #include "broker/core/channel/response_room.h"
 #include "broker/machine/state/feature.h"
+#include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/rehearsal.h"
 #include "common/remoting/response_status.h"
 
 #include <inttypes.h>

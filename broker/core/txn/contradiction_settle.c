@@ -4,7 +4,7 @@
 #include "broker/core/txn/claim_rehearsal.h"
 #include "broker/core/txn/contradiction_requests.h"
 #include "broker/core/txn/settle_waits.h"
-#include "common/remoting/rehearsal.h"
+#include "common/remoting/cluster/rehearsal.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

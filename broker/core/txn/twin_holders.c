@@ -9,9 +9,9 @@
 #include "broker/core/txn/publication.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/config_syntax.h"
+#include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/rehearsal.h"
 
 #include <stdlib.h>
 

@@ -27,7 +27,7 @@ WARN_UNUSED enum status mirror_admits(const struct broker *broker, struct reques
 bool mirror_copy_holders(const struct broker *broker, struct node_set *holders,
                          struct node_set *behind);
 
-/* The handlers that the request table names (common/remoting/mirror_protocol.h). */
+/* The handlers that the request table names (common/remoting/mirror/mirror_protocol.h). */
 enum status process_mirror_control(struct broker *broker, struct request *request);
 enum status process_mirror_status(struct broker *broker, struct request *request);
 enum status process_mirror_source(struct broker *broker, struct request *request);

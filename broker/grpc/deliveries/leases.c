@@ -1,7 +1,7 @@
 #include "broker/grpc/deliveries/leases.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 
 #include "broker/grpc/links/catalog.h"
 #include "common/base/arena.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/pop_handle.h"
 
 #define LITE_RECEIPT_PREFIX "lite:"

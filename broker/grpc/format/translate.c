@@ -1,11 +1,11 @@
 #include "broker/grpc/format/translate.h"
 #include "common/base/decimal.h"
 #include "common/base/limits.h"
-#include "common/remoting/gzip.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
+#include "common/remoting/decoding/gzip.h"
+#include "common/remoting/decoding/unpack.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/unpack.h"
 
 #include <openssl/evp.h>
 

@@ -8,8 +8,8 @@
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/sessions/upstream.h"
+#include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/group_attributes.h"
 
 enum { OTHER_GROUP_TIMEOUT_MS = 500 };
 

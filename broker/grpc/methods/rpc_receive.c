@@ -20,7 +20,7 @@
 #include "broker/grpc/transport/budget.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 
 enum {
     FILTER_SIZE_MAX = 64 * 1024,

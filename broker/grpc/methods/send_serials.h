@@ -1,5 +1,5 @@
-/* The serial of the message that a SendMessage call is storing (common/remoting/serial.h): the
- * agent's if the call has one, and otherwise the gateway's. Gateway thread.
+/* The serial of the message that a SendMessage call is storing (common/remoting/sends/serial.h):
+ * the agent's if the call has one, and otherwise the gateway's. Gateway thread.
  *
  * An agent repeats a call at another gateway, which cannot know the broker group that the first one
  * chose. So that gateway first probes the topic's other groups. */

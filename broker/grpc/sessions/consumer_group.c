@@ -2,8 +2,8 @@
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/sessions/upstream.h"
+#include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/body_group.h"
-#include "common/remoting/group_attributes.h"
 #include "common/remoting/names.h"
 
 enum {

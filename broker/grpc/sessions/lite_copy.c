@@ -2,9 +2,9 @@
 
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/upstream.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/lite_names.h"
 
 enum { ASK_TIMEOUT_MS = 500, RETRY_PERIOD_MS = 2000, LITE_COPY_NEEDED = 1 };
 

@@ -1,7 +1,7 @@
 #include "broker/grpc/sessions/ranking.h"
 #include "broker/grpc/sessions/session.h"
 #include "common/remoting/pop_handle.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 
 #include <stdlib.h>
 

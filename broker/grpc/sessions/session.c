@@ -2,7 +2,7 @@
 #include "broker/grpc/transport/budget.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 
 #include <stdlib.h>
 

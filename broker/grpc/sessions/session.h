@@ -6,7 +6,7 @@
 
 #include "broker/grpc/deliveries/leases.h"
 #include "broker/grpc/transport/call.h"
-#include "common/remoting/retry_policy.h"
+#include "common/remoting/attributes/retry_policy.h"
 
 struct cached_group {
     struct name name;

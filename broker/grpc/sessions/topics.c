@@ -2,7 +2,7 @@
 #include "common/remoting/body_route.h"
 #include "common/remoting/body_topic.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/mirror_protocol.h"
+#include "common/remoting/mirror/mirror_protocol.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>

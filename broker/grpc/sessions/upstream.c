@@ -2,7 +2,7 @@
 #include "broker/grpc/sessions/session.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 
 enum { RETRY_PAUSE_MS = 50, SLOW_MS = 1000, DELAY_DIVISOR = 3 };
 

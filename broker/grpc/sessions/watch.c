@@ -1,6 +1,6 @@
 #include "broker/grpc/sessions/watch.h"
 #include "broker/grpc/sessions/session.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 
 #include <stdlib.h>
 

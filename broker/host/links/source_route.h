@@ -5,7 +5,7 @@
 #define BROKER_HOST_LINKS_SOURCE_ROUTE_H
 
 #include "broker/core/broker.h"
-#include "common/remoting/body_mirror.h"
+#include "common/remoting/mirror/body_mirror.h"
 
 struct tls;
 

@@ -3,7 +3,7 @@
 #define BROKER_HOST_RULES_GROUP_PREFERRED_H
 
 #include "broker/core/config/settings.h"
-#include "common/remoting/group_intent.h"
+#include "common/remoting/cluster/group_intent.h"
 #include "raft-glue/replica_host.h"
 
 /* Group number n (its place in `groups`, from 0) prefers the n-th of its voters, by id and round

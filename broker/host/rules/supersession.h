@@ -3,7 +3,7 @@
 #ifndef BROKER_HOST_RULES_SUPERSESSION_H
 #define BROKER_HOST_RULES_SUPERSESSION_H
 
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 struct replica_standing {
     uint64_t node;

@@ -4,7 +4,7 @@
 #ifndef BROKER_HOST_STORAGE_DEPARTURE_H
 #define BROKER_HOST_STORAGE_DEPARTURE_H
 
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 enum departure_proof {
     DEPARTURE_UNKNOWN,

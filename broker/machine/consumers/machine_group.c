@@ -1,7 +1,7 @@
 /* Consumer groups: create, change, delete. */
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/machine_internal.h"
-#include "common/remoting/group_attributes.h"
+#include "common/remoting/attributes/group_attributes.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
  * which its holder could not renew it, the new one extends it first (LOCK_EXTEND). */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/state/feature.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
 
 #include <stdlib.h>
 

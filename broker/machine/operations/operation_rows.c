@@ -4,9 +4,9 @@
 #include "broker/machine/operations/layout.h"
 #include "common/base/feature_level.h"
 #include "common/base/name.h"
-#include "common/remoting/group_attributes.h"
-#include "common/remoting/lite_names.h"
-#include "common/remoting/mirror_protocol.h"
+#include "common/remoting/attributes/group_attributes.h"
+#include "common/remoting/attributes/lite_names.h"
+#include "common/remoting/mirror/mirror_protocol.h"
 
 /* --- What no single field shows ----------------------------------------------------------- */
 

@@ -17,8 +17,8 @@
 #include "common/base/buf.h"
 #include "common/base/limits.h"
 #include "common/base/status.h"
-#include "common/remoting/retry_policy.h"
-#include "common/remoting/serial.h"
+#include "common/remoting/attributes/retry_policy.h"
+#include "common/remoting/sends/serial.h"
 
 /* A log that is applied again must come to what it came to at first: so a new meaning is a new
  * version, and all versions are read. Most types have one. The second of

@@ -3,8 +3,8 @@
 #include "broker/machine/paged/expiring.h"
 #include "broker/machine/queues/idempotent_keys.h"
 #include "common/base/crc32c.h"
-#include "common/remoting/idempotent.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/sends/idempotent.h"
 
 enum { ROW_KEY = 0, ROW_LONG_KEY = 1, ROW_WITHDRAWN = 3 };
 enum { AT_OFFSET = 8, AT_QUEUE = 16, AT_DELAYED = 20, ROW_SIZE = 21, SECOND_MS = 1000 };

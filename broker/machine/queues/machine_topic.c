@@ -1,6 +1,6 @@
 /* Topics: create, change, delete. */
 #include "broker/machine/machine_internal.h"
-#include "common/remoting/reserve_time.h"
+#include "common/remoting/attributes/reserve_time.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
-/* The results of numbered operations (common/remoting/serial.h), until their sender has settled
- * them. Feature level 4. Private to broker/machine; loop thread only. */
+/* The results of numbered operations (common/remoting/sends/serial.h), until their sender has
+ * settled them. Feature level 4. Private to broker/machine; loop thread only. */
 #ifndef BROKER_MACHINE_QUEUES_SENDERS_H
 #define BROKER_MACHINE_QUEUES_SENDERS_H
 

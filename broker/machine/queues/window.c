@@ -7,8 +7,8 @@
 #include "broker/machine/queues/key_window.h"
 #include "broker/machine/queues/old_window.h"
 #include "broker/machine/queues/recalls.h"
-#include "common/remoting/idempotent.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/sends/idempotent.h"
 
 enum { ROW_KEY = 0, ROW_LONG_KEY = 1, ROW_DIGEST = 2, ROW_WITHDRAWN = 3 };
 enum { AT_PRINT = 37, SEEN_SIZE = AT_PRINT + sizeof(struct fingerprint), SECOND_MS = 1000 };

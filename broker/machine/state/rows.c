@@ -1,5 +1,5 @@
 #include "broker/machine/state/rows.h"
-#include "common/remoting/group_attributes.h"
+#include "common/remoting/attributes/group_attributes.h"
 
 /* Reads forward; once it has run over the end, everything is zero and `failed` is set. */
 struct cursor {

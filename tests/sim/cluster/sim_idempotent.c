@@ -3,8 +3,8 @@
 #include "broker/machine/queues/idempotent_keys.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/idempotent.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/sends/idempotent.h"
 #include "tests/sim/cluster/sim_nodes.h"
 
 #include <inttypes.h>

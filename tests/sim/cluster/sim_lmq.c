@@ -2,8 +2,8 @@
 
 #include "common/base/crc32c.h"
 #include "common/base/decimal.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/lite_names.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
 #include "tests/sim/cluster/sim_nodes.h"

@@ -2,7 +2,7 @@
 #ifndef TESTS_SIM_CLUSTER_SIM_MIRROR_SOURCE_H
 #define TESTS_SIM_CLUSTER_SIM_MIRROR_SOURCE_H
 
-#include "common/remoting/mirror_protocol.h"
+#include "common/remoting/mirror/mirror_protocol.h"
 #include "tests/sim/cluster/sim_mirror.h"
 
 #define MIRRORED_TOPIC "mirrored"

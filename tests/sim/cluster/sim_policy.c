@@ -6,7 +6,7 @@
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/host/group_internal.h"
 #include "broker/machine/state/feature.h"
-#include "common/remoting/reserve_time.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/os/sim_process.h"

@@ -6,7 +6,7 @@
 #define TESTS_SIM_CLUSTER_SIM_RECORD_H
 
 #include "broker/core/broker.h"
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 #include "tests/sim/cluster/sim_plan.h"
 
 #define SIM_WITHDRAWN_TOPIC "passing"

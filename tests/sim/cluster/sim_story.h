@@ -4,7 +4,7 @@
 #define TESTS_SIM_CLUSTER_SIM_STORY_H
 
 #include "client/include/raftmq.h"
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 #define STORY_TOPIC "orders"
 

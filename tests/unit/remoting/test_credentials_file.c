@@ -2,7 +2,7 @@
 #include "tests/support/test.h"
 
 #include "common/base/buf.h"
-#include "common/remoting/credentials_file.h"
+#include "common/remoting/security/credentials_file.h"
 
 #define NBSP "\xC2\xA0"
 

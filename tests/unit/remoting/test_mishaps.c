@@ -1,7 +1,7 @@
 /* The tally of mishaps is bounded, and forgets. */
 #include "tests/support/test.h"
 
-#include "common/remoting/mishaps.h"
+#include "common/remoting/diagnosis/mishaps.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* The expected signatures were recorded from Apache RocketMQ's clients. */
 #include "common/remoting/codes.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 #include "tests/support/test.h"
 
 static const struct credentials alice = {{5, "alice"}, {15, "secret-of-alice"}};

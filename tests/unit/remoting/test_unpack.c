@@ -3,8 +3,8 @@
 #include "tests/support/test.h"
 
 #include "client/message/received.h"
+#include "common/remoting/decoding/unpack.h"
 #include "common/remoting/message.h"
-#include "common/remoting/unpack.h"
 
 #include <lz4frame.h>
 #include <zlib.h>

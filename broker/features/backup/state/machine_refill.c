@@ -5,7 +5,7 @@
 #include "broker/features/lite/state/lite_life.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/segments/imports.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
 

@@ -7,12 +7,12 @@
 #include "broker/features/tiering/requests/history_walk.h"
 #include "common/base/clock.h"
 #include "common/base/crc32c.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/idempotent.h"
-#include "common/remoting/lite_names.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/response_status.h"
+#include "common/remoting/sends/idempotent.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 
 #include "broker/features/lite/state/lite_state.h"
 #include "broker/machine/state/feature.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
 
 enum status new_topic_check_lmq(const struct machine *machine, struct slice topic)
 {

@@ -5,8 +5,8 @@
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/state/feature.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/lite_names.h"
 
 #include <stdlib.h>
 

@@ -11,7 +11,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/consume/pop_look.h"
 #include "broker/features/lite/state/lite_state.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
 

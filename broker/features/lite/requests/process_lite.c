@@ -4,8 +4,8 @@
 #include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "common/base/decimal.h"
-#include "common/remoting/group_attributes.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/group_attributes.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/names.h"
 #include "common/remoting/pop_handle.h"
 

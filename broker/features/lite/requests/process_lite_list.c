@@ -2,9 +2,9 @@
 #include "broker/core/access/access.h"
 #include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
-#include "common/remoting/group_attributes.h"
+#include "common/remoting/attributes/group_attributes.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/json_text.h"
-#include "common/remoting/lite_names.h"
 
 #include <stdio.h>
 

@@ -3,11 +3,11 @@
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/machine/hooks.h"
 #include "broker/machine/state/feature.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/body_stats.h"
+#include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/lite_names.h"
-#include "common/remoting/rehearsal.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

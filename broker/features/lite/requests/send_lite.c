@@ -6,10 +6,10 @@
 #include "broker/core/broker.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/machine/state/feature.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/send_header.h"
+#include "common/remoting/sends/send_header.h"
 
 bool send_lite_asked(struct slice properties)
 {

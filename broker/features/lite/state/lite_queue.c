@@ -8,7 +8,7 @@
  * offsets that its readers have passed. */
 #include "broker/features/lite/state/lite_internal.h"
 #include "broker/machine/hooks.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
 

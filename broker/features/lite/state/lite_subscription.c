@@ -4,8 +4,8 @@
  * agree on the owner although requests reach them in any order. So the name's home group stamps an
  * ADD, and the others let the later stamp win. A change is written with the next checkpoint. */
 #include "broker/features/lite/state/lite_internal.h"
-#include "common/remoting/group_attributes.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/group_attributes.h"
+#include "common/remoting/attributes/lite_names.h"
 
 #include <stdlib.h>
 

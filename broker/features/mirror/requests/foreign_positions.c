@@ -7,8 +7,8 @@
 #include "broker/machine/consumers/fork.h"
 #include "broker/machine/transactions/contradictions.h"
 #include "common/base/config_syntax.h"
-#include "common/remoting/body_mirror.h"
 #include "common/remoting/message.h"
+#include "common/remoting/mirror/body_mirror.h"
 #include "common/remoting/properties.h"
 
 /* For this long after the switch, a consumer may still hold a message of the source. */

@@ -6,10 +6,10 @@
 #include "broker/core/metadata/retention.h"
 #include "broker/features/mirror/mirror.h"
 #include "common/remoting/body_json.h"
-#include "common/remoting/body_mirror.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/json_text.h"
+#include "common/remoting/mirror/body_mirror.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

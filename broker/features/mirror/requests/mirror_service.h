@@ -1,12 +1,12 @@
-/* The mirror of a broker group, as its core serves it (common/remoting/mirror_protocol.h). The
- * state is the state machine's; only the engine's report is kept here. Loop thread only. */
+/* The mirror of a broker group, as its core serves it (common/remoting/mirror/mirror_protocol.h).
+ * The state is the state machine's; only the engine's report is kept here. Loop thread only. */
 #ifndef BROKER_FEATURES_MIRROR_REQUESTS_MIRROR_SERVICE_H
 #define BROKER_FEATURES_MIRROR_REQUESTS_MIRROR_SERVICE_H
 
 #include "broker/core/replication/proposer.h"
 #include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/state/mirror_state.h"
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 struct mirror_service {
     /* As of the last turn. */

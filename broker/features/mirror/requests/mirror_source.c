@@ -3,7 +3,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/features/mirror/state/mirror_state.h"
-#include "common/remoting/body_mirror.h"
+#include "common/remoting/mirror/body_mirror.h"
 
 bool mirror_copies_apache(const struct broker *broker)
 {

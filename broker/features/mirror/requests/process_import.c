@@ -1,5 +1,5 @@
 /* The requests that bring a source's messages and state into its mirror, and list what they have
- * brought (common/remoting/mirror_protocol.h).
+ * brought (common/remoting/mirror/mirror_protocol.h).
  *
  * None is checked against the queue's end or the phase here: earlier ones may be on their way. */
 #include "broker/core/broker.h"

@@ -1,4 +1,5 @@
-/* The requests that steer a mirror and read its state (common/remoting/mirror_protocol.h). */
+/* The requests that steer a mirror and read its state (common/remoting/mirror/mirror_protocol.h).
+ */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/replication/relay.h"
@@ -6,7 +7,7 @@
 #include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/utf8.h"
-#include "common/remoting/body_mirror.h"
+#include "common/remoting/mirror/body_mirror.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* RAFTMQ_MIRROR_PENDING: what waits in this group, for a mirror of it
- * (common/remoting/mirror_protocol.h). */
+ * (common/remoting/mirror/mirror_protocol.h). */
 #include "broker/core/access/access.h"
 #include "broker/core/read/reader.h"
 #include "broker/features/mirror/mirror.h"

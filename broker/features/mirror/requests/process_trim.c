@@ -1,4 +1,5 @@
-/* MIRROR_TRIM: the mirror deletes what its source has deleted (common/remoting/mirror_protocol.h).
+/* MIRROR_TRIM: the mirror deletes what its source has deleted
+ * (common/remoting/mirror/mirror_protocol.h).
  */
 #include "broker/core/broker.h"
 #include "broker/features/lite/requests/lite_parts.h"
@@ -7,7 +8,7 @@
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/state/feature.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
 
 static void on_trimmed(struct broker *broker, const struct waiter *waiter,
                        const struct operation *operation, const struct operation_result *result)

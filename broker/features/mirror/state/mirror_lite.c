@@ -4,7 +4,7 @@
 #include "broker/features/lite/state/lite_life.h"
 #include "broker/features/mirror/state/mirror_internal.h"
 #include "common/base/decimal.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 

@@ -1,5 +1,6 @@
 /* A broker group as the mirror of a source broker, and as the fenced source of another group's
- * mirror (docs/decisions/0071). common/remoting/mirror_protocol.h has the phases and records.
+ * mirror (docs/decisions/0071). common/remoting/mirror/mirror_protocol.h has the phases and
+ * records.
  *
  * The mirror's own row is resident. What it keeps for each queue and each carried message is in
  * paged rows (paged.h), so a function that returns a status may also fail as paged_get() does.
@@ -10,7 +11,7 @@
 #include "broker/machine/hooks.h"
 #include "broker/machine/machine.h"
 #include "broker/machine/paged/paged.h"
-#include "common/remoting/mirror_protocol.h"
+#include "common/remoting/mirror/mirror_protocol.h"
 
 const char *mirror_fence_name(enum mirror_fence fence);
 

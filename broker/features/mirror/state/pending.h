@@ -5,7 +5,7 @@
 #define BROKER_FEATURES_MIRROR_STATE_PENDING_H
 
 #include "broker/machine/machine.h"
-#include "common/remoting/mirror_protocol.h"
+#include "common/remoting/mirror/mirror_protocol.h"
 
 /* An open half message or a delay, in a topic that exists. Valid until the next apply. */
 struct pending_message {

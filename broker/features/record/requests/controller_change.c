@@ -6,9 +6,9 @@
 #include "broker/machine/state/rows.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
-#include "common/remoting/idempotent.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/names.h"
-#include "common/remoting/reserve_time.h"
+#include "common/remoting/sends/idempotent.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "broker/machine/hooks.h"
 #include "broker/machine/state/rows.h"
 #include "common/base/config_syntax.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/names.h"
 
 void first_use_note(const struct broker *broker, const struct item *item, struct buf *names)

@@ -7,7 +7,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/machine/items/items.h"
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 /* In GROUP_SYNC: those of the reported topics that a send has created, each followed by `;`. */
 #define FIELD_FIRST_USE "firstUse"

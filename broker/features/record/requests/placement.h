@@ -2,7 +2,7 @@
 #ifndef BROKER_FEATURES_RECORD_REQUESTS_PLACEMENT_H
 #define BROKER_FEATURES_RECORD_REQUESTS_PLACEMENT_H
 
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 /* A node without a rack counts as a rack of its own. */
 unsigned placement_racks(const struct topology *topology, const struct node_set *nodes);

@@ -2,7 +2,7 @@
  * preferred leaders: it moves no other group, and its end restores the balance. */
 #include "broker/features/record/requests/planner_internal.h"
 #include "common/base/feature_level.h"
-#include "common/remoting/group_intent.h"
+#include "common/remoting/cluster/group_intent.h"
 
 static struct topology_group *find_any_group(struct planning *planning)
 {

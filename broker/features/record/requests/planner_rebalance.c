@@ -1,7 +1,7 @@
 /* A rebalance: first the replica counts, then the racks, then the load. */
 #include "broker/features/record/requests/placement.h"
 #include "broker/features/record/requests/planner_internal.h"
-#include "common/remoting/group_intent.h"
+#include "common/remoting/cluster/group_intent.h"
 
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
 #define BROKER_FEATURES_RECORD_REQUESTS_RECORD_KEYS_H
 
 #include "broker/machine/items/items.h"
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 /* An intent's value is this byte and then the item's, so that a deletion is no tombstone. */
 enum { INTENT_TAG = 1 };

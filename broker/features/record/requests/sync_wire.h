@@ -8,7 +8,7 @@
 #define BROKER_FEATURES_RECORD_REQUESTS_SYNC_WIRE_H
 
 #include "broker/machine/operation.h"
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 enum {
     SYNC_ITEMS_MAX = 512,

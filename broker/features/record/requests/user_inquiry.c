@@ -10,7 +10,7 @@
 #include "broker/features/record/requests/sync_wire.h"
 #include "broker/machine/items/users.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 
 #include <stdlib.h>
 

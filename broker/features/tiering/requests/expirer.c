@@ -5,7 +5,7 @@
 #include "broker/features/tiering/state/packs.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/machine/segments/imports.h"
-#include "common/remoting/reserve_time.h"
+#include "common/remoting/attributes/reserve_time.h"
 
 enum {
     ROUND_MS = 1000,

@@ -3,7 +3,7 @@
 #include "broker/features/tiering/tiering.h"
 #include "broker/machine/state/clock_steps.h"
 #include "broker/machine/state/feature.h"
-#include "common/remoting/reserve_time.h"
+#include "common/remoting/attributes/reserve_time.h"
 
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/machine/state/feature.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/json_text.h"
-#include "common/remoting/reserve_time.h"
 
 #include <stdlib.h>
 

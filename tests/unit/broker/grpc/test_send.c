@@ -1,6 +1,6 @@
 /* SendMessage: the gateway's choice of a queue, and compressed bodies. */
 #include "broker/machine/state/feature.h"
-#include "common/remoting/unpack.h"
+#include "common/remoting/decoding/unpack.h"
 #include "tests/unit/broker/grpc/actions.h"
 
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #include "broker/machine/items/items.h"
 #include "broker/machine/items/users.h"
 #include "broker/machine/transactions/contradictions.h"
-#include "common/remoting/mirror_protocol.h"
+#include "common/remoting/mirror/mirror_protocol.h"
 #include "tests/support/test.h"
 
 #define TOPIC slice_text(site->topic)

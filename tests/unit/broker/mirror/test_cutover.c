@@ -1,5 +1,5 @@
+#include "common/remoting/mirror/source_fence.h"
 #include "common/remoting/names.h"
-#include "common/remoting/source_fence.h"
 #include "tests/support/test.h"
 #include "tests/unit/broker/mirror/mirror_world.h"
 

@@ -4,7 +4,7 @@
 #include "broker/core/metadata/retention.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/segments/imports.h"
-#include "common/remoting/reserve_time.h"
+#include "common/remoting/attributes/reserve_time.h"
 
 /* With `by_segment`, a message goes only when its whole segment does. */
 static enum status queue_is_overdue(struct machine *machine, const struct queue *queue,

@@ -1,5 +1,5 @@
 #include "broker/features/mirror/engine/copy/dropped.h"
-#include "common/remoting/lite_names.h"
+#include "common/remoting/attributes/lite_names.h"
 
 #include <inttypes.h>
 

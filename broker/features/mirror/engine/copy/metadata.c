@@ -1,12 +1,12 @@
 #include "broker/features/mirror/engine/copy/metadata.h"
 #include "broker/features/mirror/engine/copy/user_check.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/body_list.h"
 #include "common/remoting/extension.h"
-#include "common/remoting/idempotent.h"
+#include "common/remoting/mirror/source_fence.h"
 #include "common/remoting/names.h"
-#include "common/remoting/reserve_time.h"
-#include "common/remoting/source_fence.h"
+#include "common/remoting/sends/idempotent.h"
 
 enum { PERIOD_MS = 3000, OWNED_USERS_SIZE_MAX = MIRROR_NOTES_MAX / 2, VALUE_SIZE_MAX = 4096 };
 

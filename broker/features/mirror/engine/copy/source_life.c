@@ -1,5 +1,5 @@
 #include "broker/features/mirror/engine/copy/source_life.h"
-#include "common/remoting/topology.h"
+#include "common/remoting/cluster/topology.h"
 
 enum { PERIOD_MS = 1000, NOTE_PERIOD_MS = 10000 };
 

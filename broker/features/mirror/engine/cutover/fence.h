@@ -8,7 +8,7 @@
 
 #include "broker/features/mirror/engine/links/ledger.h"
 #include "broker/features/mirror/engine/links/source.h"
-#include "common/remoting/source_fence.h"
+#include "common/remoting/mirror/source_fence.h"
 
 /* Each of the first four includes those before it. */
 enum fence_goal {

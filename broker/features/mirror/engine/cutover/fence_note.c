@@ -1,6 +1,6 @@
 #include "broker/features/mirror/engine/cutover/fence_note.h"
 #include "broker/features/mirror/engine/links/ledger.h"
-#include "common/remoting/source_fence.h"
+#include "common/remoting/mirror/source_fence.h"
 
 enum { TIMEOUT_MS = 3000 };
 

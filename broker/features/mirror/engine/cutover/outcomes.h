@@ -3,7 +3,7 @@
 #define BROKER_FEATURES_MIRROR_ENGINE_CUTOVER_OUTCOMES_H
 
 #include "broker/features/mirror/engine/pending/waiting.h"
-#include "common/remoting/last_commits.h"
+#include "common/remoting/mirror/last_commits.h"
 
 /* Zeroed, it is valid. It must not move. */
 struct outcomes {

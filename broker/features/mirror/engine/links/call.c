@@ -1,6 +1,6 @@
 #include "broker/features/mirror/engine/links/call.h"
 #include "broker/core/channel/command_copy.h"
-#include "common/remoting/mirror_protocol.h"
+#include "common/remoting/mirror/mirror_protocol.h"
 #include "common/remoting/response_status.h"
 
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "broker/features/mirror/engine/ports.h"
 #include "broker/grpc/links/draft.h"
 #include "common/base/list.h"
-#include "common/remoting/signature.h"
+#include "common/remoting/security/signature.h"
 
 enum { CALL_TIMEOUT_MS = 15000, CALL_WHY_SIZE = 240 };
 

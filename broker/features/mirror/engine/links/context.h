@@ -6,7 +6,7 @@
 #include "broker/core/config/settings.h"
 #include "broker/features/mirror/engine/links/call.h"
 #include "common/remoting/body_json.h"
-#include "common/remoting/mirror_protocol.h"
+#include "common/remoting/mirror/mirror_protocol.h"
 
 enum { RETRY_MS = 500, PROBLEM_TEXT_SIZE = 1280 };
 

@@ -2,7 +2,7 @@
 #include "broker/features/record/requests/placement.h"
 #include "broker/features/record/requests/planner.h"
 #include "common/base/feature_level.h"
-#include "common/remoting/group_intent.h"
+#include "common/remoting/cluster/group_intent.h"
 #include "tests/support/test.h"
 
 #include <stdio.h>

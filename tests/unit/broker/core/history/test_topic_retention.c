@@ -4,7 +4,7 @@
 #include "broker/machine/delays/delays.h"
 #include "broker/machine/metadata/remains.h"
 #include "broker/machine/segments/relocation.h"
-#include "common/remoting/reserve_time.h"
+#include "common/remoting/attributes/reserve_time.h"
 #include "tests/support/halves.h"
 #include "tests/support/history_scene.h"
 

@@ -3,7 +3,7 @@
 
 #include "broker/core/produce/send_key.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/idempotent.h"
+#include "common/remoting/sends/idempotent.h"
 #include "tests/unit/broker/core/txn/twin_fixture.h"
 
 #include <stdio.h>

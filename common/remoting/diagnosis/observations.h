@@ -1,0 +1,84 @@
+/* What a replica or a nameserver has seen applications do wrong (decision 0121).
+ *
+ * A report is {"observations": [{"kind": …, …}], "truncated": [kinds]}. Each observation is true of
+ * one server; admin/findings judges them together. Pure; any thread. */
+#ifndef COMMON_REMOTING_DIAGNOSIS_OBSERVATIONS_H
+#define COMMON_REMOTING_DIAGNOSIS_OBSERVATIONS_H
+
+#include "common/base/host.h"
+#include "common/remoting/json_text.h"
+
+/* With this field, STATUS and GET_NAMESRV_CONFIG return a report. Older servers ignore it. */
+#define FIELD_APPLICATIONS "applications"
+
+/* X(name, word on the wire). The last three are no mistakes, but needed to judge others. */
+#define OBSERVATION_TABLE(X)                                                                       \
+    X(CLIENT_ID_SHARED, "client-id-shared")                                                        \
+    X(SUBSCRIPTIONS_DIFFER, "subscriptions-differ")                                                \
+    X(CONSUME_MODES_DIFFER, "consume-modes-differ")                                                \
+    X(ORDERING_DIFFERS, "ordering-differs")                                                        \
+    X(CONSUMERS_CHURN, "consumers-churn")                                                          \
+    X(CONSUMERS_OFFLINE, "consumers-offline")                                                      \
+    X(QUEUE_UNCONSUMED, "queue-unconsumed")                                                        \
+    X(QUEUE_STUCK, "queue-stuck")                                                                  \
+    X(CONSUMER_LAG, "consumer-lag")                                                                \
+    X(MESSAGES_MISSED, "messages-missed")                                                          \
+    X(RETRY_STORM, "retry-storm")                                                                  \
+    X(DEAD_LETTERS, "dead-letters")                                                                \
+    X(FILTER_INVALID, "filter-invalid")                                                            \
+    X(CONSUMING_DISABLED, "consuming-disabled")                                                    \
+    X(GROUP_MISSING, "consumer-group-missing")                                                     \
+    X(TOPIC_MISSING, "topic-missing")                                                              \
+    X(TOPIC_MISTYPED, "topic-mistyped")                                                            \
+    X(MESSAGE_TOO_LARGE, "message-too-large")                                                      \
+    X(MESSAGE_INVALID, "message-invalid")                                                          \
+    X(QUOTA_EXCEEDED, "quota-exceeded")                                                            \
+    X(CREDENTIALS_REJECTED, "credentials-rejected")                                                \
+    X(ACCESS_DENIED, "access-denied")                                                              \
+    X(TRACE_DENIED, "trace-denied")                                                                \
+    X(REPLY_DENIED, "reply-denied")                                                                \
+    X(PRODUCER_GROUP_SHARED, "producer-group-shared")                                              \
+    X(PRODUCERS_OFFLINE, "producers-offline")                                                      \
+    X(TRANSACTIONS_UNDECIDED, "transactions-undecided")                                            \
+    X(TRANSACTIONS_EXPIRED, "transactions-expired")                                                \
+    X(TRANSACTIONS_CONTRADICTED, "transactions-contradicted")                                      \
+    X(CHECKER_PREMATURE, "checker-premature")                                                      \
+    X(FEW_QUEUES, "few-queues")                                                                    \
+    X(NO_MATCH, "no-match")                                                                        \
+    X(CATCHING_UP, "catching-up")
+
+enum observation_kind {
+#define OBSERVATION_NAME(name, word) OBSERVED_##name,
+    OBSERVATION_TABLE(OBSERVATION_NAME)
+#undef OBSERVATION_NAME
+        OBSERVATION_KINDS
+};
+
+enum {
+    OBSERVATIONS_PER_KIND_MAX = 256,
+    OBSERVED_CLIENTS_MAX = 8, /* In one observation. */
+};
+
+const char *observation_word(enum observation_kind kind);
+
+struct observations {
+    struct json_writer json;
+    uint32_t counts[OBSERVATION_KINDS]; /* Also those that did not fit. */
+};
+
+/* Appends to `out`. After observations_end() the caller may add members, and ends the object. */
+void observations_begin(struct observations *report, struct buf *out);
+void observations_end(struct observations *report);
+
+/* Opens an observation with one member. False if there are too many of its kind: write nothing. */
+WARN_UNUSED bool observation_begin(struct observations *report, enum observation_kind kind,
+                                   const char *key, struct slice name);
+void observation_end(struct observations *report);
+
+/* A member that is a list of one text, so that those of several observations can be united. */
+void observation_put_list(struct observations *report, const char *key, struct slice text);
+/* The same with addresses. */
+void observation_put_hosts(struct observations *report, const char *key, const struct host *hosts,
+                           size_t count);
+
+#endif
