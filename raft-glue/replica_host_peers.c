@@ -197,6 +197,10 @@ static enum hello_answer judge_lineage(struct replica_host *host, const struct h
     struct hello_lineage own = own_lineage(host, hello->sender);
     if (hello->kind == HELLO_LINK && hello->lineage.bound) {
         host->superseded |= is_outgrown(host, hello);
+    }
+    // A learner with another id never gets HELLO_SUPERSEDED, so this call is its only evidence.
+    if (hello->kind == HELLO_LINK &&
+        (hello->lineage.bound || lineage_ids_differ(hello->lineage.id, own.id))) {
         host->outdated |= epoch_of(hello->lineage.term) > epoch_of(own.term);
     }
     // Only a replica that has data opens a link.

@@ -5,6 +5,7 @@ import shutil
 import signal
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from cluster import METADATA_GROUP, Cluster, wait_for
@@ -298,6 +299,36 @@ class ReturningHosts(unittest.TestCase):
             with cluster.connect(A) as connection:
                 self.assertEqual([found.body for found in read_queue(connection, "Orders", 0)],
                                  [b"kept"])
+
+    def test_one_is_added_before_it_returns_with_another_id(self):
+        """A survivor that never saw the group's id gives the group a new one. Two foundings give
+        the same state without that race."""
+        with Cluster(groups=1) as cluster, ThreadPoolExecutor() as pool:
+            old, own = Path(cluster.directory, "old"), Path(cluster.directory, "node-1", A)
+            for life in "first", "second":
+                cluster.wait_ready()
+                with cluster.connect(A) as connection:
+                    connection.send(send_fields("Orders", 0, {}), life.encode())
+                wait_for("the id", lambda: list(own.glob("lineage*")))
+                cluster.kill(1)
+                cluster.kill(2)
+                if life == "first":
+                    cluster.kill(3)
+                    own.rename(old)
+                    cluster.restart_nameserver(0)
+                    for node in cluster.nodes:
+                        shutil.rmtree(Path(cluster.directory, f"node-{node}"))
+                        cluster.start(node)
+            wait_for("the recovery", lambda: "only member and leads it" in cluster.cli(
+                "broker-group", "unsafe-recover", A, "--yes-lose-data", expect=None))
+            shutil.rmtree(own)
+            old.rename(own)
+            adding = pool.submit(cluster.cli, "node", "add", "1")
+            wait_for("the addition", lambda: "member=1 action=add result=OK" in cluster.log(3))
+            cluster.start(2)
+            cluster.start(1)
+            adding.result()
+            self.assertTrue(Path(cluster.directory, "node-1", QUARANTINE).exists())
 
     def boot_old_hosts(self, site):
         site.start(2)

@@ -31,8 +31,10 @@ bool replica_is_superseded(const struct replica_standing *replica,
         return false;
     }
     if (!related) {
+        // A recovery from a replica that had not seen the id gives the group a new id.
+        bool recovered = replica->outdated && own.epoch < known.epoch;
         // A younger lineage with its own changes may have replaced the recorded one.
-        return (replica->sole || !listed) && (own.change == 1 || own.id < known.id);
+        return (replica->sole || !listed || recovered) && (own.change == 1 || own.id < known.id);
     }
     if (own.epoch < known.epoch) {
         // Otherwise it may be a backup from which an operator is about to recover.
