@@ -203,6 +203,7 @@ static void wait_for_turn(struct sim_loop *loop)
 
 int uv_run(uv_loop_t *uv, uv_run_mode mode)
 {
+    enum sim_duty duty_before = sim_thread_duty();
     sim_thread_set_duty(SIM_DUTY_LOOP);
     struct sim_loop *loop = sim_loop_of(uv);
     ASSERT(loop->thread == NULL);
@@ -213,6 +214,7 @@ int uv_run(uv_loop_t *uv, uv_run_mode mode)
         if (uv_backend_timeout(uv) == 0) {
             sim_sleep(TURN_US); // Or a loop that is always busy would stop the clock.
         }
+        sim_thread_set_duty(duty_before); // A thread of the loop pool has had that duty before.
         return alive(loop);
     }
     loop->thread = sim_thread_current();
