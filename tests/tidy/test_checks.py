@@ -7,6 +7,7 @@ import unittest
 from pathlib import Path
 
 import check
+import features
 import links
 import lint
 
@@ -66,6 +67,17 @@ class Checks(unittest.TestCase):
         for rule, text in ((check.check_levels, include), (check.check_call_levels, call)):
             self.assertEqual([findings(rule, name, text) for name in (low, high)], [1, 0])
         self.assertEqual(findings(check.check_call_levels, high, "machine_apply();"), 1)
+
+    def test_the_trunk_and_lower_add_ons_do_not_reach_into_an_add_on(self):
+        public, inner = (f'#include "broker/features/mirror/{name}"'
+                         for name in ("mirror.h", "state/mirror_state.h"))
+        for name, text, expected in (("broker/core/txn/new.c", public, 1),
+                                     ("broker/core/services.c", public, 0),
+                                     ("broker/core/services.c", inner, 1),
+                                     ("broker/features/lite/state/new.c", inner, 1),
+                                     ("broker/features/mirror/io/new.c", inner, 0),
+                                     ("broker/features/mirror/stray/new.c", inner, 1)):
+            self.assertEqual(findings(features.check_direction, name, text), expected, name)
 
     def test_deciding_by_a_remark_fails(self):
         code = 'return slice_equals_text(response->remark, "");'
