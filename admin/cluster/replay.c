@@ -4,7 +4,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 /* What a message keeps of itself: how the body is packed. All else says how it was stored. */
 enum { SYS_FLAG_COMPRESSION_TYPE = 0x700 };

@@ -6,7 +6,7 @@
 
 #include "client/runtime/error.h"
 #include "common/base/buf.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 /* Queues that a topic gets which is made by its first message. */
 enum { DEFAULT_TOPIC_QUEUES = 4 };

@@ -4,7 +4,7 @@
 #include "broker/core/channel/request_table.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 struct mishap *client_mishap(struct broker *broker, const struct channel *channel,
                              struct mishap_event event)

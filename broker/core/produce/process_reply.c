@@ -10,7 +10,7 @@
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -30,7 +30,7 @@
 #include "broker/machine/state/feature.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 #include <inttypes.h>
 #include <stdio.h>

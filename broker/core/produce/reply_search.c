@@ -8,7 +8,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #define BROKER_CORE_PRODUCE_SEND_HOME_H
 
 #include "broker/core/channel/request.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 /* Claims and recalls share the connections, which take 4,096 requests. */
 enum { HOME_SENDS_MAX = 3072, HOME_SHARES = 256 };

@@ -5,7 +5,7 @@
 
 #include "broker/core/channel/request.h"
 #include "common/remoting/message.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 /* Do these properties name a key, even an empty one? Cheap. */
 bool send_key_asked(struct slice properties);

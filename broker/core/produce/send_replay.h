@@ -4,7 +4,7 @@
 #define BROKER_CORE_PRODUCE_SEND_REPLAY_H
 
 #include "broker/core/channel/request.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 /* Of a send to a retry topic. False also for a copy that a consumer returns. */
 bool send_is_replay(const struct send_header *header);

@@ -9,7 +9,7 @@
 #include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/transport/jobs.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 enum { CHOICES_MAX = 4 /* Of a queue, for one request. */ };
 

@@ -7,7 +7,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/response_status.h"
 #include "common/remoting/security/signature.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_order.h"

@@ -9,7 +9,7 @@
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 bool send_lite_asked(struct slice properties)
 {

@@ -5,7 +5,7 @@
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/produce/send_batch.h"
 #include "broker/core/replication/forwarded_results.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 #include "tests/support/broker_expect.h"
 #include "tests/support/golden.h"
 

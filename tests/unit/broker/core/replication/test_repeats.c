@@ -1,7 +1,7 @@
 /* A follower repeats its batches to the next leader, and a client its sends. */
 #include "common/remoting/codes.h"
 #include "common/remoting/response_status.h"
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 #include "tests/support/broker_harness.h"
 #include "tests/support/test.h"
 

@@ -1,4 +1,4 @@
-#include "common/remoting/sends/send_header.h"
+#include "common/remoting/send_header.h"
 
 #include "common/remoting/codes.h"
 

@@ -1,7 +1,7 @@
 /* The header of a send, in whichever of its two spellings it came.
  * Source: SendMessageRequestHeader, SendMessageRequestHeaderV2. Pure. */
-#ifndef COMMON_REMOTING_SENDS_SEND_HEADER_H
-#define COMMON_REMOTING_SENDS_SEND_HEADER_H
+#ifndef COMMON_REMOTING_SEND_HEADER_H
+#define COMMON_REMOTING_SEND_HEADER_H
 
 #include "common/base/decimal.h"
 #include "common/remoting/command.h"
