@@ -1,6 +1,7 @@
 /* Start-time fair queueing of a loop's time (Goyal, Vin and Cheng). A request is charged what it
  * took, so every kind of request is covered without an estimate of its cost. */
 #include "common/base/limits.h"
+#include "common/base/min_max.h"
 #include "common/net/conn_internal.h"
 
 #include <stdlib.h>
@@ -24,11 +25,6 @@ struct conn_turns {
     uint64_t highest_ns;
 };
 
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static void on_iteration(uv_idle_t *idle)
 {
     struct conn_turns *turns = idle->data;
@@ -44,7 +40,7 @@ static void on_iteration(uv_idle_t *idle)
            first->tie < end) {
         struct conn *conn = CONTAINER_OF(first, struct conn, in_line);
         ASSERT(conn->input == CONN_AWAITS_TURN);
-        turns->virtual_ns = larger(turns->virtual_ns, first->due);
+        turns->virtual_ns = u64_max(turns->virtual_ns, first->due);
         conn_turn_cancel(conn);
         conn_resume_input(conn);
     }
@@ -91,7 +87,7 @@ bool conn_turn_begin(struct conn *conn)
         conn->turn.iteration = turns->iteration;
         conn->turn.spent_ns = 0;
     }
-    conn->turn.served_ns = larger(conn->turn.served_ns, turns->virtual_ns);
+    conn->turn.served_ns = u64_max(conn->turn.served_ns, turns->virtual_ns);
     uint64_t quantum_ns = conn->trusted ? ITERATION_NS : QUANTUM_NS;
     if (turns->spent_ns >= ITERATION_NS || conn->turn.spent_ns >= quantum_ns) {
         conn->input = CONN_AWAITS_TURN;
@@ -114,10 +110,10 @@ void conn_turn_end(struct conn *conn)
     }
     uint64_t began_ns = conn->turn.began_ns;
     conn->turn.began_ns = uv_hrtime();
-    uint64_t took_ns = larger(conn->turn.began_ns, began_ns + REQUEST_MIN_NS) - began_ns;
+    uint64_t took_ns = u64_max(conn->turn.began_ns, began_ns + REQUEST_MIN_NS) - began_ns;
     conn->turn.turns = NULL;
     conn->turn.spent_ns += took_ns;
     conn->turn.served_ns += conn->trusted ? took_ns / TRUSTED_WEIGHT : took_ns;
     turns->spent_ns += took_ns;
-    turns->highest_ns = larger(turns->highest_ns, conn->turn.served_ns);
+    turns->highest_ns = u64_max(turns->highest_ns, conn->turn.served_ns);
 }

@@ -4,6 +4,7 @@
  * therefore equal up to the lower of the two (Raft's log matching property). */
 #include "raft-glue/log/log_repair.h"
 
+#include "common/base/min_max.h"
 #include "raft-glue/log/log_window.h"
 #include "raft-glue/log/segment_file.h"
 #include "raft-glue/log/segment_log_internal.h"
@@ -65,11 +66,6 @@ struct log_gap segment_log_gap(const struct segment_log *log)
     return log->gap;
 }
 
-static uint64_t lower(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Index of the last entry of a term; 0 if the log has none. */
 static uint64_t last_of_term(const struct segment_log *log, uint64_t term)
 {
@@ -90,8 +86,9 @@ uint64_t segment_log_covers(const struct segment_log *log, const struct log_gap 
 {
     bool same_anchor = gap->anchor_term != 0 && gap->anchor_term == log->gap.anchor_term;
     uint64_t by_term = same_anchor ? log->durable_index : last_of_term(log, gap->anchor_term);
-    uint64_t by_commit = lower(gap->committed, log->settled_index);
-    return lower(by_term > by_commit ? by_term : by_commit, lower(gap->last, log->durable_index));
+    uint64_t by_commit = u64_min(gap->committed, log->settled_index);
+    return u64_min(by_term > by_commit ? by_term : by_commit,
+                   u64_min(gap->last, log->durable_index));
 }
 
 bool segment_log_lacks(const struct segment_log *log, const struct log_gap *gap)

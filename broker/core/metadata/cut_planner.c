@@ -2,6 +2,7 @@
 
 #include "broker/machine/segments/relocation.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/min_max.h"
 
 enum {
     /* Relocation may write so many eighths of what it lets go, so it always ends. */
@@ -11,11 +12,6 @@ enum {
     OVERSHOOT_MIN = 4,
     OVERSHOOT_DIVISOR = 4,
 };
-
-static uint64_t higher(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 static struct machine_segment segment_of(const struct machine *machine, uint64_t number)
 {
@@ -62,8 +58,8 @@ static struct freeing first_freeing(const struct machine *machine, uint64_t last
     uint64_t copied = 0;
     for (uint64_t at = first; at < last; at++) {
         struct machine_segment segment = segment_of(machine, at);
-        uint64_t from = higher(segment.referred_from, move_pins ? 0 : segment.pinned_from);
-        uint64_t needed = higher(at, from / SEGMENT_SIZE) + 1;
+        uint64_t from = u64_max(segment.referred_from, move_pins ? 0 : segment.pinned_from);
+        uint64_t needed = u64_max(at, from / SEGMENT_SIZE) + 1;
         for (; end < needed && end < last; end++) {
             uint64_t held = segment_of(machine, end).held_size;
             if (held > 0 && !move_holds) {
@@ -92,7 +88,7 @@ static bool pins_are_worth_moving(const struct machine *machine, uint64_t wanted
         struct machine_segment segment = segment_of(machine, at);
         pinned += segment.pinned_size;
         if (at < wanted && segment.pinned_size > 0) {
-            kept_until = higher(kept_until, segment.pinned_from / SEGMENT_SIZE + 1);
+            kept_until = u64_max(kept_until, segment.pinned_from / SEGMENT_SIZE + 1);
         }
     }
     return kept_until > last ||
@@ -103,8 +99,8 @@ static bool pins_are_worth_moving(const struct machine *machine, uint64_t wanted
 static bool overshoots(const struct machine *machine, struct freeing freeing, uint64_t last)
 {
     uint64_t cut = machine_cut_done(machine).position / SEGMENT_SIZE;
-    uint64_t allowed = higher(OVERSHOOT_MIN, (last - first_segment(machine)) / OVERSHOOT_DIVISOR);
-    return freeing.end > higher(cut, freeing.freed_end) + allowed;
+    uint64_t allowed = u64_max(OVERSHOOT_MIN, (last - first_segment(machine)) / OVERSHOOT_DIVISOR);
+    return freeing.end > u64_max(cut, freeing.freed_end) + allowed;
 }
 
 static struct cut_plan plan_for_space(const struct machine *machine, bool relocates,
@@ -115,10 +111,10 @@ static struct cut_plan plan_for_space(const struct machine *machine, bool reloca
         return (struct cut_plan){0};
     }
     struct freeing staying = first_freeing(machine, last, relocates, false);
-    uint64_t end = higher(wanted, moving.end);
+    uint64_t end = u64_max(wanted, moving.end);
     bool move_pins = relocates && (staying.end == 0 || overshoots(machine, staying, last) ||
                                    pins_are_worth_moving(machine, end, last));
-    end = move_pins ? end : higher(wanted, staying.end);
+    end = move_pins ? end : u64_max(wanted, staying.end);
     return (struct cut_plan){end, relocates ? end : 0, move_pins ? end : 0};
 }
 

@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/positions/recent.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/min_max.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
@@ -93,11 +94,6 @@ static int64_t local_watch(const struct broker *broker, const struct fork_watch 
     return note == NULL || note->time_ms + FORK_WATCH_MS <= logged->until_ms ? 0 : note->number;
 }
 
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static struct fork_watch watch_of(const struct broker *broker, struct slice topic, int32_t queue_id)
 {
     struct fork_watch watch = {0};
@@ -109,8 +105,8 @@ static struct fork_watch watch_of(const struct broker *broker, struct slice topi
     }
     int64_t local = local_watch(broker, &watch, map_hash(topic));
     if (lmq_topic_parse(topic, &parent, &name)) {
-        local = higher(local, local_watch(broker, &watch, lite_hash(parent, name)));
-        local = higher(local, local_watch(broker, &watch, lite_hash(parent, slice_text(""))));
+        local = i64_max(local, local_watch(broker, &watch, lite_hash(parent, name)));
+        local = i64_max(local, local_watch(broker, &watch, lite_hash(parent, slice_text(""))));
     }
     return local == 0 ? watch : (struct fork_watch){.id = LOCAL_WATCH | (uint64_t)local};
 }
@@ -260,14 +256,14 @@ struct position position_in_queue(const struct broker *broker, const struct chan
  * the lost history may have had another life of the topic, or another fork. */
 static int64_t safe_end(const struct position *at, const struct fork_watch *watch)
 {
-    return higher(at->stored >= 0 ? at->stored : watch->kept_end, at->first);
+    return i64_max(at->stored >= 0 ? at->stored : watch->kept_end, at->first);
 }
 
 /* What it holds and has not consumed is dropped, so it goes back to its last commit. */
 static int64_t target_of(const struct position *at, const struct fork_watch *watch, int64_t commit)
 {
     int64_t last = commit > 0 && commit < watch->kept_end ? commit : watch->kept_end;
-    return higher(at->stored >= 0 ? at->stored : last, at->first);
+    return i64_max(at->stored >= 0 ? at->stored : last, at->first);
 }
 
 struct position_judgment position_judge(const struct broker *broker, const struct position *at,
@@ -297,7 +293,7 @@ struct position_judgment position_judge(const struct broker *broker, const struc
     static const struct name nameless = {0};
     client = bare ? &nameless : client;
     mind_earlier_fork(broker, at, client, &judgment.watch);
-    int64_t kept_end = higher(watch->kept_end, at->first);
+    int64_t kept_end = i64_max(watch->kept_end, at->first);
     judgment.only_here = !has_joined(broker, at, client, &judgment);
     judgment.joins[0] = maybe_tool ? 0 : judgment.joins[0];
     if (!judgment.only_here || at->offset <= (broadcasts ? kept_end : safe_end(at, watch)) ||
@@ -355,7 +351,7 @@ static bool is_echo(struct broker *broker, const struct fork_watch *watch,
         (void)recent_take(evidence, key);
         return false;
     }
-    return at->offset > higher(safe_end(at, watch), watch->kept_end);
+    return at->offset > i64_max(safe_end(at, watch), watch->kept_end);
 }
 
 static void note_set_back(struct broker *broker, const struct position *at,

@@ -1,6 +1,7 @@
 #include "broker/machine/paged/expiring.h"
 
 #include "broker/machine/paged/paged.h"
+#include "common/base/min_max.h"
 
 #include <stdlib.h>
 
@@ -75,17 +76,12 @@ static void clear_generation(struct machine *machine, uint64_t table, uint64_t i
     paged_delete_range(machine, key_slice(&from), key_slice(&to));
 }
 
-static uint64_t later(uint64_t a_ms, uint64_t b_ms)
-{
-    return a_ms > b_ms ? a_ms : b_ms;
-}
-
 uint64_t expiring_until_ms(const struct machine *machine, uint64_t table)
 {
     const struct head *head = head_find(machine, table);
     return head == NULL
                ? 0
-               : later(head->generations[NEWER].until_ms, head->generations[OLDER].until_ms);
+               : u64_max(head->generations[NEWER].until_ms, head->generations[OLDER].until_ms);
 }
 
 bool expiring_get(const struct machine *machine, const struct expiring_key *key, size_t size,
@@ -128,7 +124,7 @@ void expiring_put(struct machine *machine, const struct expiring_key *key, struc
         newer->index = machine->entry_index;
         clear_generation(machine, key->table, newer->index); // So that its reads do not miss.
     }
-    newer->until_ms = later(newer->until_ms, row.until_ms);
+    newer->until_ms = u64_max(newer->until_ms, row.until_ms);
     head->dirty = true;
     le64_put(value, row.until_ms);
     if (row.value.size > 0) {
@@ -150,7 +146,7 @@ static void rotate(struct machine *machine, struct head *head)
     heap_remove(&machine->expiring_due, &head->rotation);
     if (older->index != 0) {
         heap_put(&machine->expiring_due, &head->rotation,
-                 later(older->until_ms, machine->meta.clock_ms + GENERATION_MIN_MS), head->table);
+                 u64_max(older->until_ms, machine->meta.clock_ms + GENERATION_MIN_MS), head->table);
         return;
     }
     struct key key = key_of_table(KEY_EXPIRING_HEAD, head->table);

@@ -1,5 +1,7 @@
 #include "broker/features/mirror/engine/cutover/verifier.h"
 
+#include "common/base/min_max.h"
+
 #include <inttypes.h>
 
 enum { OWN_PULLS_MAX = 64 };
@@ -61,14 +63,9 @@ static bool list_queues(struct verifier *verifier, struct context *context, stru
     return !call_turn_page(&verifier->call, &verifier->after);
 }
 
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static bool may_lack_messages(const struct copy_queue *queue)
 {
-    return queue->sum.first > higher(queue->swept_first, queue->excused_end);
+    return queue->sum.first > i64_max(queue->swept_first, queue->excused_end);
 }
 
 static void note_reader(void *argument, const struct mirror_record *offset)
@@ -103,7 +100,7 @@ static enum task plan(struct verifier *verifier, struct context *context, struct
         }
         queue->lowest_read = -1;
         if (queue->own_first <= queue->sum.next) {
-            queue->sum.first = higher(queue->sum.first, queue->own_first);
+            queue->sum.first = i64_max(queue->sum.first, queue->own_first);
         }
         queue->verified = queue->verified && queue->verified_since == queue->sum.since &&
                           queue->verified_end <= queue->sum.next;
@@ -135,7 +132,7 @@ static void find_laggard(void *argument, const struct mirror_record *offset)
 
 static void note_missing(void *argument, const struct message *message)
 {
-    ((struct check *)argument)->missing_ms = higher(message->store_time_ms, 0);
+    ((struct check *)argument)->missing_ms = i64_max(message->store_time_ms, 0);
 }
 
 /* Retention by age is the operator's choice. So is a standby's by size, which follows its source's.
@@ -188,7 +185,7 @@ static bool place(struct verifier *verifier, struct context *context, struct cop
     comparison_open(
         &check->comparison, context, (struct comparison_flows){&copy->scans, &verifier->own_flow},
         queue->reader.topic, queue->reader.queue_id,
-        higher(from, higher(queue->swept_first, queue->sum.first)), queue->sum.next, INT64_MAX);
+        i64_max(from, i64_max(queue->swept_first, queue->sum.first)), queue->sum.next, INT64_MAX);
     check->comparison.gone = queue->reader.gone;
     return true;
 }
