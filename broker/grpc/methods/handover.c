@@ -26,8 +26,9 @@ struct parcel {
  * would come for ever. So it gets single messages next. True if it has failed on one of those. */
 static bool note_break(const struct parcel *parcel)
 {
-    struct source *source = session_source(parcel->session, name_slice(&parcel->group),
-                                           name_slice(&parcel->topic), parcel->receipts[0].target);
+    struct receive_memory *source =
+        session_source(parcel->session, name_slice(&parcel->group), name_slice(&parcel->topic),
+                       parcel->receipts[0].target);
     bool again = source->broke_off;
     source->broke_off = true;
     source->batch_limit = 1;
@@ -98,8 +99,8 @@ static bool is_foreign(const struct message *stored, struct slice topic, struct 
 /* A release costs a commit, and below feature level 3 an attempt, so ask only for what fits. */
 static void adapt_batch_limit(struct call *call, const struct parcel *parcel, bool overflowed)
 {
-    struct source *source = session_source(call->session, name_slice(&parcel->group),
-                                           name_slice(&parcel->topic), call->target);
+    struct receive_memory *source = session_source(call->session, name_slice(&parcel->group),
+                                                   name_slice(&parcel->topic), call->target);
     if (overflowed) {
         source->batch_limit = parcel->count;
     } else if (parcel->count == source->batch_limit && call->out.size < RESPONSE_SIZE_MAX / 2) {

@@ -86,7 +86,7 @@ static uint64_t wait_ms(const struct call *call)
     return left < ROUND_MAX_MS ? left : ROUND_MAX_MS;
 }
 
-static struct source *source_of(const struct call *call, const struct target *target)
+static struct receive_memory *source_of(const struct call *call, const struct target *target)
 {
     const struct receiving *receiving = call->work;
     return session_source(call->session, receiving->group, receiving->topic, target);
@@ -199,7 +199,7 @@ static void pop(struct call *call, struct target *target)
 {
     const Pb__ReceiveMessageRequest *request = call->request;
     struct receiving *receiving = call->work;
-    struct source *source = source_of(call, target);
+    struct receive_memory *source = source_of(call, target);
     uint64_t now = gateway_now(call->gateway);
     bool retry =
         !receiving->from_retry_topic &&
@@ -337,7 +337,7 @@ static void ask_for_ranks(struct call *call, const struct topic_view *view)
     uint64_t now = gateway_now(call->gateway);
     bool replays[TARGETS_MAX] = {0};
     for (size_t i = 0; i < catalog->count; i++) {
-        struct source *source = source_of(call, catalog->groups[i]);
+        struct receive_memory *source = source_of(call, catalog->groups[i]);
         if (now >= source->retry_topic_due_ms) {
             replays[catalog->groups[i]->index] = true;
             source->retry_topic_due_ms = now + RETRY_TOPIC_PERIOD_MS;
@@ -403,7 +403,7 @@ static void subscribe_everywhere(struct call *call)
     const struct catalog *catalog = &call->gateway->catalog;
     uint64_t now = gateway_now(call->gateway);
     for (size_t i = 0; i < catalog->count; i++) {
-        struct source *source = source_of(call, catalog->groups[i]);
+        struct receive_memory *source = source_of(call, catalog->groups[i]);
         if (now < source->subscribe_due_ms) {
             continue;
         }

@@ -10,7 +10,7 @@ enum { ASK_TIMEOUT_MS = 500, RETRY_PERIOD_MS = 2000, LITE_COPY_NEEDED = 1 };
 
 static void ask_next(struct call *call);
 
-static struct source *source_at(const struct call *call, const struct target *target)
+static struct receive_memory *source_at(const struct call *call, const struct target *target)
 {
     const struct lite_copy *copy = call->work;
     return session_source(call->session, copy->group, copy->topic, target);
@@ -82,7 +82,7 @@ bool lite_copy_begin(struct call *call, const struct topic_view *view)
             source_at(call, catalog->groups[i])->lite_copy_due_ms = LITE_COPY_NEEDED;
         }
     }
-    struct source *source = source_at(call, copy->to);
+    struct receive_memory *source = source_at(call, copy->to);
     if (now < source->lite_copy_due_ms) {
         return false;
     }

@@ -13,7 +13,7 @@ enum { SOURCES_MAX = 4096 };
 struct known_source {
     struct map_node node;
     uint64_t key[3];
-    struct source source;
+    struct receive_memory source;
 };
 
 struct published {
@@ -185,8 +185,8 @@ struct session_link *session_link(struct session *session, struct target *target
     return *own;
 }
 
-struct source *session_source(struct session *session, struct slice group, struct slice topic,
-                              const struct target *target)
+struct receive_memory *session_source(struct session *session, struct slice group,
+                                      struct slice topic, const struct target *target)
 {
     const uint64_t key[] = {map_hash(group), map_hash(topic), target->index};
     struct map_node *node = map_find(&session->sources, slice_of(key, sizeof key));

@@ -28,7 +28,7 @@ struct session_link {
 };
 
 /* What a client's receives remember of one consumer group and topic in one broker group. */
-struct source {
+struct receive_memory {
     uint64_t subscribe_due_ms;
     uint64_t retry_topic_due_ms;
     uint64_t lite_copy_due_ms; /* Of lite_copy.h. */
@@ -74,8 +74,8 @@ void sessions_disconnect(struct connection *connection);
 struct session_link *session_link(struct session *session, struct target *target);
 
 /* Zeroed when new. Valid until the next call, which may evict the oldest. */
-struct source *session_source(struct session *session, struct slice group, struct slice topic,
-                              const struct target *target);
+struct receive_memory *session_source(struct session *session, struct slice group,
+                                      struct slice topic, const struct target *target);
 
 /* Note a topic that the client sends to; true if it is new. */
 bool session_publish(struct session *session, struct slice topic);

@@ -68,7 +68,7 @@ static bool serves(struct survey *survey, const struct group_settings *group, bo
 }
 
 /* The first restored group that serves on its configured members; or NULL. */
-static const char *find_configured(struct source *source, struct survey *survey,
+static const char *find_configured(struct backup_source *source, struct survey *survey,
                                    struct restore_plan *plan, const struct replica_plan *replicas)
 {
     static const bool never = false;
@@ -106,7 +106,7 @@ static const char *find_spent(const struct restore_plan *plan, const struct repl
     return NULL;
 }
 
-enum cli_exit live_group_check(struct source *source, struct restore_plan *plan,
+enum cli_exit live_group_check(struct backup_source *source, struct restore_plan *plan,
                                const struct replica_plan *replicas)
 {
     const struct settings *settings = &source->settings;

@@ -12,7 +12,7 @@
  *
  * It always fails for a spent point, unless a member that has run from it responds. Blocking.
  */
-enum cli_exit live_group_check(struct source *source, struct restore_plan *plan,
+enum cli_exit live_group_check(struct backup_source *source, struct restore_plan *plan,
                                const struct replica_plan *replicas);
 
 #endif

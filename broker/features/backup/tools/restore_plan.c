@@ -42,7 +42,7 @@ static bool is_configured(const struct settings *settings, const char *group)
     return found;
 }
 
-static enum cli_exit add_group(struct source *source, struct restore_plan *plan,
+static enum cli_exit add_group(struct backup_source *source, struct restore_plan *plan,
                                const struct signature *signature)
 {
     struct planned_group *group = &plan->groups[plan->count++];
@@ -63,7 +63,7 @@ enum status recorded_topology(const struct machine *machine, struct object_call 
                : object_fail(call, STATUS_NOT_SUPPORTED, "a later release wrote it");
 }
 
-static enum cli_exit read_topology(struct source *source, const struct planned_group *record,
+static enum cli_exit read_topology(struct backup_source *source, const struct planned_group *record,
                                    struct topology *topology)
 {
     struct restored_state state;
@@ -79,7 +79,7 @@ bool group_needs_backup(const struct topology_group *group)
     return group->state != GROUP_STARTING && group->state != GROUP_RETIRED;
 }
 
-bool group_existed(const struct source *source, const struct topology *topology,
+bool group_existed(const struct backup_source *source, const struct topology *topology,
                    const struct signature *signature)
 {
     const struct topology_group *group =
@@ -91,7 +91,7 @@ bool group_existed(const struct source *source, const struct topology *topology,
     return group->state != GROUP_RETIRED;
 }
 
-static enum cli_exit add_broker_groups(struct source *source, struct restore_plan *plan,
+static enum cli_exit add_broker_groups(struct backup_source *source, struct restore_plan *plan,
                                        const struct topology *topology)
 {
     enum cli_exit code = CLI_OK;
@@ -121,7 +121,7 @@ static enum cli_exit add_broker_groups(struct source *source, struct restore_pla
     return code;
 }
 
-static enum cli_exit check_skip(struct source *source, const struct topology *topology)
+static enum cli_exit check_skip(struct backup_source *source, const struct topology *topology)
 {
     struct slice name;
     const char *skip = source->options->skip;
@@ -140,7 +140,7 @@ static enum cli_exit check_skip(struct source *source, const struct topology *to
     return CLI_OK;
 }
 
-static enum cli_exit add_groups(struct source *source, struct restore_plan *plan)
+static enum cli_exit add_groups(struct backup_source *source, struct restore_plan *plan)
 {
     struct topology *topology = topology_copy(NULL);
     enum cli_exit code = CLI_OK;
@@ -190,7 +190,7 @@ static uint32_t fingerprint(const struct settings *settings, const struct restor
     return crc;
 }
 
-static enum cli_exit read_point(struct source *source, struct restore_plan *plan)
+static enum cli_exit read_point(struct backup_source *source, struct restore_plan *plan)
 {
     const char *text = source->options->point;
     char *end = NULL;
@@ -208,7 +208,7 @@ static enum cli_exit read_point(struct source *source, struct restore_plan *plan
 }
 
 /* Looks at the backups that earlier restores have begun, and raises *term to their highest. */
-static enum cli_exit find_successors(struct source *source, const struct signature *backups,
+static enum cli_exit find_successors(struct backup_source *source, const struct signature *backups,
                                      size_t count, struct restore_plan *plan, uint64_t *term)
 {
     enum cli_exit code = CLI_OK;
@@ -236,7 +236,8 @@ static enum cli_exit find_successors(struct source *source, const struct signatu
 
 /* Nameservers ignore a leader whose term is below one that they remember. A new
  * epoch exceeds the terms of the original, and of every earlier restore of it. */
-static void choose_time_and_term(struct source *source, struct restore_plan *plan, uint64_t known)
+static void choose_time_and_term(struct backup_source *source, struct restore_plan *plan,
+                                 uint64_t known)
 {
     uint64_t newest_ms = 0;
     for (size_t i = 0; i < plan->count; i++) {
@@ -255,7 +256,7 @@ static void choose_time_and_term(struct source *source, struct restore_plan *pla
     source->time_ms = source->time_ms == RESTORE_NEWEST ? newest_ms : source->time_ms;
 }
 
-enum cli_exit restore_plan_make(struct source *source, struct restore_plan *plan)
+enum cli_exit restore_plan_make(struct backup_source *source, struct restore_plan *plan)
 {
     const char *point = source->options->point;
     *plan = (struct restore_plan){0};

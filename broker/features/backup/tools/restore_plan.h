@@ -23,7 +23,7 @@ struct restore_plan {
 
 /* Follows --point, if that is given. Failures are reported. Always end with restore_plan_close().
  */
-enum cli_exit restore_plan_make(struct source *source, struct restore_plan *plan);
+enum cli_exit restore_plan_make(struct backup_source *source, struct restore_plan *plan);
 void restore_plan_close(struct restore_plan *plan);
 
 /* NULL if the plan leaves the group out. */
@@ -40,7 +40,7 @@ WARN_UNUSED enum status recorded_topology(const struct machine *machine, struct 
 /* Is a backup of the cluster incomplete without this group? */
 bool group_needs_backup(const struct topology_group *group);
 /* Did the group belong to the cluster at the source's time, of which that is the topology? */
-bool group_existed(const struct source *source, const struct topology *topology,
+bool group_existed(const struct backup_source *source, const struct topology *topology,
                    const struct signature *signature);
 
 #endif

@@ -46,8 +46,8 @@ static bool leader_serves(struct cli *cli, const struct broker_data *broker,
     return serves;
 }
 
-enum routed_group routed_group_ask(const struct source *source, const struct group_settings *group,
-                                   uint64_t epoch)
+enum routed_group routed_group_ask(const struct backup_source *source,
+                                   const struct group_settings *group, uint64_t epoch)
 {
     const struct settings *settings = &source->settings;
     struct cli cli = cli_quiet(source->cli);

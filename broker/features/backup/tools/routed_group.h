@@ -11,7 +11,7 @@ enum routed_group {
     ROUTED_DENIES, /* Its leader does not tell this user. */
 };
 
-enum routed_group routed_group_ask(const struct source *source, const struct group_settings *group,
-                                   uint64_t epoch);
+enum routed_group routed_group_ask(const struct backup_source *source,
+                                   const struct group_settings *group, uint64_t epoch);
 
 #endif

@@ -18,7 +18,7 @@ struct progress {
 };
 
 /* The leader's status, or NULL. Release 0.3 knows no flush, and uploads in its own time. */
-static json_t *ask(struct source *source, struct running_group *group)
+static json_t *ask(struct backup_source *source, struct running_group *group)
 {
     static const int32_t codes[] = {REQUEST_RAFTMQ_BACKUP_FLUSH, REQUEST_RAFTMQ_STATUS};
     struct cli quiet = cli_quiet(source->cli);
@@ -68,7 +68,7 @@ static void note_statement(struct running_group *group, const json_t *status, ui
     }
 }
 
-static void poll_group(struct source *source, struct running_group *group,
+static void poll_group(struct backup_source *source, struct running_group *group,
                        struct progress *progress)
 {
     uint64_t asked_ms = clock_wall_ms(clock_system());
@@ -96,7 +96,7 @@ static void poll_group(struct source *source, struct running_group *group,
     json_decref(status);
 }
 
-void running_cluster_flush(struct running_cluster *running, struct source *source,
+void running_cluster_flush(struct running_cluster *running, struct backup_source *source,
                            const struct brokers *brokers)
 {
     size_t count = brokers->info.broker_count;
@@ -141,7 +141,7 @@ static const struct running_group *find_group(const struct running_cluster *runn
 }
 
 /* Is this the group's backup, or one that the operator or the time has chosen instead? */
-static bool has_backup(const struct source *source, const struct running_group *group)
+static bool has_backup(const struct backup_source *source, const struct running_group *group)
 {
     for (size_t i = 0; i < source->count; i++) {
         const struct backup_place *place = &source->signatures[i].place;
@@ -154,7 +154,7 @@ static bool has_backup(const struct source *source, const struct running_group *
     return false;
 }
 
-enum cli_exit running_cluster_match(struct running_cluster *running, struct source *source)
+enum cli_exit running_cluster_match(struct running_cluster *running, struct backup_source *source)
 {
     bool accepted = source->options->accept_loss;
     enum cli_exit code = CLI_OK;
@@ -179,8 +179,8 @@ enum cli_exit running_cluster_match(struct running_cluster *running, struct sour
     return code;
 }
 
-enum cli_exit running_cluster_check(const struct running_cluster *running, struct source *source,
-                                    struct archived_log *log)
+enum cli_exit running_cluster_check(const struct running_cluster *running,
+                                    struct backup_source *source, struct archived_log *log)
 {
     const struct backup_place *place = &log->signature.place;
     const struct running_group *group = find_group(running, &place->group);

@@ -25,16 +25,16 @@ struct running_cluster {
 
 /* Before source_list(): has every wanted group's leader upload its log, and waits while that makes
  * progress. A failure shows only in the next two. Borrows `brokers`. */
-void running_cluster_flush(struct running_cluster *running, struct source *source,
+void running_cluster_flush(struct running_cluster *running, struct backup_source *source,
                            const struct brokers *brokers);
 void running_cluster_close(struct running_cluster *running);
 
 /* After source_choose(): does each running group have a backup among the chosen? */
-enum cli_exit running_cluster_match(struct running_cluster *running, struct source *source);
+enum cli_exit running_cluster_match(struct running_cluster *running, struct backup_source *source);
 
 /* Gives an opened log its leader's word as its statement. At the newest point, it rejects a log
  * that lacks what the leader had, unless --accept-loss is given. */
-enum cli_exit running_cluster_check(const struct running_cluster *running, struct source *source,
-                                    struct archived_log *log);
+enum cli_exit running_cluster_check(const struct running_cluster *running,
+                                    struct backup_source *source, struct archived_log *log);
 
 #endif

@@ -53,7 +53,7 @@ struct time_text time_text(uint64_t time_ms)
     return text;
 }
 
-enum cli_exit source_fail(struct source *source, const char *subject, enum status status)
+enum cli_exit source_fail(struct backup_source *source, const char *subject, enum status status)
 {
     if (status == STATUS_OK) {
         return CLI_OK;
@@ -68,7 +68,7 @@ static bool exists(const char *path)
     return access(path, F_OK) == 0;
 }
 
-static enum cli_exit read_options(struct source *source)
+static enum cli_exit read_options(struct backup_source *source)
 {
     const struct archive_tool_options *options = source->options;
     struct cli *cli = source->cli;
@@ -85,7 +85,7 @@ static enum cli_exit read_options(struct source *source)
 }
 
 /* The file names the cluster that the archive belongs to, unless the operator has named one. */
-static enum cli_exit follow_nameservers(struct source *source)
+static enum cli_exit follow_nameservers(struct backup_source *source)
 {
     struct cli *cli = source->cli;
     const struct config *config = source->settings.config;
@@ -95,7 +95,7 @@ static enum cli_exit follow_nameservers(struct source *source)
     return cli_reconnect(cli, config_text(config, "namesrvAddr"));
 }
 
-static enum cli_exit open_archive(struct source *source)
+static enum cli_exit open_archive(struct backup_source *source)
 {
     const char *path = source->options->config;
     const struct archive_options *options = &source->settings.archive.options;
@@ -119,7 +119,7 @@ static enum cli_exit open_archive(struct source *source)
 }
 
 struct parallel {
-    struct source *source;
+    struct backup_source *source;
     size_t count;
     source_job *run;
     void *context;
@@ -136,7 +136,7 @@ static void *run_jobs(void *context)
     return NULL;
 }
 
-void source_in_parallel(struct source *source, size_t count, source_job *run, void *context)
+void source_in_parallel(struct backup_source *source, size_t count, source_job *run, void *context)
 {
     struct parallel parallel = {source, count, run, context, 0};
     pthread_t threads[THREADS_MAX];
@@ -157,7 +157,7 @@ struct signature_read {
     struct object_call call;
 };
 
-static void read_signature(struct source *source, size_t number, struct object_call *call,
+static void read_signature(struct backup_source *source, size_t number, struct object_call *call,
                            void *context)
 {
     struct signature_read *read = (struct signature_read *)context + number;
@@ -166,7 +166,7 @@ static void read_signature(struct source *source, size_t number, struct object_c
     read->call = *call;
 }
 
-enum cli_exit source_list(struct source *source)
+enum cli_exit source_list(struct backup_source *source)
 {
     struct buf lineages = {0};
     enum status status = lineages_list(source->archive, &source->call, &lineages);
@@ -201,7 +201,8 @@ enum cli_exit source_list(struct source *source)
 }
 
 /* One that fails is opened again when it is needed, and reported then. */
-static void open_log(struct source *source, size_t number, struct object_call *call, void *context)
+static void open_log(struct backup_source *source, size_t number, struct object_call *call,
+                     void *context)
 {
     const struct signature *signature = &source->signatures[number];
     struct archived_log *log = &source->opened[number];
@@ -212,13 +213,13 @@ static void open_log(struct source *source, size_t number, struct object_call *c
     }
 }
 
-void source_open_logs(struct source *source)
+void source_open_logs(struct backup_source *source)
 {
     source->opened = mem_zalloc(source->count * sizeof *source->opened);
     source_in_parallel(source, source->count, open_log, NULL);
 }
 
-enum status source_open_log(struct source *source, const struct signature *signature,
+enum status source_open_log(struct backup_source *source, const struct signature *signature,
                             struct archived_log *log)
 {
     struct archived_log *opened =
@@ -233,9 +234,9 @@ enum status source_open_log(struct source *source, const struct signature *signa
 }
 
 enum cli_exit source_prepare(struct cli *cli, const struct archive_tool_options *options,
-                             struct source **out)
+                             struct backup_source **out)
 {
-    struct source *source = *out = mem_zalloc(sizeof *source);
+    struct backup_source *source = *out = mem_zalloc(sizeof *source);
     // A second signal ends the process at once.
     const struct sigaction action = {.sa_handler = on_signal,
                                      .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
@@ -251,13 +252,13 @@ enum cli_exit source_prepare(struct cli *cli, const struct archive_tool_options 
 }
 
 enum cli_exit source_begin(struct cli *cli, const struct archive_tool_options *options,
-                           struct source **out)
+                           struct backup_source **out)
 {
     enum cli_exit code = source_prepare(cli, options, out);
     return code == CLI_OK ? source_list(*out) : code;
 }
 
-enum cli_exit source_end(struct source *source, enum cli_exit code)
+enum cli_exit source_end(struct backup_source *source, enum cli_exit code)
 {
     if (source->work != NULL && tree_remove(source->work) != STATUS_OK) {
         cli_fail(source->cli, CLI_OK, "cannot delete %s", source->work);
@@ -279,7 +280,7 @@ enum cli_exit source_end(struct source *source, enum cli_exit code)
     return code;
 }
 
-enum cli_exit source_make_work(struct source *source)
+enum cli_exit source_make_work(struct backup_source *source)
 {
     const char *parent = source->options->work != NULL ? source->options->work : getenv("TMPDIR");
     struct buf path = {0};

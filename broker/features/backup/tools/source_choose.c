@@ -3,10 +3,10 @@
 
 #include <stdlib.h>
 
-typedef bool keep_cb(const struct source *source, const struct signature *signature);
+typedef bool keep_cb(const struct backup_source *source, const struct signature *signature);
 
 /* Every verdict sees the whole list. */
-static void keep_if(struct source *source, keep_cb *keep)
+static void keep_if(struct backup_source *source, keep_cb *keep)
 {
     bool *kept = mem_zalloc(source->count + 1);
     size_t count = 0;
@@ -22,7 +22,7 @@ static void keep_if(struct source *source, keep_cb *keep)
     free(kept);
 }
 
-static bool is_named(const struct source *source, uint64_t id)
+static bool is_named(const struct backup_source *source, uint64_t id)
 {
     return id != 0 && list_has(source->options->from, id_text(id).text);
 }
@@ -38,7 +38,7 @@ static bool same_group(const struct signature *a, const struct signature *b)
 }
 
 /* Naming a backup names its cluster, and rules out the other backups of its group. */
-static bool fits_from(const struct source *source, const struct signature *signature)
+static bool fits_from(const struct backup_source *source, const struct signature *signature)
 {
     bool fits = is_named(source, signature->cluster_id);
     for (size_t i = 0; i < source->count; i++) {
@@ -53,12 +53,13 @@ static bool fits_from(const struct source *source, const struct signature *signa
     return fits;
 }
 
-static bool has_configured_name(const struct source *source, const struct signature *signature)
+static bool has_configured_name(const struct backup_source *source,
+                                const struct signature *signature)
 {
     return strcmp(signature->cluster.text, source->settings.cluster.text) == 0;
 }
 
-static bool is_configured(const struct source *source, const struct signature *signature)
+static bool is_configured(const struct backup_source *source, const struct signature *signature)
 {
     bool found = false;
     for (size_t i = 0; i < source->settings.listed_count; i++) {
@@ -68,7 +69,7 @@ static bool is_configured(const struct source *source, const struct signature *s
 }
 
 /* Groups that are configured separately share a cluster name, but not a record. */
-static bool shares_a_group(const struct source *source, const struct signature *signature)
+static bool shares_a_group(const struct backup_source *source, const struct signature *signature)
 {
     bool any = false;
     for (size_t i = 0; i < source->count; i++) {
@@ -82,7 +83,7 @@ static bool shares_a_group(const struct source *source, const struct signature *
 }
 
 /* A cluster's first backup of a group stays, so that its own limits explain a time too early. */
-static bool had_begun(const struct source *source, const struct signature *signature)
+static bool had_begun(const struct backup_source *source, const struct signature *signature)
 {
     bool successor = false;
     for (size_t i = 0; i < source->count; i++) {
@@ -93,7 +94,7 @@ static bool had_begun(const struct source *source, const struct signature *signa
     return signature->began_ms <= source->time_ms || !successor;
 }
 
-static enum cli_exit check_from(struct source *source)
+static enum cli_exit check_from(struct backup_source *source)
 {
     struct slice id;
     for (struct slice rest = slice_text(source->options->from);
@@ -114,7 +115,7 @@ static enum cli_exit check_from(struct source *source)
     return CLI_OK;
 }
 
-bool source_wants(const struct source *source, const char *group)
+bool source_wants(const struct backup_source *source, const char *group)
 {
     const struct archive_tool_options *options = source->options;
     bool topic = options->as != NULL;
@@ -122,7 +123,7 @@ bool source_wants(const struct source *source, const char *group)
            (options->broker == NULL || strcmp(group, options->broker) == 0);
 }
 
-static enum cli_exit check_unique(struct source *source)
+static enum cli_exit check_unique(struct backup_source *source)
 {
     const struct signature *first = &source->signatures[0];
     for (size_t i = 1; i < source->count; i++) {
@@ -148,7 +149,7 @@ static enum cli_exit check_unique(struct source *source)
     return CLI_OK;
 }
 
-void source_select(struct source *source, const char *id)
+void source_select(struct backup_source *source, const char *id)
 {
     size_t count = 0;
     for (size_t i = 0; i < source->count; i++) {
@@ -170,7 +171,7 @@ static int compare_groups(const void *a, const void *b)
 
 /* A host that was left out of a restore may have filed its group's backup under the old cluster. An
  * operator says so by naming it beside the new cluster, which lacks that group. */
-static void refile(const struct source *source, struct signature *stray)
+static void refile(const struct backup_source *source, struct signature *stray)
 {
     uint64_t heir_id = 0;
     for (size_t i = 0; i < source->count; i++) {
@@ -193,7 +194,7 @@ static void refile(const struct source *source, struct signature *stray)
     }
 }
 
-enum cli_exit source_choose(struct source *source)
+enum cli_exit source_choose(struct backup_source *source)
 {
     if (source->options->from != NULL) {
         enum cli_exit code = check_from(source);

@@ -16,7 +16,7 @@ static bool will_reach(const struct statement *statement, uint64_t time_ms)
            now_ms < time_ms + statement->period_ms + UPLOAD_MS;
 }
 
-static void await_statement(struct source *source, size_t number, struct object_call *call,
+static void await_statement(struct backup_source *source, size_t number, struct object_call *call,
                             void *context)
 {
     const struct signature *signature = &source->signatures[number];
@@ -33,7 +33,7 @@ static void await_statement(struct source *source, size_t number, struct object_
     ((uint64_t *)context)[number] = statement.time_ms;
 }
 
-void source_await_statements(struct source *source)
+void source_await_statements(struct backup_source *source)
 {
     uint64_t *times_ms = mem_zalloc(source->count * sizeof *times_ms);
     source_in_parallel(source, source->count, await_statement, times_ms);
@@ -44,7 +44,7 @@ void source_await_statements(struct source *source)
 }
 
 /* By the newest archived state of the cluster record. */
-static bool was_retired(const struct source *source, const struct name *name)
+static bool was_retired(const struct backup_source *source, const struct name *name)
 {
     struct topology *topology = topology_copy(NULL);
     for (size_t i = 0; i < source->count; i++) {
@@ -70,7 +70,7 @@ static bool was_retired(const struct source *source, const struct name *name)
 
 /* At the newest point, a backup that ends long before those of the other groups has missed what its
  * group did meanwhile. One that --from names may have been left on purpose. */
-static bool ends_early(const struct source *source, const struct archived_log *log)
+static bool ends_early(const struct backup_source *source, const struct archived_log *log)
 {
     uint64_t period_ms = log->statement.period_ms != 0 ? log->statement.period_ms
                                                        : source->settings.archive.interval_ms;
@@ -79,7 +79,7 @@ static bool ends_early(const struct source *source, const struct archived_log *l
            !list_has(source->options->from, id_text(log->signature.place.lineage).text);
 }
 
-static void explain(struct source *source, const struct archived_log *log,
+static void explain(struct backup_source *source, const struct archived_log *log,
                     const struct restore_point *point)
 {
     if (point->shortfall == SHORTFALL_END) {
@@ -97,7 +97,7 @@ static void explain(struct source *source, const struct archived_log *log,
     }
 }
 
-enum status source_reach(struct source *source, const struct archived_log *log,
+enum status source_reach(struct backup_source *source, const struct archived_log *log,
                          struct restore_point *point)
 {
     const struct signature *signature = &log->signature;
@@ -124,7 +124,7 @@ enum status source_reach(struct source *source, const struct archived_log *log,
     return STATUS_OK;
 }
 
-uint64_t source_complete_ms(const struct source *source, const struct archived_log *log,
+uint64_t source_complete_ms(const struct backup_source *source, const struct archived_log *log,
                             const struct restore_point *point)
 {
     uint64_t complete_ms = archived_log_complete_ms(log);
@@ -134,7 +134,7 @@ uint64_t source_complete_ms(const struct source *source, const struct archived_l
     return complete_ms < source->time_ms ? complete_ms : source->time_ms;
 }
 
-uint64_t source_common_ms(const struct source *source, const struct archived_log *log)
+uint64_t source_common_ms(const struct backup_source *source, const struct archived_log *log)
 {
     uint64_t common_ms = archived_log_complete_ms(log);
     for (size_t i = 0; source->opened != NULL && i < source->count; i++) {
@@ -148,7 +148,7 @@ uint64_t source_common_ms(const struct source *source, const struct archived_log
     return common_ms;
 }
 
-enum cli_exit source_find_point(struct source *source, const struct archived_log *log,
+enum cli_exit source_find_point(struct backup_source *source, const struct archived_log *log,
                                 struct restore_point *point)
 {
     const char *group = log->signature.place.group.text;

@@ -7,7 +7,7 @@
 /* A backup that was written within so many intervals counts as alive. */
 enum { ALIVE_INTERVALS = 3 };
 
-static bool is_doomed(const struct source *source, uint64_t lineage)
+static bool is_doomed(const struct backup_source *source, uint64_t lineage)
 {
     bool found = false;
     for (size_t i = 0; i < source->count; i++) {
@@ -16,7 +16,7 @@ static bool is_doomed(const struct source *source, uint64_t lineage)
     return found;
 }
 
-static bool may_descend(const struct source *source, const struct signature *other)
+static bool may_descend(const struct backup_source *source, const struct signature *other)
 {
     bool found = false;
     for (size_t i = 0; i < source->count; i++) {
@@ -26,7 +26,7 @@ static bool may_descend(const struct source *source, const struct signature *oth
     return found && other->parent != 0 && strcmp(other->place.group.text, METADATA_GROUP) != 0;
 }
 
-static size_t count_borrowed(const struct source *source, const struct machine *machine)
+static size_t count_borrowed(const struct backup_source *source, const struct machine *machine)
 {
     size_t count;
     size_t borrowed = 0;
@@ -38,7 +38,7 @@ static size_t count_borrowed(const struct source *source, const struct machine *
 }
 
 /* A restored group reads history from its ancestors until it has copied that. */
-static enum cli_exit check_descendant(struct source *source, const struct signature *other)
+static enum cli_exit check_descendant(struct backup_source *source, const struct signature *other)
 {
     struct archived_log log;
     struct restore_point point;
@@ -66,7 +66,7 @@ static enum cli_exit check_descendant(struct source *source, const struct signat
 }
 
 /* The archive alone cannot tell an idle group from one that is gone. */
-static enum cli_exit check_not_running(struct source *source)
+static enum cli_exit check_not_running(struct backup_source *source)
 {
     json_t *running;
     enum cli_exit code = running_backups(source->cli, &running);
@@ -87,7 +87,7 @@ static enum cli_exit check_not_running(struct source *source)
     return code;
 }
 
-static bool cluster_has_group(const struct source *source, size_t all, uint64_t cluster_id,
+static bool cluster_has_group(const struct backup_source *source, size_t all, uint64_t cluster_id,
                               const char *group)
 {
     bool found = false;
@@ -99,7 +99,8 @@ static bool cluster_has_group(const struct source *source, size_t all, uint64_t 
 }
 
 /* A host that was left out of a restore may be the first to sign, with its old id. */
-static enum cli_exit check_misfiled(struct source *source, size_t all, const struct signature *heir)
+static enum cli_exit check_misfiled(struct backup_source *source, size_t all,
+                                    const struct signature *heir)
 {
     for (size_t i = 0; is_doomed(source, heir->parent) && i < source->count; i++) {
         const struct signature *own = &source->signatures[i];
@@ -115,7 +116,7 @@ static enum cli_exit check_misfiled(struct source *source, size_t all, const str
     return CLI_OK;
 }
 
-static enum cli_exit check_unused(struct source *source, size_t all, const char *id)
+static enum cli_exit check_unused(struct backup_source *source, size_t all, const char *id)
 {
     uint64_t newest_ms;
     enum cli_exit code = source_print(source, &newest_ms);
@@ -133,7 +134,7 @@ static enum cli_exit check_unused(struct source *source, size_t all, const char 
     return code;
 }
 
-static enum cli_exit remove_named(struct source *source, const char *id)
+static enum cli_exit remove_named(struct backup_source *source, const char *id)
 {
     size_t all = source->count;
     source_select(source, id);
@@ -159,7 +160,7 @@ static enum cli_exit remove_named(struct source *source, const char *id)
 enum cli_exit tool_delete(struct cli *cli, const struct archive_tool_options *options,
                           char **arguments)
 {
-    struct source *source;
+    struct backup_source *source;
     enum cli_exit code = source_begin(cli, options, &source);
     return source_end(source, code == CLI_OK ? remove_named(source, arguments[0]) : code);
 }

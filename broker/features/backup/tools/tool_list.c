@@ -53,7 +53,7 @@ static json_t *row_of(const struct signature *signature, const struct inventory 
     return row;
 }
 
-enum cli_exit source_print(struct source *source, uint64_t *newest_ms)
+enum cli_exit source_print(struct backup_source *source, uint64_t *newest_ms)
 {
     json_t *rows = json_array();
     enum cli_exit code = CLI_OK;
@@ -81,7 +81,7 @@ enum cli_exit source_print(struct source *source, uint64_t *newest_ms)
 enum cli_exit tool_list(struct cli *cli, const struct archive_tool_options *options,
                         char **arguments)
 {
-    struct source *source;
+    struct backup_source *source;
     uint64_t newest_ms;
     enum cli_exit code = source_begin(cli, options, &source);
     (void)arguments;

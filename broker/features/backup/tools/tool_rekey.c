@@ -12,7 +12,7 @@ static const struct column columns[] = {
 };
 
 struct rekeying {
-    struct source *source;
+    struct backup_source *source;
     const char *group;
     json_int_t objects;
     json_int_t rekeyed;
@@ -20,7 +20,7 @@ struct rekeying {
 };
 
 /* A node that encrypts with another key would undo the work, or could not read it. */
-static enum cli_exit check_running(struct source *source)
+static enum cli_exit check_running(struct backup_source *source)
 {
     json_t *running;
     struct archive_key_id own;
@@ -48,7 +48,7 @@ static enum cli_exit check_running(struct source *source)
 
 static enum status rekey_object(struct rekeying *rekeying, const char *key)
 {
-    struct source *source = rekeying->source;
+    struct backup_source *source = rekeying->source;
     struct buf bytes = {0};
     bool current;
     enum status status = archive_has_first_key(source->archive, &source->call, key, &current);
@@ -77,7 +77,7 @@ static bool on_key(void *context, const char *key, uint64_t size)
 
 static enum status rekey_below(struct rekeying *rekeying, const char *prefix)
 {
-    struct source *source = rekeying->source;
+    struct backup_source *source = rekeying->source;
     struct buf keys = {0};
     enum status status = archive_list(source->archive, &source->call, prefix, on_key, &keys);
     for (size_t at = 0; at < keys.size && status == STATUS_OK;) {
@@ -89,7 +89,7 @@ static enum status rekey_below(struct rekeying *rekeying, const char *prefix)
     return status;
 }
 
-static enum cli_exit rekey_named(struct source *source, const char *id)
+static enum cli_exit rekey_named(struct backup_source *source, const char *id)
 {
     enum cli_exit code = source->options->offline ? CLI_OK : check_running(source);
     source_select(source, id);
@@ -126,7 +126,7 @@ static enum cli_exit rekey_named(struct source *source, const char *id)
 enum cli_exit tool_rekey(struct cli *cli, const struct archive_tool_options *options,
                          char **arguments)
 {
-    struct source *source;
+    struct backup_source *source;
     enum cli_exit code = source_begin(cli, options, &source);
     return source_end(source, code == CLI_OK ? rekey_named(source, arguments[0]) : code);
 }

@@ -46,7 +46,7 @@ static void put_option(struct buf *command, const char *name, const char *value)
     buf_put_text(command, quote);
 }
 
-static void print_plan(struct source *source, const struct restore_plan *plan)
+static void print_plan(struct backup_source *source, const struct restore_plan *plan)
 {
     const struct archive_tool_options *options = source->options;
     struct cli *cli = source->cli;
@@ -135,7 +135,7 @@ static void warn_of_start(struct cli *cli, const struct replica_restore *restore
                       "keeps them");
 }
 
-static enum cli_exit restore_group(struct source *source, struct data_root *root,
+static enum cli_exit restore_group(struct backup_source *source, struct data_root *root,
                                    struct replica_restore *restore,
                                    const struct planned_group *group, json_t *rows)
 {
@@ -161,7 +161,7 @@ static enum cli_exit restore_group(struct source *source, struct data_root *root
     return code;
 }
 
-static enum cli_exit restore_node(struct source *source, const struct restore_plan *plan,
+static enum cli_exit restore_node(struct backup_source *source, const struct restore_plan *plan,
                                   const struct replica_plan *replicas)
 {
     struct data_root root;
@@ -206,7 +206,7 @@ static enum cli_exit restore_node(struct source *source, const struct restore_pl
     return code;
 }
 
-static enum cli_exit carry_out(struct source *source, struct restore_plan *plan)
+static enum cli_exit carry_out(struct backup_source *source, struct restore_plan *plan)
 {
     struct replica_plan *replicas = mem_zalloc(sizeof *replicas);
     enum cli_exit code = CLI_OK;
@@ -255,7 +255,7 @@ static enum cli_exit carry_out(struct source *source, struct restore_plan *plan)
 enum cli_exit tool_restore_cluster(struct cli *cli, const struct archive_tool_options *options,
                                    char **arguments)
 {
-    struct source *source;
+    struct backup_source *source;
     struct restore_plan plan = {0};
     enum cli_exit code = source_begin(cli, options, &source);
     (void)arguments;

@@ -19,7 +19,7 @@ static const struct column columns[] = {
 enum { DELETION_MS = 60 * 1000 }; /* Within which a deletion reaches all running groups. */
 
 struct topic_restore {
-    struct source *source;
+    struct backup_source *source;
     struct slice name;
     struct topic_places places; /* Of the new topic. */
     struct running_cluster running;
@@ -155,7 +155,7 @@ static uint64_t index_begun(const struct topic_restore *restore, const struct to
 static enum cli_exit resume_part(struct topic_restore *restore, struct topic_part *part,
                                  uint64_t index)
 {
-    struct source *source = restore->source;
+    struct backup_source *source = restore->source;
     const char *group = part->log.signature.place.group.text;
     struct restore_point wanted = {.index = index};
     enum status status = restore_point_find_up_to(&part->log, RESTORE_NEWEST, index, &part->point);
@@ -186,7 +186,7 @@ static enum cli_exit resume_part(struct topic_restore *restore, struct topic_par
 
 static enum cli_exit find_part(struct topic_restore *restore, const struct signature *signature)
 {
-    struct source *source = restore->source;
+    struct backup_source *source = restore->source;
     struct topic_part *part = &restore->parts[restore->count++];
     const char *group = signature->place.group.text;
     enum cli_exit code = source_fail(source, group, source_open_log(source, signature, &part->log));
@@ -213,7 +213,7 @@ static size_t count_found(const struct topic_restore *restore)
 
 static enum cli_exit find_parts(struct topic_restore *restore)
 {
-    struct source *source = restore->source;
+    struct backup_source *source = restore->source;
     const char *broker = source->options->broker;
     enum cli_exit code = CLI_OK;
     source_open_logs(source);
@@ -371,7 +371,8 @@ static void report(const struct topic_restore *restore)
 
 enum copy_step { STEP_CREATE, STEP_REFILL, STEP_PUBLISH, STEP_UNMARK, STEP_COUNT };
 
-static enum cli_exit take_step(struct source *source, struct topic_part *part, enum copy_step step)
+static enum cli_exit take_step(struct backup_source *source, struct topic_part *part,
+                               enum copy_step step)
 {
     switch (step) {
     case STEP_CREATE:
@@ -389,7 +390,7 @@ static enum cli_exit take_step(struct source *source, struct topic_part *part, e
  * start, clients see none before all are complete, and the marks outlast every other step. */
 static enum cli_exit copy_parts(struct topic_restore *restore)
 {
-    struct source *source = restore->source;
+    struct backup_source *source = restore->source;
     enum cli_exit code = CLI_OK;
     bool resumable = true;
     for (enum copy_step step = STEP_CREATE; step < STEP_COUNT && code == CLI_OK; step++) {

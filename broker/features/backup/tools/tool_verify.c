@@ -24,7 +24,7 @@ static const struct column columns[] = {
 };
 
 struct verification {
-    struct source *source;
+    struct backup_source *source;
     struct archived_log log;
     struct topology *topology; /* Filled by the trial of the metadata group. */
     uint64_t opened_ms;        /* Wall clock. */
@@ -37,7 +37,7 @@ struct verification {
 /* Counts a fault of the backup, and returns any other error. */
 static enum status note(struct verification *verification, enum status status)
 {
-    struct source *source = verification->source;
+    struct backup_source *source = verification->source;
     if (status != STATUS_CORRUPT && status != STATUS_NOT_FOUND && status != STATUS_DENIED &&
         status != STATUS_STALE) {
         return status;
@@ -158,7 +158,7 @@ static bool is_metadata(const struct signature *signature)
 static void warn_if_old(const struct verification *verification)
 {
     const struct archived_log *log = &verification->log;
-    struct source *source = verification->source;
+    struct backup_source *source = verification->source;
     uint64_t complete_ms = archived_log_complete_ms(log);
     if (source->time_ms == RESTORE_NEWEST && log->statement.time_ms != 0 && !source->cli->json &&
         complete_ms + backup_behind_ms(log->statement.period_ms) < verification->opened_ms) {
@@ -197,7 +197,7 @@ static enum status restore_on_trial(struct verification *verification)
     return note(verification, status);
 }
 
-static enum cli_exit verify_group(struct source *source, const struct signature *signature,
+static enum cli_exit verify_group(struct backup_source *source, const struct signature *signature,
                                   struct topology *topology, json_t *rows, uint64_t *fault_count)
 {
     struct verification verification = {.source = source,
@@ -223,7 +223,7 @@ static enum cli_exit verify_group(struct source *source, const struct signature 
 }
 
 /* Returns the number of faults: 1 if the group has no backup. */
-static uint64_t require_backup(struct source *source, const struct name *group, json_t *rows)
+static uint64_t require_backup(struct backup_source *source, const struct name *group, json_t *rows)
 {
     static const char fault[] = "the archive has no readable backup of it";
     for (size_t i = 0; i < source->count; i++) {
@@ -242,7 +242,7 @@ static uint64_t require_backup(struct source *source, const struct name *group, 
 
 /* The record tells which groups there must be. Without one, the configuration does, unless the
  * options ask for another cluster or time. */
-static uint64_t require_backups(struct source *source, const struct topology *topology,
+static uint64_t require_backups(struct backup_source *source, const struct topology *topology,
                                 json_t *rows)
 {
     const struct settings *settings = &source->settings;
@@ -262,8 +262,8 @@ static uint64_t require_backups(struct source *source, const struct topology *to
     return missing;
 }
 
-static enum cli_exit verify_groups(struct source *source, json_t *rows, uint64_t *fault_count,
-                                   uint64_t *missing)
+static enum cli_exit verify_groups(struct backup_source *source, json_t *rows,
+                                   uint64_t *fault_count, uint64_t *missing)
 {
     struct topology *topology = topology_copy(NULL);
     enum cli_exit code = CLI_OK;
@@ -288,7 +288,7 @@ static enum cli_exit verify_groups(struct source *source, json_t *rows, uint64_t
 enum cli_exit tool_verify(struct cli *cli, const struct archive_tool_options *options,
                           char **arguments)
 {
-    struct source *source;
+    struct backup_source *source;
     json_t *rows = json_array();
     uint64_t fault_count = 0;
     uint64_t missing = 0;

@@ -21,7 +21,7 @@
 enum { BATCH_SIZE = 1024 * 1024, RETRY_FOR_MS = 60000, RETRY_PAUSE_MS = 200 };
 
 struct refill {
-    struct source *source;
+    struct backup_source *source;
     struct topic_part *part;
     struct log_spool spool;
     struct history_walk walk;
@@ -64,7 +64,7 @@ uint64_t restore_mark_index(struct slice mark, uint64_t lineage, struct slice to
 /* A refill applies only at the queue's end, so it is repeated through elections and overload. */
 static enum cli_exit send_patiently(struct refill *refill, const struct command *request)
 {
-    struct source *source = refill->source;
+    struct backup_source *source = refill->source;
     struct cli quiet = *source->cli;
     struct cli_reply reply = {0};
     uint64_t until_ms = clock_monotonic_ms(clock_system()) + RETRY_FOR_MS;
@@ -285,7 +285,7 @@ static enum status copy_queues(struct refill *refill)
     return status;
 }
 
-static enum cli_exit report_failure(struct source *source, const struct topic_part *part,
+static enum cli_exit report_failure(struct backup_source *source, const struct topic_part *part,
                                     enum status status)
 {
     if (status != STATUS_OK && source->call.error[0] == '\0') {
@@ -294,14 +294,14 @@ static enum cli_exit report_failure(struct source *source, const struct topic_pa
     return source_fail(source, part->log.signature.place.group.text, status);
 }
 
-enum cli_exit topic_part_check(struct source *source, const struct topic_part *part)
+enum cli_exit topic_part_check(struct backup_source *source, const struct topic_part *part)
 {
     source->call.error[0] = '\0';
     return report_failure(
         source, part, refill_plan_reads(part, NULL, copied_queue_count(part->topic), false, NULL));
 }
 
-enum cli_exit topic_part_refill(struct source *source, struct topic_part *part)
+enum cli_exit topic_part_refill(struct backup_source *source, struct topic_part *part)
 {
     struct machine *machine = part->state.machine;
     const struct lite_space *space = lite_space_find(machine, part->topic->node.key);
@@ -332,7 +332,7 @@ enum cli_exit topic_part_refill(struct source *source, struct topic_part *part)
     return refill.code != CLI_OK ? refill.code : report_failure(source, part, status);
 }
 
-static struct topic_config config_of(const struct source *source, const struct topic *topic)
+static struct topic_config config_of(const struct backup_source *source, const struct topic *topic)
 {
     return (struct topic_config){.name = slice_text(source->options->as),
                                  .read_queues = topic->read_queue_count,
@@ -356,7 +356,7 @@ static struct restore_mark mark_of(const struct topic_part *part)
                            part->topic->node.key);
 }
 
-enum cli_exit topic_part_create(struct source *source, struct topic_part *part)
+enum cli_exit topic_part_create(struct backup_source *source, struct topic_part *part)
 {
     struct topic_config config = config_of(source, part->topic);
     struct body body = {0};
@@ -389,7 +389,7 @@ enum cli_exit topic_part_create(struct source *source, struct topic_part *part)
     return code;
 }
 
-static enum cli_exit open_to_clients(struct source *source, const struct topic_part *part,
+static enum cli_exit open_to_clients(struct backup_source *source, const struct topic_part *part,
                                      const char *changes)
 {
     struct topic_config config = config_of(source, part->topic);
@@ -399,14 +399,14 @@ static enum cli_exit open_to_clients(struct source *source, const struct topic_p
     return topic_write(source->cli, part->target, &config, changes);
 }
 
-enum cli_exit topic_part_publish(struct source *source, const struct topic_part *part)
+enum cli_exit topic_part_publish(struct backup_source *source, const struct topic_part *part)
 {
     char changes[sizeof "+" ATTRIBUTE_RESTORE "=" + sizeof(struct restore_mark)];
     snprintf(changes, sizeof changes, "+" ATTRIBUTE_RESTORE "=%s", mark_of(part).text);
     return open_to_clients(source, part, part->marked ? changes : NULL);
 }
 
-enum cli_exit topic_part_unmark(struct source *source, const struct topic_part *part)
+enum cli_exit topic_part_unmark(struct backup_source *source, const struct topic_part *part)
 {
     return part->marked ? open_to_clients(source, part, "-" ATTRIBUTE_RESTORE) : CLI_OK;
 }

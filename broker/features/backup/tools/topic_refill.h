@@ -32,10 +32,10 @@ bool restore_mark_is_filling(struct slice mark);
 
 /* Check that the archive has the part's history. Then create the topic of --as closed to clients,
  * fill it, give it the original's settings, and remove its mark. Failures are reported. */
-enum cli_exit topic_part_check(struct source *source, const struct topic_part *part);
-enum cli_exit topic_part_create(struct source *source, struct topic_part *part);
-enum cli_exit topic_part_refill(struct source *source, struct topic_part *part);
-enum cli_exit topic_part_publish(struct source *source, const struct topic_part *part);
-enum cli_exit topic_part_unmark(struct source *source, const struct topic_part *part);
+enum cli_exit topic_part_check(struct backup_source *source, const struct topic_part *part);
+enum cli_exit topic_part_create(struct backup_source *source, struct topic_part *part);
+enum cli_exit topic_part_refill(struct backup_source *source, struct topic_part *part);
+enum cli_exit topic_part_publish(struct backup_source *source, const struct topic_part *part);
+enum cli_exit topic_part_unmark(struct backup_source *source, const struct topic_part *part);
 
 #endif

@@ -9,7 +9,7 @@
 #include "broker/features/mirror/engine/copy/source_life.h"
 
 struct copy {
-    struct source source;
+    struct source_broker source;
     struct source_life life;
     struct metadata metadata;
     struct copier copier;

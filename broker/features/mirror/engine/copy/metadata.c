@@ -111,7 +111,7 @@ static struct topic_config with_removed_queues(struct topic_config topic,
 }
 
 static bool plan_topics(struct metadata *metadata, struct context *context,
-                        const struct source *source, struct copier *copier)
+                        const struct source_broker *source, struct copier *copier)
 {
     struct body body;
     struct topic_table table;
@@ -225,7 +225,7 @@ static bool plan_modes(struct metadata *metadata)
 }
 
 static bool plan_orders(struct metadata *metadata, const struct context *context,
-                        const struct source *source)
+                        const struct source_broker *source)
 {
     const struct call *call = &metadata->tables[TABLE_ORDERS];
     struct body body;
@@ -393,7 +393,8 @@ static bool plan_users(struct metadata *metadata, struct context *context)
 
 /* --- A round ------------------------------------------------------------------------------ */
 
-static bool read_tables(struct metadata *metadata, struct context *context, struct source *source)
+static bool read_tables(struct metadata *metadata, struct context *context,
+                        struct source_broker *source)
 {
     struct call *tables = metadata->tables;
     struct draft orders;
@@ -421,7 +422,7 @@ static bool read_tables(struct metadata *metadata, struct context *context, stru
 
 /* The table that is unusable, or TABLE_COUNT. */
 static enum table plan(struct metadata *metadata, struct context *context,
-                       const struct source *source, struct copier *copier)
+                       const struct source_broker *source, struct copier *copier)
 {
     struct items *items = &metadata->items;
     const struct call *tables = metadata->tables;
@@ -491,7 +492,7 @@ static bool lacks_queues(const struct copier *copier)
     return false;
 }
 
-void metadata_step(struct metadata *metadata, struct context *context, struct source *source,
+void metadata_step(struct metadata *metadata, struct context *context, struct source_broker *source,
                    struct copier *copier, struct rounds *life)
 {
     // The name of the source's cluster tells its system topics.

@@ -44,7 +44,7 @@ struct metadata {
 void metadata_init(struct metadata *metadata, const struct context *context);
 void metadata_close(struct metadata *metadata);
 /* A raftmq source's tables count only after a round of `life` (source_life.h). */
-void metadata_step(struct metadata *metadata, struct context *context, struct source *source,
+void metadata_step(struct metadata *metadata, struct context *context, struct source_broker *source,
                    struct copier *copier, struct rounds *life);
 
 #endif

@@ -13,7 +13,7 @@ void fence_note_close(struct fence_note *note)
     note->sent = false;
 }
 
-static void send_all(struct fence_note *note, struct context *context, struct source *source,
+static void send_all(struct fence_note *note, struct context *context, struct source_broker *source,
                      enum note_kind kind)
 {
     struct buf text = {0};
@@ -41,8 +41,8 @@ static void send_all(struct fence_note *note, struct context *context, struct so
     note->sent = true;
 }
 
-enum task fence_note_step(struct fence_note *note, struct context *context, struct source *source,
-                          enum note_kind kind)
+enum task fence_note_step(struct fence_note *note, struct context *context,
+                          struct source_broker *source, enum note_kind kind)
 {
     char why[CALL_WHY_SIZE];
     if (!note->sent && !ledger_is_fresh(context)) {

@@ -16,7 +16,7 @@ struct fence_note {
 void fence_note_close(struct fence_note *note);
 /* TASK_DONE once a nameserver has it; TASK_FAILED if none takes it within seconds. It borrows the
  * source's side until it is closed. */
-enum task fence_note_step(struct fence_note *note, struct context *context, struct source *source,
-                          enum note_kind kind);
+enum task fence_note_step(struct fence_note *note, struct context *context,
+                          struct source_broker *source, enum note_kind kind);
 
 #endif

@@ -22,7 +22,7 @@ static int64_t since_switch_ms(const struct cutover *cutover)
 static bool has_route(struct cutover *cutover)
 {
     struct context *context = cutover->context;
-    struct source *source = &cutover->copy->source;
+    struct source_broker *source = &cutover->copy->source;
     const struct host_list replicas = source_replicas(context);
     source_step(source, context);
     if (context->now_ms < cutover->wait_until_ms ||

@@ -183,8 +183,8 @@ static void end_round(struct route_watch *watch, struct context *context)
 
 /* Each has a new connection, since an open one keeps the key that it began with. True once it has a
  * response, or has failed for good. */
-static bool ask(struct route_watch *watch, struct context *context, const struct source *source,
-                struct host host, bool with_key, int32_t code)
+static bool ask(struct route_watch *watch, struct context *context,
+                const struct source_broker *source, struct host host, bool with_key, int32_t code)
 {
     if (watch->call.state == CALL_DONE && watch->call.response == NULL &&
         ++watch->tries < TRIES_MAX) {
@@ -236,7 +236,8 @@ static void take_listing(struct route_watch *watch, struct context *context)
 
 /* A handshake proves the key. Without one, a request that only brokers may send shows whether the
  * nameserver demands it; this one changes nothing. */
-static bool knock(struct route_watch *watch, struct context *context, const struct source *source)
+static bool knock(struct route_watch *watch, struct context *context,
+                  const struct source_broker *source)
 {
     const struct host host = source->nameservers.hosts[watch->at];
     bool with_key = context->group->has_key && !is_configured(context->group, host, true);
@@ -280,7 +281,7 @@ static struct host find_unnamed(const struct context *context, const struct host
 /* --- The whole ---------------------------------------------------------------------------- */
 
 static void begin_round(struct route_watch *watch, struct context *context,
-                        const struct source *source)
+                        const struct source_broker *source)
 {
     bool passive = mirror_phase_is_passive(context->phase);
     if (!passive && watch->switched_ms == 0) {
@@ -302,7 +303,7 @@ static void begin_round(struct route_watch *watch, struct context *context,
 }
 
 static void next_nameserver(struct route_watch *watch, struct context *context,
-                            const struct source *source, bool promoted)
+                            const struct source_broker *source, bool promoted)
 {
     watch->state = WATCH_LISTING;
     if (++watch->at < source->nameservers.count) {
@@ -317,7 +318,7 @@ static void next_nameserver(struct route_watch *watch, struct context *context,
 }
 
 void route_watch_step(struct route_watch *watch, struct context *context,
-                      const struct source *source, bool promoted)
+                      const struct source_broker *source, bool promoted)
 {
     switch (watch->state) {
     case WATCH_IDLE:

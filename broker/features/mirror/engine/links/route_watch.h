@@ -43,7 +43,7 @@ struct route_watch {
 
 void route_watch_close(struct route_watch *watch);
 void route_watch_step(struct route_watch *watch, struct context *context,
-                      const struct source *source, bool promoted);
+                      const struct source_broker *source, bool promoted);
 /* Static text. */
 const char *route_verdict_name(enum route_verdict verdict);
 

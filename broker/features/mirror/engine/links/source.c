@@ -48,9 +48,9 @@ struct host_list source_replicas(const struct context *context)
     return host_list_parse(json_get_text(context->notes, "addresses"));
 }
 
-void source_init(struct source *source, struct context *context, const json_t *description)
+void source_init(struct source_broker *source, struct context *context, const json_t *description)
 {
-    *source = (struct source){
+    *source = (struct source_broker){
         .nameservers = host_list_parse(json_get_text(description, "nameservers")),
         .trust = mem_copy_text(json_get_text(description, "tlsTrust")),
         .leaves_routes = json_get_bool(description, "leaveRoutes", false),
@@ -70,7 +70,7 @@ void source_init(struct source *source, struct context *context, const json_t *d
     context->master.side = context->master_bulk.side = &context->source_side;
 }
 
-void source_release(struct source *source, struct context *context)
+void source_release(struct source_broker *source, struct context *context)
 {
     call_reset(&source->call);
     peer_close(&source->nameserver);
@@ -146,7 +146,8 @@ struct host_list source_note_listing(struct context *context, const struct broke
 }
 
 /* False if the route has no master of the source. */
-static bool follow(struct source *source, struct context *context, const struct broker_data *broker)
+static bool follow(struct source_broker *source, struct context *context,
+                   const struct broker_data *broker)
 {
     const struct host_list replicas = source_note_listing(context, broker, &source->listed);
     if (!mirror_phase_is_passive(context->phase)) {
@@ -177,7 +178,7 @@ static json_t *brokers_of(const struct cluster_info *info, struct slice cluster)
     return brokers;
 }
 
-static void find_added(struct source *source, struct context *context,
+static void find_added(struct source_broker *source, struct context *context,
                        const struct cluster_info *info)
 {
     const char *name;
@@ -207,7 +208,7 @@ static void find_added(struct source *source, struct context *context,
     }
 }
 
-static bool read_route(struct source *source, struct context *context)
+static bool read_route(struct source_broker *source, struct context *context)
 {
     struct body body;
     struct cluster_info info;
@@ -231,7 +232,7 @@ static bool read_route(struct source *source, struct context *context)
     return found;
 }
 
-void source_step(struct source *source, struct context *context)
+void source_step(struct source_broker *source, struct context *context)
 {
     if (source->breaks != context->source_side.breaks) {
         source->breaks = context->source_side.breaks;

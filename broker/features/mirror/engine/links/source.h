@@ -14,7 +14,7 @@ struct host_list {
     struct host hosts[SOURCE_REPLICAS_MAX];
 };
 
-struct source {
+struct source_broker {
     struct side side; /* The nameservers'. */
     struct peer nameserver;
     struct host_list nameservers;
@@ -32,9 +32,9 @@ struct source {
 };
 
 /* `description` is the "source" of MIRROR_SOURCE. Both structs must not move. */
-void source_init(struct source *source, struct context *context, const json_t *description);
-void source_release(struct source *source, struct context *context);
-void source_step(struct source *source, struct context *context);
+void source_init(struct source_broker *source, struct context *context, const json_t *description);
+void source_release(struct source_broker *source, struct context *context);
+void source_step(struct source_broker *source, struct context *context);
 void source_point(struct context *context, struct host master);
 
 /* Returns the addresses in a nameserver's entry that are not this group's, and until the switch
