@@ -201,8 +201,9 @@ class Cluster:
         self.start(node)
         return node
 
-    def cli(self, *arguments, expect=0, timeout=120):
-        """Run the admin CLI; returns what it printed, but no notes after a successful JSON."""
+    def cli(self, *arguments, expect=0, timeout=120, notes=False):
+        """Run the admin CLI; returns what it printed. Notes after a successful JSON are left out
+        unless they are asked for."""
         done = subprocess.run(
             [self.cli_program, *arguments, "-n", self.namesrv],
             stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, check=False,
@@ -212,7 +213,7 @@ class Cluster:
             raise AssertionError(f"raftmq {' '.join(arguments)}: {done.returncode}\n"
                                  f"{done.stdout}{done.stderr}")
         is_json = done.returncode == 0 and done.stdout.startswith(("[", "{"))
-        return done.stdout if is_json else done.stdout + done.stderr
+        return done.stdout if is_json and not notes else done.stdout + done.stderr
 
     def cli_when_well(self, *arguments):
         """The same, again while it is refused because some replica is not well and caught up: on a

@@ -85,7 +85,7 @@ class Bench(OneCluster):
     def test_repeated_pops_create_a_bounded_number_of_consumer_groups(self):
         count = self.fill("Small", 1)
         printed = self.cluster.cli("bench", "pop", "-T", "Small", "-g", "Pass", "--repeat", "-c1",
-                                   "-s60", "-ojson")
+                                   "-s60", "-ojson", notes=True)
         result, end = json.JSONDecoder().raw_decode(printed)
         self.assertEqual((result["messages"], result["failed"]), (256 * count, 0))
         self.assertIn("256 passes", printed[end:])

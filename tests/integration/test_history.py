@@ -201,7 +201,8 @@ class InAnArchive(History, unittest.TestCase):
         cluster.kill(3)
         cluster.node_settings[3].update(archiveUrl="", archiveKeyFile="")
         cluster.start(3)
-        expect_finding(cluster, "history-unreadable", says=f"node 3 cannot read the history of {A}")
+        expect_finding(cluster, "history-unreadable", "settings-differ",
+                       says=f"node 3 cannot read the history of {A}")
 
 
 if __name__ == "__main__":
