@@ -1,5 +1,6 @@
 /* The checker of sim_mirror.h: it replays the committed log, and judges what becomes visible by the
  * script and by the operations alone. */
+#include "broker/features/mirror/state/mirror_state.h"
 #include "common/remoting/properties.h"
 #include "common/store/kv.h"
 #include "tests/sim/cluster/sim_ledger.h"

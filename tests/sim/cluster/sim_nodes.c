@@ -2,6 +2,7 @@
 
 #include "broker/features/record/record.h"
 #include "broker/host/group_internal.h"
+#include "broker/host/node_replicas.h"
 #include "nameserver/nameserver.h"
 #include "nameserver/settings.h"
 #include "tests/sim/cluster/sim_ledger.h"

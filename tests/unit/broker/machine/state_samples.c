@@ -1,6 +1,8 @@
 #include "tests/unit/broker/machine/state_samples.h"
 
+#include "broker/features/backup/state/backup_state.h"
 #include "broker/features/lite/state/lmq_feeds.h"
+#include "broker/features/mirror/state/mirror_state.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/machine/delays/delays.h"
 #include "broker/machine/items/items.h"
