@@ -1,9 +1,9 @@
-/* Local variables that release themselves when their block ends, so that a function can return early.
+/* Local variables that release themselves when their block ends, so a function can return early.
  *
  *     SCOPED(buf_close) struct buf key = {0};
  *
- * The close function gets the variable's address. Initialize the variable where it is declared, never
- * jump past it, and set it to zero again after giving its contents away. Any thread. */
+ * The close function gets the variable's address. Initialize the variable where it is declared,
+ * never jump past it, and zero it after giving its contents away. Any thread. */
 #ifndef COMMON_BASE_SCOPED_H
 #define COMMON_BASE_SCOPED_H
 
