@@ -76,8 +76,9 @@ class Server(subprocess.Popen):
 def stop_all(servers, seconds=60):
     """Stops them side by side. Unlike a kill, this lets a fault in the shutdown show."""
     for server in servers:
-        server.terminate()
+        # In this order, because SIGCONT during the exit makes LeakSanitizer wait forever.
         server.send_signal(signal.SIGCONT)
+        server.terminate()
     for server in servers:
         server.wait(seconds)
 
