@@ -121,14 +121,6 @@ void broker_channel_close(struct broker *broker, struct channel *channel)
     quota_on_channel_closed(channel);
     proposer_on_channel_closed(&broker->proposer, channel);
     client_calls_drop(&broker->client_calls, channel);
-    pulls_drop_channel(&broker->consume->pulls, channel);
-    pops_drop_channel(&broker->consume->pops, channel);
-    LIST_FOREACH(at, &channel->remotes)
-    {
-        struct channel *remote = CONTAINER_OF(at, struct channel, behind);
-        pulls_drop_channel(&broker->consume->pulls, remote);
-        pops_drop_channel(&broker->consume->pops, remote);
-    }
     channels_drop(&broker->channels, channel, consumer_notices_members, broker);
     if (relayed && broker->relay != NULL) {
         relay_channel_closed(broker->relay, id);

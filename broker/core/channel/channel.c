@@ -1,5 +1,6 @@
 #include "broker/core/channel/channel.h"
 
+#include "broker/core/channel/wait_list.h"
 #include "common/remoting/extension.h"
 
 #include <inttypes.h>
@@ -47,8 +48,7 @@ struct channel *channels_open(struct channels *channels, void *transport, struct
     list_init(&channel->remotes);
     list_init(&channel->memberships);
     list_init(&channel->left_pulls);
-    list_init(&channel->held);
-    list_init(&channel->held_pops);
+    list_init(&channel->waits);
     map_put(&channels->by_id, &channel->node, id_key(&channel->id));
     return channel;
 }
@@ -135,6 +135,7 @@ void channels_drop(struct channels *channels, struct channel *channel, channels_
         struct channel *remote = CONTAINER_OF(channel->remotes.next, struct channel, behind);
         channels_drop(channels, remote, changed, context);
     }
+    wait_lists_drop_channel(channel);
     channels_leave_all(channels, channel, changed, context);
     channel_free(channels, channel);
 }
@@ -151,9 +152,7 @@ void channels_leave_all(struct channels *channels, struct channel *channel,
 
 static void channel_free(struct channels *channels, struct channel *channel)
 {
-    // pulls_drop_channel() and pops_drop_channel() come first.
-    ASSERT(list_empty(&channel->held) && list_empty(&channel->held_pops));
-    ASSERT(list_empty(&channel->left_pulls));
+    ASSERT(list_empty(&channel->waits) && list_empty(&channel->left_pulls));
     list_remove(&channel->full);
     list_remove(&channel->in_stalled);
     holder_release(channel->holder);

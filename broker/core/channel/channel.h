@@ -108,8 +108,7 @@ struct channel {
     int32_t version;
     struct list memberships;
     size_t membership_count;
-    struct list held;            /* Parked pulls, see pulls.h, */
-    struct list held_pops;       /* and pops, see pops.h. */
+    struct list waits;           /* Its long polls, see wait_list.h. */
     struct list left_pulls;      /* Of it and of `remotes`: wait until it is writable; */
     struct list full;            /* in pulls.full then. */
     struct name client_id;       /* Of a producer; empty. */
@@ -214,7 +213,7 @@ struct channel *channels_find_client(const struct channels *channels, struct sli
 /* Which consumer groups lost a member, so that the others can be told. */
 typedef void channels_changed_cb(void *context, struct client_group *consumers);
 
-/* Forget a channel, those behind it and all their memberships. */
+/* Forget a channel, those behind it and all their memberships and long polls. */
 void channels_drop(struct channels *channels, struct channel *channel, channels_changed_cb *changed,
                    void *context);
 

@@ -144,7 +144,7 @@ static bool awaits_only_known_polls(const struct channel *channel)
             return false;
         }
     }
-    return length_of(&channel->held) + length_of(&channel->held_pops) <= count;
+    return length_of(&channel->waits) <= count;
 }
 
 static void end_hold(struct broker *broker, struct channel *channel)

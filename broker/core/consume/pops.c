@@ -24,14 +24,11 @@ enum {
 
 /* A topic at which pops are parked. */
 struct parked_topic {
-    struct map_node node;
-    struct name name;
-    struct list parked;
+    struct wait_place place;
     struct map groups; /* struct parked_group */
-    struct list woken;
-    uint64_t look; /* How often those parked here were looked at. */
-    bool again;    /* At the next tick: too much is not acknowledged, or more are to be told. */
-    bool ordered;  /* An ordered pop has waited here, so acknowledgements matter. */
+    uint64_t look;     /* How often those parked here were looked at. */
+    bool again;        /* At the next tick: too much is not acknowledged, or more are to be told. */
+    bool ordered;      /* An ordered pop has waited here, so acknowledgements matter. */
 };
 
 /* A group with pops that are parked at a topic, and the last look that found this out for all of
@@ -46,12 +43,8 @@ struct parked_group {
 
 struct parked_pop {
     struct pop pop;
-    struct parked_topic *topic;
+    struct wait_entry entry;
     struct parked_group *group;
-    struct list at_topic;
-    struct list at_channel;
-    struct heap_node timer;
-    struct holder *holder;
 };
 
 /* A pop that is to look once more. */
@@ -63,30 +56,25 @@ struct repeating {
 static take_cb on_taken;
 static bool subscribe(struct broker *broker, const struct pop *pop);
 static void park(struct pops *pops, struct pop *pop, bool again);
-static struct pop unpark(struct pops *pops, struct parked_pop *parked);
+static wait_abandon_cb abandon;
 static void wake(struct pops *pops, struct slice topic);
 
 void pops_init(struct pops *pops, struct broker *broker)
 {
     *pops = (struct pops){.broker = broker};
-    list_init(&pops->woken);
+    wait_list_init(&pops->waits, broker, SHARE_POPS, sizeof(struct parked_topic), abandon);
     list_init(&pops->again);
 }
 
 void pops_close(struct pops *pops)
 {
-    for (struct heap_node *node; (node = heap_first(&pops->due)) != NULL;) {
-        struct pop pop = unpark(pops, CONTAINER_OF(node, struct parked_pop, timer));
-        message_filter_release(pop.filter);
-    }
+    wait_list_close(&pops->waits);
     for (struct list *node; (node = list_pop(&pops->again)) != NULL;) {
         struct repeating *repeating = CONTAINER_OF(node, struct repeating, again);
         message_filter_release(repeating->pop.filter);
         free(repeating);
     }
     ASSERT(pops->lanes.count == 0);
-    heap_close(&pops->due);
-    map_close(&pops->topics);
     map_close(&pops->lanes);
 }
 
@@ -147,10 +135,8 @@ static bool choose(struct pops *pops, const struct pop *pop, uint32_t turn,
 
 static bool has_place(const struct pops *pops, const struct pop *pop)
 {
-    struct broker *broker = pops->broker;
-    struct channel *channel = channels_find(&broker->channels, pop->to.channel_id);
-    return holder_may_take(channel == NULL ? NULL : channel_holder(&broker->channels, channel),
-                           SHARE_POPS, pops->count + 1, broker->settings->held_pulls_max);
+    return wait_list_has_room(&pops->waits,
+                              channels_find(&pops->broker->channels, pop->to.channel_id));
 }
 
 /* Whether it can be served now. */
@@ -339,10 +325,15 @@ static void on_taken(struct broker *broker, struct pop *pop, enum take_outcome o
 
 /* --- Parking ------------------------------------------------------------------------------ */
 
+static struct parked_topic *topic_of(struct wait_place *place)
+{
+    return CONTAINER_OF(place, struct parked_topic, place);
+}
+
 static struct parked_topic *topic_find(const struct pops *pops, struct slice name)
 {
-    struct map_node *node = map_find(&pops->topics, name);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct parked_topic, node);
+    struct wait_place *place = wait_list_find(&pops->waits, name);
+    return place == NULL ? NULL : topic_of(place);
 }
 
 /* Of one more pop. */
@@ -367,59 +358,44 @@ static void group_leave(struct parked_topic *topic, struct parked_group *group)
         map_remove(&topic->groups, &group->node);
         free(group);
     }
+    if (topic->groups.count == 0) {
+        map_close(&topic->groups); // The topic is freed with its last pop.
+    }
 }
 
 /* Takes the pop. */
 static void park(struct pops *pops, struct pop *pop, bool again)
 {
     struct channel *channel = channels_find(&pops->broker->channels, pop->to.channel_id);
-    struct parked_topic *topic = topic_find(pops, name_slice(&pop->topic));
-    if (topic == NULL) {
-        topic = mem_zalloc(sizeof *topic);
-        topic->name = pop->topic;
-        list_init(&topic->parked);
-        map_put(&pops->topics, &topic->node, name_slice(&topic->name));
-    }
-    topic->again |= again;
-    topic->ordered |= pop->attempt != POP_UNORDERED;
     struct parked_pop *parked = mem_zalloc(sizeof *parked);
     parked->pop = *pop;
-    parked->topic = topic;
+    wait_list_add(&pops->waits, &parked->entry, channel, name_slice(&pop->topic), pop->deadline_ms);
+    struct parked_topic *topic = topic_of(parked->entry.place);
+    topic->again |= again;
+    topic->ordered |= pop->attempt != POP_UNORDERED;
     parked->group = group_enter(topic, &pop->group);
-    list_append(&topic->parked, &parked->at_topic);
-    list_append(&channel->held_pops, &parked->at_channel);
-    heap_put(&pops->due, &parked->timer, pop->deadline_ms, pops->next_tie++);
-    pops->count++;
-    parked->holder = channel_holder(&pops->broker->channels, channel);
-    holder_take(parked->holder, SHARE_POPS, 1);
 }
 
 /* Unlink and free. Gives the pop back. */
-static struct pop unpark(struct pops *pops, struct parked_pop *parked)
+static struct pop unpark(struct parked_pop *parked)
 {
     struct pop pop = parked->pop;
-    struct parked_topic *topic = parked->topic;
-    list_remove(&parked->at_topic);
-    list_remove(&parked->at_channel);
-    heap_remove(&pops->due, &parked->timer);
-    pops->count--;
-    holder_return(parked->holder, SHARE_POPS, 1);
-    group_leave(topic, parked->group);
-    if (list_empty(&topic->parked)) {
-        list_remove(&topic->woken);
-        map_remove(&pops->topics, &topic->node);
-        map_close(&topic->groups);
-        free(topic);
-    }
+    group_leave(topic_of(parked->entry.place), parked->group);
+    wait_list_remove(&parked->entry);
     free(parked);
     return pop;
 }
 
+static void abandon(struct wait_entry *entry)
+{
+    message_filter_release(unpark(CONTAINER_OF(entry, struct parked_pop, entry)).filter);
+}
+
 static void wake(struct pops *pops, struct slice name)
 {
-    struct parked_topic *topic = topic_find(pops, name);
-    if (topic != NULL && !list_linked(&topic->woken)) {
-        list_append(&pops->woken, &topic->woken);
+    struct wait_place *place = wait_list_find(&pops->waits, name);
+    if (place != NULL) {
+        wait_list_wake(&pops->waits, place);
     }
 }
 
@@ -442,15 +418,15 @@ static void look_again(struct pops *pops, struct parked_topic *topic)
 {
     struct pop_choice choice;
     size_t left = 0;
-    LIST_FOREACH(at, &topic->parked)
+    LIST_FOREACH(at, &topic->place.entries)
     {
         left++; // The last one to go frees the topic, so its list cannot be the loop's end.
     }
     topic->again = false;
     uint64_t look = ++topic->look;
-    for (struct list *at = topic->parked.next, *next; left > 0; at = next, left--) {
+    for (struct list *at = topic->place.entries.next, *next; left > 0; at = next, left--) {
         next = at->next;
-        struct parked_pop *parked = CONTAINER_OF(at, struct parked_pop, at_topic);
+        struct parked_pop *parked = CONTAINER_OF(at, struct parked_pop, entry.at_place);
         struct parked_group *group = parked->group;
         bool full = false;
         if (group->nothing == look) {
@@ -465,7 +441,7 @@ static void look_again(struct pops *pops, struct parked_topic *topic)
         store_probe_begin(pops->broker, &probe);
         bool chosen = choose(pops, &parked->pop, turn, &choice, &full);
         if (!store_probe_end(pops->broker, &probe)) {
-            struct pop cold = unpark(pops, parked);
+            struct pop cold = unpark(parked);
             serve_from(pops, &cold, turn);
             continue;
         }
@@ -475,7 +451,7 @@ static void look_again(struct pops *pops, struct parked_topic *topic)
         }
         if (chosen) {
             group->told = parked->pop.purpose == POP_TO_TELL ? look : group->told;
-            struct pop pop = unpark(pops, parked);
+            struct pop pop = unpark(parked);
             serve_choice(pops, &pop, &choice);
             continue;
         }
@@ -495,9 +471,9 @@ size_t pops_waiting(const struct pops *pops, struct slice group, struct slice na
     if (topic == NULL) {
         return 0;
     }
-    LIST_FOREACH(at, &topic->parked)
+    LIST_FOREACH(at, &topic->place.entries)
     {
-        const struct pop *pop = &CONTAINER_OF(at, struct parked_pop, at_topic)->pop;
+        const struct pop *pop = &CONTAINER_OF(at, struct parked_pop, entry.at_place)->pop;
         count += pop->purpose == POP_TO_TAKE && pop->queue_id == queue_id &&
                  slice_equals(name_slice(&pop->group), group);
     }
@@ -518,11 +494,11 @@ void pops_turn(struct pops *pops)
     }
     struct list woken;
     list_init(&woken);
-    while (!list_empty(&pops->woken)) {
-        list_append(&woken, list_pop(&pops->woken));
+    while (!list_empty(&pops->waits.woken)) {
+        list_append(&woken, list_pop(&pops->waits.woken));
     }
     while (!list_empty(&woken)) {
-        look_again(pops, CONTAINER_OF(list_pop(&woken), struct parked_topic, woken));
+        look_again(pops, CONTAINER_OF(list_pop(&woken), struct parked_topic, place.woken));
     }
 }
 
@@ -533,8 +509,8 @@ static bool topic_is_due(const struct pops *pops, const struct parked_topic *top
     MAP_FOREACH(at, &topic->groups)
     {
         const struct parked_group *group = CONTAINER_OF(at, struct parked_group, node);
-        if (machine_popped_any_due(broker->machine, name_slice(&group->name),
-                                   name_slice(&topic->name), broker_now_ms(broker))) {
+        if (machine_popped_any_due(broker->machine, name_slice(&group->name), topic->place.node.key,
+                                   broker_now_ms(broker))) {
             return true;
         }
     }
@@ -543,36 +519,24 @@ static bool topic_is_due(const struct pops *pops, const struct parked_topic *top
 
 void pops_tick(struct pops *pops, uint64_t now_ms)
 {
-    struct heap_node *node;
-    while ((node = heap_first(&pops->due)) != NULL && node->due <= now_ms) {
-        struct pop pop = unpark(pops, CONTAINER_OF(node, struct parked_pop, timer));
+    for (struct wait_entry *due; (due = wait_list_first_due(&pops->waits, now_ms)) != NULL;) {
+        struct pop pop = unpark(CONTAINER_OF(due, struct parked_pop, entry));
         answer_none(pops, &pop);
     }
-    MAP_FOREACH(at, &pops->topics)
+    MAP_FOREACH(at, &pops->waits.places)
     {
-        struct parked_topic *topic = CONTAINER_OF(at, struct parked_topic, node);
+        struct parked_topic *topic = CONTAINER_OF(at, struct parked_topic, place.node);
         if (topic->again || topic_is_due(pops, topic)) {
-            wake(pops, name_slice(&topic->name));
+            wait_list_wake(&pops->waits, &topic->place);
         }
     }
 }
 
 void pops_on_deposed(struct pops *pops)
 {
-    struct heap_node *node;
-    while ((node = heap_first(&pops->due)) != NULL) {
-        struct pop pop = unpark(pops, CONTAINER_OF(node, struct parked_pop, timer));
+    for (struct wait_entry *due; (due = wait_list_first_due(&pops->waits, UINT64_MAX)) != NULL;) {
+        struct pop pop = unpark(CONTAINER_OF(due, struct parked_pop, entry));
         pop_answer_none(pops->broker, &pop, RESPONSE_POLLING_TIMEOUT);
-        message_filter_release(pop.filter);
-    }
-}
-
-void pops_drop_channel(struct pops *pops, struct channel *channel)
-{
-    while (!list_empty(&channel->held_pops)) {
-        struct parked_pop *parked =
-            CONTAINER_OF(channel->held_pops.next, struct parked_pop, at_channel);
-        struct pop pop = unpark(pops, parked);
         message_filter_release(pop.filter);
     }
 }

@@ -14,7 +14,7 @@
 #define BROKER_CORE_CONSUME_POPS_H
 
 #include "broker/core/channel/request.h"
-#include "common/base/heap.h"
+#include "broker/core/channel/wait_list.h"
 #include "common/base/map.h"
 
 struct broker;
@@ -23,14 +23,10 @@ struct queue;
 
 struct pops {
     struct broker *broker;
-    struct map topics; /* struct parked_topic */
-    struct map lanes;  /* Of pop_take.h */
-    struct heap due;   /* struct parked_pop.timer */
-    struct list woken; /* struct parked_topic.woken */
-    struct list again; /* struct repeating */
-    size_t count;
-    uint64_t next_tie;
-    uint32_t turn; /* Which queue is looked at first. */
+    struct wait_list waits; /* struct parked_pop, at struct parked_topic by name */
+    struct map lanes;       /* Of pop_take.h */
+    struct list again;      /* struct repeating */
+    uint32_t turn;          /* Which queue is looked at first. */
 };
 
 void pops_init(struct pops *pops, struct broker *broker);
@@ -56,7 +52,5 @@ void pops_on_deposed(struct pops *pops);
 void pops_turn(struct pops *pops);
 /* Answer those whose time is over; wake where something is due. */
 void pops_tick(struct pops *pops, uint64_t now_ms);
-/* Forget those of a channel that is gone. */
-void pops_drop_channel(struct pops *pops, struct channel *channel);
 
 #endif

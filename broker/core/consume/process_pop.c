@@ -17,7 +17,6 @@
 
 enum {
     INIT_MAX = 1, /* ConsumeInitMode */
-    POLL_MAX_MS = 120000,
 };
 
 /* What a request has besides group, topic and queue. */
@@ -139,20 +138,6 @@ static enum status check_group(struct broker *broker, struct request *request,
     return STATUS_OK;
 }
 
-/* One that a follower relays to us is not held for longer than it waits for us. */
-static uint64_t deadline_of(const struct broker *broker, const struct request *request,
-                            const struct pop_header *header)
-{
-    if (header->poll_ms <= 0) {
-        return 0;
-    }
-    int64_t wait = header->poll_ms < POLL_MAX_MS ? header->poll_ms : POLL_MAX_MS;
-    if (request->channel->via != NULL && wait > (int64_t)broker->settings->hold_ms) {
-        wait = (int64_t)broker->settings->hold_ms;
-    }
-    return clock_monotonic_ms(broker->ports->clock) + (uint64_t)wait;
-}
-
 /* Decode and check what all these requests have. `needs` is for people. */
 static enum status read_request(struct broker *broker, struct request *request, uint32_t has,
                                 const char *needs, struct pop_header *header)
@@ -237,7 +222,7 @@ static enum status serve(struct broker *broker, struct request *request, enum po
         name_set(&pop.lite.parent, header->origin)) {
         (void)name_set(&pop.lite.client, client);
     }
-    pop.deadline_ms = deadline_of(broker, request, header);
+    pop.deadline_ms = wait_deadline_ms(broker, request, header->poll_ms);
     choose_rank(broker, request->command, &pop);
     pops_serve(&broker->consume->pops, &pop);
     return STATUS_PENDING;

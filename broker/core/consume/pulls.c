@@ -22,22 +22,15 @@ enum {
 
 /* A queue at which pulls are parked. */
 struct parked_queue {
-    struct map_node node;
-    uint8_t key[NAME_MAX_SIZE + 4];
-    struct list parked; /* Those that have not been looked at in this round go first. */
-    struct list woken;
-    uint32_t round; /* Changes as it grows. */
+    struct wait_place place; /* Those that have not been looked at in this round go first. */
+    uint32_t round;          /* Changes as it grows. */
 };
 
 struct parked {
     struct pull pull;
-    struct parked_queue *queue;
-    struct list at_queue;
-    struct list at_channel;
+    struct wait_entry entry;
     struct list left; /* In left_pulls of its connection's channel. */
-    struct heap_node timer;
-    struct holder *holder;
-    uint32_t round; /* The queue's, when it was looked at. */
+    uint32_t round;   /* The queue's, when it was looked at. */
 };
 
 /* A pull that is served at the end of the loop turn. */
@@ -66,23 +59,19 @@ static void conclude(struct pulls *pulls, struct pull *pull, const struct pull_f
                      const struct message_ref *refs);
 static void on_sieved(struct broker *broker, void *context, const struct sieved *sieved);
 static void park(struct pulls *pulls, struct pull *pull, uint64_t until_ms);
-static struct pull unpark(struct pulls *pulls, struct parked *parked);
+static wait_abandon_cb abandon;
 
 void pulls_init(struct pulls *pulls, struct broker *broker)
 {
     *pulls = (struct pulls){.broker = broker};
-    list_init(&pulls->woken);
+    wait_list_init(&pulls->waits, broker, SHARE_PULLS, sizeof(struct parked_queue), abandon);
     list_init(&pulls->soon);
     list_init(&pulls->full);
 }
 
 void pulls_close(struct pulls *pulls)
 {
-    struct heap_node *node;
-    while ((node = heap_first(&pulls->due)) != NULL) {
-        struct pull pull = unpark(pulls, CONTAINER_OF(node, struct parked, timer));
-        message_filter_release(pull.filter);
-    }
+    wait_list_close(&pulls->waits);
     for (struct list *link; (link = list_pop(&pulls->soon)) != NULL;) {
         struct soon *soon = CONTAINER_OF(link, struct soon, link);
         message_filter_release(soon->pull.filter);
@@ -90,8 +79,6 @@ void pulls_close(struct pulls *pulls)
     }
     while (list_pop(&pulls->full) != NULL) {
     }
-    heap_close(&pulls->due);
-    map_close(&pulls->queues);
 }
 
 static struct channel *channel_of(const struct pulls *pulls, const struct pull *pull)
@@ -101,11 +88,7 @@ static struct channel *channel_of(const struct pulls *pulls, const struct pull *
 
 static bool has_room(const struct pulls *pulls, const struct pull *pull)
 {
-    struct broker *broker = pulls->broker;
-    struct channel *channel = channel_of(pulls, pull);
-    return !broker->stopping &&
-           holder_may_take(channel == NULL ? NULL : channel_holder(&broker->channels, channel),
-                           SHARE_PULLS, pulls->count + 1, broker->settings->held_pulls_max);
+    return !pulls->broker->stopping && wait_list_has_room(&pulls->waits, channel_of(pulls, pull));
 }
 
 static bool may_park(const struct pulls *pulls, const struct pull *pull)
@@ -415,19 +398,24 @@ static struct slice queue_key(struct slice topic, int32_t queue_id, uint8_t *key
     return slice_of(key, topic.size + 4);
 }
 
+static struct parked_queue *queue_of(struct wait_place *place)
+{
+    return CONTAINER_OF(place, struct parked_queue, place);
+}
+
 size_t pulls_parked_at_end(const struct pulls *pulls, const struct name *group,
                            const struct queue *queue, size_t *steps)
 {
     uint8_t key[NAME_MAX_SIZE + 4];
     size_t count = 0;
-    struct map_node *node =
-        map_find(&pulls->queues, queue_key(name_slice(&queue->topic->name), queue->id, key));
-    if (node == NULL) {
+    struct wait_place *place =
+        wait_list_find(&pulls->waits, queue_key(name_slice(&queue->topic->name), queue->id, key));
+    if (place == NULL) {
         return 0;
     }
-    LIST_FOREACH(at, &CONTAINER_OF(node, struct parked_queue, node)->parked)
+    LIST_FOREACH(at, &place->entries)
     {
-        const struct pull *pull = &CONTAINER_OF(at, struct parked, at_queue)->pull;
+        const struct pull *pull = &CONTAINER_OF(at, struct parked, entry.at_place)->pull;
         count += pull->offset >= queue->offset_next &&
                  slice_equals(name_slice(&pull->group), name_slice(group));
         ++*steps;
@@ -444,65 +432,41 @@ static void park(struct pulls *pulls, struct pull *pull, uint64_t until_ms)
         message_filter_release(pull->filter);
         return;
     }
-    struct slice wanted = queue_key(name_slice(&pull->topic), pull->queue_id, key);
-    struct map_node *node = map_find(&pulls->queues, wanted);
-    struct parked_queue *queue;
-    if (node != NULL) {
-        queue = CONTAINER_OF(node, struct parked_queue, node);
-    } else {
-        queue = mem_zalloc(sizeof *queue);
-        list_init(&queue->parked);
-        memcpy(queue->key, wanted.data, wanted.size);
-        map_put(&pulls->queues, &queue->node, slice_of(queue->key, wanted.size));
-    }
     struct parked *parked = mem_zalloc(sizeof *parked);
     parked->pull = *pull;
-    parked->queue = queue;
-    parked->round = queue->round; // It has just been looked at.
-    list_append(&queue->parked, &parked->at_queue);
-    list_append(&channel->held, &parked->at_channel);
-    heap_put(&pulls->due, &parked->timer, until_ms, pulls->next_tie++);
-    pulls->count++;
-    parked->holder = channel_holder(&pulls->broker->channels, channel);
-    holder_take(parked->holder, SHARE_PULLS, 1);
+    wait_list_add(&pulls->waits, &parked->entry, channel,
+                  queue_key(name_slice(&pull->topic), pull->queue_id, key), until_ms);
+    parked->round = queue_of(parked->entry.place)->round; // It has just been looked at.
     pulls->broker->counters.pulls_held += pull->parked ? 0 : 1;
     parked->pull.parked = true;
 }
 
 /* Unlink and free. Gives the pull back. */
-static struct pull unpark(struct pulls *pulls, struct parked *parked)
+static struct pull unpark(struct parked *parked)
 {
     struct pull pull = parked->pull;
-    struct parked_queue *queue = parked->queue;
-    list_remove(&parked->at_queue);
-    list_remove(&parked->at_channel);
     list_remove(&parked->left);
-    heap_remove(&pulls->due, &parked->timer);
-    pulls->count--;
-    holder_return(parked->holder, SHARE_PULLS, 1);
-    if (list_empty(&queue->parked)) {
-        list_remove(&queue->woken);
-        map_remove(&pulls->queues, &queue->node);
-        free(queue);
-    }
+    wait_list_remove(&parked->entry);
     free(parked);
     return pull;
+}
+
+static void abandon(struct wait_entry *entry)
+{
+    message_filter_release(unpark(CONTAINER_OF(entry, struct parked, entry)).filter);
 }
 
 void pulls_on_queue_grown(struct pulls *pulls, const struct queue *queue)
 {
     uint8_t key[NAME_MAX_SIZE + 4];
-    if (pulls->queues.count == 0) {
+    if (wait_list_count(&pulls->waits) == 0) {
         return; // Nobody waits: spare it the key.
     }
-    struct map_node *node =
-        map_find(&pulls->queues, queue_key(name_slice(&queue->topic->name), queue->id, key));
-    if (node != NULL) {
-        struct parked_queue *parked = CONTAINER_OF(node, struct parked_queue, node);
-        parked->round++;
-        if (!list_linked(&parked->woken)) {
-            list_append(&pulls->woken, &parked->woken);
-        }
+    struct wait_place *place =
+        wait_list_find(&pulls->waits, queue_key(name_slice(&queue->topic->name), queue->id, key));
+    if (place != NULL) {
+        queue_of(place)->round++;
+        wait_list_wake(&pulls->waits, place);
     }
 }
 
@@ -535,14 +499,14 @@ static void try_again(struct pulls *pulls, struct parked *parked)
         pull_look(pulls->broker, &parked->pull, &found, refs);
     }
     if (!store_probe_end(pulls->broker, &probe)) {
-        struct pull cold = unpark(pulls, parked);
+        struct pull cold = unpark(parked);
         pulls_serve(pulls, &cold);
         return;
     }
     if (found.code == PULL_NOT_FOUND || (found.code == PULL_RETRY_IMMEDIATELY && !found.urgent)) {
         return;
     }
-    struct pull pull = unpark(pulls, parked);
+    struct pull pull = unpark(parked);
     conclude(pulls, &pull, &found, refs);
 }
 
@@ -587,22 +551,22 @@ static void look_at_full(struct pulls *pulls)
 static void look_at_woken(struct pulls *pulls)
 {
     uint64_t began = pulls->broker->counters.bytes_read;
-    while (!list_empty(&pulls->woken) && !has_read_enough(pulls, began)) {
-        struct parked_queue *queue = CONTAINER_OF(pulls->woken.next, struct parked_queue, woken);
-        struct parked *parked = CONTAINER_OF(queue->parked.next, struct parked, at_queue);
-        if (parked->round == queue->round) {
-            list_remove(&queue->woken); // And so have all behind it been looked at.
+    struct list *woken = &pulls->waits.woken;
+    while (!list_empty(woken) && !has_read_enough(pulls, began)) {
+        struct wait_place *place = CONTAINER_OF(woken->next, struct wait_place, woken);
+        struct parked *parked = CONTAINER_OF(place->entries.next, struct parked, entry.at_place);
+        if (parked->round == queue_of(place)->round) {
+            list_remove(&place->woken); // And so have all behind it been looked at.
             continue;
         }
-        parked->round = queue->round;
-        list_remove(&parked->at_queue);
-        list_append(&queue->parked, &parked->at_queue);
+        parked->round = queue_of(place)->round;
+        list_append(&place->entries, list_pop(&place->entries));
         if (!list_linked(&parked->left)) {
             try_again(pulls, parked); // The last one to be answered frees the queue.
         }
     }
-    if (!list_empty(&pulls->woken)) {
-        list_append(&pulls->woken, list_pop(&pulls->woken)); // Next time another queue goes first.
+    if (!list_empty(woken)) {
+        list_append(woken, list_pop(woken)); // Next time another queue goes first.
         pulls->broker->ports->turn_again(pulls->broker->ports->context);
     }
 }
@@ -621,20 +585,11 @@ void pulls_turn(struct pulls *pulls)
 void pulls_tick(struct pulls *pulls, uint64_t now_ms)
 {
     uint64_t began = pulls->broker->counters.bytes_read;
-    struct heap_node *node;
-    while ((node = heap_first(&pulls->due)) != NULL && node->due <= now_ms &&
+    struct wait_entry *due;
+    while ((due = wait_list_first_due(&pulls->waits, now_ms)) != NULL &&
            !has_read_enough(pulls, began)) {
-        struct pull pull = unpark(pulls, CONTAINER_OF(node, struct parked, timer));
+        struct pull pull = unpark(CONTAINER_OF(due, struct parked, entry));
         pull.suspend &= now_ms < pull.deadline_ms;
         pulls_serve(pulls, &pull);
-    }
-}
-
-void pulls_drop_channel(struct pulls *pulls, struct channel *channel)
-{
-    while (!list_empty(&channel->held)) {
-        struct parked *parked = CONTAINER_OF(channel->held.next, struct parked, at_channel);
-        struct pull pull = unpark(pulls, parked);
-        message_filter_release(pull.filter);
     }
 }

@@ -18,19 +18,16 @@
 
 #include "broker/core/channel/message_filter.h"
 #include "broker/core/channel/request.h"
+#include "broker/core/channel/wait_list.h"
 #include "broker/core/positions/positions.h"
 #include "broker/core/read/read_index.h"
 #include "broker/machine/machine.h"
 
 struct pulls {
     struct broker *broker;
-    struct map queues; /* struct parked_queue by (topic, queue id) */
-    struct heap due;   /* struct parked.timer */
-    struct list woken; /* struct parked_queue.woken */
-    struct list soon;  /* struct soon */
-    struct list full;  /* struct channel.full: with pulls that were left for later. */
-    size_t count;
-    uint64_t next_tie;
+    struct wait_list waits; /* struct parked, at struct parked_queue by (topic, queue id) */
+    struct list soon;       /* struct soon */
+    struct list full;       /* struct channel.full: with pulls that were left for later. */
 };
 
 /* A pull once its request has been checked. Holds its filter. */
@@ -88,7 +85,5 @@ void pulls_on_queue_grown(struct pulls *pulls, const struct queue *queue);
 void pulls_turn(struct pulls *pulls);
 /* Answer those whose time is over. */
 void pulls_tick(struct pulls *pulls, uint64_t now_ms);
-/* Forget those of a channel that is gone. */
-void pulls_drop_channel(struct pulls *pulls, struct channel *channel);
 
 #endif

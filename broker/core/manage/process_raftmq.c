@@ -2,7 +2,6 @@
  * each other on the client port. docs/protocol.md has the bodies. */
 #include "broker/core/broker.h"
 #include "broker/core/channel/consumer_notices.h"
-#include "broker/core/consume/consume_service.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/manage/processors.h"
 #include "common/remoting/extension.h"
@@ -134,8 +133,6 @@ enum status process_channel_closed(struct broker *broker, struct request *reques
     }
     struct channel *remote = channels_find_remote(&broker->channels, via, (uint64_t)via_id);
     if (remote != NULL) {
-        pulls_drop_channel(&broker->consume->pulls, remote);
-        pops_drop_channel(&broker->consume->pops, remote);
         channels_drop(&broker->channels, remote, consumer_notices_members, broker);
     }
     return STATUS_PENDING;

@@ -2,26 +2,25 @@
 #ifndef BROKER_FEATURES_LITE_REQUESTS_LITE_PARTS_H
 #define BROKER_FEATURES_LITE_REQUESTS_LITE_PARTS_H
 
+#include "broker/core/channel/wait_list.h"
 #include "broker/features/lite/lite.h"
 #include "broker/features/lite/state/lite_state.h"
 
 /* A request that waits. Its owner sets the first two fields, and keeps it until `resume` is called:
- * once, at the end of a turn, or while the broker is stopping. */
+ * once, at the end of a turn, or while the broker is stopping. Its channel may have closed by then.
+ */
 struct lite_wait {
     void (*resume)(struct broker *broker, struct lite_wait *wait);
     struct reply_to to;
     /* private from here */
-    struct list link;
-    struct waiting_room *room;
-    struct heap_node timer;
-    struct holder *holder;
+    struct wait_entry entry; /* While it is parked. */
+    struct list link;        /* In `soon`, from then until it is resumed. */
 };
 
 struct lite_service {
-    struct map rooms;   /* Of requests that wait, by what they wait for. */
-    struct heap timers; /* struct lite_wait.timer */
-    struct list soon;   /* struct lite_wait.link */
-    struct map lanes;   /* Pairs of group and queue with an operation under way. */
+    struct wait_list waits; /* struct lite_wait.entry */
+    struct list soon;       /* struct lite_wait.link */
+    struct map lanes;       /* Pairs of group and queue with an operation under way. */
     uint64_t leading_since_ms;
     /* Of lite_sweeper.c; times are monotonic. */
     uint32_t sweeps;    /* Under way, and 1 for the look that proposes them. */
@@ -32,15 +31,13 @@ struct lite_service {
     uint64_t next_feed;
 };
 
-/* Wait until `key` is woken, or the monotonic until_ms. False if too many wait already. */
+/* Wait until `key` is woken, or the monotonic until_ms. False if too many wait already, or if its
+ * channel has closed. */
 bool lite_wait_park(struct broker *broker, struct lite_wait *wait, struct slice key,
                     uint64_t until_ms);
 void lite_wait_soon(struct broker *broker, struct lite_wait *wait);
 /* Appends the key that a new message of the queue wakes. A client's is its lite_client_key(). */
 void lite_queue_key(struct lite_place place, struct buf *out);
-/* When a request that asks to wait for poll_ms ends; 0 if it does not wait. */
-uint64_t lite_deadline_ms(const struct broker *broker, const struct request *request,
-                          int64_t poll_ms);
 
 /* The waiter may be NULL. Returns STATUS_PENDING; or, without calling the waiter,
  * STATUS_INVALID_ARGUMENT, STATUS_NOT_SUPPORTED, or an error of proposer_begin(). */

@@ -10,17 +10,12 @@
 
 #include <stdlib.h>
 
-enum { POLL_MAX_MS = 120000 };
-
-struct waiting_room {
-    struct map_node node;
-    struct list waits;
-    uint8_t key[];
-};
+static wait_abandon_cb unpark;
 
 static void lite_open_service(struct broker *broker)
 {
     struct lite_service *service = mem_zalloc(sizeof *service);
+    wait_list_init(&service->waits, broker, SHARE_POPS, sizeof(struct wait_place), unpark);
     list_init(&service->soon);
     broker->lite = service;
 }
@@ -51,51 +46,25 @@ void lite_queue_key(struct lite_place place, struct buf *out)
     lite_client_key(slice_text(""), place.topic, place.name, out); // No group has an empty name.
 }
 
-/* One that a follower relays is not held for longer than the follower waits. */
-uint64_t lite_deadline_ms(const struct broker *broker, const struct request *request,
-                          int64_t poll_ms)
-{
-    uint64_t max_ms = request->channel->via != NULL ? broker->settings->hold_ms : POLL_MAX_MS;
-    uint64_t wait_ms = (uint64_t)poll_ms < max_ms ? (uint64_t)poll_ms : max_ms;
-    return poll_ms <= 0 ? 0 : clock_monotonic_ms(broker->ports->clock) + wait_ms;
-}
-
 bool lite_wait_park(struct broker *broker, struct lite_wait *wait, struct slice key,
                     uint64_t until_ms)
 {
-    struct lite_service *service = broker->lite;
+    struct wait_list *waits = &broker->lite->waits;
     struct channel *channel = channels_find(&broker->channels, wait->to.channel_id);
-    struct holder *holder = channel == NULL ? NULL : channel_holder(&broker->channels, channel);
-    if (holder == NULL || !holder_may_take(holder, SHARE_POPS, service->timers.count + 1,
-                                           broker->settings->held_pulls_max)) {
+    if (channel == NULL || !wait_list_has_room(waits, channel)) {
         return false;
     }
-    struct map_node *node = map_find(&service->rooms, key);
-    if (node != NULL) {
-        wait->room = CONTAINER_OF(node, struct waiting_room, node);
-    } else {
-        wait->room = mem_zalloc(sizeof *wait->room + key.size);
-        list_init(&wait->room->waits);
-        map_put(&service->rooms, &wait->room->node,
-                slice_of(memcpy(wait->room->key, key.data, key.size), key.size));
-    }
-    list_append(&wait->room->waits, &wait->link);
-    heap_put(&service->timers, &wait->timer, until_ms, 0);
-    wait->holder = holder;
-    holder_take(holder, SHARE_POPS, 1);
+    wait_list_add(waits, &wait->entry, channel, key, until_ms);
     return true;
 }
 
-static void unpark(struct lite_service *service, struct lite_wait *wait)
+/* The request is resumed at the end of a turn. If its channel has closed, its owner frees it then.
+ */
+static void unpark(struct wait_entry *entry)
 {
-    list_remove(&wait->link);
-    heap_remove(&service->timers, &wait->timer);
-    holder_return(wait->holder, SHARE_POPS, 1);
-    if (list_empty(&wait->room->waits)) {
-        map_remove(&service->rooms, &wait->room->node);
-        free(wait->room);
-    }
-    list_append(&service->soon, &wait->link);
+    struct lite_service *service = CONTAINER_OF(entry->list, struct lite_service, waits);
+    wait_list_remove(entry);
+    list_append(&service->soon, &CONTAINER_OF(entry, struct lite_wait, entry)->link);
 }
 
 void lite_wait_soon(struct broker *broker, struct lite_wait *wait)
@@ -108,17 +77,15 @@ void lite_wait_soon(struct broker *broker, struct lite_wait *wait)
 
 static void wake(struct lite_service *service, struct slice key)
 {
-    for (struct map_node *node; (node = map_find(&service->rooms, key)) != NULL;) {
-        struct waiting_room *room = CONTAINER_OF(node, struct waiting_room, node);
-        unpark(service, CONTAINER_OF(room->waits.next, struct lite_wait, link));
+    for (struct wait_place *place; (place = wait_list_find(&service->waits, key)) != NULL;) {
+        unpark(CONTAINER_OF(place->entries.next, struct wait_entry, at_place));
     }
 }
 
 static void wake_until(struct lite_service *service, uint64_t now_ms)
 {
-    for (struct heap_node *node;
-         (node = heap_first(&service->timers)) != NULL && node->due <= now_ms;) {
-        unpark(service, CONTAINER_OF(node, struct lite_wait, timer));
+    for (struct wait_entry *due; (due = wait_list_first_due(&service->waits, now_ms)) != NULL;) {
+        unpark(due);
     }
 }
 
@@ -142,14 +109,12 @@ static void resume_some(struct broker *broker)
 static void lite_service_free(struct broker *broker)
 {
     struct lite_service *service = broker->lite;
-    wake_until(service, UINT64_MAX);
+    wait_list_close(&service->waits);
     while (!list_empty(&service->soon)) {
         resume_some(broker);
     }
-    ASSERT(service->lanes.count == 0 && service->rooms.count == 0);
-    map_close(&service->rooms);
+    ASSERT(service->lanes.count == 0);
     map_close(&service->lanes);
-    heap_close(&service->timers);
     buf_close(&service->next_space);
     free(service);
     broker->lite = NULL;
@@ -159,7 +124,7 @@ static void wake_pulls(struct lite_service *service, struct slice topic, struct 
 {
     struct buf key = {0};
     struct lite_place place = {.topic = topic};
-    while (service->rooms.count > 0 && lite_list_next(&names, &place.name)) {
+    while (wait_list_count(&service->waits) > 0 && lite_list_next(&names, &place.name)) {
         buf_clear(&key);
         lite_queue_key(place, &key);
         wake(service, buf_slice(&key));

@@ -573,7 +573,7 @@ enum status process_lite_pop(struct broker *broker, struct request *request)
         .attempt = attempt.size == 0
                        ? POP_ORDERED_NO_ID
                        : (map_hash(attempt) ^ map_hash(names.client)) | (POP_ORDERED_NO_ID + 1),
-        .deadline_ms = lite_deadline_ms(broker, request, poll_ms),
+        .deadline_ms = wait_deadline_ms(broker, request, poll_ms),
     };
     // They fit: lite_read_client() has checked them.
     (void)name_set(&pop->group, names.group);

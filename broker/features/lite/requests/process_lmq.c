@@ -513,7 +513,7 @@ static enum status serve_pull(struct broker *broker, struct request *request, st
     pull.bytes_max = at_most(bytes_max, UINT32_MAX, broker->settings->pull_bytes_max);
     pull.puller = puller_of(request->command, flags);
     pull.deadline_ms =
-        (flags & PULL_SUSPEND) != 0 ? lite_deadline_ms(broker, request, suspend_ms) : 0;
+        (flags & PULL_SUSPEND) != 0 ? wait_deadline_ms(broker, request, suspend_ms) : 0;
     struct lmq_pull *kept = mem_alloc(sizeof *kept);
     *kept = pull;
     resume(broker, &kept->wait);

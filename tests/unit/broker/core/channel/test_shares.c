@@ -91,8 +91,8 @@ static void long_polls_leave_places(void **state)
         send_pull(greedy, 1, "1", "6", "*");
         pop(greedy, "T", "G");
     }
-    assert_int_equal(leader->broker.consume->pulls.count, LIMIT);
-    assert_int_equal(leader->broker.consume->pops.count, LIMIT);
+    assert_int_equal(wait_list_count(&leader->broker.consume->pulls.waits), LIMIT);
+    assert_int_equal(wait_list_count(&leader->broker.consume->pops.waits), LIMIT);
     send_pull(other, 1, "1", "6", "*");
     pop(other, "T", "G");
     expect_silence(other);

@@ -39,7 +39,7 @@ static void a_parked_pull_is_woken_only_by_what_it_wants(void **state)
     // A connection that goes takes its parked pulls with it.
     send_pull(pipe, 8, "4", "6", "*");
     harness_disconnect(pipe);
-    assert_int_equal(harness_leader(harness)->broker.consume->pulls.count, 0);
+    assert_int_equal(wait_list_count(&harness_leader(harness)->broker.consume->pulls.waits), 0);
     harness_disconnect(producer);
     harness_free(harness);
 }
@@ -95,12 +95,12 @@ static void nothing_is_read_for_a_connection_that_takes_nothing(void **state)
     expect_answer(other, 3, 0);
     harness_advance(harness, 1000);
     assert_false(harness_receive(stuck, &response));
-    assert_int_equal(harness_leader(harness)->broker.consume->pulls.count, 2);
+    assert_int_equal(wait_list_count(&harness_leader(harness)->broker.consume->pulls.waits), 2);
     stuck->congested = false; // Nothing else comes.
     harness_turn(harness);
     expect_answer(stuck, 2, 0);
     expect_answer(stuck, 4, 0);
-    assert_int_equal(harness_leader(harness)->broker.consume->pulls.count, 0);
+    assert_int_equal(wait_list_count(&harness_leader(harness)->broker.consume->pulls.waits), 0);
     // Its time ends all the same, and it asks for the message once more.
     send_pull(stuck, 6, "2", "6", "*");
     send_pull(other, 7, "2", "6", "*");
@@ -120,7 +120,7 @@ static void nothing_is_read_for_a_connection_that_takes_nothing(void **state)
     harness_commit(harness);
     assert_false(harness_receive(stuck, &response));
     harness_disconnect(stuck);
-    assert_int_equal(harness_leader(harness)->broker.consume->pulls.count, 0);
+    assert_int_equal(wait_list_count(&harness_leader(harness)->broker.consume->pulls.waits), 0);
     harness_turn(harness);
     harness_disconnect(other);
     harness_free(harness);
@@ -149,27 +149,27 @@ static void those_behind_a_connection_that_takes_nothing_wait_as_well(void **sta
     pull_behind(link, "7", "1");
     pull_behind(link, "8", "1");
     pull_behind(link, "9", "1");
-    assert_int_equal(broker->consume->pulls.count, 3);
+    assert_int_equal(wait_list_count(&broker->consume->pulls.waits), 3);
     link->congested = true;
     uint64_t read = broker->counters.bytes_read;
     send_message(producer, 2, "T", "", slice_text("wanted"));
     harness_commit(harness);
     expect_answer(producer, 2, 0);
-    assert_int_equal(broker->consume->pulls.count, 3);
+    assert_int_equal(wait_list_count(&broker->consume->pulls.waits), 3);
     assert_true(broker->counters.bytes_read == read);
     harness_send(link, REQUEST_RAFTMQ_CHANNEL_CLOSED, 51, COMMAND_FLAG_ONEWAY, NO_BODY,
                  FIELD_FORWARD_CHANNEL, "8", NULL);
-    assert_int_equal(broker->consume->pulls.count, 2);
+    assert_int_equal(wait_list_count(&broker->consume->pulls.waits), 2);
     link->congested = false;
     harness_turn(harness);
-    assert_int_equal(broker->consume->pulls.count, 0);
+    assert_int_equal(wait_list_count(&broker->consume->pulls.waits), 0);
     assert_true(broker->counters.bytes_read > read);
     // The connection may go with those that it left.
     pull_behind(link, "7", "2");
     link->congested = true;
     send_message(producer, 3, "T", "", slice_text("wanted"));
     harness_commit(harness);
-    assert_int_equal(broker->consume->pulls.count, 1);
+    assert_int_equal(wait_list_count(&broker->consume->pulls.waits), 1);
     harness_disconnect(producer);
     harness_free(harness);
 }
@@ -214,7 +214,7 @@ static void one_turn_reads_so_much_for_pulls_that_waited(void **state)
         harness_commit(harness);
     }
     assert_int_equal(take_answers(pipe, answered), PULLS);
-    assert_int_equal(harness_leader(harness)->broker.consume->pulls.count, 0);
+    assert_int_equal(wait_list_count(&harness_leader(harness)->broker.consume->pulls.waits), 0);
     free(body);
     harness_disconnect(pipe);
     harness_disconnect(other);

@@ -199,9 +199,9 @@ static void only_so_many_may_wait(void **state)
     ask_told(consumer, 3, "15000", "*");
     ask_told(consumer, 4, "15000", "*");
     expect_told(consumer, 4, false, true);
-    assert_int_equal(harness_leader(harness)->broker.consume->pops.count, 1);
+    assert_int_equal(wait_list_count(&harness_leader(harness)->broker.consume->pops.waits), 1);
     harness_disconnect(consumer);
-    assert_int_equal(harness_leader(harness)->broker.consume->pops.count, 0);
+    assert_int_equal(wait_list_count(&harness_leader(harness)->broker.consume->pops.waits), 0);
     consumer = harness_connect(harness_leader(harness), 5000);
 }
 

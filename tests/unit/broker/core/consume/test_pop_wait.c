@@ -42,7 +42,7 @@ static void a_pop_that_waited_in_vain_is_told(void **state)
     assert_int_equal(expect_field(&answer, "popTime"), 0);
     pop_and_wait(consumer, 4);
     harness_disconnect(consumer);
-    assert_int_equal(harness_leader(harness)->broker.consume->pops.count, 0);
+    assert_int_equal(wait_list_count(&harness_leader(harness)->broker.consume->pops.waits), 0);
     consumer = harness_connect(harness_leader(harness), 5000);
 }
 
@@ -81,7 +81,7 @@ static void there_is_one_look_for_all_of_a_group_in_vain(void **state)
     expect_offsets(expect_answer(consumer, 0, 0), "0");
     expect_offsets(expect_answer(consumer, 100, 0), "0");
     expect_silence(consumer);
-    assert_int_equal(pops->count, 2 * EACH);
+    assert_int_equal(wait_list_count(&pops->waits), 2 * EACH);
     uint32_t looks = pops->turn;
     send_some("", 1);
     expect_offsets(expect_answer(consumer, 1, 0), "1");
@@ -195,7 +195,7 @@ static void nothing_is_taken_for_a_client_that_has_gone(void **state)
     harness_disconnect(other);
     send_some("TAGS\001blue\002", 1);
     popped(consumer, "32", "2");
-    assert_int_equal(harness_leader(harness)->broker.consume->pops.count, 0);
+    assert_int_equal(wait_list_count(&harness_leader(harness)->broker.consume->pops.waits), 0);
 }
 
 static void who_waits_at_a_leader_that_is_none_any_more_is_to_ask_again(void **state)

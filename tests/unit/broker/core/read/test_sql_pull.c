@@ -279,10 +279,12 @@ static void a_parked_pull_is_woken_only_by_what_passes(void **state)
     pull(&fixture, 4, 7, SUSPEND | SUBSCRIPTION, "n = 3");
     pull(&fixture, 5, 7, SUSPEND | SUBSCRIPTION, "n = 4");
     send_numbers(&fixture, 7, 1);
-    assert_int_equal(harness_leader(fixture.harness)->broker.consume->pulls.count, 2);
+    assert_int_equal(wait_list_count(&harness_leader(fixture.harness)->broker.consume->pulls.waits),
+                     2);
     harness_disconnect(fixture.consumer);
     fixture.consumer = NULL;
-    assert_int_equal(harness_leader(fixture.harness)->broker.consume->pulls.count, 0);
+    assert_int_equal(wait_list_count(&harness_leader(fixture.harness)->broker.consume->pulls.waits),
+                     0);
     end(&fixture);
 }
 
@@ -310,14 +312,16 @@ static void reads_from_disk_keep_no_pull_from_being_answered(void **state)
     send_numbers(&fixture, 42, 1);
     harness_run_reads(fixture.harness);
     assert_false(harness_receive(fixture.consumer, &response));
-    assert_int_equal(harness_leader(fixture.harness)->broker.consume->pulls.count, 1);
+    assert_int_equal(wait_list_count(&harness_leader(fixture.harness)->broker.consume->pulls.waits),
+                     1);
     // The connection goes while it is being looked at.
     send_numbers(&fixture, 43, 1);
     assert_int_equal(fixture.harness->blocked_count, 1);
     harness_disconnect(fixture.consumer);
     fixture.consumer = NULL;
     harness_run_reads(fixture.harness);
-    assert_int_equal(harness_leader(fixture.harness)->broker.consume->pulls.count, 0);
+    assert_int_equal(wait_list_count(&harness_leader(fixture.harness)->broker.consume->pulls.waits),
+                     0);
     end(&fixture);
 }
 
