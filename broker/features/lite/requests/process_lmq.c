@@ -3,8 +3,10 @@
  * Every such topic counts as existing, with one queue. Source: PullMessageProcessor,
  * LmqTopicConfigManager, LmqConsumerOffsetManager. */
 #include "broker/core/access/access.h"
+#include "broker/core/consume/pull_check.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/positions/positions.h"
+#include "broker/core/positions/reverts.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/read_index.h"
 #include "broker/core/read/reader.h"
@@ -15,6 +17,7 @@
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/decimal.h"
+#include "common/base/min_max.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/message.h"
@@ -24,12 +27,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum {
-    PULL_COMMIT_OFFSET = 1,
-    PULL_SUSPEND = 2,
-    PULL_SUBSCRIPTION = 4,
-    SCAN_MAX = READ_MESSAGES_MAX
-};
+enum { SCAN_MAX = READ_MESSAGES_MAX };
 
 struct lmq_pull {
     struct lite_wait wait;
@@ -127,7 +125,7 @@ static bool commit_is_stale(struct broker *broker, const struct request *request
     (void)command_find(request->command, "topic", &topic);
     const struct position at =
         position_in_lmq(request->channel, commit->group, topic, commit->offset, cursor);
-    return position_commit_is_stale(broker, &at);
+    return position_commit_is_stale(broker, &at) || revert_holds_back(broker, request, &at);
 }
 
 /* --- Pulls -------------------------------------------------------------------------------- */
@@ -338,7 +336,8 @@ static bool attempt_pull(struct broker *broker, void *context)
     int64_t offsets[READ_MESSAGES_MAX];
     pull->next = pull->offset;
     pull->count = 0;
-    if (broker->stopping || !broker_leads(broker)) {
+    const struct channel *channel = channels_find(&broker->channels, pull->wait.to.channel_id);
+    if (broker->stopping || !broker_leads(broker) || channel == NULL) {
         respond(broker, pull, RESPONSE_PULL_NOT_FOUND, slice_text(""));
         return true;
     }
@@ -352,14 +351,12 @@ static bool attempt_pull(struct broker *broker, void *context)
     if (status == STATUS_OK && pull->offset >= pull->first && pull->offset < pull->end) {
         status = scan(broker, pull, place, refs, offsets);
     }
-    struct position at =
-        position_in_lmq(channels_find(&broker->channels, pull->wait.to.channel_id),
-                        name_slice(&pull->group), name_slice(&pull->topic), pull->offset, &cursor);
+    struct position at = position_in_lmq(channel, name_slice(&pull->group),
+                                         name_slice(&pull->topic), pull->offset, &cursor);
     at.first = pull->first;
     at.puller = pull->puller;
     const struct position_judgment judgment =
-        at.channel == NULL ? (struct position_judgment){0}
-                           : position_judge(broker, &at, -1, pull->deadline_ms != 0);
+        position_judge(broker, &at, -1, pull->deadline_ms != 0);
     if (store_missed(broker)) {
         return false;
     }
@@ -405,36 +402,26 @@ static void resume(struct broker *broker, struct lite_wait *wait)
     }
 }
 
-/* The filter comes with the request, or was announced by a heartbeat. */
-static enum status find_filter(struct broker *broker, struct request *request, bool own,
+/* An LMQ is filtered only by tags, which the consumer checks again itself. So it gets every message
+ * if no heartbeat has announced a valid filter. */
+static enum status find_filter(struct broker *broker, struct request *request,
+                               const struct pull_header *header, const struct group_spec *group,
                                struct lmq_pull *pull)
 {
-    struct slice type = {0};
-    struct slice expression = {0};
-    (void)command_find(request->command, "expressionType", &type);
-    (void)command_find(request->command, "subscription", &expression);
-    const struct client_group *members =
-        channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&pull->group));
-    const struct subscription *known =
-        own || members == NULL ? NULL
-                               : client_group_subscription(members, name_slice(&pull->topic));
-    if (!expression_is_tags(type) || (known != NULL && !known->tags)) {
+    enum status status = expression_is_tags(header->expression_type)
+                             ? pull_find_filter(broker, request, header, group, &pull->filter)
+                             : STATUS_FILTER_UNKNOWN;
+    if (status == STATUS_FILTER_UNKNOWN || (pull->filter != NULL && pull->filter->sql != NULL)) {
         return request_fail(request, STATUS_SUBSCRIPTION_MALFORMED,
                             "an LMQ is filtered only by tags");
     }
-    if (!own) {
-        // A consumer that is ahead of its heartbeat gets everything, and checks the tags itself.
-        int64_t version = 0;
-        bool current = known != NULL && known->filter != NULL &&
-                       command_i64(request->command, "subVersion", false, &version) == STATUS_OK &&
-                       known->version >= version;
-        pull->filter = current ? message_filter_hold(known->filter) : NULL;
+    if ((header->sys_flag & PULL_SUBSCRIPTION) == 0 &&
+        (status == STATUS_SUBSCRIPTION_UNKNOWN || status == STATUS_SUBSCRIPTION_STALE ||
+         status == STATUS_SUBSCRIPTION_MALFORMED)) {
+        request->remark[0] = '\0';
         return STATUS_OK;
     }
-    struct sql_trouble trouble;
-    enum status status =
-        message_filter_new(&broker->channels.filters, type, expression, &pull->filter, &trouble);
-    return status == STATUS_OK ? STATUS_OK : request_fail(request, status, "%s", trouble.text);
+    return status;
 }
 
 /* What a pull says of its group's progress never lowers the offset. */
@@ -454,66 +441,74 @@ static enum status note_progress(struct broker *broker, const struct request *re
                                                              : status;
 }
 
-static uint32_t at_most(int32_t asked, uint32_t otherwise, uint32_t max)
+/* `parent` is empty for an LMQ. The caller releases the pull's filter, also after an error. */
+static enum status check_pull(struct broker *broker, struct request *request,
+                              const struct pull_header *header, struct slice parent,
+                              struct lmq_pull *pull)
 {
-    uint32_t wanted = asked > 0 ? (uint32_t)asked : otherwise;
-    return wanted < max ? wanted : max;
-}
-
-static enum status serve_pull(struct broker *broker, struct request *request, struct slice topic,
-                              struct operation_lite *seek)
-{
-    const struct command *command = request->command;
-    struct lmq_pull pull = {.wait = {.resume = resume, .to = request->to},
-                            .read = read_index_take(broker)};
-    int32_t messages_max = 0;
-    int32_t bytes_max = 0;
-    int32_t flags = 0;
-    int64_t suspend_ms = 0;
-    if (command_i64(command, "queueOffset", true, &pull.offset) != STATUS_OK ||
-        command_i32(command, "maxMsgNums", true, &messages_max) != STATUS_OK ||
-        command_i32(command, "sysFlag", true, &flags) != STATUS_OK ||
-        command_i32(command, "maxMsgBytes", false, &bytes_max) != STATUS_OK ||
-        command_i64(command, "commitOffset", false, &seek->offset) != STATUS_OK ||
-        command_i64(command, "suspendTimeoutMillis", false, &suspend_ms) != STATUS_OK ||
-        !name_set(&pull.topic, topic) ||
-        !name_set(&pull.guarded, seek->topic.size > 0 ? seek->topic : topic) ||
-        !name_set(&pull.group, seek->group)) {
-        return request_fail(request, STATUS_FIELD_MISSING,
-                            "a pull needs queueOffset, maxMsgNums and sysFlag");
-    }
-    struct group_spec fallback = {.consume_enable = true};
-    bool unrecorded = slice_starts_with(seek->group, LMQ_PREFIX) &&
-                      machine_group_find(broker->machine, seek->group) == NULL;
+    struct group_spec fallback = {.consume_enable = true, .consume_broadcast_enable = true};
+    bool unrecorded = slice_starts_with(header->group, LMQ_PREFIX) &&
+                      machine_group_find(broker->machine, header->group) == NULL;
     const struct group_spec *group =
-        unrecorded ? &fallback : auto_create_group(broker, seek->group, &fallback);
-    const struct topic *parent = machine_topic_find(broker->machine, seek->topic);
-    if (group == NULL) {
-        return request_fail(request, STATUS_GROUP_UNKNOWN, "consumer group %s does not exist",
-                            pull.group.text);
+        unrecorded ? &fallback : auto_create_group(broker, header->group, &fallback);
+    enum status status = pull_check_group(request, header, group);
+    const struct topic *topic = machine_topic_find(broker->machine, parent);
+    if (status == STATUS_OK && topic != NULL) {
+        status = pull_check_readable(request, topic);
     }
-    if (!group->consume_enable || (parent != NULL && (parent->perm & PERM_READ) == 0)) {
-        return request_fail(request, STATUS_NO_PERMISSION,
-                            "the topic is not readable, or the consumer group may not consume");
-    }
-    enum status status = (flags & PULL_COMMIT_OFFSET) != 0 && !request->was_held
-                             ? note_progress(broker, request, seek)
-                             : STATUS_OK;
-    status = status == STATUS_OK
-                 ? quota_admit_fetch(broker, request, seek->group, name_slice(&pull.guarded))
-                 : status;
-    status = status == STATUS_OK
-                 ? find_filter(broker, request, (flags & PULL_SUBSCRIPTION) != 0, &pull)
-                 : status;
     if (status != STATUS_OK) {
         return status;
     }
-    pull.messages_max = at_most(messages_max, 1,
-                                at_most((int32_t)broker->settings->pull_messages_max, 1, SCAN_MAX));
-    pull.bytes_max = at_most(bytes_max, UINT32_MAX, broker->settings->pull_bytes_max);
-    pull.puller = puller_of(request->command, flags);
-    pull.deadline_ms =
-        (flags & PULL_SUSPEND) != 0 ? wait_deadline_ms(broker, request, suspend_ms) : 0;
+    const struct position at = {request->channel, header->group, header->topic,
+                                .offset = header->offset};
+    if (revert_holds_back(broker, request, &at)) {
+        return request_fail(request, STATUS_BUSY, "the broker group is checking this position");
+    }
+    return find_filter(broker, request, header, group, pull);
+}
+
+/* Commits the offset that the pull carries, and then applies the quota. A pull that the quota has
+ * delayed comes here again, and must not repeat its commit. */
+static enum status admit_pull(struct broker *broker, struct request *request,
+                              const struct pull_header *header, struct operation_lite *seek,
+                              const struct lmq_pull *pull)
+{
+    request->channel->consumed_ms = clock_monotonic_ms(broker->ports->clock);
+    if ((header->sys_flag & PULL_COMMIT_OFFSET) != 0 && !request->was_held) {
+        seek->offset = header->commit_offset;
+        enum status status = note_progress(broker, request, seek);
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    return quota_admit_fetch(broker, request, header->group, name_slice(&pull->guarded));
+}
+
+static enum status serve_pull(struct broker *broker, struct request *request,
+                              struct operation_lite *seek)
+{
+    struct pull_header header;
+    struct lmq_pull pull = {.wait = {.resume = resume, .to = request->to},
+                            .read = read_index_take(broker)};
+    enum status status = pull_header_read(broker, request, &header, &pull.group, &pull.topic);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    // The parent's name fits, because it is a part of the topic's.
+    (void)name_set(&pull.guarded, seek->topic.size > 0 ? seek->topic : header.topic);
+    status = check_pull(broker, request, &header, seek->topic, &pull);
+    if (status == STATUS_OK) {
+        status = admit_pull(broker, request, &header, seek, &pull);
+    }
+    if (status != STATUS_OK) {
+        message_filter_release(pull.filter);
+        return status;
+    }
+    pull.offset = header.offset;
+    pull.messages_max = (uint32_t)u64_min(header.messages_max, SCAN_MAX);
+    pull.bytes_max = header.bytes_max;
+    pull.deadline_ms = header.deadline_ms;
+    pull.puller = puller_of(request->command, header.sys_flag);
     struct lmq_pull *kept = mem_alloc(sizeof *kept);
     *kept = pull;
     resume(broker, &kept->wait);
@@ -627,7 +622,6 @@ enum status process_lmq(struct broker *broker, struct request *request)
     if (command->code == REQUEST_QUERY_CONSUMER_OFFSET) {
         return query_offset(broker, request, &on);
     }
-    return command->code == REQUEST_UPDATE_CONSUMER_OFFSET
-               ? update_offset(broker, request, &on)
-               : serve_pull(broker, request, topic, &on);
+    return command->code == REQUEST_UPDATE_CONSUMER_OFFSET ? update_offset(broker, request, &on)
+                                                           : serve_pull(broker, request, &on);
 }
