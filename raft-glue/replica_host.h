@@ -264,7 +264,7 @@ struct replica_view {
     bool removed;           /* Others say that we are no member any more. */
     bool id_taken;          /* Others say that another running node has our id. */
     bool superseded;        /* A member has shown that the group went on without this data. */
-    bool outdated;          /* A later epoch's server calls it as a voter, or under another id. */
+    bool outdated;          /* A replica of a later epoch has opened a link to this one. */
     enum replica_room log_room;
     uint64_t scrub_passes; /* Of the log, since start. */
     uint64_t scrub_index;  /* The next entry that it verifies; 0 between passes. */

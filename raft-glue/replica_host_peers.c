@@ -198,9 +198,9 @@ static enum hello_answer judge_lineage(struct replica_host *host, const struct h
     if (hello->kind == HELLO_LINK && hello->lineage.bound) {
         host->superseded |= is_outgrown(host, hello);
     }
-    // A learner with another id never gets HELLO_SUPERSEDED, so this call is its only evidence.
-    if (hello->kind == HELLO_LINK &&
-        (hello->lineage.bound || lineage_ids_differ(hello->lineage.id, own.id))) {
+    // A node that returns as a learner may never be told HELLO_SUPERSEDED: it may have another id,
+    // or not know the caller. This call is then its only evidence.
+    if (hello->kind == HELLO_LINK) {
         host->outdated |= epoch_of(hello->lineage.term) > epoch_of(own.term);
     }
     // Only a replica that has data opens a link.

@@ -1,5 +1,6 @@
 """An empty, stale or returning node never outranks the real data."""
 
+import json
 import re
 import shutil
 import signal
@@ -329,6 +330,27 @@ class ReturningHosts(unittest.TestCase):
             cluster.start(1)
             adding.result()
             self.assertTrue(Path(cluster.directory, "node-1", QUARANTINE).exists())
+
+    @long_only
+    def test_one_is_added_before_it_returns_and_does_not_know_the_survivor(self):
+        with Site(groups=1) as site, ThreadPoolExecutor() as pool:
+            site.begin()
+            site.join(4)
+            site.stop(1)
+            site.change("broker-group", "move", A, "--from", 3, "--to", 4)
+            site.kill(2)
+            wait_for("the recovery", lambda: "only member and leads it" in site.cli(
+                "broker-group", "unsafe-recover", A, "--yes-lose-data", expect=None))
+            adding = pool.submit(site.cli, "node", "add", "1")
+            wait_for("the addition", lambda: "member=1 action=add result=OK" in site.log(4))
+            site.start(2)
+            wait_for("the record", lambda: [1, 4] in [
+                group["replicas"] for group in
+                json.loads((site.root(4) / "topology.json").read_text())["groups"]])
+            site.start(1)
+            adding.result()
+            self.assertTrue((site.root(1) / QUARANTINE).exists())
+            self.assertEqual(site.missing(), 0)
 
     def boot_old_hosts(self, site):
         site.start(2)

@@ -42,11 +42,11 @@ bool address_book_follow(struct address_book *book, const struct topology *recor
 struct node_set address_book_apply(const struct address_book *book, const struct settings *settings,
                                    struct topology *topology);
 
-/* Appends a line for each node: its id, its configured address, and the overruled one if any.
- * A line for each nameserver follows. */
 /* Takes the current namesrvAddr, which a reload may have changed. True if the book has changed. */
 bool address_book_note_nameservers(struct address_book *book, const struct settings *settings);
 
+/* Appends a line for each node: its id, its configured address, and the overruled one if any.
+ * A line for each nameserver follows. */
 void address_book_encode(const struct address_book *book, struct buf *out);
 /* Errors: STATUS_MALFORMED; the book is empty then. */
 WARN_UNUSED enum status address_book_decode(struct slice text, struct address_book *book);
