@@ -74,7 +74,7 @@ static void arrivals_foresee(const struct machine *machine, struct entry_reader 
     bool topics_change = false;
     while (entry_reader_next(&reader, operation) == STATUS_OK) {
         enum operation_type type = operation->type;
-        topics_change |= type == OPERATION_TOPIC_PUT || type == OPERATION_ITEM;
+        topics_change |= operation_has(type, TRAIT_SETS_TOPICS);
         if (operation_has(type, TRAIT_ARRIVES)) {
             messages_foresee(machine, operation_rest(operation), topics_change);
         }

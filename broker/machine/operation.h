@@ -29,7 +29,13 @@ enum operation_author {
 };
 
 /* In a group that is a mirror or fenced. */
-enum operation_gate { GATE_HELD, GATE_PASSES };
+enum operation_gate {
+    GATE_HELD,
+    GATE_PASSES,
+    /* It passes, except during a takeover. Each member then reads the state that it would change,
+     * at a time of its own. */
+    GATE_UNTIL_TAKEOVER,
+};
 
 /* Which member of its result a forwarding replica gets. Sent between replicas: never renumber. */
 enum operation_result_kind {
@@ -40,13 +46,37 @@ enum operation_result_kind {
     RESULT_POP
 };
 
+/* Apply reads LAX, IDLE, PREPARES, DELAYS, CONSUMES, PUTS and DELETES, so a released row must keep
+ * these as they are. */
 enum operation_trait {
-    TRAIT_STORES = 1,       /* A client's messages, which a full disk rejects. */
-    TRAIT_ARRIVES = 2,      /* Its operation_rest() passes the windows and the recalls. */
-    TRAIT_RETURNS_POPS = 4, /* It may end all deliveries of a consumer group. */
-    TRAIT_IDLE = 8,         /* An idle group logs it too, so it gives no reason for a backup. */
-    TRAIT_LAX = 16,         /* Its release applies it below its feature level as well. */
+    TRAIT_STORES = 1 << 0,       /* A client's messages, which a full disk rejects. */
+    TRAIT_ARRIVES = 1 << 1,      /* Its operation_rest() passes the windows and the recalls. */
+    TRAIT_RETURNS_POPS = 1 << 2, /* It may end all deliveries of a consumer group. */
+    TRAIT_IDLE = 1 << 3,         /* An idle group logs it too, so it is no reason for a backup. */
+    TRAIT_LAX = 1 << 4,          /* Its release applies it below its feature level as well. */
+    TRAIT_ONCE = 1 << 5,         /* It takes its request's serial, so a repeat changes nothing. */
+    TRAIT_PREPARES = 1 << 6,     /* Its operation_rest() is a half message. */
+    TRAIT_DELAYS = 1 << 7,       /* Its operation_rest() is a message with a delay. */
+    TRAIT_BURIES = 1 << 8,       /* Its operation_rest() is a dead-letter message, or empty. */
+    TRAIT_IMPORTS = 1 << 9,      /* The group gets messages from a mirror's source or a backup. */
+    TRAIT_CONSUMES = 1 << 10,    /* Its subject, a consumer group, makes progress. */
+    TRAIT_PUTS = 1 << 11,        /* It creates its subject, or replaces that subject's settings. */
+    TRAIT_DELETES = 1 << 12,     /* It deletes its subject. */
+    TRAIT_SETS_TOPICS = 1 << 13, /* It may create a topic, or change its deduplication window. */
+    TRAIT_AWAITED = 1 << 14,     /* A replica that was away applies it before it serves. */
 };
+
+/* What an operation is about. A row states this only if the code that reacts to it needs it. */
+enum subject_kind { SUBJECT_NONE, SUBJECT_TOPIC, SUBJECT_GROUP, SUBJECT_USER, SUBJECT_TRANSACTION };
+
+struct operation_subject {
+    enum subject_kind kind;
+    struct slice name;      /* Of a topic, a consumer group or a user. Borrowed. */
+    uint64_t half_position; /* Of a transaction. */
+};
+
+/* The operations of a family share one member of struct operation. */
+enum operation_family { FAMILY_NONE, FAMILY_REVIEW, FAMILY_MIRROR, FAMILY_HISTORY, FAMILY_LITE };
 
 struct operation_row {
     const char *name;
@@ -58,35 +88,39 @@ struct operation_row {
     enum operation_gate gate;
     enum operation_result_kind result;
     unsigned traits;
+    enum subject_kind subject;
+    uint32_t subject_at; /* Where the body's struct has the subject's name or position. */
+    enum operation_family family;
     const struct layout *layout; /* operations/layout.h */
 };
 
 /* NULL if no operation has that number. */
 const struct operation_row *operation_row_of(unsigned type);
 
-static inline bool operation_has(enum operation_type type, enum operation_trait trait)
+/* Whether it has any of these traits. */
+static inline bool operation_has(enum operation_type type, unsigned traits)
 {
-    return (operation_row_of(type)->traits & trait) != 0;
+    return (operation_row_of(type)->traits & traits) != 0;
 }
 
 static inline bool operation_is_review(enum operation_type type)
 {
-    return type >= OPERATION_RULE && type <= OPERATION_DISMISS;
+    return operation_row_of(type)->family == FAMILY_REVIEW;
 }
 
 static inline bool operation_is_mirror(enum operation_type type)
 {
-    return type >= OPERATION_MIRROR && type <= OPERATION_CARRY;
+    return operation_row_of(type)->family == FAMILY_MIRROR;
 }
 
 static inline bool operation_is_history(enum operation_type type)
 {
-    return type >= OPERATION_PACK_BEGIN && type <= OPERATION_PACK_FORGET;
+    return operation_row_of(type)->family == FAMILY_HISTORY;
 }
 
 static inline bool operation_is_lite(enum operation_type type)
 {
-    return type >= OPERATION_LITE_MESSAGE && type <= OPERATION_LITE_SWEEP;
+    return operation_row_of(type)->family == FAMILY_LITE;
 }
 
 /* A decoded operation; borrows from the entry. */
@@ -211,6 +245,8 @@ bool entry_reader_find_if(struct entry_reader *reader, bool (*wanted)(enum opera
 struct slice operation_rest(const struct operation *operation);
 /* The position of the stored message that it makes visible by reference, if it succeeds; else 0. */
 uint64_t operation_shown_position(const struct operation *operation);
+/* Zeroed if its row states no subject. */
+struct operation_subject operation_subject(const struct operation *operation);
 
 /* Decode the single operation at the start of bytes (as read back from a position of the log). */
 WARN_UNUSED enum status operation_decode(struct slice bytes, struct operation *operation);

@@ -150,7 +150,7 @@ static void compare(struct broker *broker, struct held_send *held)
 void send_propose_unless_repeat(struct broker *broker, const struct open_send *send,
                                 const struct waiter *waiter)
 {
-    if (send->type == OPERATION_HALF || send->type == OPERATION_HALF_DELAYED ||
+    if (operation_has(send->type, TRAIT_PREPARES) ||
         !machine_old_window_doubts_any(broker->machine,
                                        slice_from(buf_slice(send->entry), send->messages_at))) {
         entry_operation_end(send->entry, send->begin);

@@ -75,12 +75,6 @@ bool group_is_quarantined(const struct settings *settings, const struct name *gr
                                      : quarantine_path(settings, group, 1, path));
 }
 
-static bool stores_messages(enum operation_type type)
-{
-    return operation_has(type, TRAIT_STORES) || operation_is_mirror(type) ||
-           type == OPERATION_REFILL || type == OPERATION_REFILL_LITE || type == OPERATION_STANDBY;
-}
-
 static bool may_hold_messages(struct slice command)
 {
     struct entry_reader reader;
@@ -88,7 +82,7 @@ static bool may_hold_messages(struct slice command)
     enum status status = entry_reader_init(&reader, command);
     while (status == STATUS_OK) {
         status = entry_reader_next(&reader, &operation);
-        if (status == STATUS_OK && stores_messages(operation.type)) {
+        if (status == STATUS_OK && operation_has(operation.type, TRAIT_STORES | TRAIT_IMPORTS)) {
             return true;
         }
     }

@@ -104,40 +104,22 @@ void lives_follow(struct machine *machine, const struct operation *operation)
     if (machine->feature_level < FEATURE_LEVEL_4) {
         return;
     }
-    switch (operation->type) {
-    case OPERATION_HALF:
-    case OPERATION_HALF_DELAYED:
-        note_message(machine, operation->half.message);
-        break;
-    case OPERATION_DELAYED:
-        note_message(machine, operation->delayed.message);
-        break;
-    case OPERATION_OFFSETS:
+    unsigned traits = operation_row_of(operation->type)->traits;
+    if ((traits & (TRAIT_PREPARES | TRAIT_DELAYS)) != 0) {
+        note_message(machine, operation_rest(operation));
+    } else if ((traits & TRAIT_CONSUMES) != 0) {
+        note_use(machine, ITEM_CONSUMER_GROUP, operation_subject(operation).name);
+    } else if (operation->type == OPERATION_OFFSETS) { // It names many consumer groups.
         for (uint32_t i = 0; i < operation->offsets.count; i++) {
             note_use(machine, ITEM_CONSUMER_GROUP, operation->offsets.commits[i].group);
         }
-        break;
-    case OPERATION_OFFSET_SET:
-        note_use(machine, ITEM_CONSUMER_GROUP, operation->offset_set.commit.group);
-        break;
-    case OPERATION_POP:
-    case OPERATION_POP_ORDERED:
-        note_use(machine, ITEM_CONSUMER_GROUP, operation->pop.group);
-        break;
-    case OPERATION_LITE_POP:
-    case OPERATION_LITE_SEEK:
-        note_use(machine, ITEM_CONSUMER_GROUP, operation->lite.group);
-        break;
-    case OPERATION_TOPIC_DELETE:
-        readers_forget(machine, ITEM_TOPIC, operation->topic_delete);
-        break;
-    case OPERATION_GROUP_DELETE:
-        if (operation->group_delete.clean_offsets) {
-            readers_forget(machine, ITEM_CONSUMER_GROUP, operation->group_delete.name);
+    } else if ((traits & TRAIT_DELETES) != 0) {
+        struct operation_subject deleted = operation_subject(operation);
+        if (deleted.kind == SUBJECT_TOPIC) {
+            readers_forget(machine, ITEM_TOPIC, deleted.name);
+        } else if (deleted.kind == SUBJECT_GROUP && operation->group_delete.clean_offsets) {
+            readers_forget(machine, ITEM_CONSUMER_GROUP, deleted.name);
         }
-        break;
-    default:
-        break;
     }
 }
 

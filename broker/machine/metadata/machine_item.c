@@ -108,29 +108,25 @@ void items_follow(struct machine *machine, const struct operation *operation,
         return;
     }
     lives_follow(machine, operation);
-    switch (operation->type) {
-    case OPERATION_TOPIC_PUT:
-        follow(machine, ITEM_TOPIC, operation->topic_put.config.name, true,
-               operation->topic_put.create_only);
+    if (!operation_has(operation->type, TRAIT_PUTS | TRAIT_DELETES)) {
+        return;
+    }
+    struct operation_subject subject = operation_subject(operation);
+    bool stays = operation_has(operation->type, TRAIT_PUTS);
+    switch (subject.kind) {
+    case SUBJECT_TOPIC:
+        follow(machine, ITEM_TOPIC, subject.name, stays, stays && operation->topic_put.create_only);
         break;
-    case OPERATION_TOPIC_DELETE:
-        follow(machine, ITEM_TOPIC, operation->topic_delete, false, false);
+    case SUBJECT_GROUP:
+        follow(machine, ITEM_CONSUMER_GROUP, subject.name, stays,
+               stays && operation->group_put.create_only);
         break;
-    case OPERATION_GROUP_PUT:
-    case OPERATION_GROUP_PUT_POLICY:
-    case OPERATION_GROUP_PUT_ATTRIBUTES:
-        follow(machine, ITEM_CONSUMER_GROUP, operation->group_put.config.name, true,
-               operation->group_put.create_only);
-        break;
-    case OPERATION_GROUP_DELETE:
-        follow(machine, ITEM_CONSUMER_GROUP, operation->group_delete.name, false, false);
-        break;
-    case OPERATION_USER_PUT:
-        follow(machine, ITEM_USER, operation->user_put.name, operation->user_put.record.size > 0,
+    case SUBJECT_USER:
+        follow(machine, ITEM_USER, subject.name, stays && operation->user_put.record.size > 0,
                false);
         break;
     default:
-        break;
+        UNREACHABLE();
     }
 }
 

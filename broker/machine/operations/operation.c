@@ -172,9 +172,21 @@ enum status operation_decode(struct slice bytes, struct operation *operation)
                : status;
 }
 
-static const void *member_of(const struct operation *operation, const struct field *field)
+static const void *member_at(const struct operation *operation, uint32_t at)
 {
-    return (const uint8_t *)operation + offsetof(struct operation, messages) + field->at;
+    return (const uint8_t *)operation + offsetof(struct operation, messages) + at;
+}
+
+struct operation_subject operation_subject(const struct operation *operation)
+{
+    const struct operation_row *row = operation_row_of(operation->type);
+    struct operation_subject subject = {.kind = row->subject};
+    if (row->subject == SUBJECT_TRANSACTION) {
+        subject.half_position = *(const uint64_t *)member_at(operation, row->subject_at);
+    } else if (row->subject != SUBJECT_NONE) {
+        subject.name = *(const struct slice *)member_at(operation, row->subject_at);
+    }
+    return subject;
 }
 
 struct slice operation_rest(const struct operation *operation)
@@ -182,7 +194,7 @@ struct slice operation_rest(const struct operation *operation)
     const struct layout *layout = operation_row_of(operation->type)->layout;
     for (const struct field *field = layout->fields; field->kind != FIELD_END; field++) {
         if (layout->form == FORM_PACKED && field->kind == FIELD_TEXT && field->width == 0) {
-            return *(const struct slice *)member_of(operation, field);
+            return *(const struct slice *)member_at(operation, field->at);
         }
     }
     return slice_of(NULL, 0);
@@ -194,7 +206,7 @@ uint64_t operation_shown_position(const struct operation *operation)
     for (const struct field *field = layout->fields; field->kind != FIELD_END; field++) {
         if (field->shown &&
             operation_rest(operation).size == 0) { // Else it has the message itself.
-            return *(const uint64_t *)member_of(operation, field);
+            return *(const uint64_t *)member_at(operation, field->at);
         }
     }
     return 0;

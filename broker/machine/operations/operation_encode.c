@@ -56,7 +56,7 @@ void entry_put_lite(struct buf *entry, enum operation_type type, const struct op
 void entry_put_mirror(struct buf *entry, enum operation_type type,
                       const struct operation_mirror *mirror)
 {
-    ASSERT(operation_is_mirror(type) || type == OPERATION_STANDBY);
+    ASSERT(operation_is_mirror(type));
     entry_put(entry, type, mirror);
 }
 

@@ -176,15 +176,22 @@ static bool mirror_valid(enum operation_type type, const void *body)
 
 enum {
     STORES = TRAIT_STORES, ARRIVES = TRAIT_ARRIVES, RETURNS_POPS = TRAIT_RETURNS_POPS,
-    IDLE = TRAIT_IDLE, LAX = TRAIT_LAX,
+    IDLE = TRAIT_IDLE, LAX = TRAIT_LAX, ONCE = TRAIT_ONCE, PREPARES = TRAIT_PREPARES,
+    DELAYS = TRAIT_DELAYS, BURIES = TRAIT_BURIES, IMPORTS = TRAIT_IMPORTS,
+    CONSUMES = TRAIT_CONSUMES, PUTS = TRAIT_PUTS, DELETES = TRAIT_DELETES,
+    SETS_TOPICS = TRAIT_SETS_TOPICS, AWAITED = TRAIT_AWAITED,
 };
 
-#define RULES(level, version, version_max, author, gate, result, traits) \
-    level, version, version_max, AUTHOR_##author, GATE_##gate, RESULT_##result, traits
+#define ABOUT(kind, path) .subject = SUBJECT_##kind, .subject_at = AT(path)
+#define FAMILY(member) _Generic(MEMBER(member), struct operation_review: FAMILY_REVIEW, \
+    struct operation_mirror: FAMILY_MIRROR, struct operation_history: FAMILY_HISTORY, \
+    struct operation_lite: FAMILY_LITE, default: FAMILY_NONE)
+#define RULES(level, version, version_max, author, gate, result, ...) \
+    level, version, version_max, AUTHOR_##author, GATE_##gate, RESULT_##result, __VA_ARGS__
 #define ROW(name, number, member, purpose, rules, apply, foresee, valid, form, ...) \
-    [number] = {#name, purpose, RULES rules, \
-                &(const struct layout){FORM_##form, sizeof MEMBER(member), FIELDS(__VA_ARGS__), \
-                                       valid}},
+    [number] = {#name, purpose, RULES rules, .family = FAMILY(member), \
+                .layout = &(const struct layout){FORM_##form, sizeof MEMBER(member), \
+                                                 FIELDS(__VA_ARGS__), valid}},
 // clang-format on
 
 static const struct operation_row rows[] = {OPERATION_TABLE(ROW, ROW)};

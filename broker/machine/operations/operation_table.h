@@ -383,25 +383,28 @@ struct operation_receipts {
 };
 
 /* OWN(NAME, number, member, purpose,
- *     (feature level, version written, highest version, author, gate, result, traits),
+ *     (feature level, version written, highest version, author, gate, result, traits[, subject]),
  *     apply, foresee, valid,
  *     form, fields...)
  *
  * OWN gives struct operation the member `struct operation_MEMBER MEMBER`, and defines
  * entry_put_MEMBER(). SHARED uses a member that operation.h lists. The values in parentheses are
- * those of struct operation_row. `foresee` reads the paged rows that `apply` will need, and `valid`
+ * those of struct operation_row. Code that treats some operations alike asks for one of them, and
+ * keeps no list of types. `foresee` reads the paged rows that `apply` will need, and `valid`
  * checks what no single field shows. operations/operation_rows.c defines the kinds of fields. */
 // clang-format off
 #define OPERATION_TABLE(OWN, SHARED)                                                               \
     SHARED(MESSAGE, 1, messages, "One message, or the messages of one batch: all or none.",        \
-        (1, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES), apply_message, foresee_nothing,        \
-        any_body,                                                                                  \
+        (1, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES | ONCE),                                 \
+        apply_message, foresee_nothing, any_body,                                                  \
         PACKED, REST(messages, 1, ANY_SIZE))                                                       \
     SHARED(HALF, 2, half, "One half message.",                                                     \
-        (1, 2, 2, CLIENT, HELD, MESSAGE, STORES), apply_half, foresee_nothing, any_body,           \
+        (1, 2, 2, CLIENT, HELD, MESSAGE, STORES | ONCE | PREPARES),                                \
+        apply_half, foresee_nothing, any_body,                                                     \
         PACKED, LE(half.first_check_ms, 8), ZERO(4), REST(half.message, 1, ANY_SIZE))              \
     OWN(END, 3, end, "A producer's decision on a half message.",                                   \
-        (1, 1, 1, CLIENT, HELD, TRANSACTION, 0), apply_end, contradiction_foresee, end_valid,      \
+        (1, 1, 1, CLIENT, HELD, TRANSACTION, 0, ABOUT(TRANSACTION, end.half_position)),            \
+        apply_end, contradiction_foresee, end_valid,                                               \
         MAP, SHOWN(end.half_position), INT(end.half_offset), INT(end.decision),                    \
         INT(end.from_check), TEXT(end.producer_group, GROUP_NAME_MAX),                             \
         UNLESS_ZERO(end.grace_ms, UINT64_MAX))                                                     \
@@ -410,11 +413,13 @@ struct operation_receipts {
         MAP, INT(checked.next_check_ms),                                                           \
         LIST(checked.half_positions, checked.count, INT(checked.half_positions[0])))               \
     OWN(EXPIRE, 5, expire, "A half message waits for an operator from now on.",                    \
-        (1, 1, 1, LEADER, HELD, TRANSACTION, 0), apply_expire, foresee_nothing, any_body,          \
+        (1, 1, 1, LEADER, HELD, TRANSACTION, 0, ABOUT(TRANSACTION, expire.half_position)),         \
+        apply_expire, foresee_nothing, any_body,                                                   \
         MAP, SHOWN(expire.half_position), INT(expire.age),                                         \
         UNLESS_ZERO(expire.halt, HALT_IN_DOUBT))                                                   \
     OWN(SETTLE, 6, settle, "An operator's decision, or an order to check anew.",                   \
-        (1, 1, 1, CLIENT, HELD, TRANSACTION, 0), apply_settle, foresee_nothing, settle_valid,      \
+        (1, 1, 1, CLIENT, HELD, TRANSACTION, 0, ABOUT(TRANSACTION, settle.half_position)),         \
+        apply_settle, foresee_nothing, settle_valid,                                               \
         MAP, SHOWN(settle.half_position), INT(settle.decision))                                    \
     OWN(OFFSETS, 7, offsets, "Consumer offsets.",                                                  \
         (1, 2, 2, CLIENT, HELD, NONE, 0), apply_offsets, foresee_nothing, any_body,                \
@@ -423,21 +428,25 @@ struct operation_receipts {
              INT(offsets.commits[0].queue_id),                                                     \
              INT(offsets.commits[0].offset), INT(offsets.commits[0].reset)))                       \
     OWN(TOPIC_PUT, 8, topic_put, "Creates or changes a topic.",                                    \
-        (1, 1, 1, CLIENT, PASSES, NONE, 0), apply_topic_put, foresee_nothing, any_body,            \
+        (1, 1, 1, CLIENT, PASSES, NONE, PUTS | SETS_TOPICS, ABOUT(TOPIC, topic_put.config.name)),  \
+        apply_topic_put, foresee_nothing, any_body,                                                \
         MAP, TEXT(topic_put.config.name, TOPIC_NAME_DERIVED_MAX),                                  \
         INT(topic_put.config.read_queue_count), INT(topic_put.config.write_queue_count),           \
         INT(topic_put.config.perm), INT(topic_put.config.sys_flag), INT(topic_put.config.order),   \
         INT(topic_put.config.multi_tag), TEXT(topic_put.config.attributes, TOPIC_ATTRIBUTES_MAX),  \
         INT(topic_put.create_only), INT(topic_put.config.unique_window_s))                         \
     SHARED(TOPIC_DELETE, 9, topic_delete, "Deletes a topic.",                                      \
-        (1, 1, 1, CLIENT, PASSES, NONE, 0), apply_topic_delete, foresee_nothing, any_body,         \
+        (1, 1, 1, CLIENT, PASSES, NONE, DELETES | AWAITED, ABOUT(TOPIC, topic_delete)),            \
+        apply_topic_delete, foresee_nothing, any_body,                                             \
         MAP, TEXT(topic_delete, TOPIC_NAME_DERIVED_MAX))                                           \
     SHARED(GROUP_PUT, 10, group_put, "Creates or changes a consumer group.",                       \
-        (1, 1, 1, CLIENT, PASSES, NONE, 0), apply_group_put, foresee_nothing, any_body,            \
+        (1, 1, 1, CLIENT, PASSES, NONE, PUTS, ABOUT(GROUP, group_put.config.name)),                \
+        apply_group_put, foresee_nothing, any_body,                                                \
         MAP, GROUP_FIELDS)                                                                         \
     OWN(GROUP_DELETE, 11, group_delete, "Deletes a consumer group.",                               \
-        (1, 2, 2, CLIENT, PASSES, NONE, RETURNS_POPS), apply_group_delete, foresee_nothing,        \
-        any_body,                                                                                  \
+        (1, 2, 2, CLIENT, PASSES, NONE, RETURNS_POPS | DELETES | AWAITED,                          \
+         ABOUT(GROUP, group_delete.name)),                                                         \
+        apply_group_delete, foresee_nothing, any_body,                                             \
         MAP, TEXT(group_delete.name, GROUP_NAME_MAX), INT(group_delete.clean_offsets))             \
     SHARED(TICK, 12, messages, "Time passes, so that old outcomes are forgotten.",                 \
         (1, 1, 1, CLIENT, PASSES, NONE, IDLE), apply_tick, foresee_nothing, any_body,              \
@@ -453,14 +462,15 @@ struct operation_receipts {
         LIST(lock.places, lock.count, TEXT(lock.places[0].topic, TOPIC_NAME_DERIVED_MAX),          \
              INT(lock.places[0].queue_id)))                                                        \
     SHARED(DELAYED, 15, delayed, "One message that becomes visible later.",                        \
-        (1, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES), apply_delayed, foresee_nothing,        \
-        any_body,                                                                                  \
+        (1, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES | ONCE | DELAYS),                        \
+        apply_delayed, foresee_nothing, any_body,                                                  \
         PACKED, DELAY_FIELDS(delayed.delay), REST(delayed.message, 1, ANY_SIZE))                   \
     OWN(FIRE, 16, fire, "A delayed message is due, and becomes visible.",                          \
         (1, 1, 1, LEADER, HELD, NONE, 0), apply_fire, delayed_foresee, any_body,                   \
         MAP, SHOWN(fire.position))                                                                 \
     SHARED(HALF_DELAYED, 17, half, "One half message whose delay begins with its commit.",         \
-        (1, 2, 2, CLIENT, HELD, MESSAGE, STORES), apply_half, foresee_nothing, any_body,           \
+        (1, 2, 2, CLIENT, HELD, MESSAGE, STORES | ONCE | PREPARES | DELAYS),                       \
+        apply_half, foresee_nothing, any_body,                                                     \
         PACKED, LE(half.first_check_ms, 8), DELAY_FIELDS(half.delay),                              \
         REST(half.message, 1, ANY_SIZE))                                                           \
     OWN(RECALL, 18, recall, "The sender takes a delayed message back.",                            \
@@ -468,14 +478,15 @@ struct operation_receipts {
         MAP, INT(recall.position), TEXT(recall.topic, TOPIC_NAME_DERIVED_MAX),                     \
         TEXT(recall.unique_key, KEY_SIZE_MAX))                                                     \
     SHARED(POP, 19, pop, "Messages of a queue are handed to a consumer.",                          \
-        (1, 2, 2, CLIENT, HELD, POP, 0), apply_pop, popped_foresee, any_body,                      \
+        (1, 2, 2, CLIENT, HELD, POP, CONSUMES, ABOUT(GROUP, pop.group)),                           \
+        apply_pop, popped_foresee, any_body,                                                       \
         MAP, POP_FIELDS)                                                                           \
     OWN(ACK, 20, ack, "Popped messages are done with.",                                            \
         (1, 1, 1, CLIENT, HELD, NONE, 0), apply_ack, popped_foresee, any_body,                     \
         MAP, TEXT(ack.group, GROUP_NAME_MAX), TEXT(ack.topic, TOPIC_NAME_DERIVED_MAX),             \
         LIST(ack.deliveries, ack.count, DELIVERY_FIELDS(ack.deliveries[0])))                       \
     SHARED(INVISIBLE, 21, invisible, "A popped message comes again at another time.",              \
-        (1, 1, 1, CLIENT, HELD, POP, 0), apply_invisible, popped_foresee, any_body,                \
+        (1, 1, 1, CLIENT, HELD, POP, ONCE), apply_invisible, popped_foresee, any_body,             \
         MAP, INVISIBLE_FIELDS(invisible))                                                          \
     OWN(MODE_PUT, 22, mode_put, "Whether a consumer group pulls or pops a topic.",                 \
         (1, 2, 2, CLIENT, PASSES, NONE, RETURNS_POPS), apply_mode_put, foresee_nothing, any_body,  \
@@ -483,7 +494,7 @@ struct operation_receipts {
         RANGE(mode_put.mode, REQUEST_MODE_PULL, REQUEST_MODE_POP), INT(mode_put.share_count))      \
     SHARED(FEATURE_LEVEL, 23, feature_level,                                                       \
         "Raises the feature level, once all members can read that level.",                         \
-        (1, 1, 1, LEADER, PASSES, NONE, 0), apply_feature_level, foresee_nothing, any_body,        \
+        (1, 1, 1, LEADER, PASSES, NONE, AWAITED), apply_feature_level, foresee_nothing, any_body,  \
         MAP, RANGE(feature_level, FEATURE_LEVEL_2, FEATURE_LEVEL_SUPPORTED))                       \
     SHARED(RELOCATE, 24, relocate, "A pending half or delayed message is copied forward.",         \
         (2, 1, 1, LEADER, PASSES, NONE, LAX), apply_relocate_or_park, delayed_foresee, any_body,   \
@@ -493,31 +504,36 @@ struct operation_receipts {
         (2, 1, 1, LEADER, PASSES, NONE, LAX), apply_claim, contradiction_foresee, any_body,        \
         MAP, BYTES(claim.identity), INT(claim.outranks), VARIANT(claim.variant))                   \
     OWN(RESOLVE, 26, resolve, "The outcome of this group's own claim.",                            \
-        (2, 1, 1, LEADER, HELD, NONE, LAX), apply_resolve, foresee_nothing, any_body,              \
+        (2, 1, 1, LEADER, HELD, NONE, LAX, ABOUT(TRANSACTION, resolve.half_position)),             \
+        apply_resolve, foresee_nothing, any_body,                                                  \
         MAP, SHOWN(resolve.half_position), INT(resolve.granted))                                   \
     OWN(OFFSET_SET, 27, offset_set, "A consumer offset that may be lower than the stored one.",    \
-        (2, 1, 1, CLIENT, HELD, NONE, LAX), apply_offset_set, foresee_nothing, any_body,           \
+        (2, 1, 1, CLIENT, HELD, NONE, LAX | CONSUMES, ABOUT(GROUP, offset_set.commit.group)),      \
+        apply_offset_set, foresee_nothing, any_body,                                               \
         MAP, TEXT(offset_set.commit.group, GROUP_NAME_MAX),                                        \
         TEXT(offset_set.commit.topic, TOPIC_NAME_DERIVED_MAX), INT(offset_set.commit.queue_id),    \
         INT(offset_set.commit.offset), INT(offset_set.deadline_ms))                                \
     SHARED(POP_ORDERED, 28, pop, "POP that blocks the queue until its messages are done.",         \
-        (2, 1, 1, CLIENT, HELD, POP, LAX), apply_pop, popped_foresee, any_body,                    \
+        (2, 1, 1, CLIENT, HELD, POP, LAX | CONSUMES, ABOUT(GROUP, pop.group)),                     \
+        apply_pop, popped_foresee, any_body,                                                       \
         MAP, POP_FIELDS, RANGE(pop.attempt, POP_ORDERED_NO_ID, UINT64_MAX))                        \
     OWN(DEAD_LETTER, 29, dead_letter, "A popped message moves to the dead-letter topic.",          \
-        (2, 1, 1, CLIENT, HELD, NONE, LAX | STORES | ARRIVES), apply_dead_letter, popped_foresee,  \
-        any_body,                                                                                  \
+        (2, 1, 1, CLIENT, HELD, NONE, LAX | STORES | ARRIVES | ONCE | BURIES),                     \
+        apply_dead_letter, popped_foresee, any_body,                                               \
         PACKED, SIZED_MAP(TEXT(dead_letter.group, GROUP_NAME_MAX),                                 \
                   TEXT(dead_letter.topic, TOPIC_NAME_DERIVED_MAX),                                 \
                   TUPLE(dead_letter.delivery, DELIVERY_FIELDS(dead_letter.delivery))),             \
         REST(dead_letter.message, 1, ANY_SIZE))                                                    \
     SHARED(GROUP_PUT_POLICY, 30, group_put, "GROUP_PUT with a retry policy.",                      \
-        (2, 1, 1, CLIENT, PASSES, NONE, LAX), apply_group_put, foresee_nothing, group_put_valid,   \
+        (2, 1, 1, CLIENT, PASSES, NONE, LAX | PUTS, ABOUT(GROUP, group_put.config.name)),          \
+        apply_group_put, foresee_nothing, group_put_valid,                                         \
         MAP, GROUP_FIELDS, POLICY_FIELD(group_put.config.retry_policy))                            \
     SHARED(RENEW, 31, invisible, "INVISIBLE that keeps the delivery's handle valid.",              \
-        (2, 1, 1, CLIENT, HELD, POP, LAX), apply_invisible, popped_foresee, any_body,              \
+        (2, 1, 1, CLIENT, HELD, POP, LAX | ONCE), apply_invisible, popped_foresee, any_body,       \
         MAP, INVISIBLE_FIELDS(invisible), IMPLIED(invisible.keep_handle))                          \
     SHARED(USER_PUT, 32, user_put, "Replaces or deletes a user with its policies.",                \
-        (2, 1, 1, CLIENT, PASSES, NONE, LAX), apply_user_put, foresee_nothing, any_body,           \
+        (2, 1, 1, CLIENT, UNTIL_TAKEOVER, NONE, LAX | PUTS | AWAITED, ABOUT(USER, user_put.name)), \
+        apply_user_put, foresee_nothing, any_body,                                                 \
         PACKED, LE(user_put.revision, 8), SIZED(user_put.name, 1, 1, UINT8_MAX),                   \
         REST(user_put.record, 0, USER_RECORD_MAX))                                                 \
     OWN(PEER, 33, peer, "What is known of another broker group.",                                  \
@@ -525,7 +541,8 @@ struct operation_receipts {
         MAP, TEXT(peer.name, NAME_MAX_SIZE), RANGE(peer.kind, PEER_FORGOTTEN, PEER_RAFTMQ),        \
         INT(peer.clock_ms), INT(peer.complete))                                                    \
     OWN(ITEM, 34, item, "Changes an item.",                                                        \
-        (3, 1, 1, EITHER, PASSES, NONE, RETURNS_POPS), apply_item, foresee_nothing, item_valid,    \
+        (3, 1, 1, EITHER, UNTIL_TAKEOVER, NONE, RETURNS_POPS | SETS_TOPICS),                       \
+        apply_item, foresee_nothing, item_valid,                                                   \
         PACKED, LE_RANGE(item.mode, 1, ITEM_WRITE, ITEM_CARRY_OUT),                                \
         LE_RANGE(item.stamp, 8, 0, INT64_MAX), SIZED(item.key, 2, 0, ANY_SIZE),                    \
         REST(item.value, 0, ITEM_VALUE_MAX))                                                       \
@@ -533,7 +550,7 @@ struct operation_receipts {
         (3, 1, 1, LEADER, PASSES, NONE, LAX), apply_clock, foresee_nothing, any_body,              \
         PACKED, LE(clock.step_ms, 8), LE(clock.unconfirmed, 1))                                    \
     OWN(RELEASE, 47, release, "A popped message did not reach a consumer.",                        \
-        (3, 1, 1, CLIENT, HELD, NONE, LAX), apply_release, popped_foresee, any_body,               \
+        (3, 1, 1, CLIENT, HELD, NONE, LAX | ONCE), apply_release, popped_foresee, any_body,        \
         MAP, INVISIBLE_FIELDS(release.invisible), INT(release.origin))                             \
     OWN(FIRE_DUE, 48, fire_due, "FIRE of a paged message, with a body from the store.",            \
         (3, 1, 1, LEADER, HELD, NONE, LAX), apply_fire, delayed_foresee, any_body,                 \
@@ -544,36 +561,41 @@ struct operation_receipts {
         PACKED, LE(relocate.position, 8), LE(relocate.pin.segment, 8),                             \
         LE_RANGE(relocate.pin.from, 8, 1, UINT64_MAX), REST(relocate.message, 1, ANY_SIZE))        \
     SHARED(GROUP_PUT_ATTRIBUTES, 54, group_put, "GROUP_PUT that changes attributes.",              \
-        (3, 1, 1, CLIENT, PASSES, NONE, LAX), apply_group_put, foresee_nothing, group_put_valid,   \
+        (3, 1, 1, CLIENT, PASSES, NONE, LAX | PUTS, ABOUT(GROUP, group_put.config.name)),          \
+        apply_group_put, foresee_nothing, group_put_valid,                                         \
         MAP, GROUP_FIELDS, POLICY_FIELD(group_put.config.retry_policy),                            \
         TEXT(group_put.config.attributes, GROUP_ATTRIBUTES_MAX))                                   \
     SHARED(LITE_MESSAGE, 55, lite, "MESSAGE that also enters lite queues.",                        \
-        (3, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES), apply_lite_message, lite_foresee,      \
-        lite_valid,                                                                                \
+        (3, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES | ONCE),                                 \
+        apply_lite_message, lite_foresee, lite_valid,                                              \
         PACKED, LITE_FIELDS)                                                                       \
     SHARED(LITE_SYNC, 56, lite, "Changes a client's lite subscriptions.",                          \
         (3, 1, 1, EITHER, HELD, POP, 0), apply_lite_sync, foresee_nothing, lite_valid,             \
         PACKED, LITE_FIELDS)                                                                       \
     SHARED(LITE_POP, 57, lite, "Messages of a lite queue are handed to a consumer.",               \
-        (3, 1, 1, CLIENT, HELD, POP, 0), apply_lite_pop, lite_foresee, lite_valid,                 \
+        (3, 1, 1, CLIENT, HELD, POP, CONSUMES, ABOUT(GROUP, lite.group)),                          \
+        apply_lite_pop, lite_foresee, lite_valid,                                                  \
         PACKED, LITE_FIELDS)                                                                       \
     SHARED(LITE_SETTLE, 58, lite, "Ends or changes such a delivery.",                              \
-        (3, 1, 1, CLIENT, HELD, NONE, ARRIVES), apply_lite_settle, lite_foresee, lite_valid,       \
+        (3, 1, 1, CLIENT, HELD, NONE, ARRIVES | BURIES),                                           \
+        apply_lite_settle, lite_foresee, lite_valid,                                               \
         PACKED, LITE_FIELDS)                                                                       \
     SHARED(LITE_SEEK, 59, lite, "Sets a consumer group's offset in a lite queue.",                 \
-        (3, 1, 1, CLIENT, HELD, NONE, 0), apply_lite_seek, lite_foresee, lite_valid,               \
+        (3, 1, 1, CLIENT, HELD, NONE, CONSUMES, ABOUT(GROUP, lite.group)),                         \
+        apply_lite_seek, lite_foresee, lite_valid,                                                 \
         PACKED, LITE_FIELDS)                                                                       \
     SHARED(LITE_SWEEP, 60, lite, "Removes deleted or expired messages from a lite queue.",         \
         (3, 1, 1, LEADER, PASSES, NONE, 0), apply_lite_sweep, lite_foresee, lite_valid,            \
         PACKED, LITE_FIELDS)                                                                       \
     SHARED(MIRROR, 63, mirror, "Starts, steers or ends a mirror.",                                 \
-        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_mirror, foresee_nothing, mirror_valid,           \
+        (3, 1, 1, LEADER, PASSES, NONE, IMPORTS), apply_mirror, foresee_nothing, mirror_valid,     \
         PACKED, MIRROR_FIELDS)                                                                     \
     SHARED(IMPORT, 64, mirror, "Messages of a mirror's source.",                                   \
-        (3, 1, 1, LEADER, PASSES, NONE, ARRIVES), apply_mirror, import_foresee, mirror_valid,      \
+        (3, 1, 1, LEADER, PASSES, NONE, ARRIVES | IMPORTS),                                        \
+        apply_mirror, import_foresee, mirror_valid,                                                \
         PACKED, MIRROR_FIELDS)                                                                     \
     SHARED(CARRY, 65, mirror, "Half messages, delays, offsets and pops of a mirror's source.",     \
-        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_mirror, carry_foresee, mirror_valid,             \
+        (3, 1, 1, LEADER, PASSES, NONE, IMPORTS), apply_mirror, carry_foresee, mirror_valid,       \
         PACKED, MIRROR_FIELDS)                                                                     \
     OWN(BACKUP, 66, backup, "Records an upload to the archive.",                                   \
         (3, 1, 1, LEADER, PASSES, NONE, LAX | IDLE), apply_backup, foresee_nothing, backup_valid,  \
@@ -582,7 +604,7 @@ struct operation_receipts {
         LE(backup.first_position, 8), LE(backup.index, 8), LE(backup.position, 8),                 \
         LE(backup.time_ms, 8), LE(backup.size, 8), LE(backup.after, 8))                            \
     OWN(REFILL, 67, refill, "Messages of a restored topic.",                                       \
-        (3, 1, 1, LEADER, HELD, NONE, LAX), apply_refill, foresee_nothing, any_body,               \
+        (3, 1, 1, LEADER, HELD, NONE, LAX | IMPORTS), apply_refill, foresee_nothing, any_body,     \
         PACKED, LE_RANGE(refill.offset, 8, 0, INT64_MAX),                                          \
         LE_RANGE(refill.queue_id, 4, 0, INT32_MAX),                                                \
         SIZED(refill.topic, 2, 0, TOPIC_NAME_DERIVED_MAX), REST(refill.messages, 0, ANY_SIZE))     \
@@ -625,29 +647,34 @@ struct operation_receipts {
         (4, 1, 1, LEADER, PASSES, NONE, 0), apply_rule, foresee_nothing, any_body,                 \
         PACKED, LE(review.position, 8), REST(review.data, 0, IDENTITY_NAMES_MAX))                  \
     SHARED(IDENTIFY, 81, review, "An open transaction's variant under the present rule.",          \
-        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_identify, foresee_nothing, any_body,             \
+        (4, 1, 1, LEADER, PASSES, NONE, 0, ABOUT(TRANSACTION, review.position)),                   \
+        apply_identify, foresee_nothing, any_body,                                                 \
         PACKED, LE(review.position, 8), REST(review.data, VARIANT_SIZE, VARIANT_SIZE))             \
     SHARED(YIELD, 82, review, "A claim gives way to a commit that could not be compared.",         \
-        (4, 1, 1, LEADER, HELD, NONE, 0), apply_yield, foresee_nothing, any_body,                  \
+        (4, 1, 1, LEADER, HELD, NONE, 0, ABOUT(TRANSACTION, review.position)),                     \
+        apply_yield, foresee_nothing, any_body,                                                    \
         PACKED, LE(review.position, 8), REST(review.data, 0, 0))                                   \
     SHARED(LIST, 83, review, "Keeps the message of a contradiction.",                              \
-        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_contradiction, contradiction_foresee, any_body,  \
+        (4, 1, 1, LEADER, PASSES, NONE, 0, ABOUT(TRANSACTION, review.position)),                   \
+        apply_contradiction, contradiction_foresee, any_body,                                      \
         PACKED, LE(review.position, 8), REST(review.data, 0, MESSAGE_SIZE_MAX))                    \
     SHARED(RESEND, 84, review, "Stores the message of a lost commit anew.",                        \
-        (4, 1, 1, LEADER, HELD, NONE, 0), apply_contradiction, contradiction_foresee, any_body,    \
+        (4, 1, 1, LEADER, HELD, NONE, 0, ABOUT(TRANSACTION, review.position)),                     \
+        apply_contradiction, contradiction_foresee, any_body,                                      \
         PACKED, LE(review.position, 8), REST(review.data, 0, MESSAGE_SIZE_MAX))                    \
     SHARED(DISMISS, 85, review, "An operator has dealt with a contradiction.",                     \
-        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_contradiction, contradiction_foresee, any_body,  \
+        (4, 1, 1, LEADER, PASSES, NONE, 0, ABOUT(TRANSACTION, review.position)),                   \
+        apply_contradiction, contradiction_foresee, any_body,                                      \
         PACKED, LE(review.position, 8), REST(review.data, 0, 0))                                   \
     SHARED(STANDBY, 86, mirror, "Starts a standby, or makes the copy of a log its own.",           \
-        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_mirror, foresee_nothing, mirror_valid,           \
+        (4, 1, 1, LEADER, PASSES, NONE, IMPORTS), apply_mirror, foresee_nothing, mirror_valid,     \
         PACKED, MIRROR_FIELDS)                                                                     \
     SHARED(SERIAL, 87, serial, "Numbers the operation before it, which is then applied once.",     \
         (4, 1, 1, CLIENT, PASSES, NONE, IDLE), apply_tick, foresee_nothing, serial_body_valid,     \
         PACKED, LE(serial.sender, 8), LE(serial.sequence, 8), LE(serial.settled, 8),               \
         LE(serial.after, 8), LE(serial.age_ms, 4), LE(serial.probe, 1))                            \
     OWN(REFILL_LITE, 90, refill_lite, "Messages of a restored topic that has lite topics.",        \
-        (4, 1, 1, LEADER, HELD, NONE, 0), apply_refill_lite, refill_lite_foresee, any_body,        \
+        (4, 1, 1, LEADER, HELD, NONE, IMPORTS), apply_refill_lite, refill_lite_foresee, any_body,  \
         PACKED, SIZED(refill_lite.topic, 2, 1, TOPIC_NAME_DERIVED_MAX),                            \
         REST(refill_lite.messages, 0, ANY_SIZE))
 

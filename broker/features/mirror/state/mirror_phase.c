@@ -26,12 +26,13 @@ enum status machine_gate(const struct machine *machine)
 enum status mirror_gate(const struct machine *machine, enum operation_type type)
 {
     enum status status = machine_gate(machine);
-    // Each member reads these for the same takeover, at a time of its own.
-    if (machine->mirror->phase == MIRROR_TAKING_OVER &&
-        (type == OPERATION_ITEM || type == OPERATION_USER_PUT)) {
-        return status;
+    if (status == STATUS_OK) {
+        return STATUS_OK;
     }
-    return status == STATUS_OK || operation_row_of(type)->gate == GATE_PASSES ? STATUS_OK : status;
+    enum operation_gate gate = operation_row_of(type)->gate;
+    bool passes = gate == GATE_PASSES ||
+                  (gate == GATE_UNTIL_TAKEOVER && machine->mirror->phase != MIRROR_TAKING_OVER);
+    return passes ? STATUS_OK : status;
 }
 
 static uint64_t version_floor(const struct mirror *mirror)

@@ -126,6 +126,44 @@ static void layouts_fit_their_structs(void **state)
     }
 }
 
+static bool has_field(const struct operation_row *row, enum field_kind kind, uint32_t at)
+{
+    EACH_FIELD(field, row->layout->fields)
+    {
+        if (field->kind == kind && field->at == at && field->size >= sizeof(uint64_t)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void traits_have_what_their_readers_need(void **state)
+{
+    (void)state;
+    EACH_TYPE(type)
+    {
+        const struct operation_row *row = operation_row_of(type);
+        struct operation *sample = sample_of(type);
+        sample->type = type;
+        struct operation_subject subject = operation_subject(sample);
+        size_t rest_size = operation_rest(sample).size;
+        free(sample);
+        if (subject.kind == SUBJECT_TRANSACTION) {
+            assert_true(has_field(row, FIELD_UNSIGNED, row->subject_at));
+            assert_int_equal(subject.half_position, 1);
+        } else if (subject.kind != SUBJECT_NONE) {
+            assert_true(has_field(row, FIELD_TEXT, row->subject_at));
+        }
+        assert_int_equal(operation_has(type, TRAIT_PUTS | TRAIT_DELETES | TRAIT_CONSUMES),
+                         subject.name.size > 0);
+        assert_true(!operation_has(type, TRAIT_CONSUMES) || subject.kind == SUBJECT_GROUP);
+        assert_true(!operation_has(type, TRAIT_STORES) || operation_has(type, TRAIT_ONCE));
+        assert_true(rest_size > 0 ||
+                    !operation_has(type, TRAIT_STORES | TRAIT_ARRIVES | TRAIT_PREPARES |
+                                             TRAIT_DELAYS | TRAIT_BURIES));
+    }
+}
+
 static void every_field_survives_the_log(void **state)
 {
     (void)state;
@@ -182,6 +220,8 @@ static void the_manual_lists_them(void **state)
     (void)state;
     static const char *const authors[] = {
         [AUTHOR_LEADER] = "leader", [AUTHOR_CLIENT] = "client", [AUTHOR_EITHER] = "either"};
+    static const char *const gates[] = {
+        [GATE_HELD] = "no", [GATE_PASSES] = "yes", [GATE_UNTIL_TAKEOVER] = "not in a takeover"};
     struct buf page = {0};
     buf_put_text(
         &page,
@@ -205,8 +245,7 @@ static void the_manual_lists_them(void **state)
     {
         const struct operation_row *row = operation_row_of(type);
         buf_printf(&page, "| %u | %s | %d | %d | %s | %s | %s | ", type, row->name, row->level,
-                   row->version_max, authors[row->author], row->gate == GATE_PASSES ? "yes" : "no",
-                   row->purpose);
+                   row->version_max, authors[row->author], gates[row->gate], row->purpose);
         describe(row->layout->fields, row->layout->form, row->layout->form == FORM_MAP, &page);
         buf_put_text(&page, row->layout->fields->kind == FIELD_END ? "an empty map |\n" : " |\n");
     }
@@ -218,6 +257,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(layouts_fit_their_structs),
+        cmocka_unit_test(traits_have_what_their_readers_need),
         cmocka_unit_test(every_field_survives_the_log),
         cmocka_unit_test(none_is_applied_below_its_level),
         cmocka_unit_test(the_manual_lists_them),
