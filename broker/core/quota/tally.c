@@ -151,36 +151,20 @@ bool tallies_have_name(const struct tallies *tallies, enum quota_limit limit, st
 void tallies_on_result(struct broker *broker, struct tallies *tallies,
                        const struct operation *operation)
 {
-    uint8_t position[POSITION_SIZE] = {0};
-    enum quota_limit limit = QUOTA_GROUPS;
-    struct slice what = slice_of(position, sizeof position);
     if (tallies->holdings.count == 0) {
         return;
     }
-    switch (operation->type) {
-    case OPERATION_END:
-    case OPERATION_SETTLE:
-        limit = QUOTA_TRANSACTIONS;
-        le64_put(position, operation->type == OPERATION_END ? operation->end.half_position
-                                                            : operation->settle.half_position);
-        break;
-    case OPERATION_TOPIC_PUT:
-    case OPERATION_TOPIC_DELETE:
-        limit = QUOTA_TOPICS;
-        what = operation->type == OPERATION_TOPIC_PUT ? operation->topic_put.config.name
-                                                      : operation->topic_delete;
-        break;
-    case OPERATION_GROUP_PUT:
-    case OPERATION_GROUP_PUT_POLICY:
-        what = operation->group_put.config.name;
-        break;
-    case OPERATION_GROUP_DELETE:
-        what = operation->group_delete.name;
-        break;
-    default:
-        return;
+    struct operation_subject subject = operation_subject(operation);
+    if (subject.kind == SUBJECT_TRANSACTION) {
+        uint8_t position[POSITION_SIZE];
+        le64_put(position, subject.half_position);
+        check(broker, tallies,
+              holding_find(tallies, QUOTA_TRANSACTIONS, slice_of(position, sizeof position)));
+    } else if (subject.kind != SUBJECT_USER &&
+               operation_has(operation->type, TRAIT_PUTS | TRAIT_DELETES)) {
+        enum quota_limit limit = subject.kind == SUBJECT_TOPIC ? QUOTA_TOPICS : QUOTA_GROUPS;
+        check(broker, tallies, holding_find(tallies, limit, subject.name));
     }
-    check(broker, tallies, holding_find(tallies, limit, what));
 }
 
 /* --- Delays ------------------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #include "tests/unit/broker/core/quota/quota_fixture.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { EXCEEDED = RESPONSE_NO_PERMISSION, INVALID = 29, SAVED_MS = 1100 };
 
@@ -143,6 +144,46 @@ static void groups_count_however_they_are_created(void **state)
     expect_code(ann, EXCEEDED);
 }
 
+static void a_deleted_group_with_attributes_stops_counting_at_once(void **state)
+{
+    (void)state;
+    struct harness_pipe *ann = connect_as(leader, "ann");
+    set_quota("user", "ann", "groups=1");
+    harness_send(ann, REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, 1, 0,
+                 slice_text("{\"groupName\":\"G1\",\"attributes\":{\"+priority.factor\":\"90\"}}"),
+                 NULL);
+    expect_code(ann, 0);
+    harness_send(admin, REQUEST_DELETE_SUBSCRIPTIONGROUP, 1, 0, NO_BODY, "groupName", "G1", NULL);
+    expect_code(admin, 0);
+    harness_send(ann, REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, 1, 0,
+                 slice_text("{\"groupName\":\"G2\"}"), NULL);
+    expect_code(ann, 0);
+}
+
+static void propose(enum operation_type type, const void *body)
+{
+    struct buf *entry = NULL;
+    assert_int_equal(proposer_begin(&leader->broker.proposer, 64, &entry), STATUS_OK);
+    entry_put(entry, type, body);
+    proposer_add(&leader->broker.proposer, &(struct waiter){0});
+}
+
+static void a_transaction_that_ends_by_a_claim_stops_counting_at_once(void **state)
+{
+    (void)state;
+    struct harness_pipe *ann = connect_as(leader, "ann");
+    set_quota("user", "ann", "transactions=1");
+    uint64_t position = strtoull(make_half(ann, "A1").position, NULL, 10);
+    propose(OPERATION_SETTLE, &(struct operation_settle){position, DECISION_CLAIM});
+    propose(OPERATION_RESOLVE, &(struct operation_resolve){position, true});
+    harness_commit(harness);
+    position = strtoull(make_half(ann, "A2").position, NULL, 10);
+    propose(OPERATION_SETTLE, &(struct operation_settle){position, DECISION_CLAIM});
+    propose(OPERATION_YIELD, &(struct operation_review){.position = position});
+    harness_commit(harness);
+    make_half(ann, "A3");
+}
+
 static void send_first(struct harness_pipe *pipe, const char *topic, int32_t code)
 {
     send_message(pipe, 1, topic, "", slice_text("first"));
@@ -266,6 +307,8 @@ int main(void)
         SECURED_TEST(waiting_delays_are_limited_across_a_failover),
         SECURED_TEST(topics_count_however_they_are_created),
         SECURED_TEST(groups_count_however_they_are_created),
+        SECURED_TEST(a_deleted_group_with_attributes_stops_counting_at_once),
+        SECURED_TEST(a_transaction_that_ends_by_a_claim_stops_counting_at_once),
         SECURED_TEST(invented_system_names_count_too),
         SECURED_TEST(connections_count_at_each_replica),
         SECURED_TEST(an_administrator_cannot_lock_itself_out),
