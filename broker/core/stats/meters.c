@@ -30,26 +30,22 @@ void meters_close(struct meters *meters)
 void meters_count_stored(struct meters *meters, const struct operation *operation,
                          const struct operation_result *result)
 {
-    enum metered_type type = METERED_NORMAL;
-    struct slice bytes = operation->body;
-    if (operation->type == OPERATION_HALF || operation->type == OPERATION_HALF_DELAYED) {
-        type = METERED_TRANSACTION;
-        bytes = operation->half.message;
-    } else if (operation->type == OPERATION_DELAYED) {
-        type = METERED_DELAY;
-        bytes = operation->delayed.message;
-    } else if (operation->type == OPERATION_LITE_MESSAGE) {
-        bytes = operation->lite.message;
-    } else if (operation->type != OPERATION_MESSAGE) {
+    const struct operation_row *row = operation_row_of(operation->type);
+    if ((row->traits & (TRAIT_STORES | TRAIT_BURIES)) == 0) {
         return;
     }
+    struct slice bytes = operation_rest(operation);
     struct message first;
     size_t size;
-    if (result->status != STATUS_OK || result->message.duplicate ||
+    if (result->status != STATUS_OK || result->message.duplicate || bytes.size == 0 ||
         message_decode(bytes, &first, &size) != STATUS_OK) {
         return;
     }
-    uint64_t count = type == METERED_NORMAL ? result->message.count : 1;
+    enum metered_type type = (row->traits & TRAIT_PREPARES) != 0 ? METERED_TRANSACTION
+                             : (row->traits & TRAIT_DELAYS) != 0 ? METERED_DELAY
+                                                                 : METERED_NORMAL;
+    bool may_be_batch = type == METERED_NORMAL && row->result == RESULT_MESSAGE;
+    uint64_t count = may_be_batch ? result->message.count : 1;
     if (topic_is_dead_letter(first.topic)) {
         *series_values(&meters->tables[METER_DEAD_LETTERED], topic_group(first.topic), unnamed) +=
             count;
