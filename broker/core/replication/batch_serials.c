@@ -18,8 +18,7 @@ bool batch_number_last(struct proposer *proposer, struct batch *batch, enum oper
 {
     const struct broker *broker = proposer->broker;
     struct waiter *waiter = &batch->waiters[batch->waiter_count - 1];
-    bool of_client = waiter->to.serial.sender != 0 &&
-                     (operation_has(type, TRAIT_STORES) || type == OPERATION_INVISIBLE);
+    bool of_client = waiter->to.serial.sender != 0 && operation_has(type, TRAIT_ONCE);
     waiter->numbered = type == OPERATION_SERIAL ? NUMBERED_IS_SERIAL : NUMBERED_NOT;
     if (waiter->of_leader) {
         return false; // It is never forwarded.

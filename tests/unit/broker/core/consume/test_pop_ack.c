@@ -77,6 +77,50 @@ static void an_invisible_time_can_be_changed(void **state)
     expect_answer(consumer, 5, 208);
 }
 
+/* Asks for 2 s with `option` set, as an agent does. An `age_ms` other than 0 makes it a repeat. */
+static void change_with_serial(int64_t pop_ms, const char *option, uint32_t age_ms)
+{
+    struct command request;
+    char text[SERIAL_TEXT_SIZE];
+    command_init_request(&request, INVISIBLE, 5);
+    command_add(&request, "consumerGroup", slice_text("G"));
+    command_add(&request, "topic", slice_text("T"));
+    command_add(&request, "queueId", slice_text("0"));
+    command_add(&request, "offset", slice_text("0"));
+    command_add(&request, "extraInfo", slice_text(handle_of(pop_ms, 0)));
+    command_add(&request, "invisibleTime", slice_text("2000"));
+    command_add(&request, option, slice_text("true"));
+    command_set_serial(&request, &(struct serial){.sender = 7, .sequence = 1, .age_ms = age_ms},
+                       text);
+    broker_on_command(&consumer->replica->broker, consumer->channel, &request);
+    harness_commit(harness);
+    expect_answer(consumer, 5, 0);
+}
+
+static void expect_applied_once(const char *option)
+{
+    harness_raise_level(harness);
+    send_some("", 1);
+    int64_t pop_ms = popped(consumer, "32", "0");
+    change_with_serial(pop_ms, option, 0);
+    harness_advance(harness, 1500);
+    change_with_serial(pop_ms, option, 1500);
+    harness_advance(harness, 500 + BROKER_TICK_MS);
+    popped(consumer, "32", "0");
+}
+
+static void a_repeated_suspension_is_applied_once(void **state)
+{
+    (void)state;
+    expect_applied_once("suspend");
+}
+
+static void a_repeated_renewal_is_applied_once(void **state)
+{
+    (void)state;
+    expect_applied_once("keepHandle");
+}
+
 static void handles_of_others_do_nothing(void **state)
 {
     (void)state;
@@ -131,6 +175,8 @@ int main(void)
         POP_TEST(what_is_acknowledged_never_comes_again),
         POP_TEST(many_are_acknowledged_at_once),
         POP_TEST(an_invisible_time_can_be_changed),
+        POP_TEST(a_repeated_suspension_is_applied_once),
+        POP_TEST(a_repeated_renewal_is_applied_once),
         POP_TEST(handles_of_others_do_nothing),
         POP_TEST(tools_see_what_is_in_flight_as_not_consumed),
     };
