@@ -78,13 +78,17 @@ void catch_up_on_state(struct broker *broker)
     catch_up->asked = catch_up->record_taken = false;
 }
 
+static bool is_awaited(const struct operation_item *item)
+{
+    uint8_t kind = item->key.data[0];
+    return kind == ITEM_USER || kind == ITEM_TOPIC || kind == ITEM_DELETION ||
+           (kind == ITEM_CONSUMER_GROUP && item->value.size == 0);
+}
+
 void catch_up_on_result(struct broker *broker, const struct operation *operation)
 {
-    enum operation_type type = operation->type;
-    uint8_t kind = type == OPERATION_ITEM ? operation->item.key.data[0] : 0;
-    if (type == OPERATION_USER_PUT || type == OPERATION_TOPIC_DELETE ||
-        type == OPERATION_GROUP_DELETE || type == OPERATION_FEATURE_LEVEL || kind == ITEM_USER ||
-        kind == ITEM_TOPIC || kind == ITEM_DELETION) {
+    if (operation_has(operation->type, TRAIT_AWAITED) ||
+        (operation->type == OPERATION_ITEM && is_awaited(&operation->item))) {
         broker->cluster->catch_up.changed_index = machine_applied_index(broker->machine) + 1;
     }
 }

@@ -1,6 +1,9 @@
 /* What a broker group does for the cluster's record. */
 #include "tests/support/test.h"
 
+#include "broker/features/record/requests/cluster_service.h"
+#include "broker/features/record/requests/item_exchange.h"
+#include "common/base/feature_level.h"
 #include "tests/support/broker_expect.h"
 
 #include <stdlib.h>
@@ -21,10 +24,33 @@ static void the_scan_for_a_retirement_keeps_an_idle_group_from_dozing(void **sta
     free(topology);
 }
 
+/* From feature level 4 on, such a tombstone becomes an ITEM_DELETION. */
+static void a_returning_follower_awaits_the_deletion_of_a_consumer_group(void **state)
+{
+    (void)state;
+    struct harness *harness = harness_new(1);
+    struct broker *broker = &harness_leader(harness)->broker;
+    struct buf *entry = NULL;
+    assert_int_equal(proposer_begin(&broker->proposer, 32, &entry), STATUS_OK);
+    entry_put_feature_level(entry, FEATURE_LEVEL_3);
+    proposer_add(&broker->proposer, &(struct waiter){0});
+    harness_commit(harness);
+    const struct item_key key = item_key(ITEM_CONSUMER_GROUP, slice_text("G"));
+    const struct operation_item tombstone = {
+        .mode = ITEM_MERGE, .stamp = harness->now_ms, .key = item_key_slice(&key)};
+    assert_int_equal(item_take(broker, &tombstone, &(struct waiter){0}), STATUS_OK);
+    harness_commit(harness);
+    uint64_t awaited = broker->cluster->catch_up.changed_index;
+    uint64_t deleted_at = machine_applied_index(broker->machine);
+    harness_free(harness);
+    assert_int_equal(awaited, deleted_at);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_scan_for_a_retirement_keeps_an_idle_group_from_dozing),
+        cmocka_unit_test(a_returning_follower_awaits_the_deletion_of_a_consumer_group),
     };
     return cmocka_run_group_tests_name("record_sync", tests, NULL, NULL);
 }
