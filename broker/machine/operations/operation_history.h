@@ -1,16 +1,15 @@
 /* The operations on history (history.h), from feature level 3 on. They share one body:
  *
- *   u64 id, u64 number, u64 extra, data
+ *   u64 id, a u64 whose meaning depends on the type, u64 horizon, data
  *
  *   PACK_BEGIN   Gives the next pack id, and abandons the pack that was open. So a deposed leader
  *                cannot record its pack, and no two packs have one name.
- *   PACK_PART    `data` is part `number` of the open pack `id`, which is kept in the store.
+ *   PACK_PART    `data` is a part of the open pack `id`, which is kept in the store.
  *   PACK         Records the open pack `id`. `data`: a struct pack and its runs (pack.h). Each run
- *                continues its queue's history or, if `number` is 1, replaces whole runs. One that
- *                does not is ignored.
+ *                continues its queue's history or, with `replaces_runs`, replaces whole runs. One
+ *                that does not is ignored.
  *   DISCARD      Deletes the front of queues of topic `id`. `data`: for each, u32 queue and u64 new
- *                first offset. All deleted messages lie below position `extra`. `number`: the
- *                topic's changed_index, which must be current; 0 for an operator's purge.
+ *                first offset.
  *   RUN_SWEEP    Forgets runs whose messages are all deleted. `data`: for each, u64 topic id,
  *                u32 queue and u64 end offset.
  *   PACK_FORGET  Forgets the pack `id` if it has no run. Its object may be deleted afterwards.
@@ -25,8 +24,12 @@ enum { HISTORY_PREFIX_SIZE = 24, DISCARD_ITEM_SIZE = 12, SWEEP_ITEM_SIZE = 20 };
 
 struct operation_history {
     uint64_t id;
-    uint64_t number;
-    uint64_t extra;
+    union {                           /* The other types leave it 0. */
+        uint64_t part_number;         /* PACK_PART: counted from 0. */
+        uint64_t replaces_runs;       /* PACK: 1 or 0. */
+        uint64_t topic_changed_index; /* DISCARD: must be current; 0 for an operator's purge. */
+    };
+    uint64_t horizon; /* DISCARD: all deleted messages lie below this position. */
     struct slice data;
 };
 

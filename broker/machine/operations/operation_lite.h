@@ -1,6 +1,6 @@
 /* The operations on lite queues (lite_state.h), all of feature level 3. They share one body:
  *
- *   u8 action, u32 number, u64 offset, u64 duration_ms, u64 token, u64 version;
+ *   u8 action, a u32 whose meaning depends on the type, u64 offset, duration_ms, token and version;
  *   topic, names, group and client, each as u32 size and text; then one stored message, or nothing.
  *
  * A field that a type does not name is 0 or empty. An empty topic stands for the LMQs. Pure. */
@@ -10,11 +10,11 @@
 #include "common/base/slice.h"
 
 /* LITE_MESSAGE  Stores `message` as MESSAGE does, and appends it to the queues `names` of `topic`.
- *               STATUS_LITE_TOPIC_QUOTA if that makes more than `number` queues, unless that is 0.
+ *               STATUS_LITE_TOPIC_QUOTA if the topic would have more queues than `queue_quota`.
  * LITE_SYNC     Changes the subscriptions of `client` in `group` by `action`; `names` may carry
  *               LITE_HOME_MARK. `token` is the stamp that another broker group gave an ADD, or 0.
  *               Result: pop_ms is the stamp. STATUS_LITE_SUBSCRIPTION_QUOTA.
- * LITE_POP      Delivers to `client` for `duration_ms`: bit i of `number` stands for `offset` + i.
+ * LITE_POP      Delivers the messages of `offset_mask` to `client` for `duration_ms`.
  *               `token` is its attempt, as in POP. Result: pop_ms; STATUS_STALE unless the
  *               client may read the queue, the cursor has `version`, and its choice is the same.
  * LITE_SETTLE   Does `action` to the delivery of `offset` at the time `token`.
@@ -38,9 +38,8 @@ enum lite_sweep_action {
      */
     LITE_SWEEP_DELETE = 1,
     /* Feature level 5, in a passive mirror: the first entries that lie below `offset` and were
-     * stored before `token`. With `number` 1, the queue goes if that empties it. STATUS_NOT_FOUND
-     * unless `version` is 0 or the time of its last message. Repeat it until the result is `gone`.
-     */
+     * stored before `token`. STATUS_NOT_FOUND unless `version` is 0 or the time of its last
+     * message. Repeat it until the result is `gone`. */
     LITE_SWEEP_MIRROR = 2,
 };
 
@@ -62,7 +61,11 @@ enum lite_settle_action {
 
 struct operation_lite {
     uint8_t action;
-    uint32_t number;
+    union {                   /* The other types leave it 0. */
+        uint32_t queue_quota; /* LITE_MESSAGE; 0: no limit. */
+        uint32_t offset_mask; /* LITE_POP: bit i stands for `offset` + i. */
+        uint32_t drops_queue; /* LITE_SWEEP_MIRROR: if it is 1, a queue that ends up empty goes. */
+    };
     int64_t offset;
     uint64_t duration_ms;
     uint64_t token;

@@ -164,6 +164,9 @@ static bool mirror_valid(enum operation_type type, const void *body)
 #define LE(path, bytes) {INTEGER(path), .width = (bytes)}
 #define LE_RANGE(path, bytes, low, high) \
     {INTEGER(path), .width = (bytes), .min = (low), .max = (high)}
+/* For a member of a union, where its own name would mislead in the manual. */
+#define LE_AS(label, path, bytes) {.name = (label), .at = AT(path), .size = sizeof MEMBER(path), \
+    .kind = FIELD_UNSIGNED, .width = (bytes)}
 #define ZERO(bytes) {.name = "zero", .kind = FIELD_UNSIGNED, .width = (bytes)}
 #define SIZED(path, bytes, low, high) \
     {PLACE(path), .kind = FIELD_TEXT, .width = (bytes), .min = (low), .max = (high)}

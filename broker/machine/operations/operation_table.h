@@ -568,35 +568,36 @@ struct operation_receipts {
     SHARED(LITE_MESSAGE, 55, lite, "MESSAGE that also enters lite queues.",                        \
         (3, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES | ONCE),                                 \
         apply_lite_message, lite_foresee, lite_valid,                                              \
-        PACKED, LITE_FIELDS)                                                                       \
+        PACKED, LITE_FIELDS(LE(lite.queue_quota, 4)))                                              \
     SHARED(LITE_SYNC, 56, lite, "Changes a client's lite subscriptions.",                          \
         (3, 1, 1, EITHER, HELD, POP, 0), apply_lite_sync, foresee_nothing, lite_valid,             \
-        PACKED, LITE_FIELDS)                                                                       \
+        PACKED, LITE_FIELDS(LITE_UNUSED))                                                          \
     SHARED(LITE_POP, 57, lite, "Messages of a lite queue are handed to a consumer.",               \
         (3, 1, 1, CLIENT, HELD, POP, CONSUMES, ABOUT(GROUP, lite.group)),                          \
         apply_lite_pop, lite_foresee, lite_valid,                                                  \
-        PACKED, LITE_FIELDS)                                                                       \
+        PACKED, LITE_FIELDS(LE(lite.offset_mask, 4)))                                              \
     SHARED(LITE_SETTLE, 58, lite, "Ends or changes such a delivery.",                              \
         (3, 1, 1, CLIENT, HELD, NONE, ARRIVES | BURIES),                                           \
         apply_lite_settle, lite_foresee, lite_valid,                                               \
-        PACKED, LITE_FIELDS)                                                                       \
+        PACKED, LITE_FIELDS(LITE_UNUSED))                                                          \
     SHARED(LITE_SEEK, 59, lite, "Sets a consumer group's offset in a lite queue.",                 \
         (3, 1, 1, CLIENT, HELD, NONE, CONSUMES, ABOUT(GROUP, lite.group)),                         \
         apply_lite_seek, lite_foresee, lite_valid,                                                 \
-        PACKED, LITE_FIELDS)                                                                       \
+        PACKED, LITE_FIELDS(LITE_UNUSED))                                                          \
     SHARED(LITE_SWEEP, 60, lite, "Removes deleted or expired messages from a lite queue.",         \
         (3, 1, 1, LEADER, PASSES, NONE, 0), apply_lite_sweep, lite_foresee, lite_valid,            \
-        PACKED, LITE_FIELDS)                                                                       \
+        PACKED, LITE_FIELDS(LE(lite.drops_queue, 4)))                                              \
     SHARED(MIRROR, 63, mirror, "Starts, steers or ends a mirror.",                                 \
         (3, 1, 1, LEADER, PASSES, NONE, IMPORTS), apply_mirror, foresee_nothing, mirror_valid,     \
-        PACKED, MIRROR_FIELDS)                                                                     \
+        PACKED, MIRROR_FIELDS(LE_AS("rate or fence_owner", mirror.rate, 8),                        \
+                              LE(mirror.source_version, 8)))                                       \
     SHARED(IMPORT, 64, mirror, "Messages of a mirror's source.",                                   \
         (3, 1, 1, LEADER, PASSES, NONE, ARRIVES | IMPORTS),                                        \
         apply_mirror, import_foresee, mirror_valid,                                                \
-        PACKED, MIRROR_FIELDS)                                                                     \
+        PACKED, MIRROR_FIELDS(LE(mirror.first_offset, 8), LE(mirror.queue_id, 8)))                 \
     SHARED(CARRY, 65, mirror, "Half messages, delays, offsets and pops of a mirror's source.",     \
         (3, 1, 1, LEADER, PASSES, NONE, IMPORTS), apply_mirror, carry_foresee, mirror_valid,       \
-        PACKED, MIRROR_FIELDS)                                                                     \
+        PACKED, MIRROR_FIELDS(LE(mirror.first_check_ms, 8), LE_AS("unused", mirror.queue_id, 8)))  \
     OWN(BACKUP, 66, backup, "Records an upload to the archive.",                                   \
         (3, 1, 1, LEADER, PASSES, NONE, LAX | IDLE), apply_backup, foresee_nothing, backup_valid,  \
         PACKED, LE_RANGE(backup.action, 1, BACKUP_BEGIN, BACKUP_REWIND), LE(backup.writer, 8),     \
@@ -616,22 +617,22 @@ struct operation_receipts {
         PACKED, LE(join.key, 8), LE_RANGE(join.until_ms, 8, 0, INT64_MAX))                         \
     SHARED(PACK_BEGIN, 70, history, "Opens a pack.",                                               \
         (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_begin, foresee_nothing, any_body,           \
-        PACKED, HISTORY_FIELDS)                                                                    \
+        PACKED, HISTORY_FIELDS(HISTORY_UNUSED, NO_HORIZON))                                        \
     SHARED(PACK_PART, 71, history, "A part of a pack that the store keeps.",                       \
         (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_part, foresee_nothing, any_body,            \
-        PACKED, HISTORY_FIELDS)                                                                    \
+        PACKED, HISTORY_FIELDS(LE(history.part_number, 8), NO_HORIZON))                            \
     SHARED(PACK, 72, history, "Records the open pack.",                                            \
         (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack, history_foresee, any_body,                 \
-        PACKED, HISTORY_FIELDS)                                                                    \
+        PACKED, HISTORY_FIELDS(LE(history.replaces_runs, 8), NO_HORIZON))                          \
     SHARED(DISCARD, 73, history, "Deletes the front of a topic's queues, by age or for a purge.",  \
         (3, 1, 1, LEADER, PASSES, NONE, 0), apply_discard, foresee_nothing, any_body,              \
-        PACKED, HISTORY_FIELDS)                                                                    \
+        PACKED, HISTORY_FIELDS(LE(history.topic_changed_index, 8), LE(history.horizon, 8)))        \
     SHARED(RUN_SWEEP, 74, history, "Forgets runs whose messages are all deleted.",                 \
         (3, 1, 1, LEADER, PASSES, NONE, 0), apply_run_sweep, history_foresee, any_body,            \
-        PACKED, HISTORY_FIELDS)                                                                    \
+        PACKED, HISTORY_FIELDS(HISTORY_UNUSED, NO_HORIZON))                                        \
     SHARED(PACK_FORGET, 75, history, "Forgets a pack without runs.",                               \
         (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_forget, foresee_nothing, any_body,          \
-        PACKED, HISTORY_FIELDS)                                                                    \
+        PACKED, HISTORY_FIELDS(HISTORY_UNUSED, NO_HORIZON))                                        \
     OWN(REVOKE, 76, revoke,                                                                        \
         "Bans the copies of a recalled timer. Only outside a mirror does it remove one.",          \
         (4, 1, 1, LEADER, PASSES, NONE, 0), apply_revoke, revoke_foresee, any_body,                \
@@ -668,7 +669,8 @@ struct operation_receipts {
         PACKED, LE(review.position, 8), REST(review.data, 0, 0))                                   \
     SHARED(STANDBY, 86, mirror, "Starts a standby, or makes the copy of a log its own.",           \
         (4, 1, 1, LEADER, PASSES, NONE, IMPORTS), apply_mirror, foresee_nothing, mirror_valid,     \
-        PACKED, MIRROR_FIELDS)                                                                     \
+        PACKED, MIRROR_FIELDS(LE_AS("rate or switched_ms", mirror.rate, 8),                        \
+                              LE(mirror.started_ms, 8)))                                           \
     SHARED(SERIAL, 87, serial, "Numbers the operation before it, which is then applied once.",     \
         (4, 1, 1, CLIENT, PASSES, NONE, IDLE), apply_tick, foresee_nothing, serial_body_valid,     \
         PACKED, LE(serial.sender, 8), LE(serial.sequence, 8), LE(serial.settled, 8),               \
@@ -701,18 +703,20 @@ struct operation_receipts {
     INT(group_put.config.broker_id), INT(group_put.config.broker_id_when_slow),                    \
     INT(group_put.config.notify_changes), INT(group_put.config.sys_flag),                          \
     INT(group_put.config.consume_timeout_minutes), INT(group_put.create_only)
-#define LITE_FIELDS                                                                                \
-    LE(lite.action, 1), LE(lite.number, 4), LE(lite.offset, 8), LE(lite.duration_ms, 8),           \
+#define LITE_FIELDS(by_type)                                                                       \
+    LE(lite.action, 1), by_type, LE(lite.offset, 8), LE(lite.duration_ms, 8),                      \
     LE(lite.token, 8), LE(lite.version, 8), SIZED(lite.topic, 4, 0, ANY_SIZE),                     \
     SIZED(lite.names, 4, 0, ANY_SIZE), SIZED(lite.group, 4, 0, ANY_SIZE),                          \
     SIZED(lite.client, 4, 0, ANY_SIZE), REST(lite.message, 0, ANY_SIZE)
-#define MIRROR_FIELDS                                                                              \
+#define MIRROR_FIELDS(first_union, second_union)                                                   \
     LE(mirror.action, 1), LE(mirror.from, 1), LE(mirror.to, 1), LE(mirror.flags, 1),               \
-    LE(mirror.id, 8), LE(mirror.number, 8), LE(mirror.expected, 8), LE(mirror.extra, 8),           \
+    LE(mirror.id, 8), first_union, LE(mirror.expected, 8), second_union,                           \
     SIZED(mirror.name, 2, 0, MIRROR_DISPLACE_MAX), REST(mirror.data, 0, ANY_SIZE)
-#define HISTORY_FIELDS                                                                             \
-    LE(history.id, 8), LE(history.number, 8), LE(history.extra, 8),                                \
-    REST(history.data, 0, ANY_SIZE)
+#define HISTORY_FIELDS(by_type, horizon)                                                           \
+    LE(history.id, 8), by_type, horizon, REST(history.data, 0, ANY_SIZE)
+#define LITE_UNUSED LE_AS("unused", lite.queue_quota, 4)
+#define HISTORY_UNUSED LE_AS("unused", history.part_number, 8)
+#define NO_HORIZON LE_AS("unused", history.horizon, 8)
 // NOLINTEND(bugprone-macro-parentheses)
 // clang-format on
 

@@ -107,7 +107,7 @@ static void note_changes(const struct machine *machine, const struct operation *
     const struct operation_history *history = &operation->history;
     struct slice data = history->data;
     struct pack_run run;
-    if (operation->type == OPERATION_PACK && history->number == 0) {
+    if (operation->type == OPERATION_PACK && history->replaces_runs == 0) {
         for (size_t at = PACK_ENCODED_SIZE; at < data.size; at += PACK_RUN_SIZE) {
             ASSERT(pack_run_decode(data.data + at, &run));
             note(machine_topic_by_id(machine, run.topic_id),
@@ -122,7 +122,7 @@ static void note_changes(const struct machine *machine, const struct operation *
                  (struct change){CHANGE_DISCARDED, .queue_id = (int32_t)le32_get(data.data + at),
                                  .end = le64_get(data.data + at + 4)});
         }
-        note(topic, (struct change){CHANGE_HORIZON, .end = history->extra});
+        note(topic, (struct change){CHANGE_HORIZON, .end = history->horizon});
     }
 }
 

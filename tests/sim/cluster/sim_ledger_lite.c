@@ -139,7 +139,7 @@ static bool may_pop(const struct ledger_group *group, const struct chat *chat,
 {
     enum sim_lite_group consumers = group_of(pop->group);
     bool repeats = pop_same_attempt(pop->token, chat->attempts[consumers]);
-    uint64_t rest = pop->number;
+    uint64_t rest = pop->offset_mask;
     if (!chat->subscribed[consumers][client_of(pop->client)] ||
         pop->offset != front_of(chat, consumers)) {
         return false;
@@ -165,7 +165,7 @@ static void deliver(struct ledger_group *group, const struct operation_lite *pop
     }
     chat->versions[consumers] = position;
     for (uint32_t i = 0; i < LITE_WINDOW; i++) {
-        if ((pop->number >> i & 1) == 0) {
+        if ((pop->offset_mask >> i & 1) == 0) {
             continue;
         }
         struct item *item = &chat->items[pop->offset + i];
@@ -257,9 +257,9 @@ bool ledger_lite_apply(struct ledger_group *group, const struct operation *opera
     }
     sim_tell(group->name.text,
              "lite operation %d/%u at %" PRIu64 " ms: %.*s %.*s %.*s offset %" PRId64
-             " number %x for %" PRIu64 " ms, token %" PRIu64,
+             " mask or quota %x for %" PRIu64 " ms, token %" PRIu64,
              (int)operation->type, lite->action, group->clock_ms, SLICE_ARGS(lite->names),
-             SLICE_ARGS(lite->group), SLICE_ARGS(lite->client), lite->offset, lite->number,
+             SLICE_ARGS(lite->group), SLICE_ARGS(lite->client), lite->offset, lite->offset_mask,
              lite->duration_ms, lite->token);
     switch (operation->type) {
     case OPERATION_LITE_MESSAGE:

@@ -55,8 +55,8 @@ static void check_import(struct audit *audit, const struct operation_mirror *imp
                          const struct operation_result *result)
 {
     struct source *source = source_get();
-    int32_t id = (int32_t)import->extra;
-    int64_t first = (int64_t)import->number;
+    int32_t id = (int32_t)import->queue_id;
+    int64_t first = (int64_t)import->first_offset;
     int64_t *end = &audit->imported[id];
     const struct queue *queue = machine_queue_find(audit->machine, import->name, id);
     bool gap = (import->flags & MIRROR_OVER_GAP) != 0 && (int64_t)import->expected == *end;

@@ -157,7 +157,8 @@ enum status __wrap_history_propose(struct broker *broker, enum operation_type ty
 {
     const struct topic *topic = machine_topic_by_id(broker->machine, operation->id);
     struct slice data = operation->data;
-    for (size_t at = 0; type == OPERATION_DISCARD && operation->number != 0 && at < data.size;
+    for (size_t at = 0;
+         type == OPERATION_DISCARD && operation->topic_changed_index != 0 && at < data.size;
          at += DISCARD_ITEM_SIZE) {
         const struct ledger_queue *queue =
             model_of(broker, topic, (int32_t)le32_get(data.data + at));

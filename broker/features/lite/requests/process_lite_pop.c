@@ -454,7 +454,7 @@ static void propose(struct broker *broker, struct lite_pop *pop, struct lite_cli
         lite.client = name_slice(&pop->client);
         lite.offset = part->offset;
         lite.version = part->version;
-        lite.number = part->mask;
+        lite.offset_mask = part->mask;
         lite.token = pop->attempt;
         lite.duration_ms = pop->invisible_ms;
         part->lane = lane_enter(broker, &lite);

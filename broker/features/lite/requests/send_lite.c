@@ -39,7 +39,7 @@ static enum status check_lite_topic(const struct broker *broker, struct request 
                             SLICE_ARGS(lite->topic));
     }
     int64_t quota = topic_attributes_number(buf_slice(&topic->attributes), TOPIC_LITE_QUOTA);
-    lite->number = quota > 0 ? (uint32_t)quota : 0;
+    lite->queue_quota = quota > 0 ? (uint32_t)quota : 0;
     return STATUS_OK;
 }
 

@@ -96,19 +96,20 @@ static enum status cursor_pop(struct machine *machine, const struct operation *o
     struct lite_cursor cursor;
     uint64_t now_ms = machine->meta.clock_ms;
     uint64_t until_ms;
-    if (pop->number == 0 || pop->duration_ms == 0) {
+    if (pop->offset_mask == 0 || pop->duration_ms == 0) {
         return STATUS_INVALID_ARGUMENT;
     }
     if (subscription == NULL || !lite_subscription_reads(machine, subscription) ||
         read_for(machine, pop, &queue, &cursor) != STATUS_OK || cursor.offset != pop->offset ||
         cursor.version != pop->version ||
         lite_cursor_choose(&cursor, &queue, pop->token, now_ms,
-                           (uint32_t)__builtin_popcount(pop->number), &until_ms) != pop->number) {
+                           (uint32_t)__builtin_popcount(pop->offset_mask),
+                           &until_ms) != pop->offset_mask) {
         return STATUS_STALE;
     }
     cursor.attempts += lite_cursor_counts(&cursor, 0, pop->token);
     for (uint32_t i = 0; i < LITE_WINDOW; i++) {
-        if ((pop->number >> i & 1) != 0) {
+        if ((pop->offset_mask >> i & 1) != 0) {
             uint32_t earlier = i < cursor.count ? cursor.slots[i].deliveries : 0;
             cursor.slots[i] = (struct lite_slot){
                 LITE_SLOT_HELD, earlier + lite_cursor_counts(&cursor, i, pop->token), now_ms,

@@ -77,10 +77,11 @@ static enum status check_room(struct machine *machine, const struct operation_li
     uint64_t count = space == NULL ? 0 : space->queues - space->emptied;
     struct lite_place place = {.topic = lite->topic};
     struct lite_queue queue;
-    for (struct slice rest = lite->names; lite->number > 0 && lite_list_next(&rest, &place.name);) {
+    for (struct slice rest = lite->names;
+         lite->queue_quota > 0 && lite_list_next(&rest, &place.name);) {
         bool counted =
             found(machine, lite_queue_read(machine, place, &queue)) && queue.first_position != 0;
-        if (!counted && ++count > lite->number) {
+        if (!counted && ++count > lite->queue_quota) {
             return STATUS_LITE_TOPIC_QUOTA;
         }
     }
@@ -272,7 +273,7 @@ static enum status queue_sweep(struct machine *machine, const struct operation_l
                                  : mirrors          ? (struct doomed){sweep->offset, sweep->token}
                                                     : (struct doomed){0};
     bool trimmed = trim(machine, place, &queue, doomed);
-    bool may_go = (mirrors && sweep->number == 1) || expired || deletes ||
+    bool may_go = (mirrors && sweep->drops_queue == 1) || expired || deletes ||
                   machine->feature_level < FEATURE_LEVEL_4;
     if (queue.first < queue.next || !may_go || !delete_cursors(machine, place)) {
         // Below level 4, an empty queue stays in the list until it is gone.

@@ -102,8 +102,8 @@ static enum status decode_import(const struct broker *broker, struct request *re
         return request_fail(request, STATUS_FIELD_MISSING,
                             "an import needs topic, and queueId and offset from 0 on");
     }
-    import->extra = (uint64_t)queue_id;
-    import->number = (uint64_t)offset;
+    import->queue_id = (uint64_t)queue_id;
+    import->first_offset = (uint64_t)offset;
     if (gap_from >= 0) {
         import->flags = MIRROR_OVER_GAP;
         import->expected = (uint64_t)gap_from;
@@ -121,12 +121,12 @@ static enum status check_import(struct request *request, struct operation_mirror
         if (status != STATUS_OK) {
             return status;
         }
-        if ((uint64_t)message.queue_offset != import->number + count ||
-            (uint64_t)message.queue_id != import->extra ||
+        if ((uint64_t)message.queue_offset != import->first_offset + count ||
+            (uint64_t)message.queue_id != import->queue_id ||
             !slice_equals(message.topic, import->name)) {
             return request_fail(request, STATUS_MESSAGE_ILLEGAL,
                                 "message %u is of another queue, or its offset is not %" PRIu64,
-                                count, import->number + count);
+                                count, import->first_offset + count);
         }
         import->flags |= send_lite_asked(message.properties) ? MIRROR_DISPATCHES : 0;
     }
@@ -160,16 +160,16 @@ static enum status check_gap(const struct broker *broker, struct request *reques
         return STATUS_OK;
     }
     const struct queue *queue =
-        machine_queue_find(broker->machine, import->name, (int32_t)import->extra);
+        machine_queue_find(broker->machine, import->name, (int32_t)import->queue_id);
     if (queue == NULL || queue->offset_first == queue->offset_next ||
-        (int64_t)import->number <= queue->offset_next) {
+        (int64_t)import->first_offset <= queue->offset_next) {
         return STATUS_OK;
     }
     return request_fail(request, STATUS_REFUSED,
                         "the source has deleted the next %" PRId64 " messages, and going on would "
                         "drop the %" PRId64 " earlier ones here; set retentionPaused=false to "
                         "allow that",
-                        (int64_t)import->number - queue->offset_next,
+                        (int64_t)import->first_offset - queue->offset_next,
                         queue->offset_next - queue->offset_first);
 }
 
@@ -290,7 +290,7 @@ static enum status restate_records(const struct broker *broker, struct request *
 
 enum status process_mirror_carry(struct broker *broker, struct request *request)
 {
-    struct operation_mirror carry = {.number = live_transaction_timeout_ms(&broker->live)};
+    struct operation_mirror carry = {.first_check_ms = live_transaction_timeout_ms(&broker->live)};
     struct buf records = {0};
     struct buf *entry;
     enum status status = mirror_id_read(broker, request, &carry.id);

@@ -196,7 +196,7 @@ enum status process_mirror_control(struct broker *broker, struct request *reques
                             "action must be start, standby, source, throttle, cutover, abort, "
                             "promote or finish, and rate a number from 0 on");
     }
-    operation.number = (uint64_t)rate;
+    operation.rate = (uint64_t)rate;
     operation.flags = stop ? MIRROR_THEN_STOP : 0;
     struct buf source = {0};
     bool has_source = operation.action == MIRROR_START || operation.action == MIRROR_SET_SOURCE;
@@ -245,7 +245,7 @@ enum status process_mirror_fence(struct broker *broker, struct request *request)
             return propose(broker, request,
                            &(struct operation_mirror){.action = MIRROR_FENCE,
                                                       .to = (uint8_t)fence,
-                                                      .number = (uint64_t)owner});
+                                                      .fence_owner = (uint64_t)owner});
         }
     }
     return request_fail(request, STATUS_INVALID_ARGUMENT, "state must be none, fenced or replaced");
@@ -317,7 +317,7 @@ enum status process_mirror_step(struct broker *broker, struct request *request)
                             "notes need notesRevision, and are at most %d bytes of UTF-8",
                             MIRROR_NOTES_MAX);
     }
-    step.extra = (uint64_t)version;
+    step.source_version = (uint64_t)version;
     if (revision >= 0) {
         step.flags = MIRROR_WITH_NOTES;
         step.expected = (uint64_t)revision;

@@ -70,8 +70,8 @@ static enum status trim_queues(struct broker *broker, struct request *request, s
                             "the body lists queues of the topic, and offsets up to their ends");
     }
     struct operation_history discard = {
-        .id = topic->id, .number = topic->changed_index, .data = items};
-    enum status status = find_horizon(broker->machine, topic, fronts, &discard.extra);
+        .id = topic->id, .topic_changed_index = topic->changed_index, .data = items};
+    enum status status = find_horizon(broker->machine, topic, fronts, &discard.horizon);
     if (status == STATUS_OK) {
         status = history_propose(broker, OPERATION_DISCARD, &discard,
                                  &(struct waiter){.done = on_trimmed, .to = request->to});
@@ -100,7 +100,7 @@ static enum status trim_lite(struct broker *broker, struct request *request, str
     }
     sweep.token = (uint64_t)before_ms;
     sweep.version = (uint64_t)last_ms;
-    sweep.number = deletes;
+    sweep.drops_queue = deletes;
     return lite_propose(broker, OPERATION_LITE_SWEEP, &sweep,
                         &(struct waiter){.done = on_trimmed, .to = request->to});
 }

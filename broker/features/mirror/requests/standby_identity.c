@@ -29,8 +29,8 @@ static void put_mirror(const struct mirror *mirror, bool promoted, struct buf *o
                      &(struct operation_mirror){.action = MIRROR_ADOPT,
                                                 .to = phase,
                                                 .id = mirror->id,
-                                                .number = mirror->phase_ms,
-                                                .extra = mirror->started_ms,
+                                                .switched_ms = mirror->phase_ms,
+                                                .started_ms = mirror->started_ms,
                                                 .name = buf_slice(&mirror->displace),
                                                 .data = buf_slice(&mirror->source)});
     entry_put_mirror(out, OPERATION_MIRROR,

@@ -158,7 +158,7 @@ static enum status carry_half(struct machine *machine, const struct operation *c
         .position = cargo->hidden.position,
         .delay = {record->delay_ms, (record->flags & MIRROR_ABSOLUTE) != 0},
         .stored_ms = record->time_ms == 0 || record->time_ms > now_ms ? now_ms : record->time_ms,
-        .first_check_ms = carry->mirror.number,
+        .first_check_ms = carry->mirror.first_check_ms,
         .attempts = record->count,
         .expired = (record->flags & MIRROR_EXPIRED) != 0,
     };

@@ -16,8 +16,8 @@ static bool fits(const struct message *message, size_t size, const struct operat
     const int32_t foreign = SYS_FLAG_BORN_HOST_V6 | SYS_FLAG_STORE_HOST_V6 | SYS_FLAG_INNER_BATCH;
     return size <= MESSAGE_SIZE_MAX && (message->sys_flag & foreign) == 0 &&
            message->store_host.port == IMPORTED_STORE_PORT && message->store_time_ms >= 0 &&
-           (uint64_t)message->queue_offset == import->number + ordinal &&
-           (uint64_t)message->queue_id == import->extra &&
+           (uint64_t)message->queue_offset == import->first_offset + ordinal &&
+           (uint64_t)message->queue_id == import->queue_id &&
            slice_equals(message->topic, import->name);
 }
 
@@ -104,7 +104,7 @@ static bool continues(const struct operation_mirror *import, const struct queue 
 {
     uint64_t end = (uint64_t)queue->offset_next;
     bool over_gap = (import->flags & MIRROR_OVER_GAP) != 0 && import->expected == end;
-    return import->number == end || (import->number > end && (!begun || over_gap));
+    return import->first_offset == end || (import->first_offset > end && (!begun || over_gap));
 }
 
 static void jump(struct machine *machine, struct queue *queue, int64_t offset, bool begun)
@@ -123,16 +123,16 @@ void apply_import(struct machine *machine, const struct operation *operation,
 {
     const struct operation_mirror *import = &operation->mirror;
     struct topic *topic = topic_find(machine, import->name);
-    if (topic == NULL || import->extra >= QUEUES_PER_TOPIC_MAX ||
-        import->extra >= topic->queue_count) {
+    if (topic == NULL || import->queue_id >= QUEUES_PER_TOPIC_MAX ||
+        import->queue_id >= topic->queue_count) {
         result->status = topic == NULL ? STATUS_TOPIC_UNKNOWN : STATUS_QUEUE_INVALID;
         return;
     }
-    if (import->number > OFFSET_MAX - BATCH_MESSAGES_MAX || !all_fit(import)) {
+    if (import->first_offset > OFFSET_MAX - BATCH_MESSAGES_MAX || !all_fit(import)) {
         result->status = STATUS_MESSAGE_ILLEGAL;
         return;
     }
-    struct queue *queue = &topic->queues[import->extra];
+    struct queue *queue = &topic->queues[import->queue_id];
     struct mirrored_queue row;
     (void)mirror_found(machine, mirrored_queue_read(machine, import->name, queue->id, &row));
     bool begun = queue->offset_next > 0;
@@ -141,8 +141,8 @@ void apply_import(struct machine *machine, const struct operation *operation,
         result->status = STATUS_MIRROR_OFFSET;
         return;
     }
-    if ((int64_t)import->number > queue->offset_next) {
-        jump(machine, queue, (int64_t)import->number, begun);
+    if ((int64_t)import->first_offset > queue->offset_next) {
+        jump(machine, queue, (int64_t)import->first_offset, begun);
         row.since = queue->offset_next;
         row.checksum = 0;
     }
@@ -160,7 +160,8 @@ void import_foresee(const struct machine *machine, const struct operation *opera
     struct mirrored_queue row;
     struct message message;
     size_t size;
-    enum status status = mirrored_queue_read(machine, import->name, (int32_t)import->extra, &row);
+    enum status status =
+        mirrored_queue_read(machine, import->name, (int32_t)import->queue_id, &row);
     (void)status; // The scope has noted a miss.
     if ((import->flags & MIRROR_DISPATCHES) == 0) {
         return;

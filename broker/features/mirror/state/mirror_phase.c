@@ -111,7 +111,7 @@ static enum status start(struct machine *machine, const struct operation_mirror 
     if (mirror_phase_follows(machine->mirror->phase)) {
         bool repeats =
             slice_equals(buf_slice(&mirror->source), start->data) && (mirror->standby || !standby);
-        mirror->rate = repeats ? start->number : mirror->rate;
+        mirror->rate = repeats ? start->rate : mirror->rate;
         return repeats ? STATUS_OK : STATUS_MIRROR_PHASE;
     }
     if (!is_empty(machine) || mirror_follows_log(mirror)) {
@@ -134,7 +134,7 @@ static enum status start(struct machine *machine, const struct operation_mirror 
         .id = machine->entry_index,
         .started_ms = machine->meta.clock_ms,
         .phase_ms = machine->meta.clock_ms,
-        .rate = start->number,
+        .rate = start->rate,
         .half_first = (uint64_t)machine->meta.half_offset_next,
         .import_end = mirror->import_end,
         .source = mirror->source,
@@ -152,7 +152,7 @@ static enum status resume(struct machine *machine, const struct operation_mirror
     if (machine->mirror->phase != MIRROR_STOPPED) {
         return start(machine, resume, false);
     }
-    machine->mirror->rate = resume->number;
+    machine->mirror->rate = resume->rate;
     mirror_set_text(machine, ROW_SOURCE, resume->data);
     return enter(machine, MIRROR_COPYING);
 }
@@ -208,8 +208,8 @@ static void adopt(struct machine *machine, const struct operation_mirror *adopt)
     mirror->promoted = mirror->phase == MIRROR_DONE;
     mirror->standby = true;
     mirror->id = adopt->id;
-    mirror->started_ms = adopt->extra;
-    mirror->phase_ms = mirror->switched_ms = adopt->number;
+    mirror->started_ms = adopt->started_ms;
+    mirror->phase_ms = mirror->switched_ms = adopt->switched_ms;
     mirror->notes_revision = 0;
     mirror_set_text(machine, ROW_SOURCE, adopt->data);
     mirror_set_text(machine, ROW_DISPLACE, adopt->name);
@@ -262,7 +262,7 @@ static enum status step(struct machine *machine, const struct operation_mirror *
     if (with_notes && step->expected != mirror->notes_revision) {
         return STATUS_STALE;
     }
-    if (step->extra >> SOURCE_VERSION_BITS != 0) {
+    if (step->source_version >> SOURCE_VERSION_BITS != 0) {
         return STATUS_INVALID_ARGUMENT;
     }
     enum status status = to == mirror->phase ? STATUS_OK
@@ -278,8 +278,8 @@ static enum status step(struct machine *machine, const struct operation_mirror *
     if (step->name.size > 0) {
         mirror_set_text(machine, ROW_DISPLACE, step->name);
     }
-    if (step->extra > mirror->source_version) {
-        mirror->source_version = step->extra;
+    if (step->source_version > mirror->source_version) {
+        mirror->source_version = step->source_version;
     }
     return STATUS_OK;
 }
@@ -334,7 +334,7 @@ static enum status steer(struct machine *machine, const struct operation_mirror 
         mirror_set_text(machine, ROW_SOURCE, operation->data);
         return STATUS_OK;
     case MIRROR_THROTTLE:
-        machine->mirror->rate = operation->number;
+        machine->mirror->rate = operation->rate;
         return STATUS_OK;
     case MIRROR_CUT_OVER:
         return cut_over(machine);
@@ -360,7 +360,7 @@ void apply_mirror(struct machine *machine, const struct operation *operation,
     } else if (given->action == MIRROR_ADOPT) {
         adopt(machine, given);
     } else if (given->action == MIRROR_FENCE) {
-        result->status = fence(machine, given->to, given->number);
+        result->status = fence(machine, given->to, given->fence_owner);
     } else if (given->id == 0 || given->id != machine->mirror->id ||
                (operation->type != OPERATION_MIRROR &&
                 (!mirror_phase_follows(machine->mirror->phase) || machine->mirror->standby))) {

@@ -104,7 +104,8 @@ static bool expire_topic(struct broker *broker, const struct topic *topic)
     uint64_t slack_ms =
         kept_ms / SLACK_DIVISOR < SLACK_MAX_MS ? kept_ms / SLACK_DIVISOR : SLACK_MAX_MS;
     uint64_t bound = foreign_bound(machine, topic, cutoff_ms);
-    struct operation_history discard = {.id = topic->id, .number = topic->changed_index};
+    struct operation_history discard = {.id = topic->id,
+                                        .topic_changed_index = topic->changed_index};
     struct buf data = {0};
     for (uint32_t i = 0; cutoff_ms != 0 && i < topic->queue_count; i++) {
         const struct queue *queue = &topic->queues[i];
@@ -121,7 +122,8 @@ static bool expire_topic(struct broker *broker, const struct topic *topic)
             machine_queue_peek(machine, queue, front - 1, &last) == STATUS_OK) {
             buf_put_le32(&data, i);
             buf_put_le64(&data, (uint64_t)front);
-            discard.extra = last.position >= discard.extra ? last.position + 1 : discard.extra;
+            discard.horizon =
+                last.position >= discard.horizon ? last.position + 1 : discard.horizon;
         }
     }
     discard.data = buf_slice(&data);

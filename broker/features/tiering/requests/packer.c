@@ -129,10 +129,10 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
 }
 
 /* `step` follows once all that is proposed has been applied. */
-static bool propose(struct pack_job *job, enum operation_type type, uint64_t number,
-                    struct slice data, enum pack_step step)
+static bool propose(struct pack_job *job, enum operation_type type,
+                    struct operation_history operation, enum pack_step step)
 {
-    const struct operation_history operation = {.id = job->pack.id, .number = number, .data = data};
+    operation.id = job->pack.id;
     enum status status = history_propose(job->broker, type, &operation,
                                          &(struct waiter){.done = on_applied, .context = job});
     job->step = step;
@@ -168,8 +168,8 @@ static void propose_parts(struct pack_job *job)
         struct slice part = slice_from(buf_slice(&job->builder.bytes), job->next * PACK_PART_SIZE);
         more = part.size > PACK_PART_SIZE;
         part.size = more ? PACK_PART_SIZE : part.size;
-        more &=
-            propose(job, OPERATION_PACK_PART, job->next++, part, more ? PACK_PARTS : PACK_RECORD);
+        const struct operation_history operation = {.part_number = job->next++, .data = part};
+        more &= propose(job, OPERATION_PACK_PART, operation, more ? PACK_PARTS : PACK_RECORD);
     }
 }
 
@@ -177,7 +177,9 @@ static void propose_record(struct pack_job *job)
 {
     struct buf data = {0};
     pack_builder_describe(&job->builder, &job->pack, &data);
-    (void)propose(job, OPERATION_PACK, job->order.source_count > 0, buf_slice(&data), PACK_DONE);
+    const struct operation_history record = {.replaces_runs = job->order.source_count > 0,
+                                             .data = buf_slice(&data)};
+    (void)propose(job, OPERATION_PACK, record, PACK_DONE);
     buf_close(&data);
 }
 
@@ -272,7 +274,7 @@ void packer_turn(struct broker *broker)
         pack_job_offload(job, run_seal, PACK_BEGIN);
     } else if (job->step == PACK_BEGIN) {
         job->next = 0;
-        (void)propose(job, OPERATION_PACK_BEGIN, 0, slice_of(NULL, 0),
+        (void)propose(job, OPERATION_PACK_BEGIN, (struct operation_history){0},
                       job->pack.lineage == 0 ? PACK_PARTS : PACK_UPLOAD);
     } else if (job->step == PACK_UPLOAD) {
         upload(job);

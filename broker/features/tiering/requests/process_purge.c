@@ -85,7 +85,7 @@ static void plan_queue(struct machine *machine, const struct queue *queue, struc
         purge->messages += (uint64_t)(front - queue->offset_first);
         buf_put_le32(data, (uint32_t)queue->id);
         buf_put_le64(data, (uint64_t)front);
-        discard->extra = last.position >= discard->extra ? last.position + 1 : discard->extra;
+        discard->horizon = last.position >= discard->horizon ? last.position + 1 : discard->horizon;
     }
 }
 

@@ -69,7 +69,7 @@ static bool is_open(const struct machine *machine, uint64_t id)
 static enum status add_part(struct machine *machine, const struct operation_history *part)
 {
     struct pack_table *state = machine->packs;
-    if (!is_open(machine, part->id) || part->number != state->part_count) {
+    if (!is_open(machine, part->id) || part->part_number != state->part_count) {
         return STATUS_STALE;
     }
     if (part->data.size == 0 || part->data.size > PACK_PART_SIZE ||
@@ -190,7 +190,7 @@ static enum status record_pack(struct machine *machine, const struct operation_h
         bool valid = pack_run_decode(runs.data + at, &run);
         ASSERT(valid);
         run.pack_id = held.pack.id;
-        if (run_adopt(machine, &held.pack, &run, operation->number != 0)) {
+        if (run_adopt(machine, &held.pack, &run, operation->replaces_runs != 0)) {
             held.live_runs++;
             held.live_size += run.block.size;
         }
@@ -220,10 +220,10 @@ static enum status discard_front(struct machine *machine, const struct operation
     if (topic == NULL || discard->data.size % DISCARD_ITEM_SIZE != 0) {
         return topic == NULL ? STATUS_TOPIC_UNKNOWN : STATUS_MALFORMED;
     }
-    if (discard->number == 0 && machine_gate(machine) != STATUS_OK) {
+    if (discard->topic_changed_index == 0 && machine_gate(machine) != STATUS_OK) {
         return machine_gate(machine);
     }
-    if (discard->number != 0 && discard->number != topic->changed_index) {
+    if (discard->topic_changed_index != 0 && discard->topic_changed_index != topic->changed_index) {
         return STATUS_STALE; // Its retention may be longer now.
     }
     for (size_t at = 0; at < discard->data.size; at += DISCARD_ITEM_SIZE) {
@@ -238,7 +238,7 @@ static enum status discard_front(struct machine *machine, const struct operation
         }
     }
     uint64_t bound = machine->entry_position;
-    topic_horizon_raise(machine, topic, discard->extra < bound ? discard->extra : bound);
+    topic_horizon_raise(machine, topic, discard->horizon < bound ? discard->horizon : bound);
     machine->history.discards++;
     return STATUS_OK;
 }
@@ -316,7 +316,7 @@ void history_foresee(const struct machine *machine, const struct operation *oper
     }
     struct pack pack;
     struct slice runs;
-    if (history->number == 0 || !pack_check(history, &pack, &runs)) {
+    if (history->replaces_runs == 0 || !pack_check(history, &pack, &runs)) {
         return;
     }
     for (size_t at = 0; at < runs.size && pack_run_decode(runs.data + at, &run);

@@ -288,8 +288,8 @@ void make_MIRROR(struct driver *driver, struct site *site)
     }
     message_encode(&message, &bytes);
     const struct operation_mirror import = {.id = machine_mirror(driver->machine)->id,
-                                            .number = (uint64_t)message.queue_offset,
-                                            .extra = SAMPLE_QUEUE,
+                                            .first_offset = (uint64_t)message.queue_offset,
+                                            .queue_id = SAMPLE_QUEUE,
                                             .name = TOPIC,
                                             .data = buf_slice(&bytes)};
     entry_put_mirror(&driver->entry, OPERATION_IMPORT, &import);

@@ -70,9 +70,9 @@ static struct operation_result import_over(struct message message, int64_t gap_f
     struct operation_result result = apply(
         OPERATION_IMPORT,
         (struct operation_mirror){.flags = MIRROR_DISPATCHES | (gap_from < 0 ? 0 : MIRROR_OVER_GAP),
-                                  .number = (uint64_t)message.queue_offset,
+                                  .first_offset = (uint64_t)message.queue_offset,
                                   .expected = gap_from < 0 ? 0 : (uint64_t)gap_from,
-                                  .extra = (uint64_t)message.queue_id,
+                                  .queue_id = (uint64_t)message.queue_id,
                                   .name = message.topic,
                                   .data = buf_slice(&bytes)});
     buf_close(&bytes);
@@ -206,7 +206,8 @@ static void test_apply_rejects_writes_to_a_mirror_and_to_a_fenced_group(void **s
 
 static void expect_fence(enum mirror_fence to, uint64_t by, enum mirror_fence fence, uint64_t owner)
 {
-    const struct operation_mirror asked = {.action = MIRROR_FENCE, .to = (uint8_t)to, .number = by};
+    const struct operation_mirror asked = {
+        .action = MIRROR_FENCE, .to = (uint8_t)to, .fence_owner = by};
     assert_int_equal(apply(OPERATION_MIRROR, asked).status, STATUS_OK);
     driver_restart_unchanged(&driver);
     assert_int_equal(mirror()->fence, fence);
@@ -297,7 +298,8 @@ static void test_a_gap_is_explicit_and_counted(void **state)
 static void test_an_empty_queue_begins_above_0_on_every_replica(void **state)
 {
     (void)state;
-    apply(OPERATION_IMPORT, (struct operation_mirror){.number = 7, .name = slice_text("orders")});
+    apply(OPERATION_IMPORT,
+          (struct operation_mirror){.first_offset = 7, .name = slice_text("orders")});
     driver_checkpoint(&driver, true);
     next_segment();
     uint64_t hash = machine_hash(driver.machine);

@@ -79,8 +79,11 @@ static void discard(bool by_age)
     uint8_t item[DISCARD_ITEM_SIZE];
     le32_put(item, SAMPLE_QUEUE);
     le64_put(item + 4, (uint64_t)topic->queues[SAMPLE_QUEUE].offset_next);
-    const struct operation_history history = {topic->id, by_age ? topic->changed_index : 0,
-                                              driver.position_next, slice_of(item, sizeof item)};
+    const struct operation_history history = {.id = topic->id,
+                                              .topic_changed_index =
+                                                  by_age ? topic->changed_index : 0,
+                                              .horizon = driver.position_next,
+                                              .data = slice_of(item, sizeof item)};
     entry_put_history(&driver.entry, OPERATION_DISCARD, &history);
     (void)sample_apply(&driver);
 }
