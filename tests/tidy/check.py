@@ -39,7 +39,7 @@ LAYERS = [
                              "broker/core/produce/recall_handle.h"],
      ["openssl"]),
     ("broker/mirror/service.", ["common/", "broker/"], ["uv.h"]),
-    ("broker/mirror/", BASE + ["common/remoting/", "broker/mirror/", "broker/grpc/links/draft.h",
+    ("broker/mirror/", BASE + ["common/remoting/", "broker/mirror/",
                                "broker/machine/identity/identity_keys.h",
                                "broker/core/config/settings.h",
                                "broker/core/channel/command_copy.h",

@@ -4,8 +4,8 @@
 #define BROKER_GRPC_LINKS_LINK_H
 
 #include "broker/core/config/settings.h"
-#include "broker/grpc/links/draft.h"
 #include "broker/grpc/ports.h"
+#include "common/remoting/draft.h"
 
 enum { LINK_ADDRESSES_MAX = NAMESERVERS_MAX };
 

@@ -57,10 +57,8 @@ void upstream_ask_within(struct call *call, struct target *target, struct draft 
         return;
     }
     // A request that outlasts its call would be a duplicate, or take messages for nobody.
-    char delay_ms[DECIMAL_SIZE_MAX];
     if (is_throttled(draft->command.code)) {
-        size_t size = decimal_format((int64_t)(remaining_ms / DELAY_DIVISOR), delay_ms);
-        draft_text(draft, FIELD_DELAY_MAX, slice_of(delay_ms, size));
+        draft_number(draft, FIELD_DELAY_MAX, (int64_t)(remaining_ms / DELAY_DIVISOR));
     }
     command_add_grpc_credential(&draft->command, call->authorization, call->date_time);
     link_request(&session_link(call->session, target)->link, draft, remaining_ms, on_response,

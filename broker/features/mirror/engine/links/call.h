@@ -4,8 +4,8 @@
 #define BROKER_FEATURES_MIRROR_ENGINE_LINKS_CALL_H
 
 #include "broker/features/mirror/engine/ports.h"
-#include "broker/grpc/links/draft.h"
 #include "common/base/list.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/security/signature.h"
 
 enum { CALL_TIMEOUT_MS = 15000, CALL_WHY_SIZE = 240 };

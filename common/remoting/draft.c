@@ -1,9 +1,14 @@
-#include "broker/grpc/links/draft.h"
+#include "common/remoting/draft.h"
 
 void draft_init(struct draft *draft, int32_t code)
 {
-    command_init_request(&draft->command, code, 0);
+    draft_init_json(draft, code, 0);
     draft->command.serialize_type = SERIALIZE_BINARY;
+}
+
+void draft_init_json(struct draft *draft, int32_t code, int32_t opaque)
+{
+    command_init_request(&draft->command, code, opaque);
     draft->number_count = 0;
 }
 
