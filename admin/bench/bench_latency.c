@@ -3,6 +3,7 @@
 #include "admin/bench/bench.h"
 
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
 
@@ -32,15 +33,12 @@ static struct consumer *consumer_of(const struct bench *bench, const struct benc
 
 static void request_end(const struct bench *bench, struct bench_conn *conn, int32_t queue)
 {
-    struct command request;
-    struct buf scratch = {0};
-    buf_reserve(&scratch, 64);
-    command_init_request(&request, REQUEST_GET_MAX_OFFSET, PULL_OPAQUE + queue);
-    command_add(&request, "topic", slice_text(bench->topic));
-    command_add_i64(&request, "queueId", queue, &scratch);
-    bench_sign(conn->bench, &request);
-    conn_send_command(conn->conn, &request);
-    buf_close(&scratch);
+    struct draft request;
+    draft_init_json(&request, REQUEST_GET_MAX_OFFSET, PULL_OPAQUE + queue);
+    draft_text(&request, "topic", slice_text(bench->topic));
+    draft_number(&request, "queueId", queue);
+    bench_sign(conn->bench, &request.command);
+    conn_send_command(conn->conn, &request.command);
 }
 
 static void poll_queue(struct bench *bench, struct bench_conn *conn, struct consumer *consumer,

@@ -4,6 +4,7 @@
 
 #include "common/base/clock.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/pop_handle.h"
@@ -11,7 +12,7 @@
 
 #include <stdlib.h>
 
-enum { POP_MESSAGES = 32, INVISIBLE_MS = 60000, NUMBERS_SIZE = 128 };
+enum { POP_MESSAGES = 32, INVISIBLE_MS = 60000 };
 /* Each pass leaves a consumer group, and a small topic would use up the cluster's in minutes. */
 enum { PASSES_MAX = 256 };
 static_assert((int)POP_MESSAGES < (int)BENCH_STEPS_MAX, "each acknowledgment is a step");
@@ -39,7 +40,6 @@ struct pop_bench {
     struct buf group;
     struct buf topic;
     struct buf handle;
-    struct buf numbers;
 };
 
 static struct pass *pass_of(const struct bench_conn *conn)
@@ -69,14 +69,12 @@ static struct slice group_of(const struct bench *bench, uint32_t pass)
     return buf_slice(&pop->group);
 }
 
-static void request_init(struct command *request, const struct bench_conn *conn, int32_t code,
+static void request_init(struct draft *request, const struct bench_conn *conn, int32_t code,
                          uint32_t opaque, struct slice group)
 {
-    struct pop_bench *pop = conn->bench->context;
-    pop->numbers.size = 0;
-    command_init_request(request, code, (int32_t)opaque);
-    command_add(request, "consumerGroup", group);
-    command_add(request, "bname", name_slice(&conn->target->name));
+    draft_init_json(request, code, (int32_t)opaque);
+    draft_text(request, "consumerGroup", group);
+    draft_text(request, "bname", name_slice(&conn->target->name));
 }
 
 static void advance(struct pass *pass)
@@ -113,21 +111,21 @@ static bool start(struct bench *bench, struct bench_conn *conn, uint32_t slot)
         return false;
     }
     *round_of(conn, slot) = (struct round){.progress = pass->progress};
-    struct command request;
+    struct draft request;
     request_init(&request, conn, REQUEST_POP_MESSAGE, bench_opaque(slot),
                  group_of(bench, pass->number));
-    command_add(&request, "topic", slice_text(bench->topic));
-    command_add(&request, "queueId", slice_text("-1"));
-    command_add_i64(&request, "maxMsgNums", POP_MESSAGES, &pop->numbers);
-    command_add_i64(&request, "invisibleTime", INVISIBLE_MS, &pop->numbers);
-    command_add(&request, "pollTime", slice_text("0"));
-    command_add_i64(&request, "bornTime", (int64_t)clock_wall_ms(clock_system()), &pop->numbers);
-    command_add(&request, "initMode", slice_text("0")); // From the first message.
-    command_add(&request, "expType", slice_text("TAG"));
-    command_add(&request, "exp", slice_text("*"));
-    command_add(&request, "order", slice_text("false"));
-    bench_sign(bench, &request);
-    conn_send_command(conn->conn, &request);
+    draft_text(&request, "topic", slice_text(bench->topic));
+    draft_text(&request, "queueId", slice_text("-1"));
+    draft_number(&request, "maxMsgNums", POP_MESSAGES);
+    draft_number(&request, "invisibleTime", INVISIBLE_MS);
+    draft_text(&request, "pollTime", slice_text("0"));
+    draft_number(&request, "bornTime", (int64_t)clock_wall_ms(clock_system()));
+    draft_text(&request, "initMode", slice_text("0")); // From the first message.
+    draft_text(&request, "expType", slice_text("TAG"));
+    draft_text(&request, "exp", slice_text("*"));
+    draft_flag(&request, "order", false);
+    bench_sign(bench, &request.command);
+    conn_send_command(conn->conn, &request.command);
     return true;
 }
 
@@ -151,14 +149,14 @@ static void acknowledge(struct bench_conn *conn, uint32_t opaque, struct slice g
                    handle.kind == POP_KIND_RETRY ? '_' : '+');
     }
     buf_put_text(&pop->topic, conn->bench->topic);
-    struct command request;
+    struct draft request;
     request_init(&request, conn, REQUEST_ACK_MESSAGE, opaque, group);
-    command_add(&request, "topic", buf_slice(&pop->topic));
-    command_add_i64(&request, "queueId", handle.queue_id, &pop->numbers);
-    command_add_i64(&request, "offset", handle.offset, &pop->numbers);
-    command_add(&request, "extraInfo", text);
-    bench_sign(conn->bench, &request);
-    conn_send_command(conn->conn, &request);
+    draft_text(&request, "topic", buf_slice(&pop->topic));
+    draft_number(&request, "queueId", handle.queue_id);
+    draft_number(&request, "offset", handle.offset);
+    draft_text(&request, "extraInfo", text);
+    bench_sign(conn->bench, &request.command);
+    conn_send_command(conn->conn, &request.command);
 }
 
 /* False if the response lacks what handles need. */
@@ -253,7 +251,6 @@ enum cli_exit bench_pop(struct cli *cli, const void *opaque, char **arguments)
         size_t slots = (size_t)(options->common.connections * options->common.depth);
         pop.passes = mem_zalloc(bench->target_count * sizeof *pop.passes);
         pop.rounds = mem_zalloc(bench->target_count * slots * sizeof *pop.rounds);
-        buf_reserve(&pop.numbers, NUMBERS_SIZE);
         code = bench_run(bench);
     }
     if (code == CLI_OK) {
@@ -268,7 +265,6 @@ enum cli_exit bench_pop(struct cli *cli, const void *opaque, char **arguments)
     buf_close(&pop.group);
     buf_close(&pop.topic);
     buf_close(&pop.handle);
-    buf_close(&pop.numbers);
     bench_close(bench);
     route_close(&route);
     return code;

@@ -3,14 +3,13 @@
 #include "admin/format/output.h"
 #include "broker/filter/sql_filter.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/subscription.h"
 
 #include <stdarg.h>
-
-enum { SCRATCH_SIZE = 96 };
 
 static bool has(const json_t *object, const char *key)
 {
@@ -24,31 +23,27 @@ static bool is(const json_t *object, const char *key, const char *word)
 
 /* --- Facts -------------------------------------------------------------------------------- */
 
-static void begin_request(struct command *request, int32_t code, const json_t *message,
-                          struct buf *scratch)
+static void begin_request(struct draft *request, int32_t code, const json_t *message)
 {
-    buf_reserve(scratch, SCRATCH_SIZE);
-    command_init_request(request, code, 1);
-    command_add(request, "topic", slice_text(json_member_word(message, "topic")));
-    command_add_i64(request, "queueId", json_member_number(message, "queue"), scratch);
+    draft_init_json(request, code, 1);
+    draft_text(request, "topic", slice_text(json_member_word(message, "topic")));
+    draft_number(request, "queueId", json_member_number(message, "queue"));
 }
 
 static enum cli_exit read_offset(struct cli *cli, const struct broker_data *broker,
                                  const json_t *message, json_t *group)
 {
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     struct cli_reply reply = {0};
     int64_t offset;
-    begin_request(&request, REQUEST_QUERY_CONSUMER_OFFSET, message, &scratch);
-    command_add(&request, "consumerGroup", slice_text(json_member_word(group, "group")));
-    command_add(&request, "setZeroIfNotFound", slice_text("false"));
-    enum cli_exit code = ask_leader(cli, broker, &request, &reply);
+    begin_request(&request, REQUEST_QUERY_CONSUMER_OFFSET, message);
+    draft_text(&request, "consumerGroup", slice_text(json_member_word(group, "group")));
+    draft_flag(&request, "setZeroIfNotFound", false);
+    enum cli_exit code = ask_leader(cli, broker, &request.command, &reply);
     if (code == CLI_OK && command_i64(&reply.command, "offset", true, &offset) == STATUS_OK) {
         json_object_set_new(group, "offset", json_integer(offset));
     }
     cli_reply_close(&reply);
-    buf_close(&scratch);
     return code == CLI_NOT_FOUND ? CLI_OK : code;
 }
 
@@ -114,8 +109,7 @@ static enum cli_exit read_basic_facts(struct cli *cli, const struct broker_data 
 enum cli_exit consumer_facts_read(struct cli *cli, const struct broker_data *broker,
                                   const json_t *message, json_t **facts)
 {
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     struct cli_reply reply = {0};
     struct host host;
     int64_t position;
@@ -124,13 +118,13 @@ enum cli_exit consumer_facts_read(struct cli *cli, const struct broker_data *bro
                                 &position) != STATUS_OK) {
         return cli_nonsense(cli, broker->name);
     }
-    begin_request(&request, REQUEST_RAFTMQ_MESSAGE_STATE, message, &scratch);
-    command_add_i64(&request, "offset", json_member_number(message, "offset"), &scratch);
-    command_add_i64(&request, "position", position, &scratch);
-    command_add(
+    begin_request(&request, REQUEST_RAFTMQ_MESSAGE_STATE, message);
+    draft_number(&request, "offset", json_member_number(message, "offset"));
+    draft_number(&request, "position", position);
+    draft_text(
         &request, "liteTopic",
         slice_text(json_member_word(json_object_get(message, "properties"), PROPERTY_LITE_TOPIC)));
-    enum cli_exit code = call_leader(cli, broker, &request, &reply);
+    enum cli_exit code = call_leader(cli, broker, &request.command, &reply);
     if (code == CLI_OK && reply.command.code == RESPONSE_SUCCESS) {
         *facts = json_parse(reply.command.body);
         code = *facts == NULL ? cli_nonsense(cli, broker->name) : CLI_OK;
@@ -138,7 +132,6 @@ enum cli_exit consumer_facts_read(struct cli *cli, const struct broker_data *bro
         code = read_basic_facts(cli, broker, message, facts);
     }
     cli_reply_close(&reply);
-    buf_close(&scratch);
     return code;
 }
 

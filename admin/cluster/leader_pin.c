@@ -7,6 +7,7 @@
 #include "common/base/clock.h"
 #include "common/base/feature_level.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 
 #include <inttypes.h>
@@ -117,19 +118,16 @@ static int64_t choose_target(const struct pinning *pinning)
 
 static enum cli_exit transfer(struct cli *cli, const struct broker_data *group, int64_t target)
 {
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     struct cli_reply reply = {0};
-    buf_reserve(&scratch, 64);
-    command_init_request(&request, REQUEST_RAFTMQ_TRANSFER, 1);
-    command_add_i64(&request, "target", target, &scratch);
+    draft_init_json(&request, REQUEST_RAFTMQ_TRANSFER, 1);
+    draft_number(&request, "target", target);
     // Once: who leads by then would hand it on.
-    enum cli_exit code = call_leader_once(cli, group, &request, &reply);
+    enum cli_exit code = call_leader_once(cli, group, &request.command, &reply);
     if (code == CLI_OK && reply.command.code != RESPONSE_SUCCESS) {
         code = cli_refused(cli, group->name, &reply.command);
     }
     cli_reply_close(&reply);
-    buf_close(&scratch);
     return code;
 }
 
@@ -201,22 +199,20 @@ static const char *why_no_pin(struct pinning *pinning)
 /* Node 0 ends the pin. */
 static enum cli_exit record_pin(struct pinning *pinning, struct cli *cli, int64_t node)
 {
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     struct cli_reply reply = {0};
     struct slice name = pinning->move->group->name;
-    buf_reserve(&scratch, 64);
-    command_init_request(&request, REQUEST_RAFTMQ_CLUSTER_CHANGE, 1);
-    command_add(&request, "action", slice_text(node != 0 ? "pin-leader" : "unpin-leader"));
-    command_add(&request, "group", name);
-    command_add_i64(&request, "node", node, &scratch);
+    draft_init_json(&request, REQUEST_RAFTMQ_CLUSTER_CHANGE, 1);
+    draft_text(&request, "action", slice_text(node != 0 ? "pin-leader" : "unpin-leader"));
+    draft_text(&request, "group", name);
+    draft_number(&request, "node", node);
     uint64_t until_ms = now_ms() + REPORT_LAG_MS;
     enum cli_exit code;
     json_t *plan = NULL;
     const char *blocker;
     do {
         json_decref(plan);
-        code = record_call(cli, &pinning->record, &request, RECORD_PATIENCE_MS, &reply);
+        code = record_call(cli, &pinning->record, &request.command, RECORD_PATIENCE_MS, &reply);
         plan = code == CLI_OK ? json_parse(reply.command.body) : NULL;
         blocker = json_string_value(json_array_get(json_object_get(plan, "blockers"), 0));
     } while (blocker != NULL && may_wait(until_ms));
@@ -227,7 +223,6 @@ static enum cli_exit record_pin(struct pinning *pinning, struct cli *cli, int64_
     }
     json_decref(plan);
     cli_reply_close(&reply);
-    buf_close(&scratch);
     return code;
 }
 

@@ -8,6 +8,7 @@
 #include "common/base/config_syntax.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/decoding/unpack.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/subscription.h"
@@ -132,23 +133,18 @@ static enum cli_exit ask_page(const struct paging *paging, struct cli_reply *rep
 {
     const struct lookup *lookup = paging->lookup;
     int64_t below = paging->progress->place.position;
-    struct command request;
-    struct buf scratch = {0};
-    buf_reserve(&scratch, 128);
-    command_init_request(&request, REQUEST_QUERY_MESSAGE, 1);
-    command_add(&request, "topic", slice_text(lookup->topic));
-    command_add(&request, "key", slice_text(lookup->key));
-    command_add_i64(&request, "maxNum", paging->size, &scratch);
-    command_add_i64(&request, "beginTimestamp", lookup->match == NULL ? 0 : lookup->match->from_ms,
-                    &scratch);
-    command_add_i64(&request, "endTimestamp", paging->end_ms, &scratch);
-    command_add_i64(&request, FIELD_BELOW, below == 0 ? INT64_MAX : below, &scratch);
+    struct draft request;
+    draft_init_json(&request, REQUEST_QUERY_MESSAGE, 1);
+    draft_text(&request, "topic", slice_text(lookup->topic));
+    draft_text(&request, "key", slice_text(lookup->key));
+    draft_number(&request, "maxNum", paging->size);
+    draft_number(&request, "beginTimestamp", lookup->match == NULL ? 0 : lookup->match->from_ms);
+    draft_number(&request, "endTimestamp", paging->end_ms);
+    draft_number(&request, FIELD_BELOW, below == 0 ? INT64_MAX : below);
     if (lookup->unique) {
-        command_add(&request, "_UNIQUE_KEY_QUERY", slice_text("true"));
+        draft_flag(&request, "_UNIQUE_KEY_QUERY", true);
     }
-    enum cli_exit code = call_leader(paging->cli, paging->broker, &request, reply);
-    buf_close(&scratch);
-    return code;
+    return call_leader(paging->cli, paging->broker, &request.command, reply);
 }
 
 static int newest_first(const void *left, const void *right)
@@ -273,23 +269,20 @@ static json_t *view(const struct cli *cli, const struct broker_data *broker,
     if (offset_message_id_parse(slice_text(offset_id), &host, &position) != STATUS_OK) {
         return NULL;
     }
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     struct cli_reply reply = {0};
     struct message message;
     size_t size;
     quiet.err = NULL;
     quiet.denial = NULL;
-    buf_reserve(&scratch, 64);
-    command_init_request(&request, REQUEST_VIEW_MESSAGE_BY_ID, 1);
-    command_add_i64(&request, "offset", position, &scratch);
-    bool found = ask_leader(&quiet, broker, &request, &reply) == CLI_OK &&
+    draft_init_json(&request, REQUEST_VIEW_MESSAGE_BY_ID, 1);
+    draft_number(&request, "offset", position);
+    bool found = ask_leader(&quiet, broker, &request.command, &reply) == CLI_OK &&
                  message_decode(reply.command.body, &message, &size) == STATUS_OK &&
                  slice_equals_text(message.topic, lookup->topic) &&
                  (lookup->match == NULL || match_passes(lookup->match, &message));
     json_t *row = found ? row_of(cli, broker, &message) : NULL;
     cli_reply_close(&reply);
-    buf_close(&scratch);
     return row;
 }
 

@@ -48,21 +48,19 @@ static void put_outcome(json_t *row, const struct topology_operation *operation)
 void change_request_init(struct change_request *request, const char *action,
                          const struct change_options *options)
 {
-    struct command *command = &request->command;
+    struct draft *draft = &request->draft;
     request->options = options;
-    request->scratch = (struct buf){0};
-    buf_reserve(&request->scratch, 256);
-    command_init_request(command, REQUEST_RAFTMQ_CLUSTER_CHANGE, 1);
-    command_add(command, "action", slice_text(action));
-    command_add(command, "dryRun", slice_text(options->dry_run ? "true" : "false"));
-    command_add(command, "confirm", slice_text(options->yes ? "true" : "false"));
-    command_add(command, "force", slice_text(options->force ? "true" : "false"));
-    command_add_i64(command, "replicas", options->replicas, &request->scratch);
+    draft_init_json(draft, REQUEST_RAFTMQ_CLUSTER_CHANGE, 1);
+    draft_text(draft, "action", slice_text(action));
+    draft_flag(draft, "dryRun", options->dry_run);
+    draft_flag(draft, "confirm", options->yes);
+    draft_flag(draft, "force", options->force);
+    draft_number(draft, "replicas", options->replicas);
     if (options->grace_s >= 0) {
-        command_add_i64(command, "graceMs", options->grace_s * 1000, &request->scratch);
+        draft_number(draft, "graceMs", options->grace_s * 1000);
     }
     if (options->nodes != NULL) {
-        command_add(command, "nodes", slice_text(options->nodes));
+        draft_text(draft, "nodes", slice_text(options->nodes));
     }
 }
 
@@ -108,11 +106,10 @@ enum cli_exit change_submit(struct cli *cli, struct record *record, struct chang
     struct cli_reply reply = {0};
     enum cli_exit code = record_open(cli, request->options->via, record);
     if (code == CLI_OK) {
-        code = record_call(cli, record, &request->command, RECORD_PATIENCE_MS, &reply);
+        code = record_call(cli, record, &request->draft.command, RECORD_PATIENCE_MS, &reply);
     }
     *plan = code == CLI_OK ? json_parse(reply.command.body) : NULL;
     cli_reply_close(&reply);
-    buf_close(&request->scratch);
     if (!json_is_object(*plan)) {
         return code == CLI_OK ? cli_nonsense(cli, slice_text("cluster record")) : code;
     }
@@ -137,7 +134,7 @@ enum cli_exit change_run(struct cli *cli, struct change_request *request)
     struct slice action = {0};
     struct record record;
     json_t *plan;
-    command_find(&request->command, "action", &action);
+    command_find(&request->draft.command, "action", &action);
     enum operation_state wanted =
         slice_equals_text(action, "cancel") ? OPERATION_CANCELED : OPERATION_DONE;
     enum cli_exit code = change_submit(cli, &record, request, &plan);

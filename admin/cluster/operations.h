@@ -5,6 +5,7 @@
 #define ADMIN_CLUSTER_OPERATIONS_H
 
 #include "admin/cluster/record.h"
+#include "common/remoting/draft.h"
 
 /* The options of all these commands; each has flags for its part. */
 struct change_options {
@@ -44,8 +45,7 @@ extern const struct change_options change_defaults;
 
 /* A RAFTMQ_CLUSTER_CHANGE. The request borrows its texts, and must not be copied. */
 struct change_request {
-    struct command command;
-    struct buf scratch;
+    struct draft draft;
     const struct change_options *options;
 };
 

@@ -2,6 +2,7 @@
 
 #include "admin/cluster/record.h"
 #include "common/base/config_syntax.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 
 #include <unistd.h>
@@ -79,18 +80,18 @@ bool spread_to_rest(struct cli *cli, const struct spread *spread, enum spread_ch
 {
     struct cli quiet = *cli;
     struct buf names = {0};
-    struct command request;
+    struct draft request;
     quiet.err = NULL;
     if (spread->via != NULL) {
         list_rest(&quiet, spread, change == SPREAD_NEW_TOPIC, &names);
     }
-    command_init_request(&request, REQUEST_RAFTMQ_CLUSTER_SPREAD, 1);
-    command_add(&request, "kind", slice_text(changes[change].kind));
-    command_add(&request, "name", name);
-    command_add(&request, "delete", slice_text(changes[change].deletes ? "true" : "false"));
-    command_add(&request, "to", buf_slice(&names));
+    draft_init_json(&request, REQUEST_RAFTMQ_CLUSTER_SPREAD, 1);
+    draft_text(&request, "kind", slice_text(changes[change].kind));
+    draft_text(&request, "name", name);
+    draft_flag(&request, "delete", changes[change].deletes);
+    draft_text(&request, "to", buf_slice(&names));
     bool taken = names.size > 0 && (cli->dry_run ? would_be_taken(&quiet, spread->via)
-                                                 : submit(&quiet, spread->via, &request));
+                                                 : submit(&quiet, spread->via, &request.command));
     struct slice group;
     for (struct slice rest = buf_slice(&names); taken && config_next_item(&rest, ';', &group);) {
         cli_fail(cli, CLI_OK, "%.*s is down; the cluster record %s %.*s there when it is back",

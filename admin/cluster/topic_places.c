@@ -4,6 +4,7 @@
 #include "admin/cluster/record.h"
 #include "common/base/name.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/sends/idempotent.h"
@@ -266,32 +267,29 @@ enum cli_exit topic_write_flagged(struct cli *cli, const struct broker_data *bro
                                   const struct topic_config *config, const char *changes,
                                   const char *flag)
 {
-    struct command request;
+    struct draft request;
     struct cli_reply reply = {0};
-    struct buf scratch = {0};
-    buf_reserve(&scratch, 128);
-    command_init_request(&request, REQUEST_UPDATE_AND_CREATE_TOPIC, 1);
-    command_add(&request, "topic", config->name);
-    command_add(&request, "defaultTopic", slice_text(TOPIC_DEFAULT));
-    command_add_i64(&request, "readQueueNums", config->read_queues, &scratch);
-    command_add_i64(&request, "writeQueueNums", config->write_queues, &scratch);
-    command_add_i64(&request, "perm", config->perm, &scratch);
-    command_add(&request, "topicFilterType",
-                slice_text(config->multi_tag ? "MULTI_TAG" : "SINGLE_TAG"));
-    command_add_i64(&request, "topicSysFlag", config->sys_flag, &scratch);
-    command_add(&request, "order", slice_text(config->order ? "true" : "false"));
+    draft_init_json(&request, REQUEST_UPDATE_AND_CREATE_TOPIC, 1);
+    draft_text(&request, "topic", config->name);
+    draft_text(&request, "defaultTopic", slice_text(TOPIC_DEFAULT));
+    draft_number(&request, "readQueueNums", config->read_queues);
+    draft_number(&request, "writeQueueNums", config->write_queues);
+    draft_number(&request, "perm", config->perm);
+    draft_text(&request, "topicFilterType",
+               slice_text(config->multi_tag ? "MULTI_TAG" : "SINGLE_TAG"));
+    draft_number(&request, "topicSysFlag", config->sys_flag);
+    draft_flag(&request, "order", config->order);
     if (changes != NULL) { // Those that it does not name stay by themselves.
-        command_add(&request, "attributes", slice_text(changes));
+        draft_text(&request, "attributes", slice_text(changes));
     }
     if (flag != NULL) {
-        command_add(&request, flag, slice_text("true"));
+        draft_flag(&request, flag, true);
     }
     if (config->read_queues == 0 && config->write_queues == 0) {
-        command_add(&request, FIELD_CLOSE_TOPIC, slice_text("true"));
+        draft_flag(&request, FIELD_CLOSE_TOPIC, true);
     }
-    enum cli_exit code = ask_leader(cli, broker, &request, &reply);
+    enum cli_exit code = ask_leader(cli, broker, &request.command, &reply);
     cli_reply_close(&reply);
-    buf_close(&scratch);
     return code;
 }
 

@@ -2,9 +2,10 @@
 
 #include "admin/cluster/lookup.h"
 #include "admin/format/output.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 
-enum { PAGE_SIZE = 200, NUMBERS_SIZE = 64 };
+enum { PAGE_SIZE = 200 };
 
 /* Add what people want to read: the name, and times as durations. */
 static void decorate(json_t *transaction, struct slice broker)
@@ -73,20 +74,17 @@ enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
     int64_t left = selection->max;
     bool filtered = selection->topic != NULL || selection->key != NULL || selection->before_ms != 0;
     for (bool more = true; code == CLI_OK && more && left > 0;) {
-        struct command request;
-        struct buf scratch = {0};
-        buf_reserve(&scratch, NUMBERS_SIZE);
-        command_init_request(&request, REQUEST_RAFTMQ_TXN_LIST, 1);
-        command_add(&request, "state", slice_text(selection->state));
+        struct draft request;
+        draft_init_json(&request, REQUEST_RAFTMQ_TXN_LIST, 1);
+        draft_text(&request, "state", slice_text(selection->state));
         if (selection->producer_group != NULL) {
-            command_add(&request, "producerGroup", slice_text(selection->producer_group));
+            draft_text(&request, "producerGroup", slice_text(selection->producer_group));
         }
-        command_add_i64(&request, "max", left < PAGE_SIZE && !filtered ? left : PAGE_SIZE,
-                        &scratch);
+        draft_number(&request, "max", left < PAGE_SIZE && !filtered ? left : PAGE_SIZE);
         if (after >= 0) {
-            command_add_i64(&request, "after", after, &scratch);
+            draft_number(&request, "after", after);
         }
-        json_t *answer = call(cli, broker, &request, &code);
+        json_t *answer = call(cli, broker, &request.command, &code);
         json_t *page = json_object_get(answer, "transactions");
         for (size_t i = 0; i < json_array_size(page); i++) {
             json_t *transaction = json_array_get(page, i);
@@ -104,7 +102,6 @@ enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
         after = passed > after ? passed : after;
         capped |= left == 0 && more;
         json_decref(answer);
-        buf_close(&scratch);
     }
     if (capped) {
         output_mark_more(rows);
@@ -118,13 +115,11 @@ enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
 enum cli_exit txn_read(struct cli *cli, const struct broker_data *broker, int64_t position,
                        json_t **transaction)
 {
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     enum cli_exit code;
-    buf_reserve(&scratch, NUMBERS_SIZE);
-    command_init_request(&request, REQUEST_RAFTMQ_TXN_SHOW, 1);
-    command_add_i64(&request, "position", position, &scratch);
-    json_t *answer = call(cli, broker, &request, &code); // A list of one.
+    draft_init_json(&request, REQUEST_RAFTMQ_TXN_SHOW, 1);
+    draft_number(&request, "position", position);
+    json_t *answer = call(cli, broker, &request.command, &code); // A list of one.
     json_t *found = json_array_get(json_object_get(answer, "transactions"), 0);
     *transaction = json_is_object(found) ? json_incref(found) : NULL;
     if (*transaction != NULL) {
@@ -133,7 +128,6 @@ enum cli_exit txn_read(struct cli *cli, const struct broker_data *broker, int64_
         code = cli_nonsense(cli, broker->name);
     }
     json_decref(answer);
-    buf_close(&scratch);
     return code;
 }
 
@@ -160,20 +154,17 @@ static json_t *outcome_of(const struct cli *cli, const struct broker_data *broke
 enum cli_exit txn_decide(struct cli *cli, const struct broker_data *broker, int64_t position,
                          const char *action, bool force, json_t **outcome)
 {
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     enum cli_exit code;
-    buf_reserve(&scratch, NUMBERS_SIZE);
-    command_init_request(&request, REQUEST_RAFTMQ_TXN_SETTLE, 1);
-    command_add_i64(&request, "position", position, &scratch);
-    command_add(&request, "action", slice_text(action));
+    draft_init_json(&request, REQUEST_RAFTMQ_TXN_SETTLE, 1);
+    draft_number(&request, "position", position);
+    draft_text(&request, "action", slice_text(action));
     if (force) {
-        command_add(&request, "force", slice_text("true"));
+        draft_flag(&request, "force", true);
     }
-    json_t *answer = call(cli, broker, &request, &code);
+    json_t *answer = call(cli, broker, &request.command, &code);
     *outcome = code == CLI_OK ? outcome_of(cli, broker, position, action, answer) : NULL;
     json_decref(answer);
-    buf_close(&scratch);
     if (code == CLI_FAILED) { // A broker rejects an unknown one as it rejects a decided one.
         struct cli quiet = *cli;
         quiet.err = NULL;

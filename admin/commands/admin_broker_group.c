@@ -84,9 +84,9 @@ static enum cli_exit change_group(struct cli *cli, const char *action,
 {
     struct change_request request;
     change_request_init(&request, action, options);
-    command_add(&request.command, "group", slice_text(name));
-    command_add_i64(&request.command, "node", options->from, &request.scratch);
-    command_add_i64(&request.command, "to", options->to, &request.scratch);
+    draft_text(&request.draft, "group", slice_text(name));
+    draft_number(&request.draft, "node", options->from);
+    draft_number(&request.draft, "to", options->to);
     return change_run(cli, &request);
 }
 

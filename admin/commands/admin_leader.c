@@ -85,7 +85,7 @@ static enum cli_exit run_undo(struct cli *cli, const struct transfer_options *op
         return code;
     }
     change_request_init(&request, "unpin-leader", &change);
-    command_add(&request.command, "group", slice_text(name == NULL ? "" : name));
+    draft_text(&request.draft, "group", slice_text(name == NULL ? "" : name));
     return change_run(cli, &request);
 }
 

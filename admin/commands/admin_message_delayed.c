@@ -2,6 +2,7 @@
 #include "admin/cluster/fan_out.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 
 struct delayed_options {
@@ -43,21 +44,19 @@ static enum cli_exit run_delayed(struct cli *cli, const void *opaque, char **arg
     if (cli_time(cli, "time", options->time, TIME_FUTURE, &from_ms) != CLI_OK) {
         return CLI_USAGE;
     }
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     json_t *rows = json_array();
-    buf_reserve(&scratch, 64);
-    command_init_request(&request, REQUEST_RAFTMQ_LIST_DELAYED, 1);
-    command_add(&request, "topic", slice_text(arguments[0]));
-    command_add_i64(&request, "beginTimestamp", from_ms, &scratch);
-    command_add_i64(&request, "maxNum", options->max, &scratch);
+    draft_init_json(&request, REQUEST_RAFTMQ_LIST_DELAYED, 1);
+    draft_text(&request, "topic", slice_text(arguments[0]));
+    draft_number(&request, "beginTimestamp", from_ms);
+    draft_number(&request, "maxNum", options->max);
     struct fan_out fan;
     bool capped = false;
     fan_open_topic(cli, &fan, arguments[0], options->broker);
     FAN_OUT(group, &fan)
     {
         size_t before = json_array_size(rows);
-        fan_note(&fan, ask_group(cli, group, &request, rows));
+        fan_note(&fan, ask_group(cli, group, &request.command, rows));
         capped |= json_array_size(rows) - before == (size_t)options->max;
     }
     enum cli_exit code = fan_end(&fan, FAN_NOT_SHOWN);
@@ -79,7 +78,6 @@ static enum cli_exit run_delayed(struct cli *cli, const void *opaque, char **arg
     }
     json_decref(rows);
     fan_close(&fan);
-    buf_close(&scratch);
     return code;
 }
 

@@ -7,6 +7,7 @@
 #include "common/base/decimal.h"
 #include "common/base/random.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
@@ -135,15 +136,14 @@ static enum cli_exit print_sent(struct cli *cli, const struct broker_data *broke
 
 /* A decision may be repeated, so it can follow a change of leader. */
 static enum cli_exit decide(struct cli *cli, const struct send_options *options,
-                            const struct broker_data *broker, struct command *request)
+                            const struct broker_data *broker, struct draft *request)
 {
-    char decision[DECIMAL_SIZE_MAX];
     struct cli_reply reply = {0};
-    size_t size = decimal_format(options->rollback ? SYS_FLAG_ROLLBACK : SYS_FLAG_COMMIT, decision);
-    command_add(request, "commitOrRollback", slice_of(decision, size));
-    command_add(request, "fromTransactionCheck", slice_text("false"));
-    command_add(request, "producerGroup", slice_text(options->producer_group));
-    enum cli_exit code = ask_leader(cli, broker, request, &reply);
+    draft_number(request, "commitOrRollback",
+                 options->rollback ? SYS_FLAG_ROLLBACK : SYS_FLAG_COMMIT);
+    draft_flag(request, "fromTransactionCheck", false);
+    draft_text(request, "producerGroup", slice_text(options->producer_group));
+    enum cli_exit code = ask_leader(cli, broker, &request->command, &reply);
     cli_reply_close(&reply);
     return code;
 }
@@ -164,15 +164,14 @@ static enum cli_exit end_transaction(struct cli *cli, const struct send_options 
         command_i32(response, "queueId", true, &queue_id) != STATUS_OK) {
         return cli_nonsense(cli, broker->name);
     }
-    char number[DECIMAL_SIZE_MAX];
-    struct command request;
+    struct draft request;
     struct buf name = {0};
     buf_printf(&name, "%.*s:%" PRId64, SLICE_ARGS(broker->name), position);
-    command_init_request(&request, REQUEST_END_TRANSACTION, 1);
-    command_add(&request, "topic", slice_text(topic));
-    command_add(&request, "msgId", slice_text(id));
-    command_add(&request, "tranStateTableOffset", half_offset);
-    command_add(&request, "commitLogOffset", slice_of(number, decimal_format(position, number)));
+    draft_init_json(&request, REQUEST_END_TRANSACTION, 1);
+    draft_text(&request, "topic", slice_text(topic));
+    draft_text(&request, "msgId", slice_text(id));
+    draft_text(&request, "tranStateTableOffset", half_offset);
+    draft_number(&request, "commitLogOffset", position);
     enum cli_exit code = options->open ? CLI_OK : decide(cli, options, broker, &request);
     if (code == CLI_OK) {
         const char *state = options->open       ? "pending"

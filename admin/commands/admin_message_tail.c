@@ -10,6 +10,7 @@
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/decoding/unpack.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 
@@ -18,13 +19,7 @@
 #include <time.h>
 #include <uv.h>
 
-enum {
-    POLL_MS = 200,
-    RETRY_MS = 1000,
-    LAST_DEFAULT = 10,
-    UNPACKED_MAX = 64 * 1024 * 1024,
-    SCRATCH_SIZE = 64
-};
+enum { POLL_MS = 200, RETRY_MS = 1000, LAST_DEFAULT = 10, UNPACKED_MAX = 64 * 1024 * 1024 };
 
 struct tail_options {
     bool follow;
@@ -176,12 +171,11 @@ static enum cli_exit take_response(struct tail *tail, struct cursor *cursor,
 }
 
 static void begin_request(const struct tail *tail, const struct cursor *cursor, int32_t code,
-                          struct buf *scratch, struct command *request)
+                          struct draft *request)
 {
-    buf_reserve(scratch, SCRATCH_SIZE);
-    command_init_request(request, code, 1);
-    command_add(request, "topic", slice_text(tail->topic));
-    command_add_i64(request, "queueId", cursor->queue, scratch);
+    draft_init_json(request, code, 1);
+    draft_text(request, "topic", slice_text(tail->topic));
+    draft_number(request, "queueId", cursor->queue);
 }
 
 static enum cli_exit pull(struct tail *tail, struct cursor *cursor)
@@ -191,38 +185,34 @@ static enum cli_exit pull(struct tail *tail, struct cursor *cursor)
         {"consumerGroup", GROUP_TOOLS}, {"maxMsgNums", "32"},          {"sysFlag", "4"},
         {"commitOffset", "0"},          {"suspendTimeoutMillis", "0"}, {"subVersion", "0"},
         {"expressionType", "TAG"}};
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     struct cli_reply reply = {0};
-    begin_request(tail, cursor, REQUEST_PULL_MESSAGE, &scratch, &request);
+    begin_request(tail, cursor, REQUEST_PULL_MESSAGE, &request);
     for (size_t i = 0; i < OUTPUT_COUNT(fields); i++) {
-        command_add(&request, fields[i][0], slice_text(fields[i][1]));
+        draft_text(&request, fields[i][0], slice_text(fields[i][1]));
     }
-    command_add_i64(&request, "queueOffset", cursor->next, &scratch);
-    command_add(&request, "subscription", tail->match.tags);
-    enum cli_exit code = call_leader(tail->cli, cursor->broker, &request, &reply);
+    draft_number(&request, "queueOffset", cursor->next);
+    draft_text(&request, "subscription", tail->match.tags);
+    enum cli_exit code = call_leader(tail->cli, cursor->broker, &request.command, &reply);
     if (code == CLI_OK) {
         code = take_response(tail, cursor, &reply.command);
     }
     cli_reply_close(&reply);
-    buf_close(&scratch);
     return code;
 }
 
 static enum cli_exit seek_time(struct tail *tail, const struct cursor *cursor, int64_t time_ms,
                                int64_t *offset)
 {
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     struct cli_reply reply = {0};
-    begin_request(tail, cursor, REQUEST_SEARCH_OFFSET_BY_TIMESTAMP, &scratch, &request);
-    command_add_i64(&request, "timestamp", time_ms, &scratch);
-    enum cli_exit code = ask_leader(tail->cli, cursor->broker, &request, &reply);
+    begin_request(tail, cursor, REQUEST_SEARCH_OFFSET_BY_TIMESTAMP, &request);
+    draft_number(&request, "timestamp", time_ms);
+    enum cli_exit code = ask_leader(tail->cli, cursor->broker, &request.command, &reply);
     if (code == CLI_OK && command_i64(&reply.command, "offset", true, offset) != STATUS_OK) {
         code = cli_nonsense(tail->cli, cursor->broker->name);
     }
     cli_reply_close(&reply);
-    buf_close(&scratch);
     return code;
 }
 

@@ -4,8 +4,8 @@
 #include "admin/cluster/key_walk.h"
 #include "admin/cluster/transactions.h"
 #include "admin/format/message_json.h"
-#include "common/base/decimal.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
@@ -84,12 +84,11 @@ static bool has_key(const json_t *message, const char *key)
 static void find_waiting(struct trace *trace, const struct broker_data *broker, const char *topic,
                          const char *key, json_t *rows)
 {
-    struct command request;
-    char max[DECIMAL_SIZE_MAX];
-    command_init_request(&request, REQUEST_RAFTMQ_LIST_DELAYED, 1);
-    command_add(&request, "topic", slice_text(topic));
-    command_add(&request, "maxNum", slice_of(max, decimal_format(WAITING_MAX, max)));
-    json_t *body = ask(trace, broker, &request, "waiting delays");
+    struct draft request;
+    draft_init_json(&request, REQUEST_RAFTMQ_LIST_DELAYED, 1);
+    draft_text(&request, "topic", slice_text(topic));
+    draft_number(&request, "maxNum", WAITING_MAX);
+    json_t *body = ask(trace, broker, &request.command, "waiting delays");
     json_t *listed = json_object_get(body, "messages");
     size_t before = json_array_size(rows);
     for (size_t i = 0; i < json_array_size(listed); i++) {

@@ -3,8 +3,8 @@
 #include "admin/migrate/markers.h"
 #include "admin/migrate/sides.h"
 #include "common/base/config_syntax.h"
-#include "common/base/decimal.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/mirror/source_fence.h"
 
@@ -206,16 +206,14 @@ static enum cli_exit plan_server(struct rescue *rescue, const char *broker, cons
 static enum cli_exit ask_group(struct rescue *rescue, const struct broker_data *group,
                                const json_t *row, struct cli_reply *reply)
 {
-    struct command request;
-    char owner[DECIMAL_SIZE_MAX];
-    command_init_request(
-        &request, row == NULL ? REQUEST_RAFTMQ_MIRROR_STATUS : REQUEST_RAFTMQ_MIRROR_FENCE, 1);
+    struct draft request;
+    draft_init_json(&request,
+                    row == NULL ? REQUEST_RAFTMQ_MIRROR_STATUS : REQUEST_RAFTMQ_MIRROR_FENCE, 1);
     if (row != NULL) {
-        command_add(&request, "state", slice_text("none"));
-        command_add(&request, "owner",
-                    slice_of(owner, decimal_format(json_member_number(row, "owner"), owner)));
+        draft_text(&request, "state", slice_text("none"));
+        draft_number(&request, "owner", json_member_number(row, "owner"));
     }
-    if (call_leader(&rescue->source, group, &request, reply) != CLI_OK) {
+    if (call_leader(&rescue->source, group, &request.command, reply) != CLI_OK) {
         return cli_fail(rescue->cli, CLI_UNREACHABLE,
                         "%.*s has no leader that responds; start its nodes",
                         SLICE_ARGS(group->name));

@@ -237,10 +237,10 @@ static enum cli_exit join(struct cli *cli, struct joiner *joiner)
     struct record record;
     json_t *plan;
     change_request_init(&request, "join", &joiner->options->change);
-    command_add(&request.command, "clientAddr", slice_text(host_text(joiner->client_host, client)));
-    command_add(&request.command, "raftAddr", slice_text(host_text(joiner->raft_host, raft)));
-    command_add(&request.command, "rack", slice_text(joiner->options->rack));
-    command_add_i64(&request.command, "node", joiner->options->id, &request.scratch);
+    draft_text(&request.draft, "clientAddr", slice_text(host_text(joiner->client_host, client)));
+    draft_text(&request.draft, "raftAddr", slice_text(host_text(joiner->raft_host, raft)));
+    draft_text(&request.draft, "rack", slice_text(joiner->options->rack));
+    draft_number(&request.draft, "node", joiner->options->id);
     enum cli_exit code = change_submit(cli, &record, &request, &plan);
     if (code == CLI_OK && !joiner->options->change.dry_run) {
         code = write_files(cli, joiner, json_member_number(plan, "nodeId"));

@@ -70,7 +70,7 @@ static enum cli_exit change_by_id(struct cli *cli, const struct change_options *
         return CLI_USAGE;
     }
     change_request_init(&request, action, options);
-    command_add_i64(&request.command, field, id, &request.scratch);
+    draft_number(&request.draft, field, id);
     return change_run(cli, &request);
 }
 

@@ -4,10 +4,9 @@
 #include "admin/format/time_text.h"
 #include "common/base/clock.h"
 #include "common/remoting/attributes/reserve_time.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
-
-#include <inttypes.h>
 
 struct purge_options {
     const char *broker;
@@ -106,7 +105,6 @@ static enum cli_exit run_purge(struct cli *cli, const void *opaque, char **argum
 {
     const struct purge_options *options = opaque;
     int64_t before_ms = 0;
-    char before[24];
     if (options->all == (options->before != NULL)) {
         return cli_fail(cli, CLI_USAGE, "give either --all or --before TIME");
     }
@@ -114,13 +112,12 @@ static enum cli_exit run_purge(struct cli *cli, const void *opaque, char **argum
     if (code != CLI_OK) {
         return code;
     }
-    struct command request;
-    command_init_request(&request, REQUEST_RAFTMQ_PURGE_TOPIC, 1);
-    command_add(&request, "topic", slice_text(arguments[0]));
-    command_add(&request, "dryRun", slice_text(cli->dry_run ? "true" : "false"));
+    struct draft request;
+    draft_init_json(&request, REQUEST_RAFTMQ_PURGE_TOPIC, 1);
+    draft_text(&request, "topic", slice_text(arguments[0]));
+    draft_flag(&request, "dryRun", cli->dry_run);
     if (!options->all) {
-        snprintf(before, sizeof before, "%" PRId64, before_ms);
-        command_add(&request, "before", slice_text(before));
+        draft_number(&request, "before", before_ms);
     }
     struct fan_out fan;
     json_t *rows = json_array();
@@ -128,7 +125,7 @@ static enum cli_exit run_purge(struct cli *cli, const void *opaque, char **argum
     fan.persists = true;
     FAN_OUT(group, &fan)
     {
-        fan_note(&fan, purge_group(cli, group, &request, rows));
+        fan_note(&fan, purge_group(cli, group, &request.command, rows));
     }
     code = fan_end(&fan, "if it has the topic, purge it with -b when the group is back");
     fan_close(&fan);

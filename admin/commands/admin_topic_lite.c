@@ -1,8 +1,8 @@
 /* raftmq topic lite: a topic's lite topics, and how far their consumer groups lag. */
 #include "admin/cluster/fan_out.h"
 #include "admin/format/output.h"
-#include "common/base/decimal.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 
 enum { PAGE_MAX = 256, LISTED_MAX = 1000000 };
@@ -42,15 +42,14 @@ static void add_rows(json_t *rows, json_t *queue, const struct broker_data *brok
 static enum cli_exit read_page(struct cli *cli, const struct broker_data *broker, const char *topic,
                                const struct lite_options *options, json_t **page)
 {
-    struct command request;
+    struct draft request;
     struct cli_reply reply = {0};
-    char max[DECIMAL_SIZE_MAX];
-    command_init_request(&request, REQUEST_RAFTMQ_LITE_LIST, 1);
-    command_add(&request, "topic", slice_text(topic));
-    command_add(&request, "after", slice_text(options->after));
-    command_add(&request, "consumerGroup", slice_text(options->group));
-    command_add(&request, "max", slice_of(max, decimal_format(options->max, max)));
-    enum cli_exit code = call_leader(cli, broker, &request, &reply);
+    draft_init_json(&request, REQUEST_RAFTMQ_LITE_LIST, 1);
+    draft_text(&request, "topic", slice_text(topic));
+    draft_text(&request, "after", slice_text(options->after));
+    draft_text(&request, "consumerGroup", slice_text(options->group));
+    draft_number(&request, "max", options->max);
+    enum cli_exit code = call_leader(cli, broker, &request.command, &reply);
     if (code == CLI_OK && reply.command.code == RESPONSE_SUCCESS) {
         *page = json_parse(reply.command.body);
         code = json_is_array(json_object_get(*page, "liteTopics"))

@@ -7,6 +7,7 @@
 #include "common/base/decimal.h"
 #include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 
 enum { HOUR_MS = 3600 * 1000 };
 
@@ -60,20 +61,17 @@ static int64_t count_before(struct cli *cli, const char *topic, const struct bro
     if (json_member_number(queue, "messages") == 0) {
         return 0;
     }
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     struct cli_reply reply = {0};
     int64_t offset = 0;
     int64_t first = json_member_number(queue, "min");
-    buf_reserve(&scratch, 64);
-    command_init_request(&request, REQUEST_SEARCH_OFFSET_BY_TIMESTAMP, 1);
-    command_add(&request, "topic", slice_text(topic));
-    command_add_i64(&request, "queueId", json_member_number(queue, "queue"), &scratch);
-    command_add_i64(&request, "timestamp", time_ms, &scratch);
-    bool known = ask_leader(cli, broker, &request, &reply) == CLI_OK &&
+    draft_init_json(&request, REQUEST_SEARCH_OFFSET_BY_TIMESTAMP, 1);
+    draft_text(&request, "topic", slice_text(topic));
+    draft_number(&request, "queueId", json_member_number(queue, "queue"));
+    draft_number(&request, "timestamp", time_ms);
+    bool known = ask_leader(cli, broker, &request.command, &reply) == CLI_OK &&
                  command_i64(&reply.command, "offset", true, &offset) == STATUS_OK;
     cli_reply_close(&reply);
-    buf_close(&scratch);
     return !known ? -1 : offset > first ? offset - first : 0;
 }
 

@@ -3,8 +3,8 @@
 #include "admin/migrate/markers.h"
 
 #include "admin/format/output.h"
-#include "common/base/decimal.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/response_status.h"
@@ -35,16 +35,14 @@ struct cursor {
 /* A response ends with its index file, and has no body if that has expired. */
 static bool read_index(struct survey *survey, struct cursor *cursor, int64_t *offset)
 {
-    struct command request;
+    struct draft request;
     struct cli_reply reply = {0};
-    struct buf numbers = {0};
-    buf_reserve(&numbers, 4 * (size_t)DECIMAL_SIZE_MAX);
-    command_init_request(&request, REQUEST_QUERY_CONSUME_QUEUE, 1);
-    command_add(&request, "topic", slice_text(cursor->topic));
-    command_add_i64(&request, "queueId", (int64_t)cursor->queue_id, &numbers);
-    command_add_i64(&request, "index", *offset, &numbers);
-    command_add_i64(&request, "count", LAST_COMMITS, &numbers);
-    bool known = survey_ask(survey, what, &request, &reply);
+    draft_init_json(&request, REQUEST_QUERY_CONSUME_QUEUE, 1);
+    draft_text(&request, "topic", slice_text(cursor->topic));
+    draft_number(&request, "queueId", (int64_t)cursor->queue_id);
+    draft_number(&request, "index", *offset);
+    draft_number(&request, "count", LAST_COMMITS);
+    bool known = survey_ask(survey, what, &request.command, &reply);
     json_t *body = known ? json_parse(reply.command.body) : NULL;
     const json_t *entries = json_object_get(body, "queueData");
     size_t count = 0;
@@ -58,7 +56,6 @@ static bool read_index(struct survey *survey, struct cursor *cursor, int64_t *of
     *offset += count > 0 ? (int64_t)count : 1;
     json_decref(body);
     cli_reply_close(&reply);
-    buf_close(&numbers);
     return known;
 }
 
@@ -148,12 +145,11 @@ static bool take_newest(struct survey *survey, struct buf *cursors, struct place
 /* The reply has no body if the message has expired. */
 static bool view(struct survey *survey, struct place place, struct cli_reply *reply)
 {
-    struct command request;
-    char number[DECIMAL_SIZE_MAX];
-    command_init_request(&request, REQUEST_VIEW_MESSAGE_BY_ID, 1);
-    command_add(&request, "topic", slice_text(place.topic));
-    command_add(&request, "offset", slice_of(number, decimal_format(place.position, number)));
-    return survey_call(survey, what, &request, reply) &&
+    struct draft request;
+    draft_init_json(&request, REQUEST_VIEW_MESSAGE_BY_ID, 1);
+    draft_text(&request, "topic", slice_text(place.topic));
+    draft_number(&request, "offset", place.position);
+    return survey_call(survey, what, &request.command, reply) &&
            (reply->command.code == RESPONSE_SUCCESS || response_lacks_position(&reply->command) ||
             survey_note(survey, what, reply));
 }
@@ -295,18 +291,16 @@ bool markers_write(struct survey *survey, const struct last_commits *commits)
     for (size_t i = 0; written && i < commits->count; i++) {
         struct cli_reply half = {0};
         struct cli_reply reply = {0};
-        struct buf scratch = {0};
-        struct command request;
+        struct draft request;
         int64_t half_offset;
         written = view(survey, (struct place){commits->at[i].half_position, TOPIC_HALF}, &half);
-        if (written && last_commit_marker(&commits->at[i], half.command.body, &request, &scratch,
-                                          &half_offset)) {
-            written = survey_call(survey, what, &request, &reply) &&
+        if (written &&
+            last_commit_marker(&commits->at[i], half.command.body, &request, &half_offset)) {
+            written = survey_call(survey, what, &request.command, &reply) &&
                       (!last_commit_marker_missed(reply.command.code) ||
                        survey_note(survey, what, &reply));
             awaited = written && reply.command.code == RESPONSE_SUCCESS ? half_offset : awaited;
         }
-        buf_close(&scratch);
         cli_reply_close(&reply);
         cli_reply_close(&half);
     }

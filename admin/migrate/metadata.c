@@ -2,11 +2,11 @@
 
 #include "admin/format/output.h"
 #include "admin/migrate/apache_policies.h"
-#include "common/base/decimal.h"
 #include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
@@ -290,31 +290,27 @@ static bool create_topic(struct copy *copy, const char *name, const json_t *conf
 {
     static const char *const numbers[] = {"readQueueNums", "writeQueueNums", "perm",
                                           "topicSysFlag"};
-    struct command request;
-    struct buf scratch = {0};
+    struct draft request;
     struct buf changes = {0};
     struct buf dropped = {0};
     bool multi_tag = strcmp(json_member_word(config, "topicFilterType"), "MULTI_TAG") == 0;
-    buf_reserve(&scratch, OUTPUT_COUNT(numbers) * DECIMAL_SIZE_MAX);
-    command_init_request(&request, REQUEST_UPDATE_AND_CREATE_TOPIC, 1);
-    command_add(&request, "topic", slice_text(name));
-    command_add(&request, "defaultTopic", slice_text(TOPIC_DEFAULT));
+    draft_init_json(&request, REQUEST_UPDATE_AND_CREATE_TOPIC, 1);
+    draft_text(&request, "topic", slice_text(name));
+    draft_text(&request, "defaultTopic", slice_text(TOPIC_DEFAULT));
     for (size_t i = 0; i < OUTPUT_COUNT(numbers); i++) {
-        command_add_i64(&request, numbers[i], json_member_number(config, numbers[i]), &scratch);
+        draft_number(&request, numbers[i], json_member_number(config, numbers[i]));
     }
-    command_add(&request, "topicFilterType", slice_text(multi_tag ? "MULTI_TAG" : "SINGLE_TAG"));
-    command_add(&request, "order",
-                slice_text(json_is_true(json_object_get(config, "order")) ? "true" : "false"));
+    draft_text(&request, "topicFilterType", slice_text(multi_tag ? "MULTI_TAG" : "SINGLE_TAG"));
+    draft_flag(&request, "order", json_is_true(json_object_get(config, "order")));
     spell_attributes(copy, json_object_get(config, "attributes"), &changes, &dropped);
     if (changes.size > 0) {
-        command_add(&request, "attributes", buf_slice(&changes));
+        draft_text(&request, "attributes", buf_slice(&changes));
     }
     if (!copy->dry && json_object_get(copy->wanted->static_topics, name) != NULL) {
         buf_put_text(&copy->failure, "a static topic cannot be copied");
     }
-    submit(copy, &request, NULL);
+    submit(copy, &request.command, NULL);
     bool created = conclude(copy, "topic", name, buf_text(&dropped));
-    buf_close(&scratch);
     buf_close(&changes);
     buf_close(&dropped);
     return created;
@@ -361,17 +357,14 @@ static void copy_mode(struct copy *copy, const char *key, json_t *mode)
 static void seed_queue(struct copy *copy, struct slice topic, struct slice group, size_t id,
                        int64_t offset)
 {
-    struct command request;
-    struct buf scratch = {0};
-    buf_reserve(&scratch, 2 * (size_t)DECIMAL_SIZE_MAX);
-    command_init_request(&request, REQUEST_UPDATE_CONSUMER_OFFSET, 1);
-    command_add(&request, "consumerGroup", group);
-    command_add(&request, "topic", topic);
-    command_add_i64(&request, "queueId", (int64_t)id, &scratch);
-    command_add_i64(&request, "commitOffset", offset, &scratch);
-    command_add(&request, FIELD_PROGRESS, slice_text("true")); // A consumer may be ahead by now.
-    submit(copy, &request, NULL);
-    buf_close(&scratch);
+    struct draft request;
+    draft_init_json(&request, REQUEST_UPDATE_CONSUMER_OFFSET, 1);
+    draft_text(&request, "consumerGroup", group);
+    draft_text(&request, "topic", topic);
+    draft_number(&request, "queueId", (int64_t)id);
+    draft_number(&request, "commitOffset", offset);
+    draft_flag(&request, FIELD_PROGRESS, true); // A consumer may be ahead by now.
+    submit(copy, &request.command, NULL);
 }
 
 /* Without an offset a consumer may begin at a queue's end. Old messages are the lesser harm. */

@@ -2,6 +2,7 @@
 
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 
 #include <stdlib.h>
 
@@ -104,16 +105,14 @@ void mirrors_close(struct mirrors *mirrors)
 
 enum cli_exit mirror_control(struct cli *cli, struct mirror *mirror, struct mirror_wish wish)
 {
-    struct command request;
+    struct draft request;
     struct cli_reply reply = {0};
-    char rate[24];
-    snprintf(rate, sizeof rate, "%lld", (long long)wish.rate);
-    command_init_request(&request, REQUEST_RAFTMQ_MIRROR_CONTROL, 0);
-    command_add(&request, "action", slice_text(wish.action));
-    command_add(&request, "stop", slice_text(wish.stop ? "true" : "false"));
-    command_add(&request, "rate", slice_text(rate));
-    request.body = wish.source;
-    enum cli_exit code = ask_leader(cli, mirror->group, &request, &reply);
+    draft_init_json(&request, REQUEST_RAFTMQ_MIRROR_CONTROL, 0);
+    draft_text(&request, "action", slice_text(wish.action));
+    draft_flag(&request, "stop", wish.stop);
+    draft_number(&request, "rate", wish.rate);
+    request.command.body = wish.source;
+    enum cli_exit code = ask_leader(cli, mirror->group, &request.command, &reply);
     if (code == CLI_OK && !take_status(mirror, reply.command.body)) {
         code = cli_nonsense(cli, mirror->group->name);
     }

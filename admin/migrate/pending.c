@@ -6,6 +6,7 @@
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
@@ -24,13 +25,12 @@ struct range {
 static bool ask_end(struct survey *survey, const char *what, int32_t code, const char *topic,
                     int64_t queue_id, int64_t *end)
 {
-    struct command request;
+    struct draft request;
     struct cli_reply reply = {0};
-    char number[DECIMAL_SIZE_MAX];
-    command_init_request(&request, code, 1);
-    command_add(&request, "topic", slice_text(topic));
-    command_add(&request, "queueId", slice_of(number, decimal_format(queue_id, number)));
-    bool known = survey_ask(survey, what, &request, &reply) &&
+    draft_init_json(&request, code, 1);
+    draft_text(&request, "topic", slice_text(topic));
+    draft_number(&request, "queueId", queue_id);
+    bool known = survey_ask(survey, what, &request.command, &reply) &&
                  (command_i64(&reply.command, "offset", true, end) == STATUS_OK ||
                   survey_note(survey, what, &reply));
     *end = known && *end > 0 && *end < INT64_MAX / LEVELS_MAX ? *end : 0;

@@ -4,6 +4,7 @@
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
@@ -128,25 +129,21 @@ json_t *survey_ask_json(struct survey *survey, const char *what, int32_t code)
 bool survey_pull(struct survey *survey, const char *what, const char *topic, int64_t queue_id,
                  int64_t offset, struct cli_reply *reply)
 {
-    struct command request;
-    struct buf numbers = {0};
+    struct draft request;
     ASSERT(survey->may_pull);
-    buf_reserve(&numbers, 8 * (size_t)DECIMAL_SIZE_MAX);
-    command_init_request(&request, REQUEST_PULL_MESSAGE, 1);
-    command_add(&request, "consumerGroup", slice_text(GROUP_TOOLS));
-    command_add(&request, "topic", slice_text(topic));
-    command_add_i64(&request, "queueId", queue_id, &numbers);
-    command_add_i64(&request, "queueOffset", offset, &numbers);
-    command_add_i64(&request, "maxMsgNums", PULL_COUNT, &numbers);
-    command_add_i64(&request, "sysFlag", PULL_WITH_SUBSCRIPTION, &numbers);
-    command_add(&request, "commitOffset", slice_text("0"));
-    command_add(&request, "suspendTimeoutMillis", slice_text("0"));
-    command_add(&request, "subscription", slice_text("*"));
-    command_add(&request, "subVersion", slice_text("0"));
-    command_add(&request, "expressionType", slice_text("TAG"));
-    bool answered = survey_call(survey, what, &request, reply);
-    buf_close(&numbers);
-    return answered;
+    draft_init_json(&request, REQUEST_PULL_MESSAGE, 1);
+    draft_text(&request, "consumerGroup", slice_text(GROUP_TOOLS));
+    draft_text(&request, "topic", slice_text(topic));
+    draft_number(&request, "queueId", queue_id);
+    draft_number(&request, "queueOffset", offset);
+    draft_number(&request, "maxMsgNums", PULL_COUNT);
+    draft_number(&request, "sysFlag", PULL_WITH_SUBSCRIPTION);
+    draft_text(&request, "commitOffset", slice_text("0"));
+    draft_text(&request, "suspendTimeoutMillis", slice_text("0"));
+    draft_text(&request, "subscription", slice_text("*"));
+    draft_text(&request, "subVersion", slice_text("0"));
+    draft_text(&request, "expressionType", slice_text("TAG"));
+    return survey_call(survey, what, &request.command, reply);
 }
 
 bool survey_responds(const struct survey *survey)

@@ -1,9 +1,9 @@
 /* The tables of a survey. Source: AdminBrokerProcessor (RocketMQ 4.9 to 5.5). */
 #include "admin/format/output.h"
 #include "admin/migrate/survey.h"
-#include "common/base/decimal.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/mirror/source_fence.h"
 #include "common/remoting/names.h"
@@ -43,16 +43,14 @@ struct paged {
 static json_t *ask_page(struct survey *survey, const struct paged *paged, size_t from,
                         int64_t *total)
 {
-    struct command request;
+    struct draft request;
     struct cli_reply reply = {0};
-    struct buf numbers = {0};
     json_t *page = NULL;
-    buf_reserve(&numbers, 2 * (size_t)DECIMAL_SIZE_MAX);
-    command_init_request(&request, paged->code, 1);
-    command_add_i64(&request, paged->from_field, (int64_t)from, &numbers);
-    command_add_i64(&request, paged->count_field, PAGE_ENTRIES, &numbers);
+    draft_init_json(&request, paged->code, 1);
+    draft_number(&request, paged->from_field, (int64_t)from);
+    draft_number(&request, paged->count_field, PAGE_ENTRIES);
     *total = 0;
-    if (survey_ask(survey, paged->what, &request, &reply)) {
+    if (survey_ask(survey, paged->what, &request.command, &reply)) {
         page = json_parse(reply.command.body);
         if (!json_is_object(json_object_get(page, paged->member)) ||
             command_i64(&reply.command, paged->total_field, false, total) != STATUS_OK) {
@@ -62,7 +60,6 @@ static json_t *ask_page(struct survey *survey, const struct paged *paged, size_t
         }
     }
     cli_reply_close(&reply);
-    buf_close(&numbers);
     return page;
 }
 
@@ -264,15 +261,13 @@ static json_t *queues_of(const struct topic_stats *stats)
 static int64_t read_bound(struct survey *survey, const char *topic, size_t queue_id, int32_t code)
 {
     static const char what[] = "the ends of a queue";
-    struct command request;
+    struct draft request;
     struct cli_reply reply = {0};
-    char id[DECIMAL_SIZE_MAX];
     int64_t offset = -1;
-    snprintf(id, sizeof id, "%zu", queue_id);
-    command_init_request(&request, code, 1);
-    command_add(&request, "topic", slice_text(topic));
-    command_add(&request, "queueId", slice_text(id));
-    if (survey_call(survey, what, &request, &reply) &&
+    draft_init_json(&request, code, 1);
+    draft_text(&request, "topic", slice_text(topic));
+    draft_number(&request, "queueId", (int64_t)queue_id);
+    if (survey_call(survey, what, &request.command, &reply) &&
         (reply.command.code != RESPONSE_SUCCESS ||
          command_i64(&reply.command, "offset", true, &offset) != STATUS_OK || offset < 0 ||
          offset > RETAINED_MAX)) {

@@ -8,6 +8,7 @@
 #include "broker/machine/transactions/claims.h"
 #include "common/base/base64url.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/json_text.h"
 
@@ -415,22 +416,22 @@ static void ask(struct round *round, const struct twin_holder *holder)
         on_verdicts(call, NULL);
         return;
     }
-    struct command request;
-    char since[24];
-    snprintf(since, sizeof since, "%" PRIu64, since_ms);
-    command_init_request(&request, REQUEST_RAFTMQ_TXN_CLAIM, 0);
-    command_add(&request, "claimant", name_slice(&broker->group->name));
-    command_add(&request, "target", name_slice(&holder->name));
-    command_add(&request, "topic", name_slice(&search->topic));
-    command_add(&request, "since", slice_text(since));
-    command_add(&request, "partial", slice_text("true"));
+    struct draft request;
+    draft_init_json(&request, REQUEST_RAFTMQ_TXN_CLAIM, 0);
+    draft_text(&request, "claimant", name_slice(&broker->group->name));
+    draft_text(&request, "target", name_slice(&holder->name));
+    draft_text(&request, "topic", name_slice(&search->topic));
+    draft_number(&request, "since", (int64_t)since_ms);
+    draft_flag(&request, "partial", true);
     struct buf variants = {0};
     if (round->rule != RULE_NONE) {
         put_variants(search, &variants);
-        command_add(&request, "variants", buf_slice(&variants));
+        draft_text(&request, "variants", buf_slice(&variants));
     }
-    request.body = slice_of(search->identities, search->count * sizeof search->identities[0]);
-    broker->ports->ask_peer(broker->ports->context, holder->host, &request, on_verdicts, call);
+    request.command.body =
+        slice_of(search->identities, search->count * sizeof search->identities[0]);
+    broker->ports->ask_peer(broker->ports->context, holder->host, &request.command, on_verdicts,
+                            call);
     buf_close(&variants);
 }
 

@@ -77,7 +77,7 @@ static bool is_half_of(const struct message *half, const struct last_commit *com
 }
 
 bool last_commit_marker(const struct last_commit *commit, struct slice stored,
-                        struct command *request, struct buf *scratch, int64_t *half_offset)
+                        struct draft *request, int64_t *half_offset)
 {
     struct message half;
     size_t size;
@@ -85,16 +85,15 @@ bool last_commit_marker(const struct last_commit *commit, struct slice stored,
         return false;
     }
     *half_offset = half.queue_offset;
-    buf_reserve(scratch, 4 * (size_t)DECIMAL_SIZE_MAX);
-    command_init_request(request, REQUEST_END_TRANSACTION, 0);
-    command_add(request, "topic", text_of(&half, PROPERTY_REAL_TOPIC));
-    command_add(request, "producerGroup", text_of(&half, PROPERTY_PRODUCER_GROUP));
-    command_add(request, "msgId", text_of(&half, PROPERTY_UNIQUE_KEY));
-    command_add_i64(request, "commitLogOffset", half.physical_offset, scratch);
-    command_add_i64(request, "tranStateTableOffset", half.queue_offset, scratch);
-    command_add_i64(request, "commitOrRollback", SYS_FLAG_ROLLBACK, scratch);
+    draft_init_json(request, REQUEST_END_TRANSACTION, 0);
+    draft_text(request, "topic", text_of(&half, PROPERTY_REAL_TOPIC));
+    draft_text(request, "producerGroup", text_of(&half, PROPERTY_PRODUCER_GROUP));
+    draft_text(request, "msgId", text_of(&half, PROPERTY_UNIQUE_KEY));
+    draft_number(request, "commitLogOffset", half.physical_offset);
+    draft_number(request, "tranStateTableOffset", half.queue_offset);
+    draft_number(request, "commitOrRollback", SYS_FLAG_ROLLBACK);
     // Or a half message's immunity may reject it.
-    command_add(request, "fromTransactionCheck", slice_text("true"));
+    draft_flag(request, "fromTransactionCheck", true);
     return true;
 }
 

@@ -9,6 +9,7 @@
 #define COMMON_REMOTING_MIRROR_LAST_COMMITS_H
 
 #include "common/remoting/command.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/message.h"
 
 enum {
@@ -40,10 +41,9 @@ void last_commits_close(struct last_commits *commits);
 void last_commits_offer(struct last_commits *commits, const struct message *message);
 
 /* `stored` is what the broker has at the commit's half position. False if that is not its half
- * message. Otherwise *request writes the marker of *half_offset, and borrows from `stored` and the
- * empty `scratch`. */
+ * message. Otherwise *request writes the marker of *half_offset, and borrows from `stored`. */
 bool last_commit_marker(const struct last_commit *commit, struct slice stored,
-                        struct command *request, struct buf *scratch, int64_t *half_offset);
+                        struct draft *request, int64_t *half_offset);
 /* Whether that request must be repeated after this response code. */
 bool last_commit_marker_missed(int32_t code);
 /* Apache 5 responds when it has queued a marker, and stores the queue in order. So whoever writes

@@ -9,6 +9,7 @@
 #include "common/base/crc32c.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/response_status.h"
@@ -93,23 +94,19 @@ static enum cli_exit send_patiently(struct refill *refill, const struct command 
 
 static enum status flush(struct refill *refill)
 {
-    struct command request;
-    struct buf numbers = {0};
-    buf_reserve(&numbers, 64);
-    command_init_request(&request,
-                         refill->lite ? REQUEST_RAFTMQ_REFILL_LITE : REQUEST_RAFTMQ_REFILL, 1);
-    command_add(&request, "topic", slice_text(refill->source->options->as));
+    struct draft request;
+    draft_init_json(&request, refill->lite ? REQUEST_RAFTMQ_REFILL_LITE : REQUEST_RAFTMQ_REFILL, 1);
+    draft_text(&request, "topic", slice_text(refill->source->options->as));
     if (!refill->lite) {
-        command_add_i64(&request, "queueId", refill->queue_id, &numbers);
-        command_add_i64(&request, "offset",
-                        refill->starts[refill->queue_id].copied_end - refill->count, &numbers);
+        draft_number(&request, "queueId", refill->queue_id);
+        draft_number(&request, "offset",
+                     refill->starts[refill->queue_id].copied_end - refill->count);
     }
-    request.body = buf_slice(&refill->batch);
-    refill->code = send_patiently(refill, &request);
+    request.command.body = buf_slice(&refill->batch);
+    refill->code = send_patiently(refill, &request.command);
     refill->part->messages += refill->count;
     refill->count = 0;
     buf_clear(&refill->batch);
-    buf_close(&numbers);
     return refill->code == CLI_OK ? STATUS_OK : STATUS_REFUSED;
 }
 
@@ -239,21 +236,18 @@ static enum status find_start(struct refill *refill, int32_t queue_id)
     struct cli *cli = refill->source->cli;
     struct topic_part *part = refill->part;
     struct queue_start *start = &refill->starts[queue_id];
-    struct command request;
+    struct draft request;
     struct cli_reply reply = {0};
-    struct buf numbers = {0};
-    buf_reserve(&numbers, 64);
-    command_init_request(&request, REQUEST_GET_MAX_OFFSET, 1);
-    command_add(&request, "topic", slice_text(refill->source->options->as));
-    command_add_i64(&request, "queueId", queue_id, &numbers);
-    refill->code = ask_leader(cli, part->target, &request, &reply);
+    draft_init_json(&request, REQUEST_GET_MAX_OFFSET, 1);
+    draft_text(&request, "topic", slice_text(refill->source->options->as));
+    draft_number(&request, "queueId", queue_id);
+    refill->code = ask_leader(cli, part->target, &request.command, &reply);
     if (refill->code == CLI_OK &&
         (command_i64(&reply.command, "offset", true, &start->copied_end) != STATUS_OK ||
          start->copied_end < 0)) {
         refill->code = cli_nonsense(cli, part->target->name);
     }
     cli_reply_close(&reply);
-    buf_close(&numbers);
     return refill->code == CLI_OK ? refill_plan_resume(part, &part->topic->queues[queue_id], start)
                                   : STATUS_REFUSED;
 }

@@ -15,6 +15,7 @@
 #include "broker/host/storage/loss_marks.h"
 #include "broker/host/storage/restored_from.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 
@@ -326,41 +327,38 @@ static void send_report(struct steward *steward, struct host to)
     const struct topology *topology = stored(steward);
     char client[HOST_TEXT_SIZE];
     char raft[HOST_TEXT_SIZE];
-    struct command request;
-    struct buf numbers = {0};
+    struct draft request;
     struct buf body = {0};
-    buf_reserve(&numbers, 128);
-    command_init_request(&request, REQUEST_RAFTMQ_NODE_REPORT, 0);
-    command_add_i64(&request, "nodeId", (int64_t)settings->node_id, &numbers);
-    command_add(&request, "clientAddr", slice_text(host_text(self->client_host, client)));
-    command_add(&request, "raftAddr", slice_text(host_text(self->raft_host, raft)));
-    command_add(&request, "rack", slice_text(settings->rack));
-    command_add(&request, "problem", slice_text(problem_of(steward)));
-    command_add_i64(&request, "recordId", topology == NULL ? 0 : (int64_t)topology->id, &numbers);
-    command_add_i64(&request, "revision", (int64_t)steward->reports.revision, &numbers);
+    draft_init_json(&request, REQUEST_RAFTMQ_NODE_REPORT, 0);
+    draft_number(&request, "nodeId", (int64_t)settings->node_id);
+    draft_text(&request, "clientAddr", slice_text(host_text(self->client_host, client)));
+    draft_text(&request, "raftAddr", slice_text(host_text(self->raft_host, raft)));
+    draft_text(&request, "rack", slice_text(settings->rack));
+    draft_text(&request, "problem", slice_text(problem_of(steward)));
+    draft_number(&request, "recordId", topology == NULL ? 0 : (int64_t)topology->id);
+    draft_number(&request, "revision", (int64_t)steward->reports.revision);
     if (topology == NULL && steward->restored.epoch != 0) {
-        command_add_i64(&request, "restoredEpoch", (int64_t)steward->restored.epoch, &numbers);
+        draft_number(&request, "restoredEpoch", (int64_t)steward->restored.epoch);
     }
     if (!steward->reports.firsthand) {
-        command_add(&request, "secondhand", slice_text("true"));
+        draft_flag(&request, "secondhand", true);
     }
     if (node_replicas_keeps(steward->replicas)) {
-        command_add(&request, "keeps", slice_text("true"));
+        draft_flag(&request, "keeps", true);
     }
     if (loss_mark_exists(settings, MARK_LOST_ENTRIES)) {
-        command_add(&request, "lostEntries", slice_text("true"));
+        draft_flag(&request, "lostEntries", true);
     }
     steward->reports.carries_former = !steward->reports.upload && steward->former != NULL;
     if (steward->reports.upload || steward->reports.carries_former) {
         topology_encode(steward->reports.upload ? topology : steward->former, &body);
-        request.body = buf_slice(&body);
+        request.command.body = buf_slice(&body);
         steward->reports.upload = false;
     }
     struct host here = replica_local_host(settings->base.client_bind);
     here.port += (uint32_t)settings->metadata_offset;
-    peer_calls_ask(steward->to_nodes, to, &request,
+    peer_calls_ask(steward->to_nodes, to, &request.command,
                    host_equals(to, here) ? on_reported_here : on_reported, steward);
-    buf_close(&numbers);
     buf_close(&body);
 }
 

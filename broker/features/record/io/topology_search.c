@@ -3,6 +3,7 @@
 #include "broker/core/config/settings_nameservers.h"
 #include "common/remoting/body_route.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 
 #include <stdio.h>
@@ -76,15 +77,13 @@ void topology_search_step(struct topology_search *search)
         ask_broker(search);
         return;
     }
-    struct command request;
+    struct draft request;
     const struct nameserver_list list = settings_nameservers(settings);
     struct host nameserver = list.hosts[search->nameserver_turn++ % list.count];
-    char port[12];
-    snprintf(port, sizeof port, "%u", settings->base.members[0].client_host.port);
-    command_init_request(&request, REQUEST_GET_BROKER_CLUSTER_INFO, 0);
-    command_add(&request, FIELD_CLIENT_PORT, slice_text(port));
+    draft_init_json(&request, REQUEST_GET_BROKER_CLUSTER_INFO, 0);
+    draft_number(&request, FIELD_CLIENT_PORT, settings->base.members[0].client_host.port);
     search->waiting = true;
-    peer_calls_ask(search->to_nameservers, nameserver, &request, on_cluster_info, search);
+    peer_calls_ask(search->to_nameservers, nameserver, &request.command, on_cluster_info, search);
 }
 
 void topology_search_stop(struct topology_search *search)

@@ -8,6 +8,7 @@
 #include "broker/features/record/requests/sync_wire.h"
 #include "broker/features/record/requests/user_inquiry.h"
 #include "broker/machine/state/feature.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>
@@ -138,16 +139,14 @@ static void on_response(void *context, const struct command *response)
 static void ask(struct inquiry *inquiry)
 {
     const struct broker *broker = inquiry->broker;
-    struct command request;
-    struct buf texts = {0};
-    buf_reserve(&texts, 96);
-    command_init_request(&request, REQUEST_RAFTMQ_NEWS, 0);
-    command_add_i64(&request, "number", broker->group->number, &texts);
-    command_add_i64(&request, "recordId", (int64_t)broker->topology->id, &texts);
-    command_add_i64(&request, "after", (int64_t)inquiry->after, &texts);
+    struct draft request;
+    draft_init_json(&request, REQUEST_RAFTMQ_NEWS, 0);
+    draft_number(&request, "number", broker->group->number);
+    draft_number(&request, "recordId", (int64_t)broker->topology->id);
+    draft_number(&request, "after", (int64_t)inquiry->after);
     inquiry->requests++;
-    broker->ports->ask_peer(broker->ports->context, inquiry->host, &request, on_response, inquiry);
-    buf_close(&texts);
+    broker->ports->ask_peer(broker->ports->context, inquiry->host, &request.command, on_response,
+                            inquiry);
 }
 
 /* One replica on each node, since nodes fail and not groups.

@@ -10,6 +10,7 @@
 #include "broker/machine/metadata/remains.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/states.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 
 #include <inttypes.h>
@@ -353,9 +354,8 @@ static void ask(struct record_sync *sync)
     struct group_report report;
     struct buf items = {0};
     struct buf body = {0};
-    struct buf texts = {0};
     struct buf first_use = {0};
-    struct command request;
+    struct draft request;
     report_describe(broker, &report);
     describe_remains(sync, &report);
     struct item_key published = item_key(ITEM_PUBLISHED, (struct slice){0});
@@ -370,19 +370,17 @@ static void ask(struct record_sync *sync)
     report.complete = sync->session != 0 && put_changes(sync, &items, &first_use);
     sync_put_words(&body, &report, sizeof report);
     buf_put_slice(&body, buf_slice(&items));
-    command_init_request(&request, REQUEST_RAFTMQ_GROUP_SYNC, 0);
-    command_add(&request, "group", name_slice(&broker->group->name));
-    buf_reserve(&texts, 32);
-    command_add_i64(&request, "number", broker->group->number, &texts);
+    draft_init_json(&request, REQUEST_RAFTMQ_GROUP_SYNC, 0);
+    draft_text(&request, "group", name_slice(&broker->group->name));
+    draft_number(&request, "number", broker->group->number);
     if (first_use.size > 0) {
-        command_add(&request, FIELD_FIRST_USE, buf_slice(&first_use));
+        draft_text(&request, FIELD_FIRST_USE, buf_slice(&first_use));
     }
-    request.body = buf_slice(&body);
+    request.command.body = buf_slice(&body);
     enter(sync, SYNC_ASKING);
-    record_ask(broker, &request, on_response, sync);
+    record_ask(broker, &request.command, on_response, sync);
     buf_close(&items);
     buf_close(&body);
-    buf_close(&texts);
     buf_close(&first_use);
 }
 

@@ -9,6 +9,7 @@
 #include "broker/features/record/requests/record_keys.h"
 #include "broker/features/record/requests/sync_wire.h"
 #include "broker/machine/items/users.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/security/signature.h"
 
@@ -107,18 +108,15 @@ static void ask(struct broker *broker, struct user_inquiry *inquiry, int32_t num
 {
     const struct topology *topology = broker->topology;
     struct host host = topology_address(topology, number, topology->nodes[node].client_host);
-    struct command request;
-    struct buf texts = {0};
+    struct draft request;
     if (host.port == 0) {
         return;
     }
-    buf_reserve(&texts, 32);
-    command_init_request(&request, REQUEST_RAFTMQ_NEWS, 0);
-    command_add_i64(&request, "recordId", (int64_t)topology->id, &texts);
-    command_add(&request, "user", name_slice(&inquiry->name));
+    draft_init_json(&request, REQUEST_RAFTMQ_NEWS, 0);
+    draft_number(&request, "recordId", (int64_t)topology->id);
+    draft_text(&request, "user", name_slice(&inquiry->name));
     inquiry->asking++;
-    broker->ports->ask_peer(broker->ports->context, host, &request, on_response, inquiry);
-    buf_close(&texts);
+    broker->ports->ask_peer(broker->ports->context, host, &request.command, on_response, inquiry);
 }
 
 /* Of the other broker groups, one replica on each node: nodes fail, and not groups. */

@@ -162,17 +162,13 @@ static bool mark(struct outcomes *outcomes, struct context *context,
                  const struct last_commit *commit)
 {
     struct draft draft;
-    struct buf scratch = {0};
     if (!view_half(outcomes, context, commit)) {
         return false;
     }
-    draft_init(&draft, REQUEST_END_TRANSACTION);
     int64_t half_offset = -1;
-    bool done = !last_commit_marker(commit, call_body(&outcomes->view), &draft.command, &scratch,
-                                    &half_offset) ||
+    bool done = !last_commit_marker(commit, call_body(&outcomes->view), &draft, &half_offset) ||
                 settles(&outcomes->end, context, &draft);
     outcomes->awaited = done && call_ok(&outcomes->end) ? half_offset : outcomes->awaited;
-    buf_close(&scratch);
     return done;
 }
 
