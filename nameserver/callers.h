@@ -8,18 +8,19 @@
 
 enum { CALLERS_MAX = 8, CALLER_MEMORY_MS = 120 * 1000 };
 
-/* Zeroed: empty. */
+/* The nodes that have called recently. A zeroed struct is empty. */
 struct callers {
     struct caller {
-        struct host address; /* Of its first client port; port 0: the place is free. */
-        uint64_t heard_ms;   /* Monotonic. */
+        /* The node's IP address and first client port; port 0 marks a free slot. */
+        struct host address;
+        uint64_t heard_ms; /* When the node last called, in monotonic time. */
     } at[CALLERS_MAX];
 };
 
-/* Takes the place of the one that was heard longest ago. */
+/* Records a call. A new caller replaces the one that was heard from longest ago. */
 void callers_note(struct callers *callers, struct host address, uint64_t now_ms);
 
-/* Appends their addresses, separated by semicolons. */
+/* Appends the addresses of the recent callers, separated by semicolons. */
 void callers_list(const struct callers *callers, uint64_t now_ms, struct buf *out);
 
 #endif

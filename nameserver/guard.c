@@ -17,11 +17,12 @@ enum {
 
 struct change {
     struct list link;
-    struct connection *client; /* NULL once it has closed. */
+    struct connection *client; /* NULL once the client's connection has closed. */
     struct buf frame;
 };
 
-/* The address is the connection's, so that nobody can send `raftmq doctor` to a third host. */
+/* Records a node's call. Only the port comes from the request; the IP address is the connection's,
+ * so that nobody can direct `raftmq doctor` to a third host. */
 static void note_caller(struct connection *connection, const struct command *command)
 {
     struct nameserver *nameserver = connection->nameserver;
@@ -166,7 +167,8 @@ void nameserver_serve(struct connection *connection, const struct command *comma
         conn_admit(connection->conn);
         conn_set_trusted(connection->conn, true);
     }
-    // A gRPC gateway has the cluster key too, but only reads routes and cannot check credentials.
+    // Only a peer that sends node-only requests counts as a broker that can check credentials. A
+    // gRPC gateway has the cluster key too, but only reads routes.
     if (node && access == ACCESS_NODE) {
         list_remove(&connection->in_brokers);
         list_append(&nameserver->brokers, &connection->in_brokers);

@@ -3,8 +3,11 @@
 #include "common/remoting/names.h"
 
 enum {
-    MEMORY_MS = 45000,  /* Clients ask for their routes every 30 s. */
-    PERSISTS_MS = 5000, /* Tools, and a send that creates its topic, ask only briefly. */
+    /* How long a request is remembered; clients ask for their routes every 30 s. */
+    MEMORY_MS = 45000,
+    /* A topic is reported once a client has asked for this long. Tools, and a send that creates its
+     * topic, ask only briefly. */
+    PERSISTS_MS = 5000,
 };
 
 void deleted_topics_note(struct deleted_topics *deleted, struct slice topic)
@@ -28,7 +31,7 @@ bool deleted_topics_has(const struct deleted_topics *deleted, struct slice topic
 void missing_topics_note(struct mishaps *mishaps, struct slice topic, struct host client,
                          uint64_t now_ms)
 {
-    // Clients ask for system topics and their groups' retry topics on their own.
+    // Ignore system topics and retry topics, which clients ask for automatically.
     if (topic_name_valid(topic) && !topic_is_system(topic) && !slice_starts_with(topic, "%")) {
         const struct mishap_event event = {
             .kind = OBSERVED_TOPIC_MISSING, .key = "topic", .name = topic, .client = client};

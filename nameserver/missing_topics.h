@@ -1,5 +1,5 @@
-/* Topics that clients keep asking for, and that have no route. Such a client may never reach a
- * broker, so only a nameserver can tell. Times are monotonic milliseconds. Pure. */
+/* Tracks topics that clients keep asking for but that have no route. Such a client may never reach
+ * a broker, so only a nameserver can notice the mistake. Times are monotonic milliseconds. Pure. */
 #ifndef NAMESERVER_MISSING_TOPICS_H
 #define NAMESERVER_MISSING_TOPICS_H
 
@@ -8,13 +8,14 @@
 void missing_topics_note(struct mishaps *mishaps, struct slice topic, struct host client,
                          uint64_t now_ms);
 
-/* Appends a report (observations.h). Its topics may have been created since. */
+/* Appends a report (observations.h) of the missing topics, some of which may have been created
+ * since. */
 void missing_topics_report(const struct mishaps *mishaps, uint64_t now_ms, struct buf *out);
 
 enum { DELETED_TOPICS_KEPT = 1024 };
 
-/* The last ones that an operator has deleted. A client asks for the route of every topic that it
- * has ever used, so a request for one of these is no mistake. Zeroed: empty. */
+/* The topics that an operator has deleted most recently. A client asks for the route of every topic
+ * that it has ever used, so a request for one of these is no mistake. A zeroed struct is empty. */
 struct deleted_topics {
     uint64_t hashes[DELETED_TOPICS_KEPT];
     size_t count;

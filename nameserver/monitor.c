@@ -33,7 +33,8 @@ static void put_metrics(const struct nameserver_monitor *monitor, struct buf *ou
     buf_close(&writer.labels);
 }
 
-/* Readiness does not wait for routes: brokers may reach a nameserver only once it is ready. */
+/* Serves the HTTP endpoints. /readyz does not wait for routes, because brokers may be unable to
+ * reach a nameserver until it is ready. */
 static void handle(void *context, const struct http_request *request,
                    struct http_response *response)
 {

@@ -21,7 +21,7 @@ struct nameserver_monitor {
 /* Errors: as http_server_start(). */
 WARN_UNUSED enum status nameserver_monitor_start(struct nameserver_monitor *monitor,
                                                  const struct nameserver *nameserver);
-/* Before nameserver_close(). The monitor must stay in place until the loop has ended. */
+/* Call before nameserver_close(). The monitor's memory must stay valid until the loop has ended. */
 void nameserver_monitor_stop(struct nameserver_monitor *monitor);
 
 #endif

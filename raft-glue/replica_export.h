@@ -8,7 +8,7 @@
 
 struct replica_host;
 
-/* Frames that follow each other in one segment. */
+/* Consecutive frames in one segment. */
 struct replica_span {
     uint64_t first_index;
     uint64_t last_index;
@@ -16,15 +16,16 @@ struct replica_span {
     size_t size;
 };
 
-/* The longest span that begins with entry `first`, or with the log if that was trimmed, and ends by
- * the applied entry `last` and within size_max bytes. It holds at least one frame; false: none. */
+/* Finds the longest span that begins at entry `first`, or at the log's first entry if `first` was
+ * trimmed, ends at or before the applied entry `last`, and has at most size_max bytes. A span holds
+ * at least one frame, whatever its size. False if there is none. */
 bool replica_host_span(const struct replica_host *host, uint64_t first, uint64_t last,
                        size_t size_max, struct replica_span *span);
 
-/* 0 if the log does not have the entry. */
+/* The term of an entry; 0 if the log does not have the entry. */
 uint64_t replica_host_term(const struct replica_host *host, uint64_t index);
 
-/* For log_frame_decode(). */
+/* The log's checksum seed, which log_frame_decode() needs. */
 uint32_t replica_host_seed(const struct replica_host *host);
 
 /* The position of the first frame of the segment that begins at `start`. */

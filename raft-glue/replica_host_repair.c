@@ -5,9 +5,10 @@
 #include <inttypes.h>
 
 enum {
-    /* A bad block hits neighbouring entries too, so these are fetched along. */
+    /* How many following entries are fetched with a corrupt one, because a bad block hits
+     * neighboring entries too. */
     NEIGHBOURS = 64,
-    /* Patches of one entry after which the medium counts as unable to keep it. */
+    /* If one entry needs more patches than this, the disk is taken to be unable to keep it. */
     PATCHES_MAX = 4,
     RESIGN_MS = 2000,
     REPORT_MS = 10000,
@@ -91,21 +92,23 @@ static void begin_search(struct replica_host *host)
     }
 }
 
-/* All members were asked in vain. The next entry gets its turn. */
+/* Ends a search in which no member supplied the entry, and moves on to the next corrupt entry. */
 static void end_search(struct replica_host *host)
 {
     struct host_repair *repair = &host->repair;
     const struct repair_search *search = &repair->search;
     uint64_t index = search->gap.first;
     uint64_t waited = now_ms(host) - repair->since_ms;
-    // An entry that the leader trimmed is about to go here too, unless it has yet to be applied.
+    // An applied entry that the leader has trimmed will soon be trimmed here too, so it needs no
+    // resync.
     bool goes =
         search->leader_says == REPAIR_NEEDS_RESYNC && index <= replica_applied_index(host->replica);
     if (repair_search_outcome(search) == REPAIR_NEEDS_RESYNC && !goes) {
         host->damage_seen = true;
     }
     if (waited >= RESIGN_MS && index > replica_commit_index(host->replica)) {
-        replica_resign(host->replica, search->members[0].id); // It can commit nothing more.
+        // A leader cannot commit past this entry.
+        replica_resign(host->replica, search->members[0].id);
     }
     if (waited >= REPORT_MS) {
         repair->since_ms = now_ms(host);
@@ -118,7 +121,7 @@ static void end_search(struct replica_host *host)
     repair->phase = REPAIR_IDLE;
 }
 
-/* Patch with the leading frames that are exactly what our index says. */
+/* Starts a patch with the leading received frames that exactly match the log's in-memory index. */
 static void begin_patch(struct replica_host *host, struct block *block)
 {
     struct host_repair *repair = &host->repair;
@@ -176,7 +179,7 @@ static void end_patch(struct replica_host *host)
     forget(host, first, repair->patch_last);
     replica_repaired(host->replica);
     if (patch->last_rewritten == repair->patch_last) {
-        host_repair_add(host, repair->patch_last + 1); // The corruption may go on.
+        host_repair_add(host, repair->patch_last + 1); // The next entry may be corrupt too.
     }
 }
 

@@ -18,7 +18,7 @@ struct replica_import {
     uint64_t id;
     uint64_t disk_number;
     enum import_caution caution;
-    uint64_t term; /* Of the last entry. */
+    uint64_t term; /* The term of the last entry. */
     struct buf membership;
 };
 
@@ -38,7 +38,7 @@ void replica_import_set_members(struct replica_import *import, const struct repl
     buf_put(out, encoded.base, encoded.len);
     raft_free(encoded.base);
     raft_configuration_close(&configuration);
-    ASSERT(out->size <= REPLICA_BASE_CHANGE_MAX); // The settings bound the addresses.
+    ASSERT(out->size <= REPLICA_BASE_CHANGE_MAX); // The settings limit the length of addresses.
 }
 
 enum status replica_import_open(const struct replica_import_options *options,
@@ -98,7 +98,8 @@ static enum status write_all(struct segment_log *log)
         segment_log_write_end(log, write);
         while (segment_log_summary_begin(log, &summary)) {
             status = log_summary_run(&summary);
-            (void)status; // Without it the first start reads the segment.
+            // A summary is optional: without it, the first start reads the whole segment.
+            (void)status;
             segment_log_summary_end(log, &summary);
         }
     }
@@ -118,7 +119,8 @@ static enum status append(struct replica_import *import, uint8_t type, struct sl
     return segment_log_unwritten(import->log) >= WRITE_SIZE ? write_all(import->log) : STATUS_OK;
 }
 
-/* The membership before the first entry is not known. Any will do, since the takeover's follows. */
+/* Stores where the trimmed log begins. The membership at that point is not known, so the new one
+ * stands in; any would do, since replica_import_take_over() appends the real one. */
 static enum status store_base(struct replica_import *import, uint64_t index, uint64_t term)
 {
     struct replica_base_file file;
@@ -137,7 +139,8 @@ static enum status store_base(struct replica_import *import, uint64_t index, uin
     return status;
 }
 
-/* Nor is its term, and nobody compares this log with the other one there. */
+/* Begins the log at a frame that is not entry 1. The term of the entry before it is not known, so
+ * the frame's own term stands in; no replica compares the two logs at that entry. */
 static enum status begin_trimmed(struct replica_import *import, const struct log_frame *first)
 {
     if (first->position % SEGMENT_SIZE != SEGMENT_HEADER_SIZE) {

@@ -11,19 +11,25 @@
 
 enum { POLL_MS = 25, REPORT_MS = 5000, FRONT_SEARCH_MS = 1500 };
 
-/* The work on one gap. */
+/* The repair of one gap of unreadable entries. */
 struct session {
     const struct replica_repair *options;
-    struct replica_storage *storage; /* Its log and base alone. */
+    struct replica_storage *storage; /* Only its log and base are open. */
     struct repair_server server;
-    struct repair_search search; /* Its gap shrinks from the front. */
-    uint64_t gap_first;          /* Where it began; 0: the session only supplies. */
-    bool front;                  /* The gap is where the log begins. */
-    uint64_t until_ms;           /* Monotonic: the end of supplying, or of waiting for the front. */
-    uint64_t end;                /* Position (0: not known) and */
-    uint64_t term;               /* term of the entry before the gap. */
-    enum status status;          /* STATUS_PENDING while it goes on. */
-    bool lone_voter;             /* Then an entry is committed although no other member has it. */
+    /* The search's gap shrinks from the front as entries are repaired. */
+    struct repair_search search;
+    /* The gap's original first index; 0 if the session only supplies entries to others. */
+    uint64_t gap_first;
+    bool front; /* The gap is at the very beginning of the log. */
+    /* When to stop supplying entries, or to stop waiting for entries that another member has
+     * trimmed; monotonic. */
+    uint64_t until_ms;
+    uint64_t end;       /* The position at which the entry before the gap ends; 0 if not known. */
+    uint64_t term;      /* The term of the entry before the gap. */
+    enum status status; /* STATUS_PENDING until the session ends. */
+    /* This replica is the only voter, so an entry may be committed although no other member has
+     * it. */
+    bool lone_voter;
     uv_timer_t timer;
     unsigned open_handles;
 };
@@ -33,7 +39,8 @@ static uint64_t now_ms(const struct session *session)
     return clock_monotonic_ms(session->options->host->clock);
 }
 
-/* Move the front of the gap over the leading frames that continue the log. */
+/* Builds a patch from the leading received frames that continue the log, and advances the gap's
+ * start past them. */
 static struct log_patch take_frames(struct session *session, struct slice bytes)
 {
     struct log_gap *gap = &session->search.gap;
@@ -46,7 +53,8 @@ static struct log_patch take_frames(struct session *session, struct slice bytes)
                                   &payload) == STATUS_OK) {
         size_t size = log_frame_size(payload.size);
         patch.position = patch.frames.size == 0 ? frame.position : patch.position;
-        // A trimmed log begins with a segment, but its base does not say with which.
+        // Derive an unknown end from the frame itself: a trimmed log begins at a segment's start,
+        // but its base does not say which segment.
         uint64_t end = session->end == 0 && frame.index > 1
                            ? frame.position / SEGMENT_SIZE * SEGMENT_SIZE
                            : session->end;
@@ -111,7 +119,8 @@ static void add_member(struct session *session, uint64_t id, struct host address
     }
 }
 
-/* The gap may hide a membership change, so configured members count too. Their address wins. */
+/* Adds the members to ask: those of the log's last membership, and the configured ones too, because
+ * the gap may hide a membership change. A configured address takes precedence. */
 static void add_members(struct session *session)
 {
     uint64_t at = 0;
@@ -155,7 +164,8 @@ static enum hello_answer judge(void *context, const struct hello *hello)
     return HELLO_WELCOME;
 }
 
-/* A hello that names no membership is never answered with HELLO_REMOVED. */
+/* Returns 0 so that this replica's hello names no membership; such a hello never gets
+ * HELLO_REMOVED. */
 static uint64_t no_change_index(void *context)
 {
     (void)context;
@@ -174,7 +184,7 @@ static enum status discard(struct session *session, const char *reason)
     const struct replica_host_options *host = session->options->host;
     uint64_t first = session->search.gap.first;
     if (session->front) {
-        return STATUS_CORRUPT; // Nothing would be left.
+        return STATUS_CORRUPT; // Discarding would leave no entry at all.
     }
     log_warn(host->log, "discarding the log from a corrupt entry on", "entry=%" PRIu64 ": %s",
              first, reason);
@@ -200,7 +210,8 @@ static enum status conclude(struct session *session)
         return now_ms(session) >= session->until_ms ? STATUS_OK : STATUS_PENDING;
     }
     if (search->gap.first != session->gap_first) {
-        // Partly repaired. If the rest does not come, open again: others may need that part.
+        // The gap is partly repaired. If no member sends the rest, end the session to reopen the
+        // log: others may need the repaired part.
         return search->turn > search->count ? STATUS_OK : STATUS_PENDING;
     }
     switch (repair_search_outcome(search)) {
@@ -285,7 +296,7 @@ static enum status search_members(struct session *session)
     return session->status;
 }
 
-/* The entries that an opened log lacks first; first 0: none. */
+/* The first run of entries that an opened log lacks; its `first` is 0 if there is none. */
 static struct log_gap find_gap(const struct replica_host_options *host,
                                const struct replica_storage *storage)
 {
@@ -341,13 +352,13 @@ static enum status open_to_gap(const struct replica_host_options *host,
     return status;
 }
 
-/* The replica did not start although its log has no gap. */
+/* Finds out why the replica did not start although its log has no gap. */
 static enum status diagnose(const struct replica_host_options *host,
                             const struct replica_storage *storage)
 {
     const struct replica_base *base = &storage->base;
     if (base->index != 0 && segment_log_term(storage->log, base->index) != base->term) {
-        return STATUS_LIMIT; // Another member's base, which this log does not reach.
+        return STATUS_LIMIT; // The base came from another member, and this log does not reach it.
     }
     return host->applied_index + 1 < segment_log_first_index(storage->log) ? STATUS_NOT_FOUND
                                                                            : STATUS_CORRUPT;
@@ -367,8 +378,9 @@ static void note_segment(void *argument, const char *name)
     }
 }
 
-/* A base lies between two segments, so a segment before a gap below it holds nothing that is
- * needed. STATUS_NOT_FOUND: it is the only one. */
+/* Deletes the oldest segment, for a log whose gap lies at or below its base (the last trimmed
+ * entry). A base lies between two segments, so that segment holds nothing that is needed.
+ * STATUS_NOT_FOUND if it is the only segment. */
 static enum status drop_oldest_segment(const struct directory *directory)
 {
     struct segment_span span = {0};
@@ -418,7 +430,7 @@ enum status replica_repair_run(const struct replica_repair *options)
             status == STATUS_OK ? find_gap(options->host, &storage) : (struct log_gap){0};
         gap = found.first;
         if (gap != 0) {
-            // The same gap again: the medium does not keep the patch.
+            // If the same gap is found again, the disk does not keep the patch.
             status = gap == previous ? STATUS_CORRUPT : repair_gap(options, &storage, found);
         } else if (status == STATUS_OK && previous == 0 && !dropped) {
             status = diagnose(options->host, &storage);

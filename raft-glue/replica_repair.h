@@ -1,6 +1,6 @@
-/* Repair of a log on which a replica cannot start. The replica keeps its term and vote. It takes no
- * part in Raft meanwhile, but supplies the entries before its gap to others: the member with the
- * lowest gap can always be repaired, so all are in turn.
+/* Repairs a log on which a replica cannot start. The replica keeps its term and vote. It takes no
+ * part in Raft meanwhile, but supplies the entries before its gap (its first unreadable entries) to
+ * others. The member with the lowest gap can therefore always be repaired, and so all are in turn.
  *
  * Blocks, and runs the loop of the thread that will run the replica. */
 #ifndef RAFT_GLUE_REPLICA_REPAIR_H
@@ -9,13 +9,14 @@
 #include "raft-glue/replica_host.h"
 
 struct replica_repair {
-    const struct replica_host_options *host; /* As replica_host_start() failed on. */
-    const bool *canceled;                    /* Checked after each event. */
-    /* Polled while waiting: does an operator allow to discard the log from the gap on? */
+    /* The options with which replica_host_start() failed. */
+    const struct replica_host_options *host;
+    const bool *canceled; /* Checked after each event. */
+    /* Polled while waiting: true if an operator allows discarding the log from the gap on. */
     bool (*loss_accepted)(void *context);
-    void (*on_wait)(void *context); /* Before the first request to another member. */
+    void (*on_wait)(void *context); /* Called before the first request to another member. */
     void *context;
-    struct replica_repair_counts *counts; /* Added to. */
+    struct replica_repair_counts *counts; /* The repair adds to these counters. */
 };
 
 /* Repair every gap, for however long it takes. After STATUS_OK, start the replica again.
@@ -29,14 +30,15 @@ struct replica_repair {
  *         STATUS_CANCELED, STATUS_IO, STATUS_DISK_FULL */
 WARN_UNUSED enum status replica_repair_run(const struct replica_repair *options);
 
-/* Supply the entries of an intact log to the other members for so many milliseconds, while the
- * replica waits for something that they cannot give before they are repaired.
+/* Supplies the entries of an intact log to the other members for `ms` milliseconds. Use it while
+ * this replica waits for something that they can give only once they are repaired.
  * Errors: STATUS_CANCELED, STATUS_IO, STATUS_CORRUPT. */
 WARN_UNUSED enum status replica_repair_supply(const struct replica_repair *options, uint64_t ms);
 
-/* The directory has a vote, and no segment. If it still shows how far the log was durable, repair
- * can restore that much: then this stores that the rest may be missing (replica_caution.c).
- * Errors: STATUS_NOT_FOUND (it does not show that), and those of term_vote_open(). */
+/* For a directory that has a vote but no log segment. If its durable mark (log_mark.h) still shows
+ * how far the log reached, repair can restore that much, and this function stores that later
+ * entries may be missing (replica_caution.c).
+ * Errors: STATUS_NOT_FOUND if there is no such mark, and those of term_vote_open(). */
 WARN_UNUSED enum status replica_repair_expect_lost_log(const struct directory *directory,
                                                        uint64_t group, uint64_t id);
 

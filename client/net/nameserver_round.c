@@ -3,8 +3,9 @@
 #include "client/client.h"
 #include "common/remoting/extension.h"
 
-/* When a majority is lost, its nameservers often are too. The search for a better response must not
- * slow every request then. */
+/* Once a nameserver has responded, the search for a better response uses a short timeout and skips
+ * nameservers that failed recently. When a majority of nodes is lost, their nameservers often are
+ * too, and must not slow every request. */
 enum { SECOND_OPINION_MS = 1000, FAILURE_REMEMBERED_MS = 10000 };
 
 static bool failed_lately(const struct routes *routes, uint32_t place)
@@ -20,7 +21,8 @@ static void note_failure(struct routes *routes, uint32_t place)
     }
 }
 
-/* Of those that have not had their turn, the first that is worth asking; the count if none is. */
+/* The position in the round of the next nameserver that is worth asking, or the number of
+ * nameservers if none is left. */
 static uint32_t next_turn(const struct routes *routes, const struct nameserver_round *round)
 {
     uint32_t turn = round->tried;

@@ -7,7 +7,8 @@ void repeat_number(struct send *send, struct command *request, char text[SERIAL_
 {
     struct raftmq_producer *producer = send->producer;
     uint64_t now = uv_now(&producer->client->loop);
-    // A transaction is delivered once from any broker group, so it need not wait for this one.
+    // A half message gets no serial. A transaction is delivered once from any broker group, so its
+    // retry need not wait for this group.
     if (send->oneway || (send->sys_flag & SYS_FLAG_TRANSACTION_MASK) != 0) {
         return;
     }
@@ -32,7 +33,7 @@ void repeat_begin(struct send *send)
         send->repeat_until_ms = send->deadline_ms;
     } else if (broker != NULL &&
                CONTAINER_OF(broker, struct known_broker, node)->address_count > 1) {
-        // The rest of the time is for another group, in case this one stays down.
+        // Keep the last third of the time for another broker group, in case this one stays down.
         send->repeat_until_ms = (uv_now(&client->loop) + 2 * send->deadline_ms) / 3;
     }
 }

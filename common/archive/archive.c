@@ -1,3 +1,5 @@
+/* Implements archive.h on an object store: limits the write rate, encrypts and verifies objects
+ * (seal.h), and counts requests. */
 #include "common/archive/archive.h"
 
 #include "common/archive/archive_keys.h"
@@ -16,7 +18,8 @@ struct archive {
     uint64_t write_rate;
     bool read_only;
     struct read_ahead *ahead; /* NULL: nothing is read ahead. */
-    /* Monotonic microseconds at which the next put may begin: any, and an urgent one. */
+    /* The write rate limit: the monotonic time in microseconds at which the next ordinary put, and
+     * the next urgent put, may begin. */
     _Atomic uint64_t free_us;
     _Atomic uint64_t urgent_free_us;
     _Atomic uint64_t requests;
@@ -71,7 +74,8 @@ static enum status count(struct archive *archive, enum status status)
     return status;
 }
 
-/* Takes the next `length_us` of a timeline, and returns when they begin. */
+/* Reserves the next `length_us` of write time from *free_us, and returns when the reservation
+ * begins. */
 static uint64_t book(_Atomic uint64_t *free_us, uint64_t now_us, uint64_t length_us)
 {
     uint64_t seen = *free_us;
@@ -123,8 +127,8 @@ static enum status corrupt(struct object_call *call, const char *key)
     return object_fail(call, STATUS_CORRUPT, "the object %s is corrupt", key);
 }
 
-/* Appends the plain bytes of up to `stored_size` stored ones, from chunk `first` on. With `whole`,
- * the object may be much smaller. */
+/* Reads up to `stored_size` encrypted bytes from chunk `first` on, and appends their plaintext.
+ * `whole` means that `stored_size` is only an upper bound of the object's size. */
 static enum status fetch(struct archive *archive, struct object_call *call, const char *key,
                          uint64_t first, size_t stored_size, bool whole, struct buf *out,
                          bool *last)
@@ -132,7 +136,7 @@ static enum status fetch(struct archive *archive, struct object_call *call, cons
     size_t from = out->size;
     struct object_store *store = archive->store;
     enum status status = STATUS_NOT_FOUND;
-    if (object_key_valid(key)) { // A name may come from a listing, and so from anybody.
+    if (object_key_valid(key)) { // Checked, because a key may come from an untrusted listing.
         status =
             whole && store->ops->get_all != NULL
                 ? store->ops->get_all(store, call, key, stored_size, out)

@@ -31,7 +31,7 @@ static const char *root_of(struct object_store *store)
     return CONTAINER_OF(store, struct directory_store, store)->root;
 }
 
-/* Tells the errno of a failure, and closes the root. */
+/* Closes the root directory, and converts `error` (an errno or 0) to a status and call->error. */
 static enum status finish(struct object_store *store, struct object_call *call, int root,
                           const char *key, int error)
 {
@@ -45,7 +45,7 @@ static enum status finish(struct object_store *store, struct object_call *call, 
                                     root >= 0 ? key : "");
 }
 
-/* These return 0 or an errno. */
+/* This and the other helpers here that return int give 0 or an errno. */
 static int write_synced(int root, const char *path, struct slice bytes)
 {
     int file = openat(root, path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
@@ -57,13 +57,14 @@ static int write_synced(int root, const char *path, struct slice bytes)
     }
     error = error == 0 && fsync(file) != 0 ? errno : error;
     if (file >= 0) {
-        posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED); // The cache is for the log.
+        posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED); // Leave the page cache to the Raft log.
         error = close(file) != 0 && error == 0 ? errno : error;
     }
     return error;
 }
 
-/* The brokers must still be able to read an object that root has replaced. */
+/* When the root user replaces an object, gives the new file the old one's owner, so that the
+ * brokers can still read it. */
 static int keep_owner(int root, const char *key, const char *aside)
 {
     struct stat info;
@@ -98,7 +99,7 @@ static int for_parents(int root, const char *key, int (*act)(int root, const cha
     return error;
 }
 
-/* NULL with errno set. */
+/* On failure, returns NULL with errno set. */
 static DIR *open_listing(int root, const char *path)
 {
     int directory = openat(root, path, DIRECTORY_FLAGS);
@@ -109,7 +110,7 @@ static DIR *open_listing(int root, const char *path)
     return listing;
 }
 
-/* A crash leaves a file behind. */
+/* Deletes the temporary files that crashed writers left in INCOMING more than ABANDONED_S ago. */
 static void sweep_incoming(int root)
 {
     DIR *listing = open_listing(root, INCOMING);
@@ -189,11 +190,11 @@ static enum status get(struct object_store *store, struct object_call *call, con
 /* --- Listings ----------------------------------------------------------------------------- */
 
 struct found {
-    char *key; /* Of a directory, with a final slash: so it sorts as its keys do. */
+    char *key; /* A directory's key ends in a slash, so it sorts like the keys inside it. */
     uint64_t size;
 };
 
-/* A stack, with the lowest key on top. */
+/* A depth-first listing. `found` is a stack of struct found, with the lowest key on top. */
 struct walk {
     int root;
     const char *prefix;

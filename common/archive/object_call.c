@@ -1,4 +1,4 @@
-/* What all object stores share. */
+/* Key validation and error reporting, shared by all object stores. */
 #include "common/archive/object_store.h"
 
 #include <stdarg.h>
@@ -31,7 +31,8 @@ enum status object_fail(struct object_call *call, enum status status, const char
     va_start(arguments, format);
     vsnprintf(call->error, sizeof call->error, format, arguments);
     va_end(arguments);
-    // Parts come from a server, and all of it goes to logs and terminals.
+    // Replace unprintable characters: parts of the text come from a server, and it goes to logs and
+    // terminals.
     for (char *at = call->error; *at != '\0'; at++) {
         if (*at < ' ' || *at > '~') {
             *at = '?';

@@ -1,7 +1,7 @@
-/* The port to a place that keeps named objects: a directory, S3, or the simulator's store.
+/* The interface to a store of named objects: a directory, S3, or the simulator's store.
  *
- * Every call blocks, and any thread may call at any time. A store makes no promise about what it
- * returns: archive.h checks that. */
+ * Every call blocks, and any thread may call at any time. A store makes no promise about the bytes
+ * that it returns; archive.h verifies them. */
 #ifndef COMMON_ARCHIVE_OBJECT_STORE_H
 #define COMMON_ARCHIVE_OBJECT_STORE_H
 
@@ -14,33 +14,33 @@
 
 enum { OBJECT_KEY_SIZE = 512, OBJECT_ERROR_SIZE = 256 };
 
-/* The caller's side of one call, or of several in a row. Valid when zeroed. */
+/* The caller's options and error text for one call, or for several in a row. Valid when zeroed. */
 struct object_call {
-    const atomic_bool *canceled;   /* Ends the call soon with STATUS_CANCELED; may be NULL. */
-    bool hurried;                  /* A client waits: give up after seconds, not minutes. */
-    bool urgent;                   /* Its puts do not wait for those of others. */
+    const atomic_bool *canceled; /* Ends the call soon with STATUS_CANCELED; may be NULL. */
+    bool hurried;                /* A client waits: give up after seconds, not minutes. */
+    bool urgent; /* Under the write rate limit, a put waits only for other urgent puts. */
     char error[OBJECT_ERROR_SIZE]; /* After a failure: the reason, for an operator. */
 };
 
-/* Borrows the key until it returns. False stops the listing. */
+/* Called for each listed object. Borrows the key until it returns. False stops the listing. */
 typedef bool object_visit_cb(void *context, const char *key, uint64_t size);
 
 struct object_store;
 
-/* Errors of all: STATUS_IO, STATUS_TIMED_OUT, STATUS_DENIED, STATUS_CANCELED. After a failed put or
- * remove the outcome is unknown, and it may still take effect later. */
+/* Errors of all operations: STATUS_IO, STATUS_TIMED_OUT, STATUS_DENIED, STATUS_CANCELED. After a
+ * failed put or remove the outcome is unknown, and it may still take effect later. */
 struct object_store_ops {
     /* Creates or replaces the whole object, durably. */
     enum status (*put)(struct object_store *store, struct object_call *call, const char *key,
                        struct slice bytes);
     /* Appends up to `size` (> 0) bytes from `offset` on: fewer, or none, at the object's end.
-     * STATUS_NOT_FOUND. */
+     * Returns STATUS_NOT_FOUND if there is no such object. */
     enum status (*get)(struct object_store *store, struct object_call *call, const char *key,
                        uint64_t offset, size_t size, struct buf *out);
     /* Visits the keys that begin with `prefix`, in byte order. */
     enum status (*list)(struct object_store *store, struct object_call *call, const char *prefix,
                         object_visit_cb *visit, void *context);
-    /* Succeeds if there is no such object. */
+    /* Deletes an object. Also succeeds if there is no such object. */
     enum status (*remove)(struct object_store *store, struct object_call *call, const char *key);
     void (*close)(struct object_store *store);
     /* As get() from offset 0, for a caller that knows only a bound of the object's size. NULL in a
@@ -53,10 +53,11 @@ struct object_store {
     const struct object_store_ops *ops;
 };
 
-/* Where a URL has the bucket. Automatic: in the host name at Amazon, and in the path elsewhere. */
+/* Where a URL names the bucket. S3_STYLE_AUTO uses the host name at Amazon, and the path
+ * elsewhere. */
 enum s3_style { S3_STYLE_AUTO, S3_STYLE_PATH, S3_STYLE_VIRTUAL };
 
-/* False unless it is "auto", "path" or "virtual". */
+/* False unless the text is "auto", "path" or "virtual". */
 static inline bool s3_style_parse(const char *text, enum s3_style *style)
 {
     *style = strcmp(text, "path") == 0      ? S3_STYLE_PATH
@@ -80,19 +81,22 @@ struct object_store_options {
     const char *trust_file;       /* CA bundle, PEM; unset: the system's. */
     const char *encryption;       /* The value of x-amz-server-side-encryption. */
     const char *kms_key;          /* The id of the key for "aws:kms". */
-    uint64_t write_rate;          /* Bytes a second; 0: no limit. */
+    uint64_t write_rate;          /* Bytes per second; 0: no limit. */
 };
 
-/* Checks the options and contacts nobody. The files that they name may appear later.
- * Errors: STATUS_INVALID_ARGUMENT  call->error names the reason. */
+/* Checks the options without contacting the store. The files that the options name need not exist
+ * yet.
+ * Errors: STATUS_INVALID_ARGUMENT, with the reason in call->error. */
 WARN_UNUSED enum status object_store_open(const struct object_store_options *options,
                                           struct object_call *call, struct object_store **out);
 
-/* Can the files that the options name be used now? Errors: as above. */
+/* Checks that the credentials and the CA bundle that the options name can be read now.
+ * Errors: STATUS_INVALID_ARGUMENT, with the reason in call->error. */
 WARN_UNUSED enum status object_store_check_files(const struct object_store_options *options,
                                                  struct object_call *call);
 
-/* Parts of up to 200 of A-Z a-z 0-9 . _ - between single slashes; none begins with a dot. */
+/* A valid key consists of parts separated by single slashes. Each part has up to 200 characters
+ * from A-Z a-z 0-9 . _ - and does not begin with a dot. */
 bool object_key_valid(const char *key);
 
 /* Sets call->error and returns the status. */

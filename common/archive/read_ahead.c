@@ -8,21 +8,22 @@
 
 enum {
     THREADS_MAX = 128,
-    /* Of what is under way or not yet taken. At 80 ms it allows 1.6 GB/s. */
+    /* The most bytes that may be in flight or fetched but not yet taken. At a latency of 80 ms this
+     * allows 1.6 GB/s. */
     WINDOW_SIZE = 128 * 1024 * 1024,
-    READ_SIZE_MIN = ARCHIVE_CHUNK_SIZE, /* What the smallest read counts as. */
+    READ_SIZE_MIN = ARCHIVE_CHUNK_SIZE, /* A smaller read counts as this size. */
 };
 
 enum item_state { ITEM_WAITING, ITEM_READING, ITEM_READ, ITEM_FAILED };
 
 struct item {
     struct map_node node;
-    struct list link; /* In `waiting` while it waits. */
+    struct list link; /* In read_ahead.waiting until a thread starts the read. */
     enum item_state state;
-    bool dropped; /* While it is being read: its thread frees it. */
+    bool dropped; /* No longer wanted. If a thread is reading the item, that thread frees it. */
     size_t size;
     struct wanted_read read;
-    struct buf name; /* The range, and then the key. */
+    struct buf name; /* The item's map key: the range, followed by the object's key. */
     struct buf bytes;
 };
 
@@ -31,12 +32,12 @@ struct read_ahead {
     void *context;
     const atomic_bool *canceled;
     atomic_bool closing;
-    pthread_mutex_t lock; /* Of all below. */
+    pthread_mutex_t lock; /* Guards all members below. */
     pthread_cond_t startable;
     pthread_cond_t finished;
     struct map items;
     struct list waiting;
-    size_t used; /* Of the window. */
+    size_t used; /* Bytes of WINDOW_SIZE that are in use. */
     size_t idle;
     size_t thread_count;
     pthread_t threads[THREADS_MAX];
@@ -55,7 +56,7 @@ struct read_ahead *read_ahead_new(read_cb *read, void *context, const atomic_boo
     return ahead;
 }
 
-/* Returns where the key begins. */
+/* Builds the map key of a read in *name, and returns the offset of the object's key in it. */
 static size_t name_of(const struct wanted_read *read, struct buf *name)
 {
     buf_put_le64(name, read->whole ? UINT64_MAX : read->range.offset);
@@ -84,7 +85,8 @@ static struct item *next_startable(const struct read_ahead *ahead)
 
 static void *work(void *context);
 
-/* Each thread that takes an item calls the next, so there are as many as the latency demands. */
+/* Wakes or starts one thread if a read can begin. Each thread that takes a read calls this again,
+ * so the number of threads grows with the store's latency. */
 static void call_thread(struct read_ahead *ahead)
 {
     if (ahead->closing || next_startable(ahead) == NULL) {
@@ -164,7 +166,8 @@ void read_ahead_clear(struct read_ahead *ahead)
     pthread_mutex_unlock(&ahead->lock);
 }
 
-/* In naps, because a signal handler cancels and cannot wake anybody. */
+/* Waits until the item has been read. Checks `canceled` every second, because a signal handler sets
+ * it and cannot signal a condition variable. */
 static void await(struct read_ahead *ahead, const struct item *item)
 {
     while (item->state == ITEM_READING) {

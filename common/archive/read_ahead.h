@@ -7,23 +7,24 @@
 
 struct read_ahead;
 
-/* A range, or with `whole` an object of at most range.size bytes. */
+/* A read of a range or, if `whole` is set, of a whole object of at most range.size bytes. */
 struct wanted_read {
     const char *key;
     struct archive_range range;
     bool whole;
 };
 
-/* Appends the bytes, or nothing. Called by many threads at once. */
+/* Performs one read: appends all its bytes, or nothing on failure. Called by many threads at
+ * once. */
 typedef enum status read_cb(void *context, struct object_call *call, const struct wanted_read *read,
                             struct buf *out);
 
-/* Borrows both pointers. */
+/* Borrows `context` and `canceled`. */
 struct read_ahead *read_ahead_new(read_cb *read, void *context, const atomic_bool *canceled);
 /* Cancels the requests under way, and waits for them. Accepts NULL. */
 void read_ahead_free(struct read_ahead *ahead);
 
-/* Copies the read. `size` is the bytes that it will take, about. */
+/* Announces a read, and copies *read. `size` estimates the bytes that the result will occupy. */
 void read_ahead_add(struct read_ahead *ahead, const struct wanted_read *read, size_t size);
 void read_ahead_clear(struct read_ahead *ahead);
 

@@ -14,30 +14,32 @@
 #include <time.h>
 
 enum {
-    IDLE_MAX = 128, /* Parallel reads keep their connections. */
+    IDLE_MAX = 128, /* Idle connections that are kept: enough for all parallel reads. */
     ERROR_BODY_MAX = 16 * 1024,
     ISSUED_SIZE_MAX = 64 * 1024,
     CONNECT_S = 5,
-    STALLED_BYTES = 1024, /* A second, during one of the next two. */
+    /* A transfer fails if it stays below this many bytes per second for STALLED_S, or for
+     * STALLED_HURRIED_S in a hurried call. */
+    STALLED_BYTES = 1024,
     STALLED_S = 20,
     STALLED_HURRIED_S = 5,
     ATTEMPTS = 4,
     ATTEMPTS_HURRIED = 2,
-    BACKOFF_MS = 200, /* Doubles; a random part of it is taken. */
+    BACKOFF_MS = 200, /* The first retry waits a random time up to this; the bound then doubles. */
     TRANSFER_BUFFER_SIZE = 512 * 1024,
 };
 
 struct s3_client {
     struct object_store_options options;
     struct buf origin;             /* http[s]://HOST[:PORT] */
-    const char *host;              /* In origin. */
+    const char *host;              /* Points into `origin`. */
     struct buf root;               /* The bucket's path, with a final slash. */
     struct web_identity *identity; /* NULL: the credentials are in a file or the environment. */
     const char *system_trust;      /* The host's CA bundle, or NULL. */
-    struct buf token_service;      /* Its URL. */
+    struct buf token_service;      /* The URL of the token service (STS). */
     pthread_mutex_t lock;
     size_t idle_count;
-    CURL *idle[IDLE_MAX]; /* Each keeps its connection. */
+    CURL *idle[IDLE_MAX]; /* Unused handles, each of which keeps its connection open. */
 };
 
 /* --- Opening ------------------------------------------------------------------------------ */
@@ -60,7 +62,7 @@ static void put_amazon_host(struct buf *url, const char *service, const char *re
                slice_starts_with(slice_text(region), "cn-") ? ".cn" : "");
 }
 
-/* Returns NULL, or what is wrong. */
+/* Sets the client's origin, host and root. Returns NULL, or an error message. */
 static const char *set_address(struct s3_client *client, struct slice bucket)
 {
     const struct object_store_options *options = &client->options;
@@ -105,7 +107,8 @@ static const char *set_address(struct s3_client *client, struct slice bucket)
 static enum status post_form(void *context, struct object_call *call, struct slice form,
                              struct buf *response, bool *again);
 
-/* Returns as above. A token that is meant for another store must not go to Amazon. */
+/* Chooses the token service for a web identity. Returns NULL, or an error message. A custom S3
+ * endpoint needs its own token service, because a token for another store must not go to Amazon. */
 static const char *set_identity(struct s3_client *client)
 {
     const char *given = getenv(WEB_IDENTITY_ENDPOINT);
@@ -147,7 +150,8 @@ enum status s3_client_open(struct slice bucket, const struct object_store_option
     pthread_mutex_init(&client->lock, NULL);
     const char *error = set_address(client, bucket);
     const char *about = error == NULL ? "the S3 credentials: " : "";
-    // A file may be mounted later, but the environment stays as it is.
+    // Check credentials from the environment now, since it cannot change. A credentials file is not
+    // checked, because it may be mounted later.
     if (error == NULL && !object_option_set(options->credentials_file)) {
         error = web_identity_is_wanted(options) ? set_identity(client)
                                                 : s3_credentials_read(NULL, &credentials);
@@ -201,16 +205,20 @@ struct attempt {
     struct s3_client *client;
     struct object_call *call;
     const struct s3_request *request;
-    const char *server; /* For errors. */
-    const char *md5;    /* NULL: none is sent. */
+    const char *server; /* The server's name in error messages. */
+    const char *md5;    /* The Content-MD5 header; NULL: none is sent. */
     const char *payload_hash;
     CURL *curl;
     struct slice unsent;
     uint64_t received; /* Bytes of the body, kept or not. */
     size_t kept;
-    bool complete;         /* The transfer was ended because the range is there. */
-    bool expired;          /* The credentials may be: each store has its own words for that. */
-    struct buf error_body; /* Also the beginning of a body with status 200. */
+    bool complete; /* The transfer was aborted on purpose, because all wanted bytes have arrived. */
+    /* The credentials may have expired. This is a guess, since each store reports expiry
+     * differently. */
+    bool expired;
+    /* The body of an error response, or the start of a body with status 200, which may hold an
+     * error too. */
+    struct buf error_body;
     char curl_error[CURL_ERROR_SIZE];
 };
 
@@ -225,7 +233,7 @@ static size_t on_send(char *to, size_t one, size_t size, void *context)
     return size;
 }
 
-/* libcurl sends again if a kept connection turns out to be closed. */
+/* Rewinds the upload, which libcurl sends again if a reused connection turns out to be closed. */
 static int on_seek(void *context, curl_off_t offset, int origin)
 {
     struct attempt *attempt = context;
@@ -257,7 +265,7 @@ static size_t on_receive(char *bytes, size_t one, size_t count, void *context)
         size_t wanted = ERROR_BODY_MAX - attempt->error_body.size;
         buf_put(&attempt->error_body, piece.data, piece.size < wanted ? piece.size : wanted);
     }
-    // Some servers respond to a range with the whole object.
+    // Skip to the offset if the server responds to a range with the whole object, as some do.
     uint64_t unwanted = status == 206 || attempt->received >= request->offset
                             ? 0
                             : request->offset - attempt->received;
@@ -330,7 +338,7 @@ static struct curl_slist *signed_headers(const struct attempt *attempt, const ch
             list = add_header(list, &line);
         }
     }
-    buf_put_text(&line, "Expect:"); // It would cost each upload a round trip.
+    buf_put_text(&line, "Expect:"); // No 100-continue: it costs each upload a round trip.
     list = add_header(list, &line);
     buf_close(&line);
     return list;
@@ -385,8 +393,9 @@ static struct slice without_blanks(struct slice text)
     return text;
 }
 
-/* A gateway that has sent its status before it failed puts the error in the body, and a proxy may
- * respond with a page of its own. A successful write has no body, and no object begins with "<". */
+/* Detects an error in a response with a success status. A gateway that fails after sending its
+ * status puts the error in the body, and a proxy may respond with a page of its own. A successful
+ * write has no body, and no object begins with "<". */
 static bool body_is_error(const struct attempt *attempt)
 {
     const struct s3_request *request = attempt->request;
@@ -404,7 +413,7 @@ static enum status judge_rejection(struct attempt *attempt, long http, bool *aga
              slice_equals_text(code, "RequestTimeout") || slice_equals_text(code, "BadDigest") ||
              slice_equals_text(code, "IDPCommunicationError");
     attempt->expired = http == 401 || http == 403 || strstr(buf_text(&error.code), "Token") != NULL;
-    // A bare 404 may come from a proxy, and says nothing about the object.
+    // Only NoSuchKey means that the object is missing. A bare 404 may come from a proxy.
     enum status status = http == 404 && slice_equals_text(code, "NoSuchKey") ? STATUS_NOT_FOUND
                          : http == 401 || http == 403                        ? STATUS_DENIED
                                                                              : STATUS_IO;
@@ -466,7 +475,7 @@ static enum status post_form(void *context, struct object_call *call, struct sli
     return transfer(&attempt, url, NULL, again);
 }
 
-/* For each attempt, since session tokens are replaced. */
+/* Gets the credentials anew for each attempt, because session tokens are rotated. */
 static enum status get_credentials(struct attempt *attempt, struct s3_credentials *out, bool *again)
 {
     const struct s3_client *client = attempt->client;
@@ -474,7 +483,7 @@ static enum status get_credentials(struct attempt *attempt, struct s3_credential
         return web_identity_get(client->identity, attempt->call, out, again);
     }
     const char *error = s3_credentials_read(client->options.credentials_file, out);
-    *again = error != NULL; // The file may be half written.
+    *again = error != NULL; // Retry, since the file may be half written.
     return error == NULL
                ? STATUS_OK
                : object_fail(attempt->call, STATUS_DENIED, "the S3 credentials: %s", error);
@@ -506,7 +515,8 @@ static enum status run(struct attempt *attempt, bool *again)
 enum status s3_client_call(struct s3_client *client, struct object_call *call,
                            const struct s3_request *request)
 {
-    // Every server checks an MD5, and signing it covers the body. A FIPS build has only SHA-256.
+    // An upload sends an MD5 of its body: every server checks that, and signing it covers the body.
+    // A FIPS build lacks MD5 and sends SHA-256.
     uint8_t digest[EVP_MAX_MD_SIZE];
     uint8_t md5[2 * EVP_MAX_MD_SIZE];
     char payload_hash[S3_HASH_SIZE] = "UNSIGNED-PAYLOAD";

@@ -13,17 +13,17 @@ WARN_UNUSED enum status s3_client_open(struct slice bucket,
                                        struct object_call *call, struct s3_client **out);
 void s3_client_close(struct s3_client *client);
 
-enum s3_method { S3_GET, S3_PUT, S3_DELETE, S3_POST /* A form. */ };
+enum s3_method { S3_GET, S3_PUT, S3_DELETE, S3_POST /* Posts a form. */ };
 
 struct s3_request {
     enum s3_method method;
-    const char *key;   /* Needs no encoding. Empty: the bucket. */
-    const char *query; /* Encoded, and sorted by name. */
+    const char *key; /* The object's key, which needs no URL encoding. Empty: the bucket itself. */
+    const char *query; /* URL-encoded, and sorted by parameter name. */
     struct slice body;
     bool ranged; /* Ask for [offset, offset + size_max). */
     uint64_t offset;
-    size_t size_max; /* Of what is appended to `out`. More is an error, unless */
-    bool cuts;       /* this is set, as it must be with a range. */
+    size_t size_max; /* The most bytes to append to `out`. More is an error unless `cuts` is set. */
+    bool cuts;       /* Drop the bytes beyond size_max. Must be set if `ranged` is. */
     struct buf *out; /* NULL: the response's body is dropped. */
 };
 

@@ -11,7 +11,7 @@ enum { DEPTH_MAX = 8 };
 struct reading {
     XML_Parser parser;
     struct s3_document *document;
-    struct buf path; /* "/Root/Child" */
+    struct buf path; /* The path of the current element, such as "/Root/Child". */
     size_t path_sizes[DEPTH_MAX];
     size_t depth;
     struct buf text;
@@ -109,7 +109,8 @@ static void on_end(void *context, const char *name)
     reading->path.size = reading->path_sizes[reading->depth];
 }
 
-/* Entities could make a small response large. */
+/* Rejects a document with a DOCTYPE, because its entities could expand a small response into a huge
+ * one. */
 static void on_doctype(void *context, const char *name, const char *system, const char *public,
                        int has_subset)
 {

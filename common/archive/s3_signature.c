@@ -21,7 +21,8 @@ static bool same_word(struct slice text, const char *word)
     return text.size == strlen(word) && strncasecmp((const char *)text.data, word, text.size) == 0;
 }
 
-/* False if the value could not stand in a header. Other names are ignored. */
+/* Stores the value in the credential that `name` names; unknown names are ignored. False if the
+ * value is too long or not allowed in an HTTP header. */
 static bool take(struct s3_credentials *out, struct slice name, struct slice value)
 {
     char *to = same_word(name, "aws_access_key_id")       ? out->access_key

@@ -10,8 +10,11 @@
 
 enum {
     PAGE_SIZE_MAX = 8 * 1024 * 1024,
-    EMPTY_PAGES_MAX = 1000, /* In a row: a versioned bucket skips delete markers that way. */
-    SORTED_SIZE_MAX = 32 * 1024 * 1024, /* Of keys. A longer listing must come in order. */
+    /* The limit on consecutive empty pages. A versioned bucket returns such pages while it skips
+     * delete markers. */
+    EMPTY_PAGES_MAX = 1000,
+    /* The most bytes of keys that are sorted at once. A longer listing must arrive in order. */
+    SORTED_SIZE_MAX = 32 * 1024 * 1024,
     PREFIX_SIZE = 256,
     FULL_KEY_SIZE = PREFIX_SIZE + OBJECT_KEY_SIZE,
 };
@@ -19,7 +22,7 @@ enum {
 struct s3_store {
     struct object_store store;
     struct s3_client *client;
-    char prefix[PREFIX_SIZE]; /* Empty, or with a final slash. */
+    char prefix[PREFIX_SIZE]; /* The prefix of all keys: empty, or with a final slash. */
 };
 
 static enum status call_object(struct object_store *store, struct object_call *call,
@@ -63,7 +66,7 @@ static enum status remove_object(struct object_store *store, struct object_call 
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* Replaces *page by the one that follows it. */
+/* Replaces *page by the next page of the listing. */
 static enum status next_page(struct s3_store *s3, struct object_call *call, const char *prefix,
                              struct s3_document *page)
 {
@@ -90,12 +93,13 @@ static enum status next_page(struct s3_store *s3, struct object_call *call, cons
     return status;
 }
 
-/* Some stores list by time, so keys are gathered and sorted before anybody sees them. */
+/* A listing in progress. Some stores list by time, so keys are gathered and sorted before they are
+ * visited. */
 struct listing {
     object_visit_cb *visit;
     void *context;
-    size_t skipped;      /* Bytes of the store's prefix. */
-    struct buf gathered; /* Each key with its NUL, and then its size. */
+    size_t skipped;      /* The length of the store's prefix, which is removed from visited keys. */
+    struct buf gathered; /* For each object, its NUL-terminated key and then its 64-bit size. */
     size_t count;
     struct buf previous; /* The last key that was visited. */
     bool wanted;
@@ -106,7 +110,8 @@ static int compare_keys(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* False if a key belongs before one that was visited. */
+/* Sorts and visits the gathered keys. False if one does not sort after the keys that were already
+ * visited. */
 static bool visit_gathered(struct listing *listing)
 {
     const char **keys = mem_alloc((listing->count + 1) * sizeof *keys);
@@ -130,7 +135,7 @@ static bool visit_gathered(struct listing *listing)
     return orderly;
 }
 
-/* False if a key lacks the prefix. */
+/* Adds a page's keys to the listing. False if a key lacks the prefix. */
 static bool gather(struct listing *listing, const struct s3_document *page, const char *prefix)
 {
     for (size_t at = 0; at < page->listed.size; at += sizeof(struct s3_listed)) {

@@ -75,7 +75,7 @@ static EVP_CIPHER_CTX *cipher_new(const uint8_t *key, const uint8_t *header, con
     return cipher;
 }
 
-/* `to` is in.data itself, or does not overlap it. */
+/* Encrypts or decrypts one chunk. `to` is in.data itself, or does not overlap it. */
 static void run_chunk(EVP_CIPHER_CTX *cipher, uint64_t number, const uint8_t *header,
                       struct slice in, uint8_t *to)
 {

@@ -20,14 +20,15 @@
 enum { SEAL_OVERHEAD = 40, SEALED_CHUNK_SIZE = ARCHIVE_CHUNK_SIZE + SEAL_OVERHEAD };
 
 uint64_t sealed_size(uint64_t plain_size);
-/* The inverse; 0 for a size that is too small. */
+/* The inverse of sealed_size(); 0 for a size that is too small. */
 uint64_t unsealed_size(uint64_t stored_size);
 
-/* The 48 bits of the id of one of the keys, and of the key that sealed a chunk's bytes. */
+/* Key ids have 48 bits. seal_key_id() computes the id of key `number`, and sealed_key_id() reads
+ * the id from a chunk's header. */
 uint64_t seal_key_id(const struct cluster_keys *keys, size_t number);
 uint64_t sealed_key_id(const uint8_t chunk[SEAL_OVERHEAD]);
 
-/* Appends the object, sealed with the first key. */
+/* Appends the object, encrypted and authenticated with the first key. */
 void seal(const struct cluster_keys *keys, const char *name, struct slice plain, struct buf *out);
 
 /* Decrypts, in place, the chunks from number `first` on that `bytes` holds behind offset `from`.

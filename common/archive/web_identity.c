@@ -12,8 +12,8 @@
 
 enum {
     TOKEN_FILE_SIZE_MAX = 64 * 1024,
-    RENEW_MIN_MS = 10 * 1000,      /* Also after a renewal that failed. */
-    RENEW_MAX_MS = 30 * 60 * 1000, /* Half of the usual life. */
+    RENEW_MIN_MS = 10 * 1000, /* The shortest time between renewals, also after one that failed. */
+    RENEW_MAX_MS = 30 * 60 * 1000, /* Half of the usual lifetime of credentials. */
     WAIT_MS = 10,
 };
 
@@ -28,11 +28,15 @@ struct web_identity {
     struct token_service service;
     const struct clock *clock;
     pthread_mutex_t lock;
-    struct s3_credentials credentials; /* None while the access key is empty. */
+    /* An empty access key means that none have been issued yet. */
+    struct s3_credentials credentials;
     uint64_t renew_ms;
-    bool doubted;      /* Callers wait for the next exchange. If it fails, the credentials stay. */
-    uint64_t doubt_ms; /* A rejection counts only from then on. */
-    uint64_t begun;    /* Exchanges. At most one is under way. */
+    /* The store rejected the credentials, so callers wait for the next renewal. If that fails, the
+     * credentials are kept. */
+    bool doubted;
+    uint64_t doubt_ms; /* Before this time, a rejection by the store does not force a renewal. */
+    /* `begun` and `ended` count requests to the token service. At most one is under way. */
+    uint64_t begun;
     uint64_t ended;
     struct exchange last;
 };
@@ -109,7 +113,8 @@ static uint64_t half_life_ms(const struct clock *clock, const char *expiration)
     return half < RENEW_MIN_MS ? RENEW_MIN_MS : half > RENEW_MAX_MS ? RENEW_MAX_MS : (uint64_t)half;
 }
 
-/* Sets *lasts_ms only on success. */
+/* Requests new credentials from the token service. Sets *lasts_ms, the time until their renewal,
+ * only on success. */
 static struct exchange ask_service(const struct web_identity *identity, struct object_call call,
                                    struct s3_credentials *out, uint64_t *lasts_ms)
 {
@@ -143,7 +148,7 @@ static bool has_credentials(const struct web_identity *identity)
     return identity->credentials.access_key[0] != '\0' && !identity->doubted;
 }
 
-/* With the lock, which it releases meanwhile. */
+/* Call with the lock held. The lock is released during the request to the token service. */
 static void renew(struct web_identity *identity, const struct object_call *call)
 {
     struct s3_credentials issued = {0};
@@ -151,7 +156,7 @@ static void renew(struct web_identity *identity, const struct object_call *call)
     ASSERT(identity->begun == identity->ended);
     identity->begun++;
     pthread_mutex_unlock(&identity->lock);
-    // Hurried, because a client may wait behind it.
+    // Use short timeouts, because a client's request may be waiting for this renewal.
     const struct exchange done =
         ask_service(identity, (struct object_call){.canceled = call->canceled, .hurried = true},
                     &issued, &lasts_ms);
@@ -179,7 +184,8 @@ enum status web_identity_get(struct web_identity *identity, struct object_call *
     }
     while (status == STATUS_OK && needs_others &&
            !(has_credentials(identity) && last->status == STATUS_OK)) {
-        // All who waited for an exchange share its failure, or each would time out in turn.
+        // All callers that waited for a renewal share its failure. Otherwise each would try again
+        // and time out in turn.
         if (identity->ended > ended_before && last->status != STATUS_OK &&
             last->status != STATUS_CANCELED) {
             *again = last->again;
@@ -203,7 +209,8 @@ bool web_identity_doubt(struct web_identity *identity, const struct s3_credentia
     pthread_mutex_lock(&identity->lock);
     uint64_t now_ms = clock_monotonic_ms(identity->clock);
     bool current = strcmp(identity->credentials.token, rejected->token) == 0;
-    // A role that lacks a right must not cost an exchange for each request.
+    // Limit how often a rejection forces a renewal, or a role that lacks a permission would cause
+    // one for each request.
     if (current && (now_ms >= identity->doubt_ms || identity->last.status != STATUS_OK)) {
         identity->doubt_ms = now_ms + RENEW_MIN_MS;
         identity->doubted = true;

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The first line that begins with the prefix, without its newline. */
+/* Reads the file's first line that begins with the prefix, without its newline. */
 static bool read_line(const char *path, const char *prefix, char line[PATH_MAX])
 {
     FILE *file = fopen(path, "re");

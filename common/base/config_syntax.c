@@ -37,7 +37,7 @@ struct slice config_trim(struct slice text)
 
 static struct slice next_physical_line(struct config_reader *reader)
 {
-    // On any line, because concatenated files keep their marks.
+    // Skip a byte order mark on any line, because concatenated files keep their marks.
     if (slice_starts_with(reader->rest, BYTE_ORDER_MARK)) {
         reader->rest = slice_from(reader->rest, strlen(BYTE_ORDER_MARK));
     }

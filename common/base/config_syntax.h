@@ -7,7 +7,7 @@
 
 #include "common/base/buf.h"
 
-/* Set `rest` and zero everything else. */
+/* To start reading, set `rest` to the text and zero everything else. */
 struct config_reader {
     struct slice rest;
     unsigned lines_read;
@@ -16,7 +16,7 @@ struct config_reader {
 
 /* Key and value still have their escapes, and borrow from the reader until its next call. */
 struct config_line {
-    unsigned number;   /* Of the first physical line, from 1. */
+    unsigned number;   /* The number of the first physical line, counted from 1. */
     struct slice text; /* The whole logical line. */
     struct slice key;
     struct slice value;

@@ -37,7 +37,7 @@ static const struct unit percents[] = {{"%", 1}, {0}};
 static const struct {
     const char *name;
     const struct unit *units;
-    int64_t scale; /* Of a bare number. */
+    int64_t scale; /* Bytes, milliseconds or percent per unit of a number that has no suffix. */
 } measures[] = {
     [CONFIG_BYTES] = {" bytes", sizes, 1},
     [CONFIG_MS] = {" ms", durations, 1},
@@ -64,7 +64,7 @@ static bool same_word(struct slice a, struct slice b)
     return a.size == b.size && strncasecmp((const char *)a.data, (const char *)b.data, a.size) == 0;
 }
 
-/* 0 if there is no such unit. */
+/* The scale of the unit that `suffix` names; 0 if there is no such unit. */
 static int64_t scale_of(const struct unit *units, struct slice suffix)
 {
     for (; units != NULL && units->names != NULL; units++) {
@@ -79,7 +79,8 @@ static int64_t scale_of(const struct unit *units, struct slice suffix)
     return 0;
 }
 
-/* "1.5 GiB". Never rounds: fileReservedTime=30m would become 0, which means "keep forever". */
+/* Parses a value such as "1.5 GiB". Fails rather than round: fileReservedTime=30m would become 0,
+ * which means "keep forever". */
 static bool parse_with_unit(enum config_type type, struct slice text, int64_t *number)
 {
     int64_t divisor = measures[type].scale;
@@ -174,7 +175,8 @@ void config_value_words(enum config_type type, int64_t number, struct buf *out)
     }
 }
 
-/* Whole minutes are deliberate. 86400 and 604800 are seconds, and 7 and 90 are days. */
+/* True if a bare number was probably meant in a larger unit: as milliseconds, 86400 and 604800 are
+ * probably seconds, and 7 and 90 are days. Whole minutes are taken as deliberate. */
 static bool suits_larger_unit(enum config_type type, int64_t number)
 {
     enum { SEGMENT_BYTES = 64 << 20 };
@@ -190,7 +192,8 @@ static bool suits_larger_unit(enum config_type type, int64_t number)
     }
 }
 
-/* Where months would be out of range, an M can only be minutes. */
+/* True if the value ends in M, and would be within the key's range if M meant months instead of
+ * minutes. */
 static bool could_be_months(const struct config_key *key, struct slice value)
 {
     enum { MONTH_MINUTES = 30 * 24 * 60 };

@@ -13,12 +13,12 @@ bool config_type_is_number(enum config_type type);
  * False if the key does not allow the value. */
 bool config_value_parse(const struct config_key *key, struct slice value, struct buf *out);
 
-/* Is it a number above the key's range? */
+/* True if the value is a number above the key's range. */
 bool config_value_exceeds(const struct config_key *key, struct slice value);
 
-/* Is a valid value probably a slip of the unit? Then this appends the cause and what to write.
- * Those are an M that could be months, and for CONFIG_KEPT_* a bare number that suits a larger
- * unit. */
+/* True if a valid value probably has the wrong unit; then appends the cause and what to write
+ * instead. This applies to an M that could mean months, and for CONFIG_KEPT_* types to a bare
+ * number that suits a larger unit. */
 bool config_value_doubt(const struct config_key *key, struct slice value, struct buf *cause);
 
 /* Append a number of that type as people say it: "3 days", "1 hour 30 minutes", "1.5 GiB". */

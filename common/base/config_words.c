@@ -8,7 +8,7 @@ static bool is_separator(uint8_t byte)
     return byte == '.' || byte == '_';
 }
 
-/* Of text that is not empty. */
+/* Takes the first word off *rest, which must not be empty. */
 static struct slice take_word(struct slice *rest)
 {
     size_t size = 1;

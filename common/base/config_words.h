@@ -1,4 +1,4 @@
-/* Compares setting names by their words, to suggest a key for one that was guessed. Pure. */
+/* Compares setting names by their words, to suggest the right key for an unknown one. Pure. */
 #ifndef COMMON_BASE_CONFIG_WORDS_H
 #define COMMON_BASE_CONFIG_WORDS_H
 
@@ -10,8 +10,8 @@ size_t config_shared_words(struct slice given, struct slice key);
 
 enum { CONFIG_DISTANCE_SIZE_MAX = 64 };
 
-/* Letters to insert, delete or replace (ignoring case) to make one of the other. SIZE_MAX if one is
- * too long. */
+/* The edit distance: how many letters to insert, delete or replace, ignoring case, to turn `a` into
+ * `b`. SIZE_MAX if either is too long. */
 size_t config_distance(struct slice a, struct slice b);
 
 #endif

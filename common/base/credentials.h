@@ -4,13 +4,13 @@
 
 #include "common/base/name.h"
 
-/* Zeroed: anonymous. */
+/* Zeroed credentials mean an anonymous user. */
 struct credentials {
     struct name access_key;
     struct name secret_key;
 };
 
-/* Returns NULL, or a static sentence that says what is wrong and quotes nothing. */
+/* Returns NULL, or a static error message that reveals neither key. */
 const char *credentials_set(struct credentials *out, struct slice access_key,
                             struct slice secret_key);
 

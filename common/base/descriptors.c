@@ -4,7 +4,8 @@
 
 enum {
     PROCESS_FIXED = 12,
-    /* A group's loop, listeners, links to peers and nameservers, and small files. */
+    /* Descriptors for a broker group's loop, listeners, links to peers and nameservers, and small
+     * files. */
     GROUP_FIXED = 44,
     STORE_FILES_MIN = 20, /* RocksDB takes no lower value. */
     STORE_FILES_MAX = 128,
@@ -34,7 +35,8 @@ struct descriptor_budget descriptor_budget_plan(uint64_t limit, uint64_t groups)
     uint32_t share = clamp(limit / 2 / groups, GROUP_MIN, GROUP_MAX);
     uint64_t reserved = PROCESS_FIXED + groups * share;
     bool sufficient = limit >= reserved + CLIENTS_MIN;
-    // What these two leave of a share is for compactions, scrubs, resyncs and more peers.
+    // Store files and log readers get only part of a group's share. The rest is for compactions,
+    // scrubs, resyncs and additional peers.
     return (struct descriptor_budget){
         .store_files = clamp((share - GROUP_FIXED) * 2 / 5, STORE_FILES_MIN, STORE_FILES_MAX),
         .log_readers = clamp((share - GROUP_FIXED) / 5, LOG_READERS_MIN, LOG_READERS_MAX),

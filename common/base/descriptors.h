@@ -7,24 +7,27 @@
 #include <stdint.h>
 
 struct descriptor_budget {
-    uint32_t store_files; /* Per group. */
-    uint32_t log_readers; /* Per group. */
-    uint64_t clients;     /* Connections of the whole process. */
-    bool sufficient;      /* False: the limit is below the least that the groups may need. */
+    uint32_t store_files; /* The most files that each broker group's RocksDB keeps open. */
+    uint32_t log_readers; /* The most log segments that each broker group keeps open for reading. */
+    uint64_t clients;     /* The most client connections of the whole process. */
+    /* False if the process's limit is below the minimum that the broker groups may need. */
+    bool sufficient;
 };
 
 /* Divides `limit` descriptors for a node with that many groups. Pure. */
 struct descriptor_budget descriptor_budget_plan(uint64_t limit, uint64_t groups);
-/* Without this call there is no limit on clients. Connections beyond a lowered limit stay. */
+/* Puts a budget into effect. Until this call, clients are unlimited. Lowering the limit closes no
+ * connection. */
 void descriptor_budget_set(struct descriptor_budget planned);
 struct descriptor_budget descriptor_budget(void);
-/* Whether the groups can have their share: it is sufficient, and clients hold none of it. */
+/* True if the broker groups can have their share: the budget is sufficient, and client connections
+ * are within their own limit. */
 bool descriptor_budget_holds(void);
 
 /* Counts a client connection; false if the budget is used up. */
 bool descriptor_take_client(void);
-/* The same, but it may use the last descriptor_reserve() of the budget, which are kept for nodes
- * and administrators. */
+/* Like descriptor_take_client(), but may also use the last descriptor_reserve() descriptors of the
+ * budget, which are kept for nodes and administrators. */
 bool descriptor_take_reserved(void);
 uint64_t descriptor_reserve(void);
 void descriptor_return_client(void);

@@ -1,11 +1,12 @@
-/* What can be wrong with a replica or a broker group. Pure; any thread; texts are static. */
+/* The health conditions that a replica or a broker group can report. Pure; any thread; texts are
+ * static. */
 #ifndef COMMON_BASE_HEALTH_H
 #define COMMON_BASE_HEALTH_H
 
 #include <stdbool.h>
 
-/* X(name, its word in JSON, a clearer text for people or NULL, whether it still serves consumers).
- * Programs know the words, so they never change. */
+/* X(name, its word in JSON, a clearer text for people or NULL, whether the replica still serves
+ * consumers). Programs depend on the JSON words, so those never change. */
 #define HEALTH_TABLE(X)                                                                            \
     X(OK, "ok", NULL, true)                                                                        \
     X(DISK_FULL, "disk full", NULL, true)                                                          \
@@ -38,19 +39,20 @@
     X(UNDER_REPLICATED, "under-replicated", NULL, false)
 
 enum health {
-    HEALTH_OTHER, /* A word with a node's id in it, or one of a later release. */
+    /* A word that is not in the table: it contains a node's id, or comes from a later release. */
+    HEALTH_OTHER,
 #define HEALTH_NAME(name, word, text, serves) HEALTH_##name,
     HEALTH_TABLE(HEALTH_NAME)
 #undef HEALTH_NAME
 };
 
-/* Not for HEALTH_OTHER. */
+/* The word in JSON. `health` must not be HEALTH_OTHER. */
 const char *health_word(enum health health);
-/* HEALTH_OTHER for NULL. */
+/* Returns HEALTH_OTHER for NULL or an unknown word. */
 enum health health_parse(const char *word);
-/* Does such a replica serve consumers, and so belong in service? */
+/* True if a replica in this condition still serves consumers, and so should stay in service. */
 bool health_serves(enum health health);
-/* The text for people; may return its argument. */
+/* The text to show people for a health word; may return its argument. */
 const char *health_text(const char *word);
 
 #endif

@@ -19,7 +19,7 @@ const char HOST_ANY[] = "::";
 static pthread_mutex_t names_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct map names;
 
-/* NULL if the table is full. */
+/* Returns the process's one permanent copy of a name, or NULL if the table of names is full. */
 static const char *intern(struct slice text)
 {
     pthread_mutex_lock(&names_lock);
@@ -53,7 +53,7 @@ static bool take_number(struct slice *rest, uint32_t max, uint32_t *number)
     return *number <= max;
 }
 
-/* Not inet_pton(), which rejects the leading zeros that existing configurations may have. */
+/* Avoids inet_pton(), which rejects the leading zeros that existing configurations may have. */
 static bool parse_ipv4(struct slice text, uint32_t *address)
 {
     *address = 0;
@@ -83,8 +83,9 @@ static bool canonical_ipv6(struct slice text, char to[INET6_ADDRSTRLEN])
            inet_ntop(AF_INET6, &address, to, INET6_ADDRSTRLEN) != NULL;
 }
 
-/* RFC 1123, plus the underscore of Compose service names. Text with only digits and dots is a
- * mistyped IPv4 address, which a resolver would complete in surprising ways. */
+/* Accepts the host names of RFC 1123, plus the underscore of Compose service names. Rejects text
+ * with only digits and dots: that is a mistyped IPv4 address, which a resolver would complete in
+ * surprising ways. */
 static bool name_valid(struct slice text)
 {
     size_t label_size = 0;

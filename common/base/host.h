@@ -9,14 +9,14 @@
 #include "common/base/status.h"
 
 enum {
-    HOST_TEXT_SIZE = 256, /* "name:port" and its NUL. */
+    HOST_TEXT_SIZE = 256, /* The size of the longest "name:port", with its NUL. */
     HOST_NAME_SIZE_MAX = HOST_TEXT_SIZE - 7,
-    HOST_NAMES_MAX = 16384, /* Distinct names in one process. */
+    HOST_NAMES_MAX = 16384, /* The most distinct host names in one process. */
 };
 
 struct host {
-    /* IPv4, in host byte order. With a name, this is only the value for fields that can hold
-     * nothing but IPv4 (a message's store host and offset id), and may be 0. */
+    /* The IPv4 address, in host byte order. If `name` is set, this is used only for fields that can
+     * hold nothing but IPv4 (a message's store host and offset id), and may be 0. */
     uint32_t address;
     uint32_t port;
     /* A host name or an IPv6 address without brackets; NULL for IPv4. Equal names are the same
@@ -38,13 +38,13 @@ WARN_UNUSED enum status host_parse_name(struct slice text, uint32_t port, struct
 /* As host_parse(), but only IPv4, so it interns nothing. Use it for text that a client controls. */
 WARN_UNUSED enum status host_parse_ipv4(struct slice text, struct host *host);
 
-/* The text that host_parse() reads. host_text() returns `to`; host_format() appends. */
+/* Formats a host as host_parse() reads it. host_text() returns `to`; host_format() appends. */
 const char *host_text(struct host host, char to[HOST_TEXT_SIZE]);
 void host_format(struct host host, struct buf *out);
 
 bool host_equals(struct host a, struct host b);
 bool host_is_ipv6(struct host host);
-/* 127.0.0.0/8, ::1 or "localhost". */
+/* True for 127.0.0.0/8, ::1 and "localhost". */
 bool host_is_loopback(struct host host);
 
 #endif

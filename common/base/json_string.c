@@ -8,8 +8,8 @@ static bool is_plain(uint8_t byte)
     return byte >= 0x20 && byte < 0x7F && byte != '"' && byte != '\\';
 }
 
-/* is_plain() for eight bytes. Any other byte sets a high bit in one of the terms, and plain ones
- * neither set one nor carry. */
+/* Applies is_plain() to eight bytes at once. A byte that is not plain sets a high bit in one of the
+ * terms; plain bytes neither set one nor carry. */
 static bool are_plain(uint64_t word)
 {
     const uint64_t ones = 0x0101010101010101U;
@@ -18,7 +18,7 @@ static bool are_plain(uint64_t word)
     return ((outside | escaped) & ones * 0x80) == 0;
 }
 
-/* Leading bytes that can be copied. */
+/* The number of leading bytes that need no escaping. */
 static size_t plain_size(struct slice text)
 {
     size_t size = 0;
@@ -31,7 +31,7 @@ static size_t plain_size(struct slice text)
     return size;
 }
 
-/* One character that cannot simply be copied; returns what follows it. */
+/* Appends the first character, escaped or re-encoded as needed, and returns the text after it. */
 static struct slice put_special(struct buf *out, struct slice rest)
 {
     static const char hex[] = "0123456789abcdef";

@@ -1,5 +1,5 @@
-/* A histogram of durations with fixed buckets, so that those of different nodes can be added.
- * A zeroed one is empty. Not thread-safe. */
+/* A histogram of durations. Its buckets are fixed, so that histograms of different nodes can be
+ * added. A zeroed one is empty. Not thread-safe. */
 #ifndef COMMON_BASE_LATENCY_H
 #define COMMON_BASE_LATENCY_H
 

@@ -2,9 +2,11 @@
 
 enum {
     ORIGIN_S = 1577836800,
-    /* Few enough that JavaScript can hold a term, and that a promoted mirror outranks it. */
+    /* Terms per epoch: few enough that a term fits a JavaScript number, and that the term of a
+     * promoted mirror is higher. */
     EPOCH_TERMS = 2000000,
-    /* Release 0.3 restores with the time in milliseconds as the term, which stays below this. */
+    /* The lowest epoch. Release 0.3 restores with the time in milliseconds as the term, and such
+     * terms stay below this epoch. */
     EPOCH_MIN = 5000000,
     RANDOM_BITS = 31,
 };

@@ -9,7 +9,7 @@
         "logFormat", CONFIG_TEXT, "text", 0, 0, "Log format: text or json."                        \
     }
 
-/* Errors: STATUS_INVALID_ARGUMENT  logged. */
+/* Validates logFormat. Errors: STATUS_INVALID_ARGUMENT, logged. */
 WARN_UNUSED enum status log_format_check(const struct config *config);
 
 /* Adopt logFormat. Call it before any thread starts. */

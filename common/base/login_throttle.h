@@ -8,11 +8,11 @@
 
 enum { LOGIN_THROTTLE_SLOTS = 1024 };
 
-/* Its owner sets the first two fields and zeroes the rest. */
+/* The owner sets `burst` and `interval_ms`, and zeroes the rest. */
 struct login_throttle {
     uint32_t burst;
     uint32_t interval_ms;
-    uint64_t forgiven_ms[LOGIN_THROTTLE_SLOTS]; /* When a slot has its whole allowance again. */
+    uint64_t forgiven_ms[LOGIN_THROTTLE_SLOTS]; /* When each slot regains its whole allowance. */
 };
 
 /* How long the source must wait before its next attempt is checked; 0: not at all. */

@@ -18,7 +18,8 @@ bool address_list_next(struct slice *rest, struct slice *item)
     return false;
 }
 
-/* A number alone is a port that lacks its host. */
+/* True if the item is a host without a port. A bare number is a port without a host, so it does not
+ * count. */
 static bool lacks_port(struct slice item)
 {
     size_t digits = 0;

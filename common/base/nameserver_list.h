@@ -1,4 +1,4 @@
-/* Lists of nameservers, as people type them. Pure. */
+/* Parses lists of nameservers in the forms that people type. Pure. */
 #ifndef COMMON_BASE_NAMESERVER_LIST_H
 #define COMMON_BASE_NAMESERVER_LIST_H
 

@@ -18,7 +18,7 @@ void notify_supervisor(const struct log *log, const char *state)
     }
     snprintf(address.sun_path, sizeof address.sun_path, "%s", path);
     if (path[0] == '@') {
-        address.sun_path[0] = '\0'; // The abstract namespace.
+        address.sun_path[0] = '\0'; // A leading @ means the abstract socket namespace.
     }
     socklen_t size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path));
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);

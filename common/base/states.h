@@ -1,4 +1,4 @@
-/* State machines with a table of allowed transitions. A long-lived process keeps its state in an
+/* State machines with a table of allowed transitions. A long-running activity keeps its state in an
  * enum, and changes it only after state_check(). Pure; any thread. */
 #ifndef COMMON_BASE_STATES_H
 #define COMMON_BASE_STATES_H

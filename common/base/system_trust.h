@@ -1,5 +1,5 @@
-/* The host's CA bundle. OpenSSL and libcurl know only the path of the distribution that built them,
- * and the tarball takes them to others. Any thread. */
+/* Finds the host's CA bundle. OpenSSL and libcurl know only the path used by the distribution that
+ * built them, but the tarball runs them on other distributions. Any thread. */
 #ifndef COMMON_BASE_SYSTEM_TRUST_H
 #define COMMON_BASE_SYSTEM_TRUST_H
 

@@ -2,7 +2,8 @@
 
 #include <unistd.h>
 
-/* Releases up to 0.4 began these paths at the working directory, so a file there still counts. */
+/* Resolves a relative path against the configuration file's directory, unless the file exists in
+ * the working directory, where releases up to 0.4 looked for it. */
 static enum status anchor(struct config *config, const char *key)
 {
     bool declared = config_key_find(config, slice_text(key)) != NULL;
@@ -16,7 +17,7 @@ enum status tls_keys_load_file(struct config *config)
     static const char *const files[] = {"tls.server.certPath",      "tls.server.keyPath",
                                         "tls.server.trustCertPath", "tls.client.certPath",
                                         "tls.client.keyPath",       "tls.client.trustCertPath"};
-    struct buf path = {0}; // The file may set the key again.
+    struct buf path = {0}; // A copy, because loading the file may set tls.config.file again.
     enum status status = anchor(config, "tls.config.file");
     buf_put_text(&path, config_text(config, "tls.config.file"));
     if (status == STATUS_OK && path.size > 0) {

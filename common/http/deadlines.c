@@ -25,7 +25,7 @@ struct deadline {
     struct deadlines *owner;
     int socket;
     enum http_phase phase;
-    uint64_t due_ms; /* UINT64_MAX: never. */
+    uint64_t due_ms; /* When the connection is shut down; UINT64_MAX: never. */
 };
 
 static void enter_locked(struct deadline *deadline, enum http_phase phase)

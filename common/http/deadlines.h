@@ -10,10 +10,10 @@ struct deadline;
 
 enum http_phase { HTTP_RECEIVING, HTTP_HANDLING, HTTP_SENDING, HTTP_SHUT_DOWN };
 
-/* Starts a thread. Beyond `crowd` connections, each new one evicts the one closest to its deadline,
- * so that idle clients cannot lock out a health check. */
+/* Starts the watchdog thread. Beyond `crowd` connections, each new one evicts the one closest to
+ * its deadline, so that idle clients cannot lock out a health check. */
 struct deadlines *deadlines_new(size_t crowd);
-/* After all connections were removed. */
+/* Call only after all connections have been removed. */
 void deadlines_free(struct deadlines *deadlines);
 
 /* Watch a socket, beginning with HTTP_RECEIVING. Remove it before closing it. */

@@ -9,9 +9,10 @@
 
 struct prometheus {
     struct buf *out;
-    const char *name; /* Of the current family. */
-    struct buf
-        labels; /* Of the next samples. Restore its size to drop labels; close it at the end. */
+    const char *name; /* The name of the current metric family. */
+    /* The labels of the next samples. To drop labels, restore the buffer's size. The caller closes
+     * it at the end. */
+    struct buf labels;
 };
 
 /* Begin a family: a counter if the name ends in _total, otherwise a gauge. Borrows name. */
@@ -26,7 +27,7 @@ void prometheus_sample(struct prometheus *writer, uint64_t value);
 void prometheus_seconds(struct prometheus *writer, uint64_t microseconds);
 void prometheus_histogram(struct prometheus *writer, const struct latency *latency);
 
-/* The version, CPU time, memory and start time (ms since the epoch) of this process. */
+/* Write the version, CPU time, memory and start time (ms since the Unix epoch) of this process. */
 void prometheus_process(struct prometheus *writer, uint64_t started_ms);
 
 #endif

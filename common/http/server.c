@@ -1,3 +1,5 @@
+/* Implements server.h. A certificate reload starts a new libmicrohttpd daemon on the same listening
+ * socket. */
 #include "common/http/server.h"
 
 #include "common/base/decimal.h"
@@ -17,15 +19,16 @@
 enum {
     BACKLOG = 128,
     CROWD = HTTP_CONNECTIONS_MAX / 2,
-    HEADERS_MAX = 32 * 1024, /* With the request line. */
-    /* Far more, because the library needs room for the response that says so. */
+    HEADERS_MAX = 32 * 1024, /* Includes the request line. */
+    /* Far more than HEADERS_MAX, because libmicrohttpd also needs memory for the response that
+     * rejects oversized headers. */
     CONNECTION_MEMORY = 512 * 1024,
     PEM_MAX = 256 * 1024,
 };
 
 #define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 
-/* Both are empty without TLS. */
+/* The server's certificate and private key in PEM. Both are empty without TLS. */
 struct identity {
     struct buf certificate;
     struct buf key;
@@ -34,7 +37,8 @@ struct identity {
 struct http_server {
     struct http_options options;
     bool tls;
-    int socket; /* Each daemon gets a duplicate, so a reload never closes the port. */
+    /* The listening socket. Each daemon gets a duplicate, so a reload never closes the port. */
+    int socket;
     struct deadlines *deadlines;
     struct MHD_Daemon *daemon;
     struct identity identity;
@@ -120,7 +124,8 @@ static enum MHD_Result add_parameter(void *context, enum MHD_ValueKind kind, con
     return MHD_YES;
 }
 
-/* A browser would cover the console's login form with its own dialog for Basic. */
+/* The WWW-Authenticate challenge. Browsers do not get Basic, because their own dialog for it would
+ * cover the console's login form. */
 static const char *challenge_of(struct MHD_Connection *connection)
 {
     bool browser =
@@ -163,7 +168,8 @@ static enum MHD_Result respond(struct MHD_Connection *connection, struct http_re
     return result;
 }
 
-/* Decided from the headers, before any of the body is read. */
+/* Checks a request by its headers, before any of the body is read. If it returns false, *response
+ * holds the error. */
 static bool acceptable(const struct http_request *request, const char *method,
                        struct http_response *response)
 {
@@ -186,7 +192,8 @@ static bool acceptable(const struct http_request *request, const char *method,
     return true;
 }
 
-/* Called for the headers, for each piece of the body, and once more at its end. */
+/* libmicrohttpd calls this for the headers, for each piece of the body, and once more at the body's
+ * end. */
 static enum MHD_Result on_request(void *context, struct MHD_Connection *connection,
                                   const char *path, const char *method, const char *version,
                                   const char *piece, size_t *piece_size, void **state)
@@ -274,7 +281,8 @@ static enum status identity_read(const struct config *config, struct identity *i
         read_pem(config, "httpTlsKeyPath", &identity->key) != STATUS_OK) {
         return STATUS_INVALID_ARGUMENT;
     }
-    // The library validates a certificate only by starting with it.
+    // Start a trial daemon without a socket, which is libmicrohttpd's only way to validate a
+    // certificate.
     struct MHD_Daemon *trial =
         MHD_start_daemon(MHD_USE_TLS | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_request, NULL,
                          MHD_OPTION_HTTPS_MEM_CERT, buf_text(&identity->certificate),

@@ -27,13 +27,13 @@ enum http_code {
 
 #define HTTP_TYPE_JSON "application/json"
 
-/* Borrowed until the handler returns. */
+/* A request and all that it points to are valid until the handler returns. */
 struct http_request {
     struct MHD_Connection *connection;
-    bool post; /* Otherwise GET or HEAD. */
+    bool post; /* True for POST; false for GET or HEAD. */
     bool tls;
     bool loopback;
-    char peer[48]; /* An IP address. */
+    char peer[48]; /* The client's IP address. */
     const char *path;
     size_t parameter_count;
     struct {
@@ -46,10 +46,10 @@ struct http_request {
 /* A handler receives an empty plain-text response with HTTP_OK. */
 struct http_response {
     enum http_code code;
-    const char *type; /* Static. */
+    const char *type; /* The Content-Type, a static string. */
     struct buf body;
-    uint32_t retry_after_s; /* Retry-After, unless 0. */
-    char cookie[192];       /* Set-Cookie, unless empty. */
+    uint32_t retry_after_s; /* The Retry-After header; 0: none. */
+    char cookie[192];       /* The Set-Cookie header; empty: none. */
 };
 
 /* Called by many threads at once. */
@@ -57,7 +57,8 @@ typedef void http_handler(void *context, const struct http_request *request,
                           struct http_response *response);
 
 struct http_options {
-    const struct config *config; /* Has HTTP_KEYS. Borrowed for life, as is the log. */
+    /* Must declare HTTP_KEYS. `config` and `log` are borrowed until the server stops. */
+    const struct config *config;
     const struct log *log;
     struct host client_bind; /* The default of httpListenAddress. */
     http_handler *handler;
@@ -74,12 +75,13 @@ WARN_UNUSED enum status http_server_check(const struct config *config);
 WARN_UNUSED enum status http_server_start(const struct http_options *options,
                                           struct http_server **out);
 
-/* Both accept NULL, wait for running handlers, and belong to the thread that started the server.
- * Reloading reads the certificate again and keeps the old one if the new one is invalid. */
+/* http_server_reload() and http_server_stop() accept NULL, wait for running handlers, and must run
+ * on the thread that started the server. A reload reads the certificate again, and keeps the old
+ * one if the new one is invalid. */
 void http_server_reload(struct http_server *server);
 void http_server_stop(struct http_server *server);
 
-/* NULL if absent. */
+/* The value of a request header, or NULL if it is absent. */
 const char *http_header(const struct http_request *request, const char *name);
 const char *http_cookie(const struct http_request *request, const char *name);
 

@@ -1,5 +1,6 @@
-/* The threads of the loop pool. A worker runs turns, does the sync that a turn has left for it, or
- * waits in the poller, where an event wakes it directly. It parks while all cores have a turn. */
+/* The threads of the loop pool. A worker runs turns, does the synced write that a turn has left for
+ * it, or waits in the poller, where an event wakes it directly. It parks while every core is
+ * running a turn. */
 #include "common/base/buf.h"
 #include "common/base/check.h"
 #include "common/loops/loop_pool_internal.h"
@@ -8,14 +9,18 @@
 
 enum {
     WATCH_PERIOD_MS = 25,
-    REST_PERIOD_MS = 500, /* While nothing waits for a thread, it only ends idle ones. */
-    /* A turn that has taken this long no longer counts against the cores. */
+    /* The watchdog's period while nothing waits for a thread, when its only job is to end idle
+     * threads. */
+    REST_PERIOD_MS = 500,
+    /* A turn that has taken this long no longer counts as occupying a core. */
     STUCK_NS = 5 * NS_PER_MS,
-    /* Seats with longer turns take turns with all the others together, */
+    /* A loop whose turns take this long is heavy. Each heavy turn alternates with a batch of the
+     * other loops' turns. */
     HEAVY_NS = 250 * 1000,
-    /* which get this much each time. */
+    /* The time that all light loops together get between two turns of heavy loops. */
     LIGHT_SHARE_NS = NS_PER_MS,
-    POLL_PERIOD_NS = NS_PER_MS, /* While every worker has turns to run. */
+    /* How often events are polled while every worker has turns to run. */
+    POLL_PERIOD_NS = NS_PER_MS,
     IDLE_WORKERS_KEPT = 2,
     FEW_SEATS_PER_CORE = 4,
 };
@@ -51,7 +56,7 @@ static struct loop_seat *take_ready(struct loop_pool *pool)
         list_empty(&pool->heavy) || (!list_empty(&pool->light) && pool->light_ns < LIGHT_SHARE_NS);
     struct loop_seat *seat =
         CONTAINER_OF(list_pop(light ? &pool->light : &pool->heavy), struct loop_seat, ready);
-    // A turn counts for something even if the clock does not see it.
+    // Charge each turn an extra microsecond, so that it counts even if the clock measured no time.
     pool->light_ns = light ? pool->light_ns + seat->turn_ns + 1000 : 0;
     seat->state = SEAT_RUNNING;
     return seat;
@@ -65,7 +70,8 @@ static void expire_timers(struct loop_pool *pool, uint64_t now_ns)
     }
 }
 
-/* A wake-up that comes too early only looks again, so it is moved forward alone. */
+/* Makes the poller wake up for the earliest timer. A pending wake-up is never postponed, since one
+ * that comes too early only causes another check. */
 static void set_wake_up(struct loop_pool *pool, uint64_t now_ns)
 {
     const struct heap_node *first = heap_first(&pool->timers);
@@ -106,7 +112,7 @@ void pool_alert(struct loop_pool *pool)
     pool->watch = WATCH_ALERTED;
 }
 
-/* If the system gives no more threads, the watchdog tries again. */
+/* Starts a worker thread. If the system refuses, the watchdog tries again later. */
 static void start_worker(struct loop_pool *pool)
 {
     struct worker *worker = mem_zalloc(sizeof *worker);
@@ -147,7 +153,8 @@ void pool_summon(struct loop_pool *pool)
     }
 }
 
-/* A woken thread often takes the waker's core, and would find the lock held. */
+/* Wakes threads only after unlocking, because a woken thread often takes the waker's core and would
+ * find the lock held. */
 void pool_unlock(struct loop_pool *pool)
 {
     unsigned wakes = pool->wakes;
@@ -164,8 +171,8 @@ void pool_unlock(struct loop_pool *pool)
     }
 }
 
-/* This worker is about to be busy for some time. Another must see to events and timers meanwhile,
- * and to the ready seats if that time is long. Unlocks. */
+/* Call before this worker is busy for some time. Makes sure that another worker handles events and
+ * timers meanwhile, and also the ready loops if `for_long`. Releases the lock. */
 static void leave_to_others(struct loop_pool *pool, uint64_t now_ns, bool for_long)
 {
     set_wake_up(pool, now_ns);
@@ -195,12 +202,14 @@ static void rest(struct loop_pool *pool, struct loop_seat *seat, uint64_t due_ms
     if (due_ms == 0 || !seat->watched || !list_empty(&seat->mail)) {
         pool_ready(pool, seat);
     } else if (due_ms != UINT64_MAX) {
-        // libuv may read a coarser clock, which has yet to reach the time.
+        // Wait at least until the next millisecond, because libuv may read a coarser clock that has
+        // not reached the due time yet.
         heap_put(&pool->timers, &seat->timer, due_ms > began_ms ? due_ms : began_ms + 1, seat->tag);
     }
 }
 
-/* Another worker must be left for the other loops, and the system may give no more threads. */
+/* Whether this worker may dedicate itself to one heavily loaded loop. Another worker must be left
+ * for the other loops, and the system may refuse to start one. */
 static bool may_attend(struct loop_pool *pool, const struct loop_seat *seat)
 {
     if (!seat_is_loaded(seat) || pool->seat_count > FEW_SEATS_PER_CORE * pool->cores) {
@@ -210,8 +219,9 @@ static bool may_attend(struct loop_pool *pool, const struct loop_seat *seat)
     return pool->polling + pool->parked + pool->coming + pool->running > 0;
 }
 
-/* The kernel keeps the cores busier if each loaded loop's events wake a thread of its own. The turn
- * that follows at once finds out whether the loop has ended. */
+/* Dedicates this worker to a loop while that is heavily loaded, because the kernel keeps the cores
+ * busier if such a loop's events wake a thread of its own. The turn that follows finds out whether
+ * the loop has ended. */
 static void attend(struct loop_pool *pool, struct loop_seat *seat, uint64_t now_ns)
 {
     seat->state = SEAT_ATTENDED;
@@ -271,7 +281,8 @@ static void poll_seats(struct loop_pool *pool, uint64_t now_ns)
     pool->poller_woken = false;
     pool->polled_ns = uv_hrtime();
     for (size_t i = 0; i < count; i++) {
-        struct loop_seat *seat = pool->seats[tags[i]]; // Of a seat that has left, it does no harm.
+        // The tag may be of a seat that has left the pool; that is harmless.
+        struct loop_seat *seat = pool->seats[tags[i]];
         if (seat != NULL) {
             seat->watched = false;
         }
@@ -341,7 +352,8 @@ static void find_stuck(struct loop_pool *pool, uint64_t now_ns)
         }
         stuck += worker->state == WORKER_STUCK;
     }
-    // Many more may get stuck in the same way, so the pool grows by a factor.
+    // If all turns are stuck, allow twice as many extra ones, because many more may get stuck in
+    // the same way.
     pool->extra = was_full && pool->running == 0 ? 2 * stuck : 0;
 }
 
@@ -356,7 +368,7 @@ static void find_surplus(struct loop_pool *pool, uint64_t now_ms)
     }
 }
 
-/* Unlocks meanwhile. */
+/* Joins and frees the workers that have ended. Releases the lock during each join. */
 static void join_ended(struct loop_pool *pool)
 {
     for (struct list *link; (link = list_pop(&pool->ended)) != NULL; uv_mutex_lock(&pool->lock)) {
@@ -367,7 +379,8 @@ static void join_ended(struct loop_pool *pool)
     }
 }
 
-/* Its wake-ups would be a good part of an idle node's work. */
+/* Sleeps until the watchdog's next check. It sleeps longer while the pool is calm, or its wake-ups
+ * would be a good part of an idle node's work. */
 static void await_next_look(struct loop_pool *pool, bool work_waits)
 {
     bool rests = pool->watch == WATCH_CALM && !work_waits && !pool->stopping && pool->extra == 0 &&

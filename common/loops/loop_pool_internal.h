@@ -1,5 +1,5 @@
-/* Inside of the loop pool: loop_pool.c has its threads, loop_seat.c a loop's turn, work and mail.
- */
+/* Internals of the loop pool: loop_pool.c has the threads, and loop_seat.c has a loop's turns,
+ * blocking work and mail. */
 #ifndef COMMON_LOOPS_LOOP_POOL_INTERNAL_H
 #define COMMON_LOOPS_LOOP_POOL_INTERNAL_H
 
@@ -17,11 +17,12 @@ enum {
 };
 
 enum seat_state {
-    SEAT_OUTSIDE, /* Its owner runs the loop. */
+    SEAT_OUTSIDE, /* The loop is not in the pool; its owner runs it. */
     SEAT_IDLE,
     SEAT_READY,
     SEAT_RUNNING,
-    SEAT_ATTENDED, /* A worker stays with it, and waits in the loop itself. */
+    /* A worker is dedicated to this heavily loaded loop, and blocks in the loop itself. */
+    SEAT_ATTENDED,
 };
 
 struct loop_seat {
@@ -30,26 +31,27 @@ struct loop_seat {
     void (*on_end)(void *context);
     void *context;
 
-    /* Under the pool's lock. */
+    /* The members from here to `turn_ns` are guarded by the pool's lock. */
     enum seat_state state;
     uint32_t tag;
     struct list ready;
     struct heap_node timer;
     struct list mail;
-    uint64_t turn_ns;     /* How long its recent turns took. */
-    _Atomic bool watched; /* The poller will report it. */
+    uint64_t turn_ns;     /* The average duration of the loop's recent turns. */
+    _Atomic bool watched; /* The poller is armed to report the loop's next event. */
 
-    /* Of the loop's thread. */
-    uv_async_t bell; /* For mail while it is outside or attended. */
+    /* The members from here on belong to the loop's thread. */
+    uv_async_t bell; /* Wakes the loop for mail in the states SEAT_OUTSIDE and SEAT_ATTENDED. */
     size_t works;
     bool in_turn;
-    struct work_job *sync;    /* Left for the end of the turn. */
-    uint64_t sync_ns;         /* When this turn asked for a sync; 0: it did not. */
-    uint64_t tail_ns;         /* How long recent turns went on after that. */
-    uint64_t loaded_until_ms; /* Loop time. */
+    struct work_job *sync; /* A synced write that the turn's own thread does when the turn ends. */
+    uint64_t sync_ns;      /* When this turn requested a synced write; 0 if it did not. */
+    uint64_t tail_ns;      /* How long recent turns went on after requesting a synced write. */
+    uint64_t loaded_until_ms; /* Until this loop time, the loop counts as heavily loaded. */
 };
 
-/* The watchdog rests after two looks without an alert. */
+/* The watchdog's state. After two checks without a pool_alert(), it rests, which means that it
+ * checks less often. */
 enum watch { WATCH_ALERTED, WATCH_LOOKING, WATCH_CALM, WATCH_RESTING };
 
 struct loop_pool {
@@ -58,70 +60,74 @@ struct loop_pool {
     size_t cores;
     uv_thread_t watchdog;
 
-    uv_mutex_t lock; /* For the rest. */
+    uv_mutex_t lock; /* Guards all members below. */
     bool stopping;
     uv_cond_t watchdog_wake;
     enum watch watch;
-    struct loop_seat **seats; /* In the pool, by tag; NULL: free. */
+    struct loop_seat **seats; /* The seats in the pool, indexed by tag; NULL marks a free tag. */
     uint32_t seat_capacity;
     size_t seat_count;
     struct heap timers;
-    uint64_t wake_ms; /* When the poller ends a wait; past: never. */
+    /* When the poller's timer ends a wait. A past time means that no timer is set. */
+    uint64_t wake_ms;
     uint64_t polled_ns;
-    struct list light; /* Ready seats with short turns, */
-    struct list heavy; /* and with long ones. */
-    uint64_t light_ns; /* Spent on the former since one of the latter began. */
+    struct list light; /* Seats that are ready to run and have short turns. */
+    struct list heavy; /* Seats that are ready to run and have long turns. */
+    uint64_t light_ns; /* Time given to light seats since the last turn of a heavy seat began. */
 
     struct list workers;
-    struct list ended; /* To be joined. */
+    struct list ended; /* Workers that have ended and are yet to be joined. */
     uv_cond_t unpark;
-    size_t running; /* Turns that count against the cores. */
-    size_t extra;   /* Turns that may run beyond them, while the others are stuck. */
+    size_t running; /* Turns under way that count against `cores`, which stuck ones do not. */
+    size_t extra;   /* How many turns may run beyond `cores` while other turns are stuck. */
     size_t polling;
     size_t parked;
-    size_t unparks;    /* Parked workers that may go on. */
-    size_t coming;     /* Workers that were started or unparked, and have not looked yet. */
-    bool poller_woken; /* A polling one is on its way. */
+    size_t unparks; /* Parked workers that have been told to continue. */
+    size_t coming;  /* Workers that were started or unparked, and have not looked for work yet. */
+    bool poller_woken; /* A worker in the poller has been woken and has not returned yet. */
     enum {
         WAKE_POLLER = 1,
         WAKE_PARKED = 2,
         WAKE_WATCHDOG = 4
-    } wakes;         /* For pool_unlock() to do. */
+    } wakes;         /* The wake-ups that pool_unlock() is to perform. */
     size_t idle_min; /* The fewest idle workers since idle_ms. */
     uint64_t idle_ms;
-    size_t surplus; /* Workers that are to end. */
+    size_t surplus; /* The number of workers that should end. */
 };
 
 /* ---- loop_pool.c; under the lock ---- */
 
 void pool_enter(struct loop_pool *pool, struct loop_seat *seat);
-/* An idle seat has something to do. */
+/* Queues an idle seat for a turn. */
 void pool_ready(struct loop_pool *pool, struct loop_seat *seat);
 /* Have one more thread look at the ready seats, if the cores allow it. */
 void pool_summon(struct loop_pool *pool);
-/* A turn or a job may come to wait for a thread, so the watchdog must not rest. */
+/* Keeps the watchdog from resting. Call it when a turn or a job may have to wait for a thread. */
 void pool_alert(struct loop_pool *pool);
-/* Unlock, and wake who was summoned. */
+/* Releases the lock, and then wakes the threads that were summoned under it. */
 void pool_unlock(struct loop_pool *pool);
 
 /* ---- loop_seat.c; without the lock ---- */
 
 struct turn {
     bool alive;
-    uint64_t due_ms;       /* 0: at once; UINT64_MAX: only after an event. */
-    struct work_job *sync; /* For this thread to do next, with seat_sync(); or NULL. */
+    /* When the loop needs its next turn. 0: at once; UINT64_MAX: only after an event. */
+    uint64_t due_ms;
+    /* A synced write that this thread must do next with seat_sync(), or NULL. */
+    struct work_job *sync;
     uint64_t end_ns;
 };
 
 struct turn seat_turn(struct loop_seat *seat, bool has_mail, uint64_t began_ns);
-/* It has asked for a large sync just now. */
+/* True if the loop has requested a WORK_LARGE_SYNC within the last LOADED_MS. */
 bool seat_is_loaded(const struct loop_seat *seat);
-/* Run the loop, waiting in it, until it is no longer loaded or has ended. */
+/* Runs the loop, blocking in it, until it is no longer heavily loaded or has ended. */
 void seat_attend(struct loop_seat *seat);
-/* Returns with the lock held, and the result posted. */
+/* Does a synced write and posts its result to the loop. Returns with the pool's lock held. */
 void seat_sync(struct work_job *sync);
 
-/* A moving average that follows within a few values. */
+/* A moving average of durations that adapts within a few samples. A sample counts as at most 1
+ * ms. */
 static inline uint64_t recent_ns(uint64_t average, uint64_t latest)
 {
     return average - average / 4 + (latest < NS_PER_MS ? latest : NS_PER_MS) / 4;

@@ -1,3 +1,5 @@
+/* A loop's side of the loop pool: runs the loop's turns, delivers its mail, and hands its blocking
+ * work to other threads. */
 #include "common/base/buf.h"
 #include "common/base/check.h"
 #include "common/loops/loop_pool_internal.h"
@@ -17,7 +19,8 @@ struct work {
 
 /* ---- Mail ---- */
 
-/* Under the lock. True if that made the seat ready. */
+/* Queues mail for a loop; call with the pool's lock held. True if that made the seat ready to
+ * run. */
 static bool post(struct loop_seat *seat, struct loop_mail *mail)
 {
     if (list_linked(&mail->link)) {
@@ -47,8 +50,8 @@ void loop_mail_recall(struct loop_seat *to, struct loop_mail *mail)
     uv_mutex_unlock(&to->pool->lock);
 }
 
-/* Only what is there now, so that a turn ends. Each is taken alone, since one may recall the next.
- * True if all of it was quiet. */
+/* Delivers only the mail that is waiting now, so that the turn ends. Takes one item at a time,
+ * since a delivery may recall the next. True if every item had `quiet` set. */
 static bool deliver_mail(struct loop_seat *seat)
 {
     bool quiet = true;
@@ -105,17 +108,19 @@ static void on_bell_closed(uv_handle_t *bell)
 
 void loop_seat_free(struct loop_seat *seat)
 {
-    uv_mutex_lock(&seat->pool->lock); // The last poster may still be ringing.
+    // Lock, since the last poster of mail may still be using `bell`.
+    uv_mutex_lock(&seat->pool->lock);
     ASSERT(seat->state == SEAT_OUTSIDE && seat->works == 0 && list_empty(&seat->mail));
     uv_mutex_unlock(&seat->pool->lock);
     uv_close((uv_handle_t *)&seat->bell, on_bell_closed);
 }
 
-/* False if the loop has ended. */
+/* Runs one or two iterations of the loop without blocking. False if the loop has ended. */
 static bool iterate(struct loop_seat *seat, uint64_t began_ns)
 {
     bool alive = uv_run(seat->loop, UV_RUN_NOWAIT) != 0;
-    // Responses leave in the next iteration, which should not wait behind the other loops' turns.
+    // Iterate again at once: responses are sent in the next iteration, which should not wait behind
+    // the other loops' turns.
     if (alive && seat->sync == NULL && uv_backend_timeout(seat->loop) == 0 &&
         uv_hrtime() < began_ns + NS_PER_MS) {
         alive = uv_run(seat->loop, UV_RUN_NOWAIT) != 0;
@@ -155,7 +160,8 @@ bool seat_is_loaded(const struct loop_seat *seat)
 
 void seat_attend(struct loop_seat *seat)
 {
-    uv_async_send(&seat->bell); // Waiting mail needs the end of an iteration after it.
+    // Deliver waiting mail inside an iteration, because it needs that iteration's end.
+    uv_async_send(&seat->bell);
     while (seat_is_loaded(seat) && uv_run(seat->loop, UV_RUN_ONCE) != 0) {
     }
 }
@@ -172,7 +178,8 @@ static void deliver_result(struct loop_mail *mail)
     work.after(work.request, 0);
 }
 
-/* Returns with the lock held; true if the seat has become ready. */
+/* Runs blocking work and posts its result to the loop. Returns with the pool's lock held; true if
+ * the seat has become ready to run. */
 static bool run_and_post(struct work *work)
 {
     work->run(work->request);

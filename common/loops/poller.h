@@ -15,15 +15,16 @@ void poller_free(struct poller *poller);
 
 /* Report `tag` once, as soon as the loop has input or output to handle. */
 void poller_add(struct poller *poller, uv_loop_t *loop, uint32_t tag);
-/* Once more, for a loop that was added. */
+/* Rearms a loop that was added, so that its tag is reported once more. */
 void poller_renew(struct poller *poller, uv_loop_t *loop, uint32_t tag);
 void poller_remove(struct poller *poller, uv_loop_t *loop);
 
-/* Returns the number of tags, which may be 0. Several threads may block here; an event wakes the
- * one that came last. */
+/* Fills `tags` and returns their number, which may be 0. Several threads may block here; an event
+ * wakes the thread that arrived last. */
 size_t poller_wait(struct poller *poller, bool block, uint32_t tags[POLLER_EVENTS_MAX]);
 
-/* End one wait: now, or when uv_now() would say due_ms. A later call replaces that time. */
+/* Ends one poller_wait(): now, or when uv_now() would reach due_ms. A later poller_wake_at()
+ * replaces that time. */
 void poller_wake(struct poller *poller);
 void poller_wake_at(struct poller *poller, uint64_t due_ms);
 

@@ -1,4 +1,4 @@
-/* An epoll set of the loops' own epoll sets. */
+/* The poller for Linux: an epoll set that contains each loop's own epoll set. */
 #include "common/base/buf.h"
 #include "common/base/check.h"
 #include "common/loops/poller.h"
@@ -39,7 +39,8 @@ struct poller *poller_new(void)
     poller->set = checked(epoll_create1(EPOLL_CLOEXEC));
     poller->waker = checked(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
     poller->timer = checked(timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK));
-    // Each write and each expiry is an edge, so neither descriptor is ever read.
+    // Edge-triggered, so each write and each expiry wakes a waiter although neither descriptor is
+    // ever read.
     control(poller, EPOLL_CTL_ADD, poller->waker, EPOLLET, NO_TAG);
     control(poller, EPOLL_CTL_ADD, poller->timer, EPOLLET, NO_TAG);
     return poller;

@@ -13,13 +13,14 @@ struct lane {
 };
 
 struct worker {
-    struct list link; /* In `busy` or `idle`. */
+    struct list link; /* In work_pool.busy or work_pool.idle. */
     struct work_pool *pool;
     uv_thread_t thread;
     uv_sem_t wake;
-    struct work_job *job;   /* NULL when woken: end. */
-    struct lane *counts_in; /* NULL: its job is long, or it has none. */
-    uint64_t since_ms;      /* Busy or idle. */
+    struct work_job *job; /* A worker that is woken while this is NULL ends. */
+    /* The lane whose limit the job counts against; NULL if the job is long or there is none. */
+    struct lane *counts_in;
+    uint64_t since_ms; /* When the worker began its job, or became idle. */
 };
 
 struct work_pool {
@@ -27,7 +28,8 @@ struct work_pool {
     uv_cond_t drained;
     struct lane lanes[WORK_LANES];
     struct list busy;
-    struct list idle; /* The latest first, so that the others can end. */
+    /* Idle workers, the most recently used first, so that the others can time out. */
+    struct list idle;
 };
 
 static uint64_t now_ms(void)
@@ -40,7 +42,8 @@ struct work_pool *work_pool_new(size_t cores)
     struct work_pool *pool = mem_zalloc(sizeof *pool);
     ASSERT(uv_mutex_init(&pool->lock) == 0 && uv_cond_init(&pool->drained) == 0);
     pool->lanes[LANE_UNQUEUED].width = SIZE_MAX;
-    pool->lanes[LANE_ORDINARY].width = 8 + 4 * cores; // Most of it waits for a disk.
+    // Wide, since these jobs mostly wait for a disk.
+    pool->lanes[LANE_ORDINARY].width = 8 + 4 * cores;
     pool->lanes[LANE_BULK].width = (cores + 1) / 2;
     for (size_t i = 0; i < WORK_LANES; i++) {
         list_init(&pool->lanes[i].waiting);
@@ -119,7 +122,8 @@ static void worker_main(void *argument)
     }
 }
 
-/* NULL if the system gives no more threads; the next look tries again. */
+/* Returns an idle worker, starting one if needed. NULL if the system refuses a thread;
+ * work_pool_watch() tries again. */
 static struct worker *idle_worker(struct work_pool *pool)
 {
     if (!list_empty(&pool->idle)) {
@@ -140,7 +144,8 @@ static struct worker *idle_worker(struct work_pool *pool)
     return NULL;
 }
 
-/* Start one waiting job if that is possible. Unlocks, because the woken thread may run at once. */
+/* Starts one waiting job, if possible. Releases the lock before it wakes the thread, which may run
+ * at once. */
 static bool start_and_unlock(struct work_pool *pool)
 {
     struct work_job *job = next_job(pool);
@@ -163,7 +168,7 @@ bool work_pool_submit(struct work_pool *pool, struct work_job *job)
     return start_and_unlock(pool) && is_first;
 }
 
-/* End the threads that have been idle since before a time. */
+/* Ends the threads that became idle before `before_ms`. */
 static void end_idle(struct work_pool *pool, uint64_t before_ms)
 {
     for (;;) {

@@ -1,8 +1,8 @@
 /* Threads for work that blocks. They start when work needs them and end when they have been idle.
  *
- * Each lane runs a limited number of jobs at once, but a job that takes long no longer counts, so a
- * disk that hangs holds up only its own work. Callers bound how many jobs they have under way. Any
- * thread. */
+ * Jobs are queued in lanes. Each lane runs a limited number of jobs at once, but a job that takes
+ * longer than WORK_LONG_MS no longer counts, so a disk that hangs holds up only its own work.
+ * Callers bound how many jobs they have under way. Any thread. */
 #ifndef COMMON_LOOPS_WORK_POOL_H
 #define COMMON_LOOPS_WORK_POOL_H
 
@@ -14,7 +14,8 @@
 
 enum {
     WORK_LONG_MS = 50,
-    /* A thread of either pool that was not needed for this long ends. */
+    /* A thread of the work pool or the loop pool ends after it has not been needed for this
+     * long. */
     THREAD_IDLE_MS = LIMITS_PICK(5000, 1000),
 };
 
@@ -22,21 +23,22 @@ enum work_lane { LANE_UNQUEUED, LANE_ORDINARY, LANE_BULK, WORK_LANES };
 
 struct work_job {
     struct list link;
-    void (*run)(struct work_job *job); /* Owns the job from then on. */
+    void (*run)(struct work_job *job); /* Does the work, and takes ownership of the job. */
     enum work_lane lane;
 };
 
 struct work_pool;
 
 struct work_pool *work_pool_new(size_t cores);
-/* Waits for the jobs that run; none may be waiting. */
+/* Waits for the running jobs. No job may still be queued. */
 void work_pool_free(struct work_pool *pool);
 
-/* False if the job may have to wait. */
+/* Queues a job. False if it may have to wait for a thread. */
 bool work_pool_submit(struct work_pool *pool, struct work_job *job);
 
-/* Find long jobs and idle threads. True if jobs still wait; while they do, call it more often than
- * WORK_LONG_MS. One thread. */
+/* Stops counting long jobs against their lanes, starts waiting jobs, and ends idle threads. True if
+ * jobs still wait; while they do, call it more often than WORK_LONG_MS. Call it from one thread
+ * only. */
 bool work_pool_watch(struct work_pool *pool);
 
 #endif

@@ -56,7 +56,7 @@ const char *cluster_keys_read(struct cluster_keys *keys, const char *path)
     return error;
 }
 
-/* The public name of a key is a prefix of its fingerprint. */
+/* The SHA-256 of a key. A prefix of it is the key's public identity in the handshake. */
 static void fingerprint(const uint8_t *key, uint8_t out[EVP_MAX_MD_SIZE])
 {
     ASSERT(EVP_Digest(key, CLUSTER_KEY_SIZE, out, NULL, EVP_sha256(), NULL) == 1);
@@ -102,8 +102,9 @@ static int find_key(SSL *ssl, const uint8_t *identity, size_t size, SSL_SESSION 
     return 1;
 }
 
-/* Whether the first identity of a pre_shared_key extension (RFC 8446, 4.2.11) has the size of ours.
- * An unknown key counts, so that its holder is told of the key and not of the suite. */
+/* Whether the first identity of a pre_shared_key extension (RFC 8446, 4.2.11) has the size of a
+ * cluster key's. An unknown key counts too, so that its holder gets an error about the key and not
+ * about the cipher suite. */
 static bool offers_cluster_key(struct slice extension)
 {
     enum { LIST_LENGTH_SIZE = 2 };
@@ -111,8 +112,8 @@ static bool offers_cluster_key(struct slice extension)
            be16_get(extension.data + LIST_LENGTH_SIZE) == IDENTITY_SIZE;
 }
 
-/* openssl.cnf may exclude the suite that nodes use. It still binds every client that offers no
- * cluster key. */
+/* Enables the nodes' cipher suite for a peer that offers a cluster key, because openssl.cnf may
+ * exclude that suite. openssl.cnf still applies to all other clients. */
 static int on_client_hello(SSL *ssl, int *alert, void *context)
 {
     const uint8_t *extension;
@@ -147,14 +148,16 @@ void cluster_keys_install(SSL_CTX *context, struct cluster_keys *keys, bool serv
     ASSERT(SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1);
     ASSERT(SSL_CTX_set_ciphersuites(context, NODE_SUITE) == 1);
     SSL_CTX_set_psk_use_session_callback(context, offer_key);
-    // A server without the key falls back to a certificate, which proves nothing here.
+    // Reject all certificates. A server without the key falls back to one, which does not prove
+    // that it belongs to the cluster.
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
     SSL_CTX_set_cert_verify_callback(context, reject_certificate, NULL);
 }
 
 bool cluster_key_proved(const SSL *ssl)
 {
-    // Tickets and the session cache are off (tls.c), so only a key can resume a session.
+    // A resumed session proves the key: tickets and the session cache are off (tls.c), so nothing
+    // else can resume one.
     return SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl)) != NULL && SSL_is_init_finished(ssl) &&
            SSL_version(ssl) == TLS1_3_VERSION && SSL_session_reused(ssl) == 1;
 }

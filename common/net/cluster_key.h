@@ -16,12 +16,13 @@ struct cluster_keys {
     uint8_t keys[CLUSTER_KEYS_MAX][CLUSTER_KEY_SIZE];
 };
 
-/* Both return NULL, or a static sentence that says what is wrong. Reading blocks. */
+/* Parse a key file's text, or read the file, which blocks. Both return NULL, or a static error
+ * message. */
 const char *cluster_keys_parse(struct cluster_keys *keys, struct slice text);
 const char *cluster_keys_read(struct cluster_keys *keys, const char *path);
 
-/* Let a server accept the keys besides its certificate, or make a client accept nothing else.
- * Borrows keys while the context has sessions. */
+/* Makes a server accept the cluster keys in addition to its certificate, or makes a client accept
+ * only a server that has the key. Borrows `keys` while the context has sessions. */
 void cluster_keys_install(SSL_CTX *context, struct cluster_keys *keys, bool server);
 
 /* Whether the peer has proved that it holds a key. */

@@ -1,5 +1,5 @@
-/* Bounds on connections that have not authenticated. A first request may be a large send, so large
- * frames share a budget instead of being rejected. */
+/* The gate limits the connections that have not authenticated yet. A first request may be a large
+ * send, so large frames share a budget instead of being rejected. */
 #include "common/net/conn_internal.h"
 
 enum { SMALL_SIZE_MAX = 64 * 1024, LARGE_TOTAL_MAX = 64 * 1024 * 1024 };

@@ -1,17 +1,20 @@
-/* The budgets for unfinished frames and unread output.
+/* The memory budgets for partly received frames and for output that peers have not read.
  *
  * A large frame reserves its whole size, so every frame that is being read can finish; its buffer
- * still grows only with the bytes that arrive. A budget that is in demand is taken back from
- * connections that make no use of it. */
+ * still grows only with the bytes that arrive. When a budget is in demand, connections that hold
+ * part of it without making progress are closed. */
 #include "common/net/conn_internal.h"
 
 #include <inttypes.h>
 
 enum {
     FRAME_TIMEOUT_MS = 60000,
-    CONTENDED_FRAME_TIMEOUT_MS = 2000, /* Below the 3 s after which clients give up a send. */
+    /* The time to receive a frame while others wait for memory; below the 3 s after which clients
+     * give up a send. */
+    CONTENDED_FRAME_TIMEOUT_MS = 2000,
     CONTENDED_OUTPUT_TIMEOUT_MS = 5000,
-    USUAL_RESPONSE_MAX = 512 * 1024, /* These get the last quarter of the budget. */
+    /* Only responses up to this size may use the last quarter of the output budget. */
+    USUAL_RESPONSE_MAX = 512 * 1024,
     ROOMY_CONNECTIONS_MAX = 64,
 };
 
@@ -23,7 +26,8 @@ static void grant(struct conn *conn, size_t frame_size)
     conn_arm_timer(conn);
 }
 
-/* The smallest first, so that the largest frames cannot keep ordinary messages out. */
+/* Grants memory to waiting frames, the smallest first, so that the largest cannot keep ordinary
+ * messages out. */
 static void grant_waiting(struct conn_share *share)
 {
     struct heap_node *first;
@@ -41,7 +45,8 @@ static void grant_waiting(struct conn_share *share)
 bool conn_input_reserve(struct conn *conn, size_t frame_size)
 {
     struct conn_share *share = conn->share;
-    // A gate has a budget of its own, so anonymous peers cannot delay users.
+    // Unauthenticated connections have their own budget (conn_gate.c), so that they cannot delay
+    // users.
     if (share == NULL || conn->gate != NULL || conn->trusted || conn->reserved > 0) {
         return true;
     }

@@ -1,18 +1,21 @@
 /* Limits the TLS handshakes that a loop has under way with one address.
  *
  * Handshakes that run side by side share the CPU and all end late. The peer counts its
- * authentication timeout from the accept, so it would close a large burst as a whole, and each
- * repeat of it too. A connection that waits here has no socket, so that timeout has not begun. */
+ * authentication timeout from the accept, so it would close all connections of a large burst, and
+ * of each retry too. A connection that waits here has no socket yet, so that timeout has not
+ * begun. */
 #include "common/net/conn_internal.h"
 
 #include <stdlib.h>
 
-/* The connections to one address. It exists while any of them has a slot. */
+/* The connections to one address that are in a handshake or wait for one. It exists while any of
+ * them holds a handshake slot. */
 struct conn_line {
     struct list in_pacer;
     struct host host;
     size_t slots_taken;
-    struct list waiting; /* Empty unless all slots are taken. */
+    /* Connections that wait for a handshake slot; empty unless all are taken. */
+    struct list waiting;
 };
 
 void conn_pacer_init(struct conn_pacer *pacer)
@@ -68,7 +71,8 @@ void conn_pacer_leave(struct conn *conn)
         list_remove(&conn->awaiting_slot);
         return;
     }
-    // Otherwise each would wait out a connect timeout of its own before its owner tries elsewhere.
+    // If the address is unreachable, fail all waiting connections too. Otherwise each would wait
+    // out its own connect timeout before its owner tries elsewhere.
     bool unreachable = !conn->open && conn->why == STATUS_CONNECT_FAILED;
     while (unreachable && !list_empty(&line->waiting)) {
         struct conn *waiter = take_first(line);

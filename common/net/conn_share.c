@@ -69,7 +69,8 @@ void conn_note_failed_login(struct conn *conn)
 
 bool conn_login_allowed(struct conn *conn)
 {
-    // The wait comes before the check: a delayed rejection would give the result away by silence.
+    // Delay the login before it is checked. If only rejections were delayed, the silence would give
+    // the result away.
     bool unproven = conn->failed_login || conn->gate != NULL;
     if (conn->share == NULL || conn->trusted || !unproven) {
         return true;

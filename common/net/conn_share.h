@@ -1,7 +1,8 @@
-/* What the accepted connections of one loop share, so that none can take it from the others.
+/* The resources that the accepted connections of one loop share, divided so that no connection can
+ * starve the others.
  *
- * - Time. One loop iteration serves requests for a few milliseconds. Connections with more wait,
- *   and the one that has been served least goes first (conn_turns.c).
+ * - Time. One loop iteration serves requests for a few milliseconds. Connections with more requests
+ *   wait, and the one that has been served least goes first (conn_turns.c).
  * - Memory. Large unfinished frames and unread output each have a budget (conn_memory.c).
  * - Logins. Connections from an address with many failed logins are served slowly.
  *
@@ -18,13 +19,15 @@ enum {
     CONN_SHARE_MEMORY_MIN = 64 * 1024 * 1024,
 };
 
-/* All fields are private. It needs no closing, and may be freed after the last on_close. */
+/* All fields are private. The struct needs no closing, and may be freed after its last connection's
+ * on_close. */
 struct conn_share {
     size_t count;
-    struct conn_turns *turns; /* While there are connections. */
+    /* The scheduler of the loop's time; NULL while there are no connections. */
+    struct conn_turns *turns;
     size_t input_max;
     size_t input_reserved;
-    struct heap input_waiting; /* By frame size. */
+    struct heap input_waiting; /* Connections that wait for input memory, smallest frame first. */
     uint64_t input_sequence;
     size_t output_max;
     size_t output_held;
@@ -34,18 +37,22 @@ struct conn_share {
 /* `memory` is in bytes, for input and output together; at least CONN_SHARE_MEMORY_MIN is used. */
 void conn_share_init(struct conn_share *share, size_t memory);
 
-/* The peer is a node, which speaks for many clients: it gets more time, and needs no budget. */
+/* Marks the peer as a node. A node acts for many clients, so it gets more of the loop's time and is
+ * exempt from the memory budgets. */
 void conn_set_trusted(struct conn *conn, bool trusted);
 
-/* Whether the budget has room for a response of `size` bytes. True without a share. */
+/* Whether the output budget can hold a response of `size` bytes. Always true for a connection
+ * without a conn_share. */
 bool conn_out_affordable(const struct conn *conn, size_t size);
 
-/* From on_command of an accepted connection: leave this frame unread, and take no more input, not
- * even its end, until conn_release_input(). That is harmless if no frame was declined. */
+/* Call from on_command of an accepted connection: leaves this frame unread, and takes no more
+ * input, not even the end of the stream, until conn_release_input(). Calling conn_release_input()
+ * is harmless if no frame was declined. */
 void conn_decline_frame(struct conn *conn, struct slice frame);
 void conn_release_input(struct conn *conn);
 
-/* The IPv4 address whose failed logins count for this connection; at first its peer's. */
+/* Sets the IPv4 address whose failed logins count for this connection. The default is the peer's
+ * address. */
 void conn_set_origin(struct conn *conn, uint32_t address);
 void conn_note_failed_login(struct conn *conn);
 

@@ -7,21 +7,26 @@
 #include <stdlib.h>
 
 enum {
-    /* Requests get this much of a loop iteration, plus the last one that began. */
+    /* The time that requests get in one loop iteration. The last request that began may run
+     * over. */
     ITERATION_NS = 4 * 1000 * 1000,
-    QUANTUM_NS = 1000 * 1000, /* The same for one connection. */
-    /* The simulator's clock stands still while code runs. */
+    QUANTUM_NS = 1000 * 1000, /* The time that one connection gets in one loop iteration. */
+    /* The least time that a request is charged, because the simulator's clock stands still while
+     * code runs. */
     REQUEST_MIN_NS = LIMITS_PICK(1, 100 * 1000),
     TRUSTED_WEIGHT = 16,
 };
 
 struct conn_turns {
-    uv_idle_t next; /* Active from the first request of an iteration until one without any. */
+    /* Starts each iteration's accounting. Active from the first request until an iteration begins
+     * with no connection waiting. */
+    uv_idle_t next;
     struct heap waiting;
     uint64_t sequence;
     uint64_t iteration;
-    uint64_t spent_ns;   /* In this iteration. */
-    uint64_t virtual_ns; /* No connection counts as served less, so idleness earns no credit. */
+    uint64_t spent_ns; /* Time spent on requests in this loop iteration. */
+    /* The floor for each connection's served time, so that an idle connection earns no credit. */
+    uint64_t virtual_ns;
     uint64_t highest_ns;
 };
 
@@ -103,7 +108,8 @@ bool conn_turn_begin(struct conn *conn)
 
 void conn_turn_end(struct conn *conn)
 {
-    // Also if the request has closed the connection: the loop frees neither within this call.
+    // This is safe even if the request has closed the connection: the loop frees neither the
+    // connection nor the scheduler during this call.
     struct conn_turns *turns = conn->turn.turns;
     if (turns == NULL) {
         return;

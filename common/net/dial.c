@@ -8,10 +8,11 @@
 #include <unistd.h>
 
 enum {
-    /* Polling means that a lookup thread never refers to a loop, which it may outlive. */
+    /* How often a name lookup is polled. With polling, the lookup thread never refers to a loop,
+     * which it may outlive. */
     POLL_MS = 2,
     SLOW_POLL_MS = 20,
-    SLOW_LOOKUP_MS = 100, /* After this long, the last known addresses are used. */
+    SLOW_LOOKUP_MS = 100, /* If a lookup takes this long, the last known addresses are used. */
     STAGGER_MS = 200,
 };
 
@@ -20,9 +21,9 @@ struct attempt {
     uv_connect_t request;
 };
 
-/* Lives until libuv has closed its timer and all attempts. */
+/* One connection being established. It lives until libuv has closed its timer and all attempts. */
 struct dial {
-    struct dial **owner; /* NULL once finished or canceled. */
+    struct dial **owner; /* The caller's pointer to this dial; NULL once finished or canceled. */
     uv_connect_t *request;
     uv_tcp_t *tcp;
     uv_connect_cb on_connected;

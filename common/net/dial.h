@@ -12,15 +12,16 @@
 
 struct dial;
 
-/* As uv_tcp_connect(). *dial must stay in place; it is not NULL while there is something to cancel.
- * `log` is borrowed and may be NULL. */
+/* Like uv_tcp_connect(), for any host. *dial must stay in place; it is not NULL while there is
+ * something to cancel. `log` is borrowed and may be NULL. */
 int dial_start(struct dial **dial, uv_connect_t *request, uv_tcp_t *tcp, struct host host,
                const struct log *log, uv_connect_cb on_connected);
 
 /* Call this before closing `tcp`. Afterwards on_connected is called with an error or not at all. */
 void dial_cancel(struct dial **dial);
 
-/* The other end of any connection: IPv4, also when mapped into IPv6; 0.0.0.0 for anything else. */
+/* The remote address of a connection: its IPv4 address, even if mapped into IPv6, or 0.0.0.0 if it
+ * has none. */
 struct host socket_peer(const uv_tcp_t *tcp);
 
 #endif

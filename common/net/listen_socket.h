@@ -5,8 +5,8 @@
 
 #include "common/base/host.h"
 
-/* A non-blocking listening socket that the caller owns, or -1 and errno. *port is the bound port.
- * "::" accepts IPv4 too, and only IPv4 on a system without IPv6. Blocks to resolve a name. */
+/* Returns a non-blocking listening socket that the caller owns, or -1 and errno. *port is the bound
+ * port. "::" accepts IPv4 too, and only IPv4 on a system without IPv6. Blocks to resolve a name. */
 int listen_socket(struct host host, int backlog, uint32_t *port);
 
 #endif

@@ -1,5 +1,5 @@
-/* A clock whose monotonic time is an event loop's, which advances once a turn. That loop's thread
- * only. */
+/* A clock whose monotonic time is an event loop's, and so advances once per iteration. Use it only
+ * on that loop's thread. */
 #ifndef COMMON_NET_LOOP_CLOCK_H
 #define COMMON_NET_LOOP_CLOCK_H
 

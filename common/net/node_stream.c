@@ -17,10 +17,10 @@ enum {
 };
 
 enum cipher_state {
-    CIPHER_UNDECIDED, /* The peer's first byte decides. */
+    CIPHER_UNDECIDED, /* A server's state until the peer's first byte shows whether it uses TLS. */
     CIPHER_HANDSHAKE,
     CIPHER_OPEN,
-    CIPHER_PLAINTEXT, /* While a cluster introduces its key. */
+    CIPHER_PLAINTEXT, /* Unencrypted, as is allowed while a cluster rolls out its key. */
 };
 
 struct stream_cipher {
@@ -28,16 +28,16 @@ struct stream_cipher {
     struct node_tls *tls;
     struct tls_session *session;
     struct buf received;
-    struct buf plain; /* For the owner, from `delivered` on. */
+    struct buf plain; /* Decrypted bytes; those from offset `delivered` on still await the owner. */
     size_t delivered;
-    struct buf record; /* Gathers small buffers. */
+    struct buf record; /* Gathers small buffers into one TLS record. */
     uv_alloc_cb on_alloc;
-    uv_read_cb on_read; /* NULL: the owner does not read. */
-    int error;          /* Of libuv; the stream is over once `plain` is delivered. */
-    bool reading;       /* The socket. */
+    uv_read_cb on_read; /* NULL while the owner is not reading. */
+    int error;          /* A libuv error, which ends the stream once `plain` has been delivered. */
+    bool reading;       /* libuv is reading the socket. */
     bool delivering;
-    unsigned writes; /* Queued in libuv. */
-    /* A client's first write, until the handshake ends. */
+    unsigned writes; /* The number of writes queued in libuv. */
+    /* A client's first write, which is held back until the handshake ends. */
     uv_write_t *first;
     uv_write_cb on_first;
     uv_buf_t first_bytes;
@@ -47,7 +47,7 @@ struct cipher_write {
     uv_write_t write;
     struct stream_cipher *cipher;
     struct buf bytes;
-    uv_write_t *request; /* The owner's, or NULL. */
+    uv_write_t *request; /* The owner's write request, or NULL. */
     uv_write_cb on_written;
 };
 
@@ -124,7 +124,7 @@ static void on_cipher_written(uv_write_t *request, int result)
     free(write);
 }
 
-/* Give libuv the session's output from `offset` on. */
+/* Queues the TLS session's output, from `offset` on, as a libuv write. */
 static int queue_output(struct node_stream *stream, size_t offset, uv_write_t *request,
                         uv_write_cb on_written)
 {
@@ -159,7 +159,8 @@ static int flush(struct node_stream *stream)
     return 0;
 }
 
-/* Returns the number of bytes, or an error. */
+/* Encrypts the buffers into the session's output. Returns the number of plaintext bytes, or a libuv
+ * error. */
 static int encrypt_all(struct stream_cipher *cipher, const uv_buf_t *bufs, unsigned count)
 {
     size_t total = 0;
@@ -365,7 +366,8 @@ int node_stream_try_write(struct node_stream *stream, const uv_buf_t *bufs, unsi
     if (cipher->state != CIPHER_OPEN || cipher->writes > 0) {
         return UV_EAGAIN;
     }
-    // Encrypted bytes cannot be taken back, so all count as written. A broken socket fails a read.
+    // Encrypted bytes cannot be taken back, so all of them count as written. If the socket is
+    // broken, a later read reports that.
     int size = encrypt_all(cipher, bufs, count);
     if (size >= 0) {
         cipher->error = flush(stream);

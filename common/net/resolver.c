@@ -9,19 +9,20 @@
 #include <signal.h>
 
 enum {
-    REFRESH_INTERVAL_MS =
-        100, /* All groups of a node reconnect together; one lookup serves them. */
+    /* The shortest time between lookups of a name. All broker groups of a node reconnect together,
+     * and one lookup serves them all. */
+    REFRESH_INTERVAL_MS = 100,
     LOOKUPS_MAX = 64,
 };
 
-/* One per interned name, so HOST_NAMES_MAX bounds them. Never freed. */
+/* The lookup state of one interned host name, so there are at most HOST_NAMES_MAX. Never freed. */
 struct entry {
     struct map_node node;
     const char *name;
     struct resolved resolved;
     uint64_t refresh_ms;
     bool in_flight;
-    int error; /* Of getaddrinfo(). */
+    int error; /* The result of the last getaddrinfo(). */
     int logged_error;
 };
 
@@ -93,7 +94,7 @@ static void *run_lookup(void *argument)
     return NULL;
 }
 
-/* The thread blocks all signals: they belong to the application. */
+/* Starts the lookup thread with all signals blocked, because signals belong to the application. */
 static bool start_lookup(struct entry *entry)
 {
     pthread_t thread;

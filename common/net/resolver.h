@@ -18,24 +18,25 @@ union socket_address {
     struct sockaddr_in6 v6;
 };
 
-/* IPv4 addresses come first, as in Java clients. */
+/* The addresses of a host name. IPv4 addresses come first, as in Java clients. */
 struct resolved {
     size_t count;
     union socket_address addresses[RESOLVED_MAX];
 };
 
-/* False if the host is a name. */
+/* Converts a host that is an IP address. False if the host is a name. */
 bool resolver_literal(struct host host, union socket_address *address);
 
 /* Start a lookup of a name, unless one is in flight or has just ended. */
 void resolver_refresh(struct host host);
 
-/* Copy the last known addresses of a name, which outlive a DNS outage but not a response that the
- * name does not exist. Returns false while a lookup is in flight. Logs each new failure once; `log`
- * may be NULL. */
+/* Copies the last known addresses of a name. They are kept through a DNS outage, but not if DNS
+ * says that the name does not exist. Returns false while a lookup is in flight. Logs each new
+ * failure once; `log` may be NULL. */
 bool resolver_result(struct host host, const struct log *log, struct resolved *resolved);
 
-/* The first address of any host; false if it has none. Blocks: not for a loop that is serving. */
+/* Resolves a host to its first address; false if it has none. Blocks, so do not call it on a loop
+ * that serves requests. */
 bool resolver_lookup(struct host host, union socket_address *address);
 
 /* As resolver_lookup(), in host byte order; 0 if the host has no IPv4 address. */

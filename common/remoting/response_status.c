@@ -33,7 +33,8 @@ enum status response_status(const struct command *response)
     if (command_i32(response, FIELD_STATUS, true, &number) != STATUS_OK) {
         number = (int32_t)status_of_released_remark(response->remark);
     }
-    // A foreign server may use a field of the same name for something else.
+    // Trust the number only if it fits the response code, because another server may use a field of
+    // the same name for something else.
     bool fits =
         status_is_known(number) && status_response_code((enum status)number) == response->code;
     return fits ? (enum status)number : STATUS_REFUSED;
@@ -54,7 +55,7 @@ bool response_is_fenced(int32_t code, const struct command *response)
     switch (response->code) {
     case RESPONSE_SERVICE_NOT_AVAILABLE:
         return true;
-    case RESPONSE_SLAVE_NOT_AVAILABLE: // To a send, it says that the message was stored.
+    case RESPONSE_SLAVE_NOT_AVAILABLE: // For a send, this code means that the message was stored.
         return code == REQUEST_END_TRANSACTION;
     case RESPONSE_SYSTEM_ERROR:
         return slice_starts_with(response->remark, "broker unable to service");

@@ -16,24 +16,25 @@
  * response borrows the remark. */
 void response_set_status(struct command *response, enum status status, struct slice remark);
 
-/* STATUS_OK for SUCCESS, else the status that the server stated. STATUS_REFUSED if it stated none
- * that this build knows, as Apache's servers do: then only the response code tells. */
+/* STATUS_OK for SUCCESS, else the status that the server stated. STATUS_REFUSED if the server
+ * stated no status that this build knows, as with Apache's servers; the caller must then go by the
+ * response code. */
 enum status response_status(const struct command *response);
 
-/* Whether Apache's response to VIEW_MESSAGE_BY_ID says that its commit log lacks the position. Its
- * code is that of any exception too. */
+/* Whether Apache's response to VIEW_MESSAGE_BY_ID says that its commit log lacks the position. This
+ * reads the remark, because Apache uses the same code for any exception. */
 bool response_lacks_position(const struct command *response);
 
-/* Whether a request that was rejected so did nothing, and may succeed at its broker group's next
- * leader. */
+/* True if a request that was rejected with this status did nothing, and may succeed at its broker
+ * group's next leader. */
 static inline bool status_awaits_leader(enum status status)
 {
     return status == STATUS_NOT_LEADER || status == STATUS_NO_LEADER ||
            status == STATUS_SHUTTING_DOWN;
 }
 
-/* Whether a broker of either kind has done nothing because a cut-over has fenced it, or has yet to
- * switch to it. `code` is the request's. */
+/* True if an Apache or raftmq broker rejected a request without effect because a cut-over has
+ * fenced that broker, or has not switched to it yet. `code` is the request's code. */
 bool response_is_fenced(int32_t code, const struct command *response);
 
 #endif

@@ -16,7 +16,8 @@
 
 enum { FREE_MIN = 1024 * 1024, SUFFIX_SIZE = 8 };
 
-/* RocksDB names the log after the store's path, or after the working directory. */
+/* Predicts the info log's file name, which RocksDB derives from the store's path or, if that is
+ * relative, from the working directory. */
 static bool name_log(const char *store_path, char name[NAME_MAX])
 {
     char working[NAME_MAX] = "";
@@ -37,14 +38,16 @@ static bool name_log(const char *store_path, char name[NAME_MAX])
 static bool place_in_memory(struct info_log_place *place)
 {
     struct statvfs memory;
-    // A log that rolls would need another file after its directory is gone.
+    // max_file_size 0 keeps the log from rolling, which would need a new file after the directory
+    // has been deleted.
     *place = (struct info_log_place){MEMORY "/raftmq-XXXXXX", 0, -1};
     return statvfs(MEMORY, &memory) == 0 && memory.f_bavail * memory.f_frsize >= FREE_MIN &&
            mkdtemp(place->path) != NULL;
 }
 
-/* The log is a link to an anonymous file, and RocksDB would first rename it as an old log. Slashes
- * make its path so long that the rename fails, and a log that can roll ignores that failure. */
+/* The fallback without /dev/shm: makes the info log a symbolic link to an in-memory file. RocksDB
+ * would first rename that link as an old log, so the path is padded with slashes until the rename
+ * fails. RocksDB ignores that failure if the log can roll. */
 static bool place_by_link(struct info_log_place *place, const char *store_path, const char *name)
 {
     char link[PATH_MAX];
@@ -52,7 +55,7 @@ static bool place_by_link(struct info_log_place *place, const char *store_path, 
     *place = (struct info_log_place){.max_file_size = INT32_MAX, .memory = -1};
     size_t size = (size_t)snprintf(place->path, sizeof place->path, "%s/info", store_path);
     snprintf(link, sizeof link, "%s/%s", place->path, name);
-    info_log_place_close(place); // A crash may have left it.
+    info_log_place_close(place); // A crash may have left the directory behind.
     place->memory = memfd_create("raftmq-info-log", MFD_CLOEXEC);
     snprintf(target, sizeof target, "/proc/self/fd/%d", place->memory);
     if (access(target, W_OK) != 0 || mkdir(place->path, 0755) != 0 || symlink(target, link) != 0) {

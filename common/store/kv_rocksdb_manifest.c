@@ -1,4 +1,4 @@
-/* A manifest consists of blocks, and those of records: u32 CRC, u16 size, u8 type, body. */
+/* A manifest consists of blocks, and a block of records: u32 CRC, u16 size, u8 type, body. */
 #include "common/store/kv_rocksdb_manifest.h"
 
 #include "common/base/bytes.h"

@@ -1,11 +1,13 @@
-/* RocksDB 9.10 loops for ever on a manifest in which corruption has given a record the type of a
- * recycled log's. This finds such a record first. Blocks; any thread. */
+/* RocksDB 9.10 loops forever on a manifest in which corruption has given a record the type of a
+ * recycled log's record. This check finds such a record before RocksDB opens the store. Blocks; any
+ * thread. */
 #ifndef COMMON_STORE_KV_ROCKSDB_MANIFEST_H
 #define COMMON_STORE_KV_ROCKSDB_MANIFEST_H
 
 #include <stdbool.h>
 
-/* Of the store in that directory. Any other fault is left for RocksDB to describe. */
+/* Checks the manifest of the store in `directory`. Any other fault gives false, and is left for
+ * RocksDB to report. */
 bool manifest_has_recycled_record(const char *directory);
 
 #endif

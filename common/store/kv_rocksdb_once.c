@@ -1,7 +1,8 @@
-/* Keys only rise, so the table of a flush overlaps no other, and RocksDB moves it to level 1
- * without reading it. Level 1 has no size limit, and the table stays there until it is deleted.
+/* Keeps RocksDB from ever rewriting write-once rows. Keys only rise, so the table of a flush
+ * overlaps no other, and RocksDB moves it to level 1 without reading it. Level 1 has no size limit,
+ * and the table stays there until it is deleted.
  *
- * Two things would make RocksDB rewrite tables all the same:
+ * Two things would still make RocksDB rewrite tables:
  *   - A range deletion overlaps every table. So none is written, and files are deleted instead.
  *   - When a snapshot is released, tables with nothing below them are compacted to clear their
  *     sequence numbers. So level 2 holds the span: a table of two keys that enclose all others. */
@@ -14,8 +15,9 @@
 
 #define FAMILY_NAME "once"
 
-/* The C API has no setter for the first two, which would rewrite tables after 30 days. Tables wait
- * in level 0 while another store uses the compaction thread; that is no reason to stall. */
+/* Options as text, since the C API has no setter for ttl and periodic_compaction_seconds, whose
+ * defaults rewrite tables after 30 days. The level 0 triggers are high because tables wait there
+ * while another store uses the compaction thread, which should not stall writes. */
 #define FAMILY_OPTIONS                                                                             \
     "ttl=0;periodic_compaction_seconds=0;num_levels=3;level_compaction_dynamic_level_bytes=false;" \
     "max_bytes_for_level_base=1125899906842624;level0_file_num_compaction_trigger=1;"              \
@@ -31,7 +33,8 @@ void once_init(struct once_family *once, rocksdb_options_t *base, size_t write_b
     ASSERT(failure == NULL);
     rocksdb_options_set_compression_per_level(once->options, NULL, 0);
     rocksdb_options_set_compression(once->options, rocksdb_no_compression);
-    // once_written() flushes first. A full buffer would flush the other family too.
+    // Make the write buffer so large that once_written() flushes before it fills. A full buffer
+    // would flush the other column family too.
     rocksdb_options_set_write_buffer_size(once->options, 2 * write_buffer_size);
     once->table_size = write_buffer_size / 4 * 3;
 }
@@ -48,7 +51,8 @@ void once_close(struct once_family *once)
     buf_close(&once->retired);
 }
 
-/* A store that cannot be listed cannot be opened either, which then gives the reason. */
+/* Whether the store has the write-once column family. Errors are ignored: opening the store then
+ * fails too, and gives the reason. */
 static bool family_exists(const rocksdb_options_t *base, const char *path)
 {
     char *failure = NULL;
@@ -105,7 +109,8 @@ static void span_write(const struct once_family *once, const char *file, char **
     rocksdb_envoptions_destroy(env);
 }
 
-/* The family is still empty, so the table goes to its last level. */
+/* Ingests the span table. The column family is still empty, so RocksDB puts the table in the last
+ * level. */
 static void span_add(const struct once_family *once, const char *path, char **failure)
 {
     struct buf name = {0};
@@ -161,7 +166,7 @@ void once_written(struct once_family *once, const struct kv_batch *batch, bool m
         rocksdb_flushoptions_set_wait(options, 0);
         once_flush(once, options, &failure);
         rocksdb_flushoptions_destroy(options);
-        free(failure); // The batch is applied. The next write or flush reports this.
+        free(failure); // The batch is already applied; the next write or flush reports the failure.
     }
 }
 
@@ -173,13 +178,15 @@ void once_flush(struct once_family *once, const rocksdb_flushoptions_t *options,
     }
 }
 
-/* A snapshot does not keep these files, so an iterator that has only that makes this wait. Tables
- * that are still in level 0 are skipped, which is why every flush tries again. */
+/* A snapshot does not keep deleted files readable, so nothing is deleted while an iterator has only
+ * its snapshot. Tables that are still in level 0 are skipped, which is why every flush tries
+ * again. */
 void once_reclaim(struct once_family *once, char **failure)
 {
     static const char first = (char)KV_ONCE_PREFIX;
     if (once->handle != NULL && once->retired.size > 0 && once->starting == 0) {
-        // The end counts as inclusive here; kv_batch_retire() allows no row at it.
+        // RocksDB includes the end key in this range. That is safe, because kv_batch_retire()
+        // allows no row with that key.
         rocksdb_delete_file_in_range_cf(once->db, once->handle, &first, 1,
                                         (const char *)once->retired.data, once->retired.size,
                                         failure);

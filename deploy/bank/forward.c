@@ -23,7 +23,7 @@ static const char *field(const struct raftmq_response *response, const char *nam
     return "";
 }
 
-/* NULL unless it was stored. */
+/* Sends the half message. Returns the response, or NULL unless the broker confirmed storing it. */
 static struct raftmq_response *send_half(struct raftmq_client *client, const char *address,
                                          const struct forwarded *message)
 {
@@ -80,7 +80,7 @@ bool forward_in_transaction(struct raftmq_client *client, const struct forwarded
     }
     const struct raftmq_broker *broker =
         route->broker_count == 0 ? NULL : &route->brokers[turn % route->broker_count];
-    // Any replica takes both requests.
+    // Use the first address, since any replica accepts both the half message and the decision.
     const char *address =
         broker == NULL || broker->address_count == 0 ? NULL : broker->addresses[0].address;
     struct raftmq_response *half = address == NULL ? NULL : send_half(client, address, message);

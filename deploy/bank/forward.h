@@ -10,21 +10,22 @@
 
 #define PAYER_GROUP "bank-payer"
 
-/* Borrows all. */
+/* The event to forward. All strings are borrowed. */
 struct forwarded {
     const char *topic;
     const char *event_id;
     const char *body;
-    const char *transfer; /* The added property. */
+    const char *transfer; /* The transfer's id, which is added as a property. */
 };
 
-/* False if the broker group that `turn` selects did not acknowledge the half message. Otherwise the
- * local transaction has run; a decision that is lost is left to a check-back. */
+/* Sends the half message to the broker group that `turn` selects, and returns false if that is not
+ * acknowledged. Otherwise `execute` has run the local transaction; a decision that is lost is left
+ * to a check-back. */
 bool forward_in_transaction(struct raftmq_client *client, const struct forwarded *message,
                             size_t turn, enum raftmq_transaction (*execute)(void *context),
                             void *context);
 
-/* Of any message of the bank. Borrows. */
+/* The id of the transfer that a message of the bank belongs to, borrowed from the message. */
 const char *transfer_of(const struct raftmq_received *message);
 
 #endif

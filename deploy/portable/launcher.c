@@ -1,9 +1,10 @@
 /* The tarball's bin/NAME: starts the program NAME with the bundled glibc, wherever the tarball is.
  *
  * An ELF file names its loader by an absolute path, so a relocatable program cannot name its own.
- * This file is linked statically and executes the loader instead. The loader has one copy for each
- * program, because the kernel names a process after the file. The environment stays as it is, so
- * that commands which the program starts get the host's libraries. */
+ * This launcher is linked statically and executes the loader instead. There is one copy of the
+ * loader for each program, because the kernel names a process after the executed file. The
+ * environment stays as it is, so that commands which the program starts get the host's
+ * libraries. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -22,7 +23,7 @@ static int fail(const char *what, const char *path)
 int main(int argc, char **argv)
 {
     static char library_option[] = "--library-path";
-    static char libraries[] = "$ORIGIN/../glibc:$ORIGIN/.."; // The loader expands it.
+    static char libraries[] = "$ORIGIN/../glibc:$ORIGIN/.."; // The loader expands $ORIGIN.
     static char name_option[] = "--argv0";
     char self[PATH_MAX];
     char loader[PATH_MAX + 32];
@@ -35,7 +36,7 @@ int main(int argc, char **argv)
     snprintf(loader, sizeof loader, "%.*s/../lib/raftmq/loaders%s", directory, self, name);
     snprintf(program, sizeof program, "%.*s/../lib/raftmq/programs%s", directory, self, name);
 
-    // common/base/program_path.c relies on this argv[0].
+    // Pass the launcher's own path as argv[0]; common/base/program_path.c relies on that.
     char *const first[] = {loader, library_option, libraries, name_option, self, program};
     const size_t count = sizeof first / sizeof *first;
     char **arguments = calloc(count + (size_t)argc + 1, sizeof *arguments);

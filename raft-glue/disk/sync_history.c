@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-enum { BYTES_PER_MS = 10 * 1000 }; /* Any usable disk writes faster. */
+enum { BYTES_PER_MS = 10 * 1000 }; /* The assumed write speed. Any usable disk is faster. */
 
 static uint64_t under_way_ms(const struct sync_history *history, uint64_t now_ms)
 {

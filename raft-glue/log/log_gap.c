@@ -1,7 +1,8 @@
-/* Gaps in a log, and what another log can prove about them.
+/* Gaps in a log, which are runs of entries that cannot be read, and what another replica's log can
+ * prove about them.
  *
  * One leader wrote all entries of a term. Two logs that each hold an entry of that term are
- * therefore equal up to the lower of the two (Raft's log matching property). */
+ * therefore equal up to the lower of the two entries (Raft's log matching property). */
 #include "raft-glue/log/log_repair.h"
 
 #include "common/base/min_max.h"
@@ -9,7 +10,8 @@
 #include "raft-glue/log/segment_file.h"
 #include "raft-glue/log/segment_log_internal.h"
 
-/* The first intact header of a segment that lies behind the log's end; index 0 if there is none. */
+/* Finds the first intact frame header in segment `number` that lies after the log's readable end.
+ * Leaves *found unchanged if there is none. */
 static enum status find_header(const struct segment_log *log, uint64_t number,
                                struct log_frame *found)
 {
@@ -105,7 +107,8 @@ enum status segment_log_discard_gap(struct segment_log *log)
     if (log->gap.first == log->entries.first_index) {
         return STATUS_CORRUPT;
     }
-    // The mark last: after a crash in between it shows the gap again.
+    // Lower the durable mark (log_mark.h) last, so that after a crash in between, the mark reveals
+    // the gap again.
     struct log_mark mark = log_mark_at(log, log->gap.first - 1);
     enum status status = log_writer_cut(&log->writer, log->end_position, log->gap_until, true);
     return status == STATUS_OK ? log_mark_lower(&log->writer.mark_file, &mark) : status;

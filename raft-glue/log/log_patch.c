@@ -1,5 +1,5 @@
-/* Writes a peer's frames over corrupt ones. Intact bytes get the values they have, so a crash in
- * the middle makes nothing worse. */
+/* Writes a peer's frames over corrupt ones. Intact bytes are rewritten with the same values, so a
+ * crash in the middle makes nothing worse. */
 #include "raft-glue/log/log_repair.h"
 
 #include "raft-glue/log/segment_file.h"
@@ -14,7 +14,8 @@ static bool same_entry(const struct log_frame *a, const struct log_frame *b)
            a->type == b->type;
 }
 
-/* Make `ours` hold the patch's frames. Our own headers stay where they are intact. */
+/* Copies the patch's frames into `ours`, the bytes read from this replica's disk. Frame headers
+ * that are intact in `ours` are kept. */
 static void merge_frames(struct log_patch *patch, uint32_t seed, uint8_t *ours)
 {
     for (size_t at = 0; at < patch->frames.size;) {
@@ -39,7 +40,8 @@ static void merge_frames(struct log_patch *patch, uint32_t seed, uint8_t *ours)
     }
 }
 
-/* A segment's header follows from its first frame, which lies behind it in `ours`. */
+/* Rebuilds the segment header at the start of `ours` from the segment's first frame, which follows
+ * it. */
 static void rebuild_header(const struct log_writer *writer, const struct log_patch *patch,
                            uint8_t *ours)
 {
@@ -79,7 +81,8 @@ static enum status patch_file(const struct log_writer *writer, struct file *file
     size_t size = head + patch->frames.size;
     uint8_t *ours = mem_zalloc(size);
     enum status status = directory_read(writer->directory, file, offset - head, ours, size);
-    if (status == STATUS_OK || status == STATUS_NOT_FOUND) { // The file may have lost its end.
+    // STATUS_NOT_FOUND means that the file has lost its end, which the patch restores.
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
         merge_frames(patch, (uint32_t)writer->group, ours + head);
         if (head != 0) {
             rebuild_header(writer, patch, ours);

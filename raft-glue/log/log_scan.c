@@ -71,12 +71,13 @@ enum status scan_read_head(struct scan *scan, uint64_t number)
     return status == STATUS_OK ? status : fail_read(scan, status, 0);
 }
 
-/* Bytes before the first word that is not zero; all if there is none. */
+/* The number of bytes before the first nonzero word; bytes.size if all are zero. */
 static size_t zeros_before_data(struct slice bytes)
 {
     static const uint8_t zeros[DIRECTORY_BLOCK_SIZE] = {0};
     size_t at = 0;
-    // The first word alone settles it in a recycled segment, where this is asked at every word.
+    // Test one word before calling memcmp(): in a recycled segment, this function runs for every
+    // word, and the first is usually nonzero.
     while (at + sizeof zeros <= bytes.size && le64_get(bytes.data + at) == 0 &&
            memcmp(bytes.data + at, zeros, sizeof zeros) == 0) {
         at += sizeof zeros;

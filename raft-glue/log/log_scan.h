@@ -7,7 +7,7 @@
 #include "raft-glue/log/segment_file.h"
 #include "raft-glue/log/segment_log_internal.h"
 
-/* Of a segment: its header and that of its first frame. */
+/* A segment's head is its own header plus the header of its first frame. */
 enum { HEAD_SIZE = SEGMENT_HEADER_SIZE + LOG_FRAME_HEADER_SIZE };
 
 struct number_list {
@@ -21,43 +21,47 @@ struct scan {
     char **error;
     struct number_list segments;
     struct number_list summaries;
-    uint64_t number;          // The segment that is looked at,
-    uint8_t head[HEAD_SIZE];  // its beginning
-    struct log_window window; // and, once it is opened, all of it.
-    uint64_t position;        // Where the next frame is looked for.
+    uint64_t number;          // The number of the segment that is being scanned.
+    uint8_t head[HEAD_SIZE];  // The first bytes of the current segment.
+    struct log_window window; // Reads the whole current segment, after scan_open_segment().
+    uint64_t position;        // The log position at which the next frame is expected.
     uint64_t last_term;
-    bool last_repaired; // The last frame taken has a repaired header.
-    uint64_t mark;      // The highest durable mark of the frames taken.
+    bool last_repaired; // The last accepted frame has a header that a repair rewrote.
+    uint64_t mark;      // The highest durable_mark (log_frame.h) of the accepted frames.
 };
 
-/* What lies in a segment behind some place. */
+/* What a segment contains after a given offset. */
 struct behind {
-    uint64_t mark;       // The highest durable mark of frames in their place, 0 without any;
-    uint64_t stray_mark; // of frames anywhere.
-    uint64_t last_index; // Of the last frame in its place, 0 without any.
-    bool old_frames;     // It has frames of the segment that this file was before.
-    uint64_t data;       // Offset of the first word that is not zero,
-    uint64_t data_end;   // and behind the last one; both 0 without any.
+    // The highest durable_mark of frames that lie at the position they state; 0 if there are none.
+    uint64_t mark;
+    uint64_t stray_mark; // The highest durable_mark of any frame, even a misplaced one.
+    // The index of the last frame that lies at the position it states; 0 if there is none.
+    uint64_t last_index;
+    bool old_frames;   // The file was recycled, and still has frames of an earlier segment.
+    uint64_t data;     // The offset of the first nonzero word; 0 if there is none.
+    uint64_t data_end; // The offset just past the last nonzero word; 0 if there is none.
 };
 
-/* Set the error text; returns STATUS_CORRUPT. */
+/* Sets *scan->error to say that the log is corrupt at `position`. Returns STATUS_CORRUPT. */
 enum status scan_refuse(struct scan *scan, const char *what, uint64_t position);
 
-/* Set the error text, unless there is one; returns status. */
+/* Sets *scan->error to "cannot `what`", unless it is set already. Returns `status`. */
 enum status scan_fail(struct scan *scan, enum status status, const char *what);
 
 /* Open the segment scan->number. */
 enum status scan_open_segment(struct scan *scan);
 
-/* Bytes of the segment from `offset` on: at least `need`, or what is left of a file that may be
- * shorter than a segment (a crash while it was made). */
+/* Gets bytes of the segment from `offset` on: at least `need`, or whatever is left of the file. A
+ * crash while the file was created can leave it shorter than a segment. */
 enum status scan_look(struct scan *scan, uint64_t offset, size_t need, struct slice *out);
 
-/* Read a segment's head. A file that is shorter reads as zeros. */
+/* Reads a segment's first HEAD_SIZE bytes into scan->head. Bytes that a short file lacks read as
+ * zeros. */
 enum status scan_read_head(struct scan *scan, uint64_t number);
 
-/* Look through the rest of the segment, most of which is zeros where it is not full. A frame
- * begins at a word, and with something else. */
+/* Searches the segment from `offset` to its end for frames and other data. The unused part of a
+ * segment is mostly zeros, which are skipped: a frame always begins with an aligned, nonzero
+ * word. */
 enum status scan_look_behind(struct scan *scan, uint64_t offset, struct behind *behind);
 
 #endif

@@ -1,4 +1,4 @@
-/* The end of the log after its latest sync, in a file that is not synced with it.
+/* The witness file records the end of the log after its latest sync, but is not itself synced.
  *
  * If a disk loses a whole acknowledged write, the segment shows no trace of it, and the durable
  * mark (log_mark.h) is up to a second old. The witness is written before the acknowledgement and
@@ -11,14 +11,16 @@
 
 #include "raft-glue/log/log_mark.h"
 
-/* Open or create the file; NULL if neither works. *end is zero if none can be read. */
+/* Opens or creates the witness file; NULL if neither works. *end gets the recorded end of the log,
+ * or zeros if that cannot be read. */
 struct file *log_witness_open(const struct directory *directory, struct log_mark *end);
 
-/* Accepts a NULL file. */
+/* Records the log's end without syncing. Accepts a NULL file. */
 void log_witness_store(const struct directory *directory, struct file *file,
                        const struct log_mark *end);
 
-/* The same before a truncation, durably. Errors: STATUS_IO. */
+/* Records a lower end of the log and syncs it. Call it before truncating the log.
+ * Errors: STATUS_IO. */
 WARN_UNUSED enum status log_witness_lower(const struct directory *directory, struct file *file,
                                           const struct log_mark *end);
 

@@ -11,7 +11,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* A term is durable before an entry of it, and doubt about the log's end before that end moves. */
+/* Before an entry of `term` is appended, makes that term durable. If the log had a torn tail, also
+ * stores the caution (replica_caution.c), before the append moves the log's end. */
 static enum status prepare_append(struct replica_storage *storage, uint64_t term)
 {
     struct term_vote_state *state = &storage->state;
@@ -44,8 +45,9 @@ static enum status append(struct fetch *fetch, struct replica_storage *storage,
     return STATUS_OK;
 }
 
-/* Merge a response that begins at *next. Up to *matched the logs are known to be equal; until they
- * are, a mismatch moves *next back. */
+/* Merges the entries of a response, which begin at index *next, into the log. Both logs are known
+ * to be equal up to *matched. An entry that differs further on moves *next back, to search for
+ * where the logs diverge. */
 static enum status merge(struct fetch *fetch, struct replica_storage *storage, uint64_t *next,
                          uint64_t *matched)
 {
@@ -108,12 +110,14 @@ static bool source_base(const struct fetch *fetch, const struct fetch_answer *op
            base->index + 1 == opened->first_index;
 }
 
-/* What the source trimmed was committed, so its base is true of our log too. */
+/* Replaces this replica's base (the record of where its log begins) by the source's. The entries
+ * that the source trimmed were committed, so its base holds for this log too. */
 static enum status fetch_base(struct fetch *fetch, uint64_t from)
 {
     const struct fetch_options *options = fetch->options;
     struct fetch_answer opened;
-    struct replica_base base = {0}; // Of an untrimmed source. Stored, it reads as no base.
+    // Stays zero for an untrimmed source, which is stored as "no base".
+    struct replica_base base = {0};
     enum status status = fetch_ask(fetch, FETCH_OPEN, options->reach, &opened);
     if (status != STATUS_OK || (opened.first_index != 1 && !source_base(fetch, &opened, &base))) {
         return status == STATUS_OK ? STATUS_MALFORMED : status;
@@ -142,13 +146,13 @@ static enum status fetch_base(struct fetch *fetch, uint64_t from)
     return fetch_own(fetch, status);
 }
 
-/* Can our log serve the source's store? */
+/* Checks that the local log has the entries that the source's store refers to. */
 static enum status check_source(struct fetch *fetch, const struct replica_storage *storage,
                                 const struct fetch_answer *opened)
 {
     struct replica_base base;
     if (opened->first_index <= storage->base.index) {
-        return STATUS_BUSY; // Its store still refers to entries that we trimmed.
+        return STATUS_BUSY; // The source's store refers to entries that were trimmed here.
     }
     if (!source_base(fetch, opened, &base)) {
         return STATUS_MALFORMED;
@@ -191,7 +195,7 @@ enum status fetch_store(struct fetch *fetch, uint64_t from)
         log_info(options->log, "fetched the store, kept the log",
                  "member=%" PRIu64 " bytes=%" PRIu64, from, fetch->bytes);
     }
-    storage.log = fetch->log; // NULL after a failed write.
+    storage.log = fetch->log; // NULL if a failed write has closed the log.
     fetch->log = NULL;
     replica_storage_close(&storage);
     return status;

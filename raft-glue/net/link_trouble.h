@@ -7,17 +7,21 @@
 enum link_trouble {
     LINK_TROUBLE_NONE,
     LINK_TROUBLE_UNREACHABLE, /* The connection was refused, or timed out. */
-    LINK_TROUBLE_HANDSHAKE,   /* It ended without a response, as it does when the keys differ. */
-    LINK_TROUBLE_NODE_ID,     /* The process at that address has another node id, */
-    LINK_TROUBLE_CLUSTER,     /* or another value of one of these three settings. */
+    /* The connection ended without a response, as it does when the cluster keys differ. */
+    LINK_TROUBLE_HANDSHAKE,
+    LINK_TROUBLE_NODE_ID, /* The process at the member's address has another node id. */
+    /* This and the next two: the peer has another value of brokerClusterName, groups or nodes. */
+    LINK_TROUBLE_CLUSTER,
     LINK_TROUBLE_GROUPS,
     LINK_TROUBLE_NODES,
 };
 
-/* How the latest attempts to connect have ended. Zeroed at first. */
+/* How the latest attempts to connect to a member have ended. Must be zeroed before its first
+ * use. */
 struct link_attempts {
     enum link_trouble last;
-    enum link_trouble lasting; /* Twice in a row, so not just a peer that is restarting. */
+    /* The trouble if it occurred twice in a row, which rules out a peer that is just restarting. */
+    enum link_trouble lasting;
 };
 
 void link_attempts_note(struct link_attempts *attempts, enum link_trouble outcome);

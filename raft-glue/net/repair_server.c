@@ -17,7 +17,8 @@ static void run_read(uv_work_t *work)
     log_load_run(&CONTAINER_OF(work, struct repair_read, work)->load);
 }
 
-/* Bytes of the verified frames that are still the gap's: the log may have been truncated. */
+/* The size of the leading verified frames that still belong to the requested gap. The log may have
+ * been truncated during the read. */
 static size_t usable_size(const struct repair_read *read)
 {
     const struct segment_log *log = read->server->log;

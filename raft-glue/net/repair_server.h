@@ -5,20 +5,22 @@
 
 #include "raft-glue/net/replica_peers.h"
 
-/* What this replica's word is worth when it lacks an entry. */
+/* This replica's role, which decides how much it proves that the replica lacks an entry. */
 enum repair_standing {
-    REPAIR_FORGETFUL, /* It lost its disk and is not refilled yet. */
+    /* The replica lost its disk and has not caught up, so a missing entry proves nothing. */
+    REPAIR_FORGETFUL,
     REPAIR_MEMBER,
-    REPAIR_LEADER, /* It has every committed entry. */
+    REPAIR_LEADER, /* The leader has every committed entry. */
 };
 
-/* The owner fills in all but `reads`, and keeps the log open until that is 0. */
+/* The owner fills in every member but `reads`, and keeps the log open until `reads` is 0. */
 struct repair_server {
     uv_loop_t *loop;
-    struct loop_seat *seat; /* May be NULL. */
+    struct loop_seat *seat; /* The loop's place in the loop pool; may be NULL. */
     struct segment_log *log;
-    struct replica_peers *peers; /* Set to NULL when closing. */
-    /* A read has ended; `corrupt` is an entry that it could not verify, or 0. May be NULL. */
+    struct replica_peers *peers; /* The owner sets this to NULL when it closes. */
+    /* Called when a read has ended; `corrupt` is the index of an entry that failed verification, or
+     * 0. May be NULL. */
     void (*on_read)(void *context, uint64_t corrupt);
     void *context;
     unsigned reads;

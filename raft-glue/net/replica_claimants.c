@@ -1,7 +1,8 @@
-/* Two processes that claim one member's id, such as a node and a clone of its host.
+/* Handles two processes that claim the same member id, such as a node and a clone of its host.
  *
- * Raft is safe only if an id has one memory. A hello from another place is therefore a move only if
- * the member's open link has fallen silent. Members send reports several times a second. */
+ * Raft is safe only if each id has one log and one vote. A hello from another address is therefore
+ * accepted as a move only if the member's open link has fallen silent. Members send reports several
+ * times a second. */
 #include "common/base/map.h"
 #include "common/net/dial.h"
 #include "raft-glue/net/replica_peers_internal.h"
@@ -9,13 +10,19 @@
 #include <inttypes.h>
 
 enum {
-    SILENCE_MIN_MS = 3000, /* Of a link whose host is gone; at least so many report periods: */
+    /* A link that is silent this long, and for SILENCE_PERIODS report periods, has lost its
+     * host. */
+    SILENCE_MIN_MS = 3000,
     SILENCE_PERIODS = 10,
-    /* A contest must last this long before silence counts, in case this loop was the one to pause.
-     */
+    /* A rival's claim must be this old before the link's silence counts, in case it was this loop
+     * that paused. */
     LISTEN_MS = 200,
-    PROOF_MS = 2000, /* What a link says this much later cannot have been on its way already. */
-    CONTEST_GAP_MS = 2 * CONNECT_TIMEOUT_MS, /* A claimant that still runs has called again. */
+    /* A message on the existing link this long after a rival's claim cannot have been in flight
+     * already, so it proves that the member still runs. */
+    PROOF_MS = 2000,
+    /* A rival that still runs connects again within this time; a later claim counts as a new
+     * one. */
+    CONTEST_GAP_MS = 2 * CONNECT_TIMEOUT_MS,
 };
 
 void incoming_hear(struct incoming *incoming)
@@ -23,7 +30,7 @@ void incoming_hear(struct incoming *incoming)
     incoming->claim.heard_ms = uv_now(incoming->peers->options.loop);
 }
 
-/* Of the far end's IP address, without its port; 0 if that is not known. */
+/* A hash of the peer's IP address, without its port; 0 if the address is not known. */
 static uint64_t peer_hash(const uv_tcp_t *tcp)
 {
     struct sockaddr_storage storage = {0};
@@ -37,8 +44,9 @@ static uint64_t peer_hash(const uv_tcp_t *tcp)
     return map_hash(slice_of(v6, sizeof *v6));
 }
 
-/* How much a connection looks as if it came from where our own link reaches the member. A proxy or
- * a second interface can hide either sign. */
+/* Scores from 0 to 2 whether an incoming connection comes from the host that this replica's own
+ * link to the member reaches, by advertised address and by source address. A proxy or a second
+ * interface can hide either match. */
 static unsigned likeness(const struct incoming *incoming)
 {
     const struct link *link = peers_link_to(incoming->peers, incoming->from);
@@ -99,7 +107,7 @@ void peers_give_up_id(struct replica_peers *peers, uint64_t by)
     if (peers->id_taken) {
         return;
     }
-    // For good: otherwise this copy would take the member's place at its next restart.
+    // This is permanent. Otherwise this clone would take over when the real member next restarts.
     peers->id_taken = true;
     log_error(peers->options.log, "another running node has this nodeId",
               "says member=%" PRIu64 "; this replica stays out of the group. For a copy of the "

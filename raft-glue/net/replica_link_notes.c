@@ -1,9 +1,10 @@
-/* Which of a link's messages go over the node's shared connection instead, as notes.
+/* Decides which of a link's messages go over the node's shared connection instead, as short notes.
  *
- * Only a heartbeat, or its result, that equals the link's last message does. The note names that
- * message by its number, and counts only while the receiver has had no later one, so the order of
- * messages holds (R2). A leader that gets no answer returns to the link for a while, and a follower
- * answers the way it was asked, so a broken shared connection costs one heartbeat at a time. */
+ * Only a heartbeat, or its result, that equals the link's last message becomes a note. The note
+ * names that message by its number, and counts only while the receiver has had no later one, so
+ * messages stay in order (rule R2 of decision 0002). A leader that gets no response returns to the
+ * link for a while, and a follower responds by the route of the request, so a broken shared
+ * connection costs one heartbeat at a time. */
 #include "raft-glue/net/replica_peers_internal.h"
 
 enum { DIRECT_MS = 1000 };

@@ -1,4 +1,5 @@
-/* Where the groups' loops and the shared loop meet. */
+/* Passes notes and connections between the broker groups' loops and the loop of the shared
+ * connections. */
 #include "raft-glue/net/shared_links_internal.h"
 
 #include <stdlib.h>
@@ -81,7 +82,8 @@ void shared_peer_forget(struct shared_links *shared, struct shared_peer *peer)
     free(peer);
 }
 
-/* Only this loop removes peers, and not from in here, so the walk survives the unlocking. */
+/* Starts wanted connections and writes queued notes. The walk may release the lock, because only
+ * this loop removes peers, and never from within this function. */
 static void serve_peers(struct shared_links *shared)
 {
     uint8_t bytes[SHARED_OUT_MAX];
@@ -150,7 +152,8 @@ void shared_links_receive(struct shared_links *shared, const struct wire_note *n
     if (node != NULL) {
         struct shared_inbox *inbox = CONTAINER_OF(node, struct shared_inbox, node);
         *(note->type == NOTE_REPEAT ? &inbox->notes.repeat : &inbox->notes.report) = *note;
-        loop_mail_post(inbox->seat, &inbox->mail); // Under the lock, so that the inbox stays.
+        // Post under the lock, so that the inbox cannot be closed meanwhile.
+        loop_mail_post(inbox->seat, &inbox->mail);
     }
     uv_mutex_unlock(&shared->lock);
 }

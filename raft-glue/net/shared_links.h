@@ -1,8 +1,8 @@
 /* One connection from a node to each other node, which carries the heartbeats of all their idle
  * groups together (docs/decisions/0081).
  *
- * It carries only notes (replica_wire.h), which say "as before" of a group's own link, and it may
- * lose any of them. It has a loop of its own, so no group can hold it up. */
+ * It carries only notes (replica_wire.h), such as "repeat the last message of this group's own
+ * link", and it may lose any of them. It has a loop of its own, so no group can hold it up. */
 #ifndef RAFT_GLUE_NET_SHARED_LINKS_H
 #define RAFT_GLUE_NET_SHARED_LINKS_H
 
@@ -13,19 +13,21 @@
 
 struct shared_links;
 
-/* Everything is borrowed for life. */
+/* Everything here is borrowed until shared_links_free(). */
 struct shared_links_options {
     uv_loop_t *loop;
     struct loop_seat *seat;
     const struct log *log;
-    struct node_tls *tls; /* Of that loop; NULL: there is no cluster key. */
+    /* The TLS state that belongs to `loop`; NULL if there is no cluster key. */
+    struct node_tls *tls;
     uint64_t self;
     struct slice cluster;
-    uint64_t process; /* Random and not 0: it tells this process from others of the same node. */
+    /* A random, nonzero id that tells this process from others of the same node. */
+    uint64_t process;
 };
 
-/* On the thread of that loop, all three. Close after every replica has closed, and free once the
- * loop has ended. */
+/* Call new, close and free on the thread of options.loop. Close after every replica has closed, and
+ * free once the loop has ended. */
 struct shared_links *shared_links_new(const struct shared_links_options *options);
 void shared_links_close(struct shared_links *shared);
 void shared_links_free(struct shared_links *shared);

@@ -1,4 +1,4 @@
-/* The shared connections of other processes to us. */
+/* Reads notes from the shared connections that other processes have opened to this one. */
 #include "raft-glue/net/shared_links_internal.h"
 
 #include <stdlib.h>
@@ -76,7 +76,7 @@ static void on_welcomed(uv_write_t *write, int status)
     }
 }
 
-/* A process's older connection goes; if there are too many, so does the oldest of all. */
+/* Closes an older connection from the same process, and the oldest of all if there are too many. */
 static void make_room(struct shared_links *shared, uint64_t process)
 {
     size_t count = 0;

@@ -1,5 +1,6 @@
-/* One attempt at a shared connection to another process. After it has failed, the peer is kept for
- * a while, so that the next attempt waits; any group that has a note for that process starts it. */
+/* One attempt at a shared connection to another process. After a failure the peer is kept for
+ * SHARED_RETRY_MS, which delays the next attempt. Any group that has a note for that process then
+ * starts a new one. */
 #include "common/net/dial.h"
 #include "raft-glue/net/replica_listen.h"
 #include "raft-glue/net/shared_links_internal.h"
@@ -13,14 +14,16 @@ struct shared_sender {
     struct shared_links *shared;
     struct shared_peer *peer;
     struct node_stream stream;
-    uv_timer_t timer; /* The limit while it connects, and the pause once it is down. */
-    bool down;        /* The stream is closed or closing. */
+    /* The timeout while connecting, and the delay before a retry once the connection is down. */
+    uv_timer_t timer;
+    bool down; /* The stream is closed or closing. */
     unsigned handles;
     uv_connect_t connect;
     struct dial *dial;
     uv_write_t write;
-    struct buf writing;                    /* Empty: no write is under way. */
-    uint8_t answer[HELLO_ANSWER_SIZE + 1]; /* Room for what must not come. */
+    struct buf writing; /* The bytes of the write under way; empty if there is none. */
+    /* One byte extra, to detect unexpected data after the response. */
+    uint8_t answer[HELLO_ANSWER_SIZE + 1];
     size_t answer_size;
 };
 
@@ -90,7 +93,7 @@ void shared_sender_write(struct shared_peer *peer, struct slice bytes)
 {
     struct shared_sender *sender = peer->sender;
     if (sender->writing.size > 0) {
-        return; // The socket is full, and old heartbeats are worth nothing.
+        return; // The socket is full. Drop the notes, since late heartbeats are useless.
     }
     uv_buf_t buf = uv_buf_init((char *)(uintptr_t)bytes.data, (unsigned)bytes.size);
     int written = node_stream_try_write(&sender->stream, &buf, 1);
@@ -108,7 +111,7 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
                        (unsigned)(sizeof sender->answer - sender->answer_size));
 }
 
-/* The other side speaks only once: its answer. */
+/* Reads the response to the hello, which is all that the other side ever sends. */
 static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf)
 {
     (void)buf;

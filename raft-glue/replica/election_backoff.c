@@ -5,7 +5,8 @@ uint32_t backoff_timeout_ms(const struct election_backoff *backoff)
     return backoff->base_ms << (backoff->alarms == 0 ? 0 : backoff->alarms - 1);
 }
 
-/* One stall shows in the messages of several peers. */
+/* Counts at most one false alarm per configured timeout, because one stall shows in the messages of
+ * several peers. */
 static void raise_alarm(struct election_backoff *backoff, uint64_t now_ms)
 {
     if (backoff->alarms == 0 || now_ms >= backoff->alarm_ms + backoff->base_ms) {

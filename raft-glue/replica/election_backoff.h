@@ -11,28 +11,29 @@
 
 enum {
     BACKOFF_DOUBLINGS_MAX = 3,
-    /* In present timeouts. A longer silence is an outage, as is one that no back-off would bridge.
-     * A starved host also causes short ones. */
+    /* In multiples of the current timeout. A longer silence is an outage and no false alarm, as is
+     * one that the longest timeout would not cover. A starved host also causes short silences. */
     BACKOFF_SILENCE_MAX = 4,
-    /* In configured timeouts: after so long without need, one alarm is forgotten. */
+    /* In multiples of the configured timeout: one false alarm is forgotten after this long in which
+     * no longer timeout was needed. */
     BACKOFF_CALM = 150,
 };
 
-/* Zero it and set `base_ms`. */
+/* Zero the struct and set `base_ms` to the configured election timeout. */
 struct election_backoff {
     uint32_t base_ms;
-    unsigned alarms; /* The first changes nothing. */
+    unsigned alarms; /* Recent false alarms. Each after the first doubles the timeout. */
     uint64_t needed_ms;
     uint64_t alarm_ms;
 };
 
 uint32_t backoff_timeout_ms(const struct election_backoff *backoff);
 
-/* A peer went on in its term after this silence. `mattered`: it was the leader, or this replica has
- * given up leading meanwhile. */
+/* Reports that a peer continued in the same term after `silence_ms` of silence. `mattered` means
+ * that the peer was the leader, or that this replica has given up leading meanwhile. */
 void backoff_on_silence(struct election_backoff *backoff, uint64_t silence_ms, bool mattered,
                         uint64_t now_ms);
-/* A term has passed without a leader. */
+/* Reports that a term has passed without a leader. */
 void backoff_on_failed_election(struct election_backoff *backoff, uint64_t now_ms);
 void backoff_relax(struct election_backoff *backoff, uint64_t now_ms);
 

@@ -1,4 +1,5 @@
-/* What a replica tells its back-off (election_backoff.h), and how C-Raft follows that. */
+/* Reports late peers and failed elections to the election back-off (election_backoff.h), and passes
+ * the resulting timeout to C-Raft. */
 #include "raft-glue/replica/replica_internal.h"
 
 void replica_backoff_hear(struct replica *replica, struct replica_member_state *member,
@@ -21,7 +22,8 @@ void replica_backoff_hear(struct replica *replica, struct replica_member_state *
 void replica_backoff_settle(struct replica *replica)
 {
     uint64_t term = raft_current_term(&replica->raft);
-    // Before the first leader, members are merely starting.
+    // A term without a leader counts as a failed election only after the first leader; before that,
+    // members are merely starting.
     if (term > replica->seen_term && replica->led_term != 0 &&
         replica->seen_term > replica->led_term) {
         backoff_on_failed_election(&replica->backoff, replica->now_ms);

@@ -1,15 +1,17 @@
-/* Entries for a follower that the majority does without.
+/* Batches the appends to a follower that the majority does not need.
  *
- * An append costs a follower a wake-up, a write and a sync, whatever its size. So one that was not
- * part of the latest commit gets at most one small append per period, with all entries since the
- * last. To Raft this is a slow link. If the other follower pauses, the deferred one commits the
- * next entry and they swap (docs/decisions/0106-fewer-rounds.md). */
+ * An append costs a follower a wake-up, a write and a sync, whatever its size. So a follower that
+ * was not part of the latest commit gets at most one small append per period, with all entries
+ * since the last. To Raft this is a slow link. If the other follower pauses, the deferred one
+ * commits the next entry and they swap (docs/decisions/0106-fewer-rounds.md). */
 #include "raft-glue/replica/replica_internal.h"
 
 enum {
-    /* From here on, the bytes cost more than the round. */
+    /* Deferred entries are sent once they have this many bytes, which cost more than another append
+     * does. */
     DEFERRED_BYTES_MAX = LIMITS_PICK(256, 8) * 1024,
-    DEFERRED_ENTRIES_MAX = LIMITS_PICK(16, 6), /* More would save little, and count as lag. */
+    /* Deferring more entries would save little, and would count as lag. */
+    DEFERRED_ENTRIES_MAX = LIMITS_PICK(16, 6),
 };
 
 static uint64_t period_ms(const struct replica *replica)
@@ -29,7 +31,7 @@ static bool may_wait(const struct replica *replica, const struct deferral *defer
     const struct raft_append_entries *append = &deferral->append;
     struct log_entry first;
     return is_settled_leader(replica) && deferral->unneeded_in == append->term &&
-           append->prev_log_index == deferral->sent_index && // A probe does not wait.
+           append->prev_log_index == deferral->sent_index && // Never defer a probe.
            replica->now_ms < deferral->sent_ms + period_ms(replica) &&
            append->n_entries < DEFERRED_ENTRIES_MAX &&
            segment_log_entry(replica->log, append->prev_log_index + 1, &first) &&
@@ -47,7 +49,8 @@ void replica_send_deferred(struct replica *replica, struct replica_member_state 
     };
     const struct raft_append_entries *append = &outbound.message.append_entries;
     deferral->append.n_entries = 0;
-    // Entries of a leadership that ended meanwhile may be others now.
+    // Send only if this replica still leads that term; otherwise other entries may have those
+    // indexes by now.
     if (append->n_entries > 0 && replica_leads_term(replica, append->term)) {
         deferral->sent_ms = replica->now_ms;
         deferral->sent_index = append->prev_log_index + append->n_entries;

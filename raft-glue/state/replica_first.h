@@ -1,4 +1,4 @@
-/* How a log begins. */
+/* Queries about the first command in a replica's log. */
 #ifndef RAFT_GLUE_STATE_REPLICA_FIRST_H
 #define RAFT_GLUE_STATE_REPLICA_FIRST_H
 
@@ -9,7 +9,8 @@
  * cached. Errors: of reading the log. */
 WARN_UNUSED enum status replica_first_command(struct segment_log *log, struct buf *command);
 
-/* Is there a command at or before `index`? True for a trimmed log, since a command trims it. */
+/* True if the log has a command at or before `index`. Always true for a trimmed log, since only a
+ * command causes trimming. */
 bool replica_has_command_by(const struct segment_log *log, uint64_t index);
 
 #endif

@@ -111,7 +111,8 @@ void group_attributes_change(struct slice kept, struct slice changes, struct buf
 {
     size_t begin = out->size;
     for (struct slice last = slice_text("");;) {
-        // The lowest key above the last one. Of equal keys, the later item counts.
+        // Find the lowest key above the last one written. Of items with equal keys, the later one
+        // wins.
         struct text_pair lowest = {0};
         struct slice texts[] = {kept, changes};
         for (size_t i = 0; i < 2; i++) {

@@ -1,6 +1,6 @@
-/* The attributes of a consumer group, kept as one text: "key=value" items, sorted by key and
+/* The attributes of a consumer group, stored as one text: "key=value" items, sorted by key and
  * separated by commas. Changes have the same form in any order, and an empty value removes its key.
- * Source: SubscriptionGroupAttributes, AttributeUtil. Pure. */
+ * Pure. Apache's counterparts: SubscriptionGroupAttributes, AttributeUtil. */
 #ifndef COMMON_REMOTING_ATTRIBUTES_GROUP_ATTRIBUTES_H
 #define COMMON_REMOTING_ATTRIBUTES_GROUP_ATTRIBUTES_H
 
@@ -13,26 +13,27 @@
 #define GROUP_LITE_RESET_EVICTED "lite.sub.reset.offset.exclusive"
 #define GROUP_LITE_RESET_UNSUBSCRIBED "lite.sub.reset.offset.unsubscribe"
 
-enum { GROUP_ATTRIBUTES_MAX = 1024 /* Bytes of the kept text, and of changes. */ };
+enum { GROUP_ATTRIBUTES_MAX = 1024 /* The most bytes of the stored text, and of changes. */ };
 
 /* Append the changes that a SubscriptionGroupConfig asks for. Its keys are "+key" or "-key"; a bare
- * one, as in a configuration that was read, stands for "+key". Returns NULL, or why they are
- * invalid (static). */
+ * key, as in a configuration that was read back, stands for "+key". Returns NULL, or a static error
+ * message. */
 const char *group_attributes_parse(const struct text_pair *pairs, size_t count,
                                    struct buf *changes);
 
-/* Append the kept text with the changes made. Apply calls it, so its results must never change. */
+/* Append the stored attributes `kept` with the changes applied. The state machine calls this, so
+ * its results must be the same in every release. */
 void group_attributes_change(struct slice kept, struct slice changes, struct buf *out);
 
-/* The value, borrowed; empty if the key is absent. */
+/* The value of an attribute, borrowed from `kept`; empty if the key is absent. */
 struct slice group_attribute(struct slice kept, const char *key);
 int64_t group_attribute_number(struct slice kept, const char *key, int64_t otherwise);
 
-/* The pairs live in the arena, and borrow from the text. */
+/* Splits the attributes into pairs, which live in the arena and borrow from `kept`. */
 const struct text_pair *group_attributes_list(struct slice kept, struct arena *arena,
                                               size_t *count);
 
-/* The percentage of pops that go by priority. */
+/* The percentage of pops that take messages in order of priority. */
 static inline int32_t group_priority_factor(struct slice kept)
 {
     return (int32_t)group_attribute_number(kept, GROUP_PRIORITY_FACTOR, 100);

@@ -21,7 +21,7 @@ bool lite_name_valid(struct slice name)
     return name.size > 0 && name.size <= LITE_NAME_MAX && has_only(name, "-_");
 }
 
-/* Writes to both only on success. */
+/* Sets *parent and *name only on success. */
 static bool lite_topic_parse(struct slice topic, struct slice *parent, struct slice *name)
 {
     if (!slice_starts_with(topic, LMQ_PREFIX "$")) {
@@ -45,7 +45,8 @@ bool lmq_name_valid(struct slice name)
         !slice_starts_with(name, LMQ_PREFIX)) {
         return false;
     }
-    // Apache stores a message whose LMQ has a slash, but never dispatches it.
+    // Slashes are invalid because Apache stores a message whose LMQ has one, but never dispatches
+    // it.
     for (size_t i = 0; i < name.size; i++) {
         uint8_t c = name.data[i];
         if (c < ' ' || c == 0x7F || c == ',' || c == '/') {

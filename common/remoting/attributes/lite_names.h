@@ -1,4 +1,5 @@
-/* Names of lite topics and of LMQs, and lists of them. Source: LiteUtil, LmqDispatch. Pure. */
+/* Names of lite topics and of LMQs (light message queues), and lists of such names. Pure. Apache's
+ * counterparts: LiteUtil, LmqDispatch. */
 #ifndef COMMON_REMOTING_ATTRIBUTES_LITE_NAMES_H
 #define COMMON_REMOTING_ATTRIBUTES_LITE_NAMES_H
 
@@ -9,28 +10,28 @@
 enum {
     LITE_NAME_MAX = 64,
     LMQS_PER_MESSAGE_MAX = 256,
-    /* In a list for REQUEST_RAFTMQ_LITE_SYNC, before a name: its messages go to this broker group,
-     * which therefore decides who owns it. */
+    /* Precedes a name in the list of a REQUEST_RAFTMQ_LITE_SYNC. It says that the lite topic's
+     * messages go to this broker group, which therefore decides which client owns it. */
     LITE_HOME_MARK = '!',
-    /* Actions of that request besides gRPC's four. TELL returns the lite topics that the client may
-     * read, as a list. MERGE adds such a list, and evicts nobody. */
+    /* Actions of REQUEST_RAFTMQ_LITE_SYNC besides gRPC's four. TELL returns the list of lite topics
+     * that the client may read. MERGE adds such a list without evicting any other client. */
     LITE_SYNC_TELL = 4,
     LITE_SYNC_MERGE = 5,
 };
 
-/* 1 to LITE_NAME_MAX letters, digits, - and _. */
+/* A lite topic's name has 1 to LITE_NAME_MAX letters, digits, - and _. */
 bool lite_name_valid(struct slice name);
-/* LMQ_PREFIX and more UTF-8 text without controls, commas or slashes, 255 bytes in all; but not the
- * LMQ name of a lite topic. */
+/* An LMQ's name is LMQ_PREFIX and more UTF-8 text without control characters, commas or slashes, at
+ * most 255 bytes in all. The LMQ form of a lite topic's name is not valid here. */
 bool lmq_name_valid(struct slice name);
-/* Of those, the ones that feature level 3 can read. */
+/* True if a valid LMQ name has only the characters that feature level 3 accepts. */
 bool lmq_name_plain(struct slice name);
 
-/* Take apart the topic of a read: "%LMQ%$parent$name" is a lite topic, and any other valid name an
- * LMQ with an empty parent. Both borrow. False if it is neither. */
+/* Splits the topic of a read: "%LMQ%$parent$name" is a lite topic, and any other valid name is an
+ * LMQ with an empty parent. *parent and *name borrow from `topic`. False if it is neither. */
 bool lmq_topic_parse(struct slice topic, struct slice *parent, struct slice *name);
 
-/* The next of a list that commas separate; false at its end. */
+/* Takes the next name off a comma-separated list; false at the list's end. */
 bool lite_list_next(struct slice *rest, struct slice *name);
 
 #endif

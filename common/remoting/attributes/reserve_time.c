@@ -32,7 +32,7 @@ bool reserve_time_parse(struct slice text, uint64_t *ms)
             slice_equals_text(slice_from(text, digits), units[i].name) ? units[i].ms : unit_ms;
     }
     int64_t number;
-    // With a unit, 0 would read as "keep nothing" and mean the default.
+    // Reject 0 with a unit: it would look like "keep nothing", but mean the default.
     if (unit_ms == 0 || !decimal_parse(slice_of(text.data, digits), &number) ||
         number < (plain ? -1 : 1)) {
         return false;
@@ -72,7 +72,8 @@ void reserve_time_format(uint64_t ms, char text[RESERVE_TEXT_SIZE])
 
 uint64_t reserve_time_of(struct slice attributes)
 {
-    // A quote within a value is escaped, so this matches only the member.
+    // A plain search is safe: quotes within JSON values are escaped, so this matches only the
+    // member.
     static const char member[] = "\"" TOPIC_RESERVE_TIME "\":\"";
     const uint8_t *at = attributes.size == 0
                             ? NULL

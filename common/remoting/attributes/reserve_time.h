@@ -11,26 +11,30 @@
 #include "common/base/slice.h"
 
 #define TOPIC_RESERVE_TIME "reserve.time"
-/* With the value "true": reserve.time counts only where it is longer than the default. It marks a
- * time that deleted nothing where it was set: in an earlier release, or in RocketMQ's commit log.
- */
+/* If this topic attribute is "true", reserve.time applies only if it is longer than the default. It
+ * marks a reserve.time that deleted nothing where it was first set: in an earlier release, or in
+ * RocketMQ's commit log. */
 #define TOPIC_RESERVE_EXTEND_ONLY "reserve.extend.only"
 #define RESERVE_DEFAULT UINT64_C(0)
 #define RESERVE_UNLIMITED UINT64_MAX
 enum { RESERVE_TEXT_SIZE = 24 };
 
-/* Milliseconds, or one of the two above. */
+/* Sets *ms to milliseconds, RESERVE_DEFAULT or RESERVE_UNLIMITED. False if the text is invalid. */
 WARN_UNUSED bool reserve_time_parse(struct slice text, uint64_t *ms);
-/* As an attribute's value, which RocketMQ understands unless it needs a unit below hours. */
+/* Formats the time as the attribute's value. RocketMQ understands that unless it needs a unit below
+ * hours. */
 void reserve_time_format(uint64_t ms, char text[RESERVE_TEXT_SIZE]);
-/* For people: "default", "unlimited", or a number with the largest unit that divides it. */
+/* Formats the time for people: "default", "unlimited", or a number with the largest unit that
+ * divides it. */
 void reserve_time_describe(uint64_t ms, char text[RESERVE_TEXT_SIZE]);
-/* Of a topic's attributes as the broker keeps them. A value that is no time is the default. */
+/* The reserve.time in a topic's attributes, given as the JSON that the broker stores. An invalid
+ * value gives RESERVE_DEFAULT. */
 uint64_t reserve_time_of(struct slice attributes);
-/* The same, but RESERVE_DEFAULT if it may only extend `default_ms` (0: unlimited) and does not. */
+/* Like reserve_time_of(), but RESERVE_DEFAULT if the topic has TOPIC_RESERVE_EXTEND_ONLY and its
+ * time is no longer than `default_ms` (0: unlimited). */
 uint64_t reserve_time_in_effect(struct slice attributes, uint64_t default_ms);
-/* Appends the attributes with TOPIC_RESERVE_EXTEND_ONLY. False, and appends nothing, if they have
- * no time or have that mark already. */
+/* Appends the attributes with TOPIC_RESERVE_EXTEND_ONLY added. Returns false and appends nothing if
+ * they have no reserve.time or already have that attribute. */
 bool reserve_time_mark(struct slice attributes, struct buf *out);
 
 #endif

@@ -33,7 +33,7 @@ bool retry_policy_equals(const struct retry_policy *a, const struct retry_policy
 
 uint64_t retry_policy_delay_ms(const struct retry_policy *policy, uint32_t retries)
 {
-    enum { DOUBLINGS_MAX = 32 }; // Enough to reach any maximum.
+    enum { DOUBLINGS_MAX = 32 }; // Enough multiplications to reach any maximum delay.
     ASSERT(policy->count > 0);
     if (policy->type == RETRY_POLICY_CUSTOMIZED) {
         return policy->values[retries < policy->count ? retries : policy->count - 1];

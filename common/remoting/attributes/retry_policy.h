@@ -6,11 +6,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Stored in the log: never renumber. */
+/* These numbers are stored in the log: never renumber them. */
 enum retry_policy_type {
     RETRY_POLICY_DEFAULT = 0,     /* The broker's delay levels; no values. */
     RETRY_POLICY_CUSTOMIZED = 1,  /* One delay (ms) for each retry; the last one repeats. */
-    RETRY_POLICY_EXPONENTIAL = 2, /* Values as in enum retry_exponential. */
+    RETRY_POLICY_EXPONENTIAL = 2, /* The values are indexed by enum retry_exponential. */
 };
 
 enum retry_exponential {

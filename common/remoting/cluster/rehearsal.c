@@ -3,7 +3,8 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
-/* Their handlers have no effect before proposer_begin(), or ask command_is_rehearsal() first. */
+/* List a request here only if its handler has no effect before proposer_begin(), or checks
+ * command_is_rehearsal() first. */
 bool request_can_be_rehearsed(int32_t code)
 {
     switch (code) {

@@ -1,21 +1,22 @@
-/* A rehearsal is a change that the leader authorizes, checks and plans as usual, but does not
- * propose. It travels under a code of its own, so that a broker which does not know rehearsals
- * rejects it instead of making the change. Pure; any thread. */
+/* A rehearsal is a dry run: a change that the leader authorizes, checks and plans as usual, but
+ * does not propose. It is sent under its own request code, so that a broker which does not know
+ * rehearsals rejects it instead of making the change. Pure; any thread. */
 #ifndef COMMON_REMOTING_CLUSTER_REHEARSAL_H
 #define COMMON_REMOTING_CLUSTER_REHEARSAL_H
 
 #include "common/remoting/command.h"
 
-/* The code of the change, in decimal. */
+/* The request code of the rehearsed change, in decimal. */
 #define FIELD_REHEARSE "rmqRehearse"
 
 bool request_can_be_rehearsed(int32_t code);
 
-/* Give a RAFTMQ_REHEARSE the code of its change. False, and nothing changes, if it names none that
- * can be rehearsed. */
+/* Replaces the code of a RAFTMQ_REHEARSE request by that of the change that it names. Returns false
+ * and changes nothing if it names no request that can be rehearsed. */
 bool rehearsal_unwrap(struct command *command);
 
-/* Of an unwrapped request. Whoever sends one on must restore the code RAFTMQ_REHEARSE. */
+/* True for a request that rehearsal_unwrap() has unwrapped. Code that forwards such a request must
+ * restore the code RAFTMQ_REHEARSE. */
 bool command_is_rehearsal(const struct command *command);
 
 #endif

@@ -158,7 +158,8 @@ void topology_encode(const struct topology *topology, struct buf *out)
 {
     char id[24];
     struct json_writer json = {.out = out};
-    snprintf(id, sizeof id, "%" PRIu64, topology->id); // Too large for a JavaScript number.
+    // A string, since the id is too large for a JavaScript number.
+    snprintf(id, sizeof id, "%" PRIu64, topology->id);
     json_begin(&json, '{');
     put_word(&json, "id", id);
     json_member_int(&json, "revision", (int64_t)topology->revision);
@@ -199,7 +200,8 @@ void topology_encode(const struct topology *topology, struct buf *out)
 
 /* --- Reading ------------------------------------------------------------------------------ */
 
-/* A bad member clears `valid` and reads as a harmless value, so that only the end need look. */
+/* The state of decoding. A bad JSON member clears `valid` and reads as a harmless value, so that
+ * `valid` needs checking only at the end. */
 struct reader {
     struct topology *topology;
     bool valid;
@@ -239,7 +241,7 @@ static struct host get_host(struct reader *reader, const json_t *object, const c
     return host;
 }
 
-/* 0 means none; any other id must be that of a node. */
+/* Validates a node id: 0 means none, and any other id must be in the topology. */
 static uint8_t known_node(struct reader *reader, int64_t id)
 {
     bool valid = id == 0 ||
@@ -275,7 +277,7 @@ static void get_group(struct reader *reader, const json_t *object)
 {
     struct slice name = json_get_text(object, "name");
     int32_t number = (int32_t)get_number(reader, object, "number", METADATA_NUMBER, UINT16_MAX);
-    // Nodes make a directory of the name.
+    // The name must be valid, because nodes use it as a directory name.
     bool named = number == METADATA_NUMBER ? slice_equals_text(name, METADATA_GROUP)
                                            : broker_name_valid(name);
     struct topology_group *group =

@@ -10,7 +10,8 @@ enum {
     ZLIB_HEADER = 0x789C, /* Deflate with a window of 32 KiB. */
 };
 
-/* Appends the content of the stream that *body begins with, and moves *body behind it. */
+/* Appends the content of the first compressed stream in *body, and advances *body past that
+ * stream. */
 static enum status inflate_one(struct slice *body, size_t content_max, struct buf *content,
                                size_t *header_size)
 {
@@ -23,7 +24,8 @@ static enum status inflate_one(struct slice *body, size_t content_max, struct bu
         result = inflate(&stream, flush);
         content->size -= stream.avail_out;
         if (flush == Z_BLOCK) {
-            *header_size = stream.total_in; // The first such call returns right after the header.
+            // The first inflate() with Z_BLOCK returns right after the header.
+            *header_size = stream.total_in;
         }
     }
     *body = slice_from(*body, stream.total_in);
@@ -46,7 +48,7 @@ static void compress_again(struct slice content, struct buf *out)
 enum status gzip_to_zlib(struct slice body, size_t content_max, struct buf *out,
                          size_t *content_size)
 {
-    /* Each costs an allocation of zlib's state. */
+    /* The most concatenated gzip members in a body; each costs an allocation of zlib's state. */
     enum { MEMBERS_MAX = 1024 };
     struct buf content = {0};
     struct slice rest = body;
@@ -61,7 +63,7 @@ enum status gzip_to_zlib(struct slice body, size_t content_max, struct buf *out,
     if (status == STATUS_OK && members > 1) {
         compress_again(buf_slice(&content), out);
     } else if (status == STATUS_OK && body.data[0] == GZIP_FIRST_BYTE) {
-        // Both formats wrap the same deflate stream.
+        // gzip and zlib wrap the same deflate stream, so only the header and trailer are replaced.
         buf_put_be16(out, ZLIB_HEADER);
         buf_put(out, body.data + header_size, body.size - header_size - GZIP_TRAILER_SIZE);
         buf_put_be32(out, (uint32_t)adler32(1, content.data, (uInt)content.size));

@@ -2,7 +2,7 @@
 
 enum { LEVELS = 64 };
 
-/* Returns the place of the closing quote, or one at or beyond the end. */
+/* Returns the offset of the closing quote, or an offset at or beyond the end if there is none. */
 static size_t skip_string(struct slice text, size_t at)
 {
     uint8_t quote = text.data[at++];
@@ -17,7 +17,7 @@ struct json_shape json_shape_of(struct slice text)
     // Each value but the outermost follows an opening bracket or a comma.
     struct json_shape shape = {.values = 1};
     size_t depth = 0;
-    size_t members[LEVELS] = {0}; // Of what is open at each depth, from 1 on.
+    size_t members[LEVELS] = {0}; // Members so far of the object that is open at each depth.
     for (size_t at = 0; at < text.size; at++) {
         uint8_t byte = text.data[at];
         if (byte == '"' || byte == '\'') {
@@ -43,7 +43,8 @@ struct json_shape json_shape_of(struct slice text)
     return shape;
 }
 
-/* The place behind the member that begins at `at`; 0 if it is not one of them. */
+/* The offset just past the member that begins at `at`; 0 if that member matches none of
+ * `starts`. */
 static size_t pruned_end(struct slice text, size_t at, const char *const *starts)
 {
     while (*starts != NULL && !slice_starts_with(slice_from(text, at), *starts)) {
@@ -72,7 +73,7 @@ void json_prune(struct slice text, const char *const *starts, struct buf *out)
                          : 0;
         if (end != 0) {
             buf_put(out, text.data + copied, at - copied);
-            // One of the commas around it goes too.
+            // Also drop one of the commas around the removed member.
             out->size -= text.data[end] == '}' && out->data[out->size - 1] == ',';
             copied = end + (text.data[end] == ',');
             at = copied - 1;

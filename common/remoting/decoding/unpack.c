@@ -1,5 +1,5 @@
-/* Source: CompressionType, MessageSysFlag; frames as LZ4FrameOutputStream and ZstdOutputStream
- * write them. */
+/* The type numbers are those of Apache's CompressionType and MessageSysFlag. Frames are as
+ * LZ4FrameOutputStream and ZstdOutputStream write them. */
 #include "common/remoting/decoding/unpack.h"
 
 #include "common/remoting/inflate.h"
@@ -11,14 +11,15 @@ enum {
     PIECE_SIZE = 64 * 1024,
     TYPE_SHIFT = 8,
     TYPE_MASK = 7,
-    TYPE_OLD_ZLIB = 0, /* Clients before 4.9.4 do not say more than that it is compressed. */
+    TYPE_OLD_ZLIB = 0, /* Clients before 4.9.4 flag a body as compressed without naming a type. */
     TYPE_LZ4 = 1,
     TYPE_ZSTD = 2,
     TYPE_ZLIB = 3,
 };
 
-/* Unpack what fits into *size bytes at `to`, set *size to what it was, and take from *packed what
- * was used up. *whole: no frame is begun and not ended. False if it is damaged. */
+/* Decompresses up to *size bytes into `to`, sets *size to the bytes produced, and advances *packed
+ * past the input consumed. *whole is true if no frame is left unfinished. False if the input is
+ * corrupt. */
 typedef bool unpack_piece(void *context, struct slice *packed, uint8_t *to, size_t *size,
                           bool *whole);
 
@@ -56,7 +57,7 @@ static enum status unpack_frames(unpack_piece *piece, void *context, struct slic
             break;
         }
         out->size += size;
-        // Without room for all of it, some may be left that needs no further input.
+        // If the piece was filled, the decoder may hold more output even though no input is left.
         more = out->size - start <= size_max && (packed.size > 0 || (!whole && size == PIECE_SIZE));
     }
     if (out->size - start > size_max) {

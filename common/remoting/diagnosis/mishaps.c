@@ -19,7 +19,8 @@ void mishaps_close(struct mishaps *mishaps)
     }
 }
 
-/* A client keeps its place while it goes on, so that more clients than places cannot hide that. */
+/* Records the client of an event. A client keeps its slot while it keeps repeating the mishap, so
+ * that persistence is detected even with more clients than slots. */
 static void note_client(struct mishap *mishap, struct host host, uint64_t now_ms,
                         uint64_t memory_ms)
 {
@@ -97,7 +98,7 @@ bool mishap_begin(const struct mishap *mishap, struct observations *report, uint
             hosts[count++] = mishap->clients[i].host;
         }
     }
-    // Those that have the places may all have left.
+    // If none of the recorded clients is recent, name the client of the latest event.
     observation_put_hosts(report, "clients", count > 0 ? hosts : &event->client,
                           count > 0 ? count : 1);
     json_member_int(&report->json, "count", (int64_t)mishap->count);

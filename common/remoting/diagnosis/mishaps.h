@@ -8,32 +8,39 @@
 #include "common/base/name.h"
 #include "common/remoting/diagnosis/observations.h"
 
-enum { MISHAPS_PER_KIND_MAX = 128 }; /* A flood of one kind cannot displace the others. */
+/* The limit is per kind, so that a flood of one kind cannot displace the others. */
+enum { MISHAPS_PER_KIND_MAX = 128 };
 
 struct mishap_event {
     enum observation_kind kind;
-    const char *key;        /* Static: what `name` is in an observation, such as "topic". */
+    /* The JSON key under which an observation shows `name`, such as "topic"; static. */
+    const char *key;
     struct slice name;      /* Events with the same kind, key, name and detail are one mishap. */
-    const char *detail_key; /* Static, or NULL. */
+    const char *detail_key; /* The JSON key for `detail`; static, or NULL. */
     struct slice detail;
-    const char *label_key; /* Static, or NULL; the latest label is kept. */
-    const char *label;     /* Static. */
+    /* The JSON key for `label`; static, or NULL. A mishap keeps its latest event's label. */
+    const char *label_key;
+    const char *label; /* A static string. */
     struct host client;
 };
 
 struct mishap {
     struct map_node node;
     uint64_t hash;
-    struct mishap_event event; /* Borrows from the two names. */
+    /* The latest event. Its slices borrow from `name` and `detail` below. */
+    struct mishap_event event;
     struct name name;
     struct name detail;
-    uint64_t count; /* In the current period and the one before, which is `earlier`. */
+    /* Events in the current period and the one before. `earlier` is the part from the period
+     * before. */
+    uint64_t count;
     uint64_t earlier;
-    uint64_t period_ms; /* When the current one began. */
+    uint64_t period_ms; /* When the current counting period began. */
     uint64_t first_ms;
     uint64_t last_ms;
-    uint64_t persisted_ms; /* The longest time for which one client has repeated it. */
-    uint64_t peak;         /* The caller's; it starts at zero. */
+    /* The longest time for which a single client has kept repeating this mishap. */
+    uint64_t persisted_ms;
+    uint64_t peak; /* For the caller's use, such as the largest size seen; starts at zero. */
     size_t client_count;
     struct {
         struct host host;
@@ -42,20 +49,20 @@ struct mishap {
     } clients[OBSERVED_CLIENTS_MAX];
 };
 
-/* Zero is empty. */
+/* All tallies of a server. A zeroed struct is empty. */
 struct mishaps {
-    struct map kinds[OBSERVATION_KINDS]; /* The least recent comes first. */
+    struct map kinds[OBSERVATION_KINDS]; /* One map per kind, with the least recent mishap first. */
 };
 
 void mishaps_close(struct mishaps *mishaps);
 
-/* Counts the event; one that has not happened for `memory_ms` starts anew. The result is valid
- * until the next call, and NULL if a name is too long or has a NUL. */
+/* Counts the event. A mishap that has not happened for `memory_ms` starts counting anew. The result
+ * is valid until the next call, and NULL if a name is too long or has a NUL. */
 struct mishap *mishaps_note(struct mishaps *mishaps, const struct mishap_event *event,
                             uint64_t now_ms, uint64_t memory_ms);
 
-/* Opens its observation, with `count` and the `clients` since then. False if it has not happened
- * since then, or does not fit. */
+/* Opens an observation for the mishap, with its `count` and the `clients` seen since `since_ms`.
+ * False if the mishap has not happened since then, or the report is full. */
 WARN_UNUSED bool mishap_begin(const struct mishap *mishap, struct observations *report,
                               uint64_t since_ms);
 

@@ -1,4 +1,4 @@
-/* What a replica or a nameserver has seen applications do wrong (decision 0121).
+/* Reports of the application mistakes that a replica or a nameserver has seen (decision 0121).
  *
  * A report is {"observations": [{"kind": …, …}], "truncated": [kinds]}. Each observation is true of
  * one server; admin/findings judges them together. Pure; any thread. */
@@ -11,7 +11,8 @@
 /* With this field, STATUS and GET_NAMESRV_CONFIG return a report. Older servers ignore it. */
 #define FIELD_APPLICATIONS "applications"
 
-/* X(name, word on the wire). The last three are no mistakes, but needed to judge others. */
+/* X(name, word on the wire). The last three kinds are not mistakes, but are needed to judge the
+ * others. */
 #define OBSERVATION_TABLE(X)                                                                       \
     X(CLIENT_ID_SHARED, "client-id-shared")                                                        \
     X(SUBSCRIPTIONS_DIFFER, "subscriptions-differ")                                                \
@@ -56,28 +57,32 @@ enum observation_kind {
 
 enum {
     OBSERVATIONS_PER_KIND_MAX = 256,
-    OBSERVED_CLIENTS_MAX = 8, /* In one observation. */
+    OBSERVED_CLIENTS_MAX = 8, /* The most clients that one observation names. */
 };
 
 const char *observation_word(enum observation_kind kind);
 
 struct observations {
     struct json_writer json;
-    uint32_t counts[OBSERVATION_KINDS]; /* Also those that did not fit. */
+    /* Observations per kind, including those that did not fit. */
+    uint32_t counts[OBSERVATION_KINDS];
 };
 
-/* Appends to `out`. After observations_end() the caller may add members, and ends the object. */
+/* Begins a report, which is appended to `out`. After observations_end() the caller may add members,
+ * and must end the JSON object. */
 void observations_begin(struct observations *report, struct buf *out);
 void observations_end(struct observations *report);
 
-/* Opens an observation with one member. False if there are too many of its kind: write nothing. */
+/* Opens an observation with its kind and the member `key`. False if there are too many of this
+ * kind; the caller must then write nothing. */
 WARN_UNUSED bool observation_begin(struct observations *report, enum observation_kind kind,
                                    const char *key, struct slice name);
 void observation_end(struct observations *report);
 
-/* A member that is a list of one text, so that those of several observations can be united. */
+/* Adds a member whose value is a list of one text, so that the lists of several observations can be
+ * merged. */
 void observation_put_list(struct observations *report, const char *key, struct slice text);
-/* The same with addresses. */
+/* Adds a member whose value is a list of addresses. */
 void observation_put_hosts(struct observations *report, const char *key, const struct host *hosts,
                            size_t count);
 

@@ -29,7 +29,7 @@ void last_commits_close(struct last_commits *commits)
     *commits = (struct last_commits){0};
 }
 
-/* NULL if it is not kept. */
+/* The slot for a commit at this position; NULL if the commit is not to be kept. */
 static struct last_commit *place_of(struct last_commits *commits, int64_t position)
 {
     if (position > commits->since) {
@@ -49,7 +49,7 @@ static struct last_commit *place_of(struct last_commits *commits, int64_t positi
 
 void last_commits_offer(struct last_commits *commits, const struct message *message)
 {
-    // A retry keeps the flag.
+    // Skip messages in a consumer group's topics, because a retry keeps the commit flag.
     if ((message->sys_flag & SYS_FLAG_TRANSACTION_MASK) != SYS_FLAG_COMMIT ||
         topic_group(message->topic).size > 0) {
         return;
@@ -65,7 +65,8 @@ void last_commits_offer(struct last_commits *commits, const struct message *mess
     }
 }
 
-/* A forwarded copy has the flag of a commit too, and may name any position. */
+/* True if `half` is the commit's half message. The content is compared too, because a forwarded
+ * copy also has the commit flag and may name any position. */
 static bool is_half_of(const struct message *half, const struct last_commit *commit)
 {
     int64_t queue_id;
@@ -92,7 +93,7 @@ bool last_commit_marker(const struct last_commit *commit, struct slice stored,
     draft_number(request, "commitLogOffset", half.physical_offset);
     draft_number(request, "tranStateTableOffset", half.queue_offset);
     draft_number(request, "commitOrRollback", SYS_FLAG_ROLLBACK);
-    // Or a half message's immunity may reject it.
+    // Pose as the response to a check-back, which a half message's immunity time cannot reject.
     draft_flag(request, "fromTransactionCheck", true);
     return true;
 }

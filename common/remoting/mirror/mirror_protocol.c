@@ -67,7 +67,7 @@ void mirror_record_put(const struct mirror_record *record, struct buf *out)
     buf_put_slice(out, record->message);
 }
 
-/* Bytes after a size of 1 or 4 bytes. */
+/* Takes a field that is preceded by its size, which has `prefix` bytes (1 or 4). */
 static bool take_sized(struct slice *rest, size_t prefix, struct slice *out)
 {
     if (rest->size < prefix) {

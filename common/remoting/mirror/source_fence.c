@@ -1,20 +1,22 @@
 #include "common/remoting/mirror/source_fence.h"
 
 const struct fence_setting fence_settings[FENCE_SETTING_COUNT] = {
-    // Without it, a slave rejects pulls.
+    // The fence makes the master a slave, which would reject pulls without this setting.
     {"slaveReadEnable", "true", "false", LEVEL_HOLD, false},
-    // The wheel would notice the change of role, and fire timers twice after an abort.
+    // Pause Apache's timer wheel, which would notice the change of role and fire timers twice after
+    // an abort.
     {"timerStopEnqueue", "true", "false", LEVEL_HOLD, false},
-    // It would drop a timer after three rejections.
+    // Without this, Apache drops a timer message after three rejected attempts to store it.
     {"timerEnableRetryUntilSuccess", "true", "false", LEVEL_HOLD, false},
-    // It would drop the retry of an unacknowledged pop.
+    // Pause the revival of unacknowledged pops, whose retries a fenced broker would drop.
     {FENCE_REVIVALS, "-1", "10000", LEVEL_HOLD, false},
-    // The check-back would spin on the copy that it cannot write. An elected replica would repeat
-    // the commits of last_commits.h.
+    // Pause check-backs. They would spin on a copy of the half message that they cannot write, and
+    // an elected replica would repeat the commits that last_commits.h describes.
     {FENCE_CHECK_BACKS, FENCE_YEAR_2100, "6000", LEVEL_HOLD, true},
-    // It would drop the outcomes that it has collected.
+    // Write transaction outcomes at once, since a fenced broker would drop those that it has
+    // batched.
     {FENCE_BATCH_INTERVAL, "1", "3000", LEVEL_HOLD, true},
-    // An election resets the role, but not this.
+    // Reject sends by this setting too, because an election resets brokerRole but not this.
     {FENCE_SENDS, FENCE_YEAR_2100, "0", LEVEL_CLOSE, true},
     {FENCE_ROLE, "SLAVE", "ASYNC_MASTER", LEVEL_STOP, false},
 };

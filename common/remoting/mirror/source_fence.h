@@ -1,18 +1,19 @@
-/* The settings by which a cut-over stops an Apache broker (docs/decisions/0073), for the mirror
- * engine and for `raftmq migrate unfence`.
+/* The fence: the settings by which a cut-over stops an Apache broker (docs/decisions/0073). The
+ * mirror engine and `raftmq migrate unfence` use them.
  *
- * Before the engine changes any, it puts a note into the key-value configuration of the source's
- * nameservers, under FENCE_NAMESPACE and the broker's name, so that the fence can be undone without
- * raftmq: {"timeMs", "position", "switching", "members": {address: {key: old value}}}. "position"
- * is the `since` of last_commits.h. With "switching", the broker group may have begun to serve.
- * Pure; any thread. */
+ * Before the engine changes any setting, it puts a note into the key-value configuration of the
+ * source's nameservers, under FENCE_NAMESPACE and the broker's name, so that the fence can be
+ * undone without raftmq: {"timeMs", "position", "switching", "members": {address: {key: old
+ * value}}}. "position" is the `since` of last_commits.h. With "switching", the broker group may
+ * have begun to serve. Pure; any thread. */
 #ifndef COMMON_REMOTING_MIRROR_SOURCE_FENCE_H
 #define COMMON_REMOTING_MIRROR_SOURCE_FENCE_H
 
 #include <stdbool.h>
 
 #define FENCE_NAMESPACE "RAFTMQ_FENCE"
-/* A cut-over claims a source whose fence has no owner by a consumer group of such a name. */
+/* If a source's fence cannot record which cut-over owns it, a cut-over claims the source by
+ * creating a consumer group with this prefix there. */
 #define FENCE_CLAIM_PREFIX "RAFTMQ_CUTOVER_"
 #define FENCE_CHECK_BACKS "transactionTimeOut"
 #define FENCE_SENDS "startAcceptSendRequestTimeStamp"
@@ -21,20 +22,22 @@
 #define FENCE_BATCH_INTERVAL "transactionOpBatchInterval"
 #define FENCE_YEAR_2100 "4102444800000"
 
-/* They are set in this order, and undone in the opposite one, each by a request of its own. */
+/* The stages of fencing an Apache broker. They are applied in this order and undone in reverse,
+ * each by its own request. */
 enum fence_level {
-    LEVEL_HOLD,  /* Background work waits or is done at once, so that LEVEL_STOP loses none. */
+    /* Background work is paused or done at once, so that LEVEL_STOP loses none of it. */
+    LEVEL_HOLD,
     LEVEL_CLOSE, /* Sends are rejected, but transactions can still be decided. */
-    LEVEL_STOP,  /* Nothing is stored any more. */
+    LEVEL_STOP,  /* The broker stores nothing any more. */
 };
 
-/* A version that lacks a key does not need it. */
+/* One broker setting of the fence. An Apache version that lacks the key does not need it. */
 struct fence_setting {
     const char *key;
     const char *value;
     const char *usual; /* Apache's default. */
     enum fence_level level;
-    bool everywhere; /* Also on replicas that may be elected. */
+    bool everywhere; /* Also set on replicas that may be elected master. */
 };
 
 enum { FENCE_SETTING_COUNT = 8 };

@@ -7,8 +7,9 @@
 
 enum { DENIAL_PERIOD_MS = 1000, DENIALS_PER_PERIOD = 10 };
 
-/* Bytes of a value. A line with every field at its longest stays below the log's 4096, so no field
- * can push another out. A name fits whole, with a prefix such as "User:". */
+/* The most bytes that are logged of a value. A line with every field at its longest stays below the
+ * log's limit of 4096, so no field can push another out. A name fits whole, with a prefix such as
+ * "User:". */
 enum { WORD_MAX = 32, TEXT_MAX = 128, NAME_TEXT_MAX = 264, DETAIL_MAX = 3 * NAME_TEXT_MAX };
 
 #define OWN_NAME(name, number, ...)                                                                \
@@ -24,7 +25,8 @@ static const char *name_of(int32_t code)
     }
 }
 
-/* A value cannot end its quotes, and log_write() masks control characters. */
+/* Appends name="value". Quotes and backslashes are replaced, so the value cannot end its quotes;
+ * log_write() masks control characters. */
 static void put_quoted(struct buf *line, const char *name, struct slice value, size_t size_max)
 {
     buf_printf(line, "%s=\"", name);
@@ -57,7 +59,8 @@ struct target {
     size_t size_max;
 };
 
-/* The fields that say what a request changes. All in one list would not fit in a line. */
+/* The header fields that say what a request changes. Some requests have their own list, because all
+ * fields together would not fit in a log line. */
 static const struct target *targets_of(int32_t code)
 {
     static const struct target of_change[] = {

@@ -6,19 +6,20 @@
 #include "common/base/log.h"
 #include "common/remoting/command.h"
 
-/* Limits the denials that one loop logs. Zeroed at first. */
+/* Limits the rate of denials that one loop logs. Must be zeroed before its first use. */
 struct audit_limit {
     uint64_t period_end_ms;
     uint32_t written;
     uint64_t suppressed;
 };
 
-/* An administrative request was admitted. Logs the header fields that name its target, and
- * `detail`, but never the body or the signature. */
+/* Logs that an administrative request was admitted, with `detail` and the header fields that name
+ * its target, but never the body or the signature. */
 void audit_change(const struct log *log, struct slice user, struct host from,
                   const struct command *request, struct slice detail);
 
-/* `user` is only a claim. now_ms is monotonic. */
+/* Logs a denied request, at a limited rate. `user` is the name that the client claimed, unverified.
+ * now_ms is monotonic. */
 void audit_denial(const struct log *log, struct audit_limit *limit, uint64_t now_ms,
                   struct slice user, struct host from, int32_t code, struct slice reason);
 

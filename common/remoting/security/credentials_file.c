@@ -30,7 +30,8 @@ static const char *at_line(size_t line, const char *cause)
     return sentence;
 }
 
-/* It looks like a separator, as in text that was copied from a web page, and would not be one. */
+/* Sets an unquoted value. Rejects a no-break space at either end, as in text copied from a web
+ * page: it looks like a separator but would become part of the value. */
 static const char *set_bare(struct name *member, struct slice value, size_t line)
 {
     size_t size = strlen(NO_BREAK_SPACE);
@@ -79,7 +80,7 @@ static const char *parse_properties(struct credentials *out, struct slice text)
     return error;
 }
 
-/* Whether one of the two keys is assigned in a way that YAML does not have. */
+/* True if accessKey or secretKey is assigned in a form that is not YAML, such as key=value. */
 static bool is_properties(struct slice text)
 {
     struct config_reader reader = {.rest = text};

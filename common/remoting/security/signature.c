@@ -48,14 +48,16 @@ static void digest(struct signer *signer, const struct name *secret, struct slic
     ASSERT(EVP_MAC_final(signer->mac, out, &size, DIGEST_SIZE) == 1);
 }
 
-/* Most names differ in their first byte, which saves a call of memcmp(). */
+/* Orders fields by name. Comparing the first bytes, in which most names differ, saves a call of
+ * memcmp(). */
 static int compare_names(const struct field *a, const struct field *b)
 {
     int order = a->name.size > 0 && b->name.size > 0 ? a->name.data[0] - b->name.data[0] : 0;
     return order != 0 ? order : slice_compare(a->name, b->name);
 }
 
-/* Fill signer->signature. `omitted` names one more field to leave out, or is NULL. */
+/* Computes the request's signature into signer->signature. `omitted` names a field to leave out
+ * besides Signature, or is NULL. */
 static void compute(const struct command *request, const struct name *secret, const char *omitted,
                     struct signer *signer)
 {
@@ -75,7 +77,8 @@ static void compute(const struct command *request, const struct name *secret, co
     }
     buf_clear(&signer->text);
     for (size_t i = 0; i < count; i++) {
-        // Of fields with one name the last counts, as it does for processors.
+        // Of several fields with the same name only the last is signed, which is also the one that
+        // request handlers read.
         if (i + 1 == count || compare_names(sorted[i], sorted[i + 1]) != 0) {
             buf_put_slice(&signer->text, sorted[i]->value);
         }
@@ -116,7 +119,8 @@ void command_add_grpc_credential(struct command *request, struct slice authoriza
     }
     while (config_next_item(&authorization, ',', &item)) {
         if (strip_prefix(&item, "Credential=")) {
-            const uint8_t *slash = memchr(item.data, '/', item.size); // Go appends a scope.
+            // The Go client appends "/scope".
+            const uint8_t *slash = memchr(item.data, '/', item.size);
             user = slice_of(item.data, slash == NULL ? item.size : (size_t)(slash - item.data));
         } else if (strip_prefix(&item, "Signature=")) {
             signature = item;
@@ -129,7 +133,8 @@ void command_add_grpc_credential(struct command *request, struct slice authoriza
     }
 }
 
-/* If any text were accepted, one captured remoting signature would sign every request. */
+/* The text that a gRPC signature covers must look like a timestamp. If any text were accepted, one
+ * captured remoting signature would sign every request. */
 static bool is_timestamp(struct slice text)
 {
     enum { TIMESTAMP_MIN = 8, TIMESTAMP_MAX = 40 };
@@ -180,7 +185,8 @@ bool command_verify(const struct command *request, const struct name *secret, st
     if (given.size != SIGNATURE_SIZE) {
         return given.size == HEX_SIZE && verify_grpc(request, given, secret, signer);
     }
-    // Go does not sign its token, and Java up to 4.9.3 does not sign the kind of a query.
+    // Also accept signatures that omit a field: the Go client does not sign SecurityToken, and Java
+    // up to 4.9.3 does not sign the kind of a query.
     return matches(request, given, secret, NULL, signer) ||
            matches(request, given, secret, "SecurityToken", signer) ||
            (request->code == REQUEST_QUERY_MESSAGE &&

@@ -7,7 +7,8 @@
 
 enum { YAML_NESTING_MAX = 16 };
 
-/* The line, from 1, at which the text nests too deeply; 0 if it does not, or is invalid before. */
+/* The line, from 1, at which the text nests too deeply; 0 if it does not, or if a syntax error
+ * comes first. */
 size_t yaml_line_nested_too_deeply(struct slice text);
 
 #endif

@@ -3,7 +3,8 @@
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 
-/* A quote within another attribute's value is escaped, so only the member itself matches. */
+/* The string value after `member`. A plain search is safe: quotes within JSON values are escaped,
+ * so only the member itself matches. */
 static struct slice value_after(struct slice json, const char *member)
 {
     const uint8_t *at =
