@@ -69,7 +69,10 @@ enum status nameserver_monitor_start(struct nameserver_monitor *monitor,
     sample(&monitor->timer);
     enum status status = host_parse_name(slice_text(config_text(options.config, "bindAddress")), 0,
                                          &options.client_bind);
-    status = status == STATUS_OK ? http_server_start(&options, &monitor->server) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = http_server_start(&options, &monitor->server);
     if (monitor->server != NULL) {
         uv_timer_init(nameserver->options.loop, &monitor->timer);
         uv_timer_start(&monitor->timer, sample, SAMPLE_MS, SAMPLE_MS);

@@ -6,6 +6,7 @@
 #include "common/archive/read_ahead.h"
 #include "common/archive/seal.h"
 #include "common/base/clock.h"
+#include "common/base/scoped.h"
 
 #include <inttypes.h>
 #include <openssl/crypto.h>
@@ -110,15 +111,20 @@ enum status archive_put(struct archive *archive, struct object_call *call, const
                         struct slice bytes)
 {
     ASSERT(object_key_valid(key) && bytes.size <= ARCHIVE_OBJECT_MAX);
-    struct buf sealed = {0};
     enum status status = check_writable(archive, call);
-    status = status == STATUS_OK ? await_turn(archive, call, bytes.size) : status;
-    if (status == STATUS_OK) {
-        seal(&archive->keys, key, bytes, &sealed);
-        status = archive->store->ops->put(archive->store, call, key, buf_slice(&sealed));
+    if (status != STATUS_OK) {
+        return count(archive, status);
     }
-    archive->bytes_written += status == STATUS_OK ? sealed.size : 0;
-    buf_close(&sealed);
+    status = await_turn(archive, call, bytes.size);
+    if (status != STATUS_OK) {
+        return count(archive, status);
+    }
+    SCOPED(buf_close) struct buf sealed = {0};
+    seal(&archive->keys, key, bytes, &sealed);
+    status = archive->store->ops->put(archive->store, call, key, buf_slice(&sealed));
+    if (status == STATUS_OK) {
+        archive->bytes_written += sealed.size;
+    }
     return count(archive, status);
 }
 
@@ -189,14 +195,16 @@ static enum status read_now(struct archive *archive, struct object_call *call, c
     bool last = false;
     enum status status = fetch(archive, call, key, first, stored_size < left ? stored_size : left,
                                false, out, &last);
-    if (status == STATUS_OK && out->size - from < skip + range.size) {
-        status = corrupt(call, key);
+    if (status != STATUS_OK) {
+        return count(archive, status);
     }
-    if (status == STATUS_OK) {
-        memmove(out->data + from, out->data + from + skip, range.size);
+    if (out->size - from < skip + range.size) {
+        out->size = from;
+        return count(archive, corrupt(call, key));
     }
-    out->size = status == STATUS_OK ? from + range.size : from;
-    return count(archive, status);
+    memmove(out->data + from, out->data + from + skip, range.size);
+    out->size = from + range.size;
+    return count(archive, STATUS_OK);
 }
 
 static enum status read_wanted(void *context, struct object_call *call,
@@ -299,9 +307,10 @@ enum status archive_remove(struct archive *archive, struct object_call *call, co
 {
     ASSERT(object_key_valid(key));
     enum status status = check_writable(archive, call);
-    return count(archive, status == STATUS_OK
-                              ? archive->store->ops->remove(archive->store, call, key)
-                              : status);
+    if (status != STATUS_OK) {
+        return count(archive, status);
+    }
+    return count(archive, archive->store->ops->remove(archive->store, call, key));
 }
 
 struct archive_counters archive_counters(const struct archive *archive)

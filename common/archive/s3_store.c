@@ -4,6 +4,7 @@
 #include "common/archive/s3_document.h"
 #include "common/archive/s3_signature.h"
 #include "common/base/list.h"
+#include "common/base/scoped.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -152,35 +153,39 @@ static bool gather(struct listing *listing, const struct s3_document *page, cons
     return true;
 }
 
+static void listing_close(struct listing *listing)
+{
+    buf_close(&listing->gathered);
+    buf_close(&listing->previous);
+}
+
 static enum status list(struct object_store *store, struct object_call *call, const char *prefix,
                         object_visit_cb *visit, void *context)
 {
     struct s3_store *s3 = CONTAINER_OF(store, struct s3_store, store);
-    struct s3_document page = {0};
+    SCOPED(s3_document_close) struct s3_document page = {0};
+    SCOPED(listing_close)
     struct listing listing = {
         .visit = visit, .context = context, .skipped = strlen(s3->prefix), .wanted = true};
     char full_prefix[FULL_KEY_SIZE];
-    enum status status;
     unsigned empty_pages = 0;
     snprintf(full_prefix, sizeof full_prefix, "%s%s", s3->prefix, prefix);
     do {
-        status = next_page(s3, call, full_prefix, &page);
+        enum status status = next_page(s3, call, full_prefix, &page);
+        if (status != STATUS_OK) {
+            return status;
+        }
         empty_pages = page.listed.size > 0 ? 0 : empty_pages + 1;
-        if (status == STATUS_OK &&
-            (empty_pages == EMPTY_PAGES_MAX || !gather(&listing, &page, full_prefix))) {
-            status = object_fail(call, STATUS_IO, "the store's listing has other keys, or no end");
+        if (empty_pages == EMPTY_PAGES_MAX || !gather(&listing, &page, full_prefix)) {
+            return object_fail(call, STATUS_IO, "the store's listing has other keys, or no end");
         }
         bool due = !page.truncated || listing.gathered.size >= SORTED_SIZE_MAX;
-        if (status == STATUS_OK && due && !visit_gathered(&listing)) {
-            status =
-                object_fail(call, STATUS_IO,
-                            "the store's listing is too long to sort, and not in order of keys");
+        if (due && !visit_gathered(&listing)) {
+            return object_fail(call, STATUS_IO,
+                               "the store's listing is too long to sort, and not in order of keys");
         }
-    } while (status == STATUS_OK && listing.wanted && page.truncated);
-    s3_document_close(&page);
-    buf_close(&listing.gathered);
-    buf_close(&listing.previous);
-    return status;
+    } while (listing.wanted && page.truncated);
+    return STATUS_OK;
 }
 
 static void close_store(struct object_store *store)

@@ -4,6 +4,7 @@
 
 #include "common/base/decimal.h"
 #include "common/base/file.h"
+#include "common/base/scoped.h"
 #include "common/http/deadlines.h"
 #include "common/net/listen_socket.h"
 #include "common/remoting/json_text.h"
@@ -308,11 +309,12 @@ static enum status read_address(const struct config *config, struct host *host)
 enum status http_server_check(const struct config *config)
 {
     struct host host = {0};
-    struct identity identity = {0};
     enum status status = read_address(config, &host);
-    status = status == STATUS_OK ? identity_read(config, &identity) : status;
-    identity_close(&identity);
-    return status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    SCOPED(identity_close) struct identity identity = {0};
+    return identity_read(config, &identity);
 }
 
 /* Start a daemon with the current certificate, then stop the previous one. */
