@@ -223,10 +223,11 @@ enum status replica_import_trim(struct replica_import *import, uint64_t position
         return STATUS_OK;
     }
     enum status status = store_base(import, first - 1, segment_log_term(import->log, first - 1));
-    if (status == STATUS_OK) {
-        segment_log_remove_prefix(import->log, first);
+    if (status != STATUS_OK) {
+        return status;
     }
-    return status == STATUS_OK ? write_all(import->log) : status;
+    segment_log_remove_prefix(import->log, first);
+    return write_all(import->log);
 }
 
 enum status replica_import_truncate(struct replica_import *import, uint64_t last)
@@ -263,25 +264,30 @@ enum status replica_import_finish(struct replica_import *import)
     struct log_mark_job mark;
     struct term_vote vote;
     enum status status = write_all(import->log);
-    if (status == STATUS_OK && segment_log_mark_begin(import->log, &mark)) {
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (segment_log_mark_begin(import->log, &mark)) {
         status = log_mark_run(&mark);
         segment_log_mark_end(import->log, status);
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
-    if (status == STATUS_OK) {
-        const struct replica_identity identity = {.number = import->disk_number, .begun = true};
-        status = replica_identity_store(&import->directory, &identity);
+    const struct replica_identity identity = {.number = import->disk_number, .begun = true};
+    status = replica_identity_store(&import->directory, &identity);
+    if (status != STATUS_OK) {
+        return status;
     }
-    if (status == STATUS_OK) {
-        const uint64_t cautions[] = {[IMPORT_UNIQUE] = 0,
-                                     [IMPORT_REPEATABLE] = CAUTION_RESTORED + import->term,
-                                     [IMPORT_LATE] = CAUTION_RESTORED};
-        const struct term_vote_state state = {
-            .term = import->term,
-            .empty_origin = true,
-            .caution_term = cautions[import->caution],
-        };
-        status = term_vote_create(&vote, &import->directory, import->group, import->id, &state);
-    }
+    const uint64_t cautions[] = {[IMPORT_UNIQUE] = 0,
+                                 [IMPORT_REPEATABLE] = CAUTION_RESTORED + import->term,
+                                 [IMPORT_LATE] = CAUTION_RESTORED};
+    const struct term_vote_state state = {
+        .term = import->term,
+        .empty_origin = true,
+        .caution_term = cautions[import->caution],
+    };
+    status = term_vote_create(&vote, &import->directory, import->group, import->id, &state);
     if (status == STATUS_OK) {
         term_vote_close(&vote);
     }

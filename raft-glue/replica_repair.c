@@ -1,5 +1,6 @@
 #include "raft-glue/replica_repair.h"
 
+#include "common/base/scoped.h"
 #include "raft-glue/log/log_mark.h"
 #include "raft-glue/log/segment_file.h"
 #include "raft-glue/replica_host_internal.h"
@@ -386,8 +387,11 @@ static enum status drop_oldest_segment(const struct directory *directory)
     struct segment_span span = {0};
     char name[DIRECTORY_NAME_MAX];
     enum status status = directory_list(directory, note_segment, &span);
-    if (status != STATUS_OK || span.count < 2) {
-        return status == STATUS_OK ? STATUS_NOT_FOUND : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (span.count < 2) {
+        return STATUS_NOT_FOUND;
     }
     segment_name_format(span.oldest, name);
     status = directory_remove(directory, name);
@@ -441,15 +445,14 @@ enum status replica_repair_run(const struct replica_repair *options)
     return status;
 }
 
-enum status replica_repair_supply(const struct replica_repair *options, uint64_t ms)
+static enum status supply_from(const struct replica_repair *options,
+                               const struct directory *directory, uint64_t ms)
 {
-    struct directory directory;
-    struct replica_storage storage;
-    enum status status = directory_posix_open(options->host->directory, &directory);
+    SCOPED(replica_storage_close) struct replica_storage storage = {0};
+    enum status status = open_to_gap(options->host, directory, &storage);
     if (status != STATUS_OK) {
         return status;
     }
-    status = open_to_gap(options->host, &directory, &storage);
     struct session session = {
         .options = options,
         .storage = &storage,
@@ -457,9 +460,18 @@ enum status replica_repair_supply(const struct replica_repair *options, uint64_t
         .until_ms = clock_monotonic_ms(options->host->clock) + ms,
         .status = STATUS_PENDING,
     };
-    status = status == STATUS_OK ? connect_members(&session) : status;
-    status = status == STATUS_OK ? search_members(&session) : status;
-    replica_storage_close(&storage);
+    status = connect_members(&session);
+    return status == STATUS_OK ? search_members(&session) : status;
+}
+
+enum status replica_repair_supply(const struct replica_repair *options, uint64_t ms)
+{
+    struct directory directory;
+    enum status status = directory_posix_open(options->host->directory, &directory);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = supply_from(options, &directory, ms);
     directory_posix_close(&directory);
     return status;
 }

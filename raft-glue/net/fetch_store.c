@@ -91,10 +91,13 @@ static enum status catch_up(struct fetch *fetch, struct replica_storage *storage
     for (;;) {
         struct fetch_answer answer;
         enum status status = fetch_ask(fetch, FETCH_ENTRIES, next, &answer);
-        if (status == STATUS_OK && answer.count == 0) {
+        if (status != STATUS_OK) {
+            return status;
+        }
+        if (answer.count == 0) {
             return matched + 1 == next && matched >= opened->applied ? STATUS_OK : STATUS_MALFORMED;
         }
-        status = status == STATUS_OK ? merge(fetch, storage, &next, &matched) : status;
+        status = merge(fetch, storage, &next, &matched);
         if (status != STATUS_OK) {
             return status;
         }
@@ -119,8 +122,11 @@ static enum status fetch_base(struct fetch *fetch, uint64_t from)
     // Stays zero for an untrimmed source, which is stored as "no base".
     struct replica_base base = {0};
     enum status status = fetch_ask(fetch, FETCH_OPEN, options->reach, &opened);
-    if (status != STATUS_OK || (opened.first_index != 1 && !source_base(fetch, &opened, &base))) {
-        return status == STATUS_OK ? STATUS_MALFORMED : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (opened.first_index != 1 && !source_base(fetch, &opened, &base)) {
+        return STATUS_MALFORMED;
     }
     struct replica_base_file file;
     struct replica_base own;
@@ -164,6 +170,24 @@ static enum status check_source(struct fetch *fetch, const struct replica_storag
     return STATUS_OK;
 }
 
+static enum status fetch_image_and_entries(struct fetch *fetch, struct replica_storage *storage)
+{
+    struct fetch_answer opened;
+    enum status status = fetch_ask(fetch, FETCH_OPEN, fetch->options->reach, &opened);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = check_source(fetch, storage, &opened);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = fetch_copy_image(fetch);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return catch_up(fetch, storage, &opened);
+}
+
 enum status fetch_store(struct fetch *fetch, uint64_t from)
 {
     const struct fetch_options *options = fetch->options;
@@ -179,7 +203,6 @@ enum status fetch_store(struct fetch *fetch, uint64_t from)
         .replica = options->id,
     };
     struct replica_storage storage;
-    struct fetch_answer opened;
     char *error = NULL;
     enum status status = fetch_own(fetch, replica_storage_open(&storage, &storage_options, &error));
     free(error);
@@ -187,10 +210,7 @@ enum status fetch_store(struct fetch *fetch, uint64_t from)
         return status;
     }
     fetch->log = storage.log;
-    status = fetch_ask(fetch, FETCH_OPEN, options->reach, &opened);
-    status = status == STATUS_OK ? check_source(fetch, &storage, &opened) : status;
-    status = status == STATUS_OK ? fetch_copy_image(fetch) : status;
-    status = status == STATUS_OK ? catch_up(fetch, &storage, &opened) : status;
+    status = fetch_image_and_entries(fetch, &storage);
     if (status == STATUS_OK) {
         log_info(options->log, "fetched the store, kept the log",
                  "member=%" PRIu64 " bytes=%" PRIu64, from, fetch->bytes);

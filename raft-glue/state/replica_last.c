@@ -1,5 +1,7 @@
 #include "raft-glue/state/replica_last.h"
 
+#include "common/base/scoped.h"
+
 #include <stdlib.h>
 
 enum { CACHE_SIZE = 1024 * 1024 };
@@ -61,26 +63,37 @@ enum status replica_last_read(const struct directory *directory, uint64_t group,
                                                 .group = group,
                                                 .segment_size = SEGMENT_SIZE,
                                                 .cache_size = CACHE_SIZE};
-    struct replica_storage storage = {0};
+    SCOPED(replica_storage_close) struct replica_storage storage = {0};
     char *error = NULL;
     *last = (struct replica_last){0};
     enum status status = segment_log_open(&options, &storage.log, &error);
     free(error);
-    if (status == STATUS_OK && segment_log_first_index(storage.log) > 1) {
-        status = replica_base_open(&storage.base_file, directory, &storage.base);
+    if (status != STATUS_OK) {
+        return status;
     }
-    if (status == STATUS_OK && segment_log_last_index(storage.log) > 0) {
+    bool trimmed = segment_log_first_index(storage.log) > 1;
+    if (trimmed) {
+        status = replica_base_open(&storage.base_file, directory, &storage.base);
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    if (segment_log_last_index(storage.log) > 0) {
         last->term = segment_log_term(storage.log, segment_log_last_index(storage.log));
         status = read_membership(&storage, id, last);
-        status = status == STATUS_OK ? replica_last_command(storage.log, &last->command) : status;
+        if (status != STATUS_OK) {
+            return status;
+        }
+        status = replica_last_command(storage.log, &last->command);
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
-    if (status == STATUS_OK && sought != NULL) {
-        struct buf found = {0};
-        bool trimmed = segment_log_first_index(storage.log) > 1;
-        status = trimmed ? status : find_command(storage.log, sought, &found);
-        last->lacks_sought = !trimmed && status == STATUS_OK && found.size == 0;
-        buf_close(&found);
+    if (sought == NULL || trimmed) {
+        return STATUS_OK;
     }
-    replica_storage_close(&storage);
+    SCOPED(buf_close) struct buf found = {0};
+    status = find_command(storage.log, sought, &found);
+    last->lacks_sought = status == STATUS_OK && found.size == 0;
     return status;
 }
