@@ -145,6 +145,7 @@ static void begin_patch(struct replica_host *host, struct block *block)
         patch.frames.size += log_frame_size(payload.size);
     }
     if (patch.frames.size > 0) {
+        ASSERT(repair->phase == REPAIR_SEARCHING);
         repair->patch = patch;
         repair->patch_last = index - 1;
         repair->block = block_hold(block);
@@ -158,6 +159,7 @@ static void end_patch(struct replica_host *host)
     struct host_repair *repair = &host->repair;
     const struct log_patch *patch = &repair->patch;
     uint64_t first = repair->search.gap.first;
+    ASSERT(repair->phase == REPAIR_PATCHING && patch->status != STATUS_PENDING);
     block_release(repair->block);
     repair->block = NULL;
     repair->patches = first == repair->last_patched ? repair->patches + 1 : 1;

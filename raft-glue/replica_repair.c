@@ -189,6 +189,7 @@ static enum status discard(struct session *session, const char *reason)
     }
     log_warn(host->log, "discarding the log from a corrupt entry on", "entry=%" PRIu64 ": %s",
              first, reason);
+    ASSERT(first == segment_log_gap(session->storage->log).first);
     enum status status = segment_log_discard_gap(session->storage->log);
     return status == STATUS_OK && first <= host->applied_index ? STATUS_STALE : status;
 }
@@ -382,7 +383,8 @@ static void note_segment(void *argument, const char *name)
 /* Deletes the oldest segment, for a log whose gap lies at or below its base (the last trimmed
  * entry). A base lies between two segments, so that segment holds nothing that is needed.
  * STATUS_NOT_FOUND if it is the only segment. */
-static enum status drop_oldest_segment(const struct directory *directory)
+static enum status drop_oldest_segment(const struct directory *directory,
+                                       const struct replica_storage *storage)
 {
     struct segment_span span = {0};
     char name[DIRECTORY_NAME_MAX];
@@ -393,6 +395,8 @@ static enum status drop_oldest_segment(const struct directory *directory)
     if (span.count < 2) {
         return STATUS_NOT_FOUND;
     }
+    uint64_t gap = segment_log_gap(storage->log).first;
+    ASSERT(gap != 0 && gap <= storage->base.index);
     segment_name_format(span.oldest, name);
     status = directory_remove(directory, name);
     return status == STATUS_OK ? directory_sync_names(directory) : status;
@@ -408,7 +412,7 @@ static enum status open_above_base(const struct replica_host_options *host,
         if (gap == 0 || gap > storage->base.index) {
             return status;
         }
-        status = drop_oldest_segment(directory);
+        status = drop_oldest_segment(directory, storage);
         if (status != STATUS_OK) {
             return status == STATUS_NOT_FOUND ? STATUS_OK : status;
         }

@@ -36,6 +36,7 @@ static enum status append(struct fetch *fetch, struct replica_storage *storage,
     if (status != STATUS_OK) {
         return status;
     }
+    ASSERT(segment_log_term(log, frame->index) != frame->term);
     segment_log_truncate(log, frame->index);
     if (frame->position != segment_log_next_position(log, payload.size) ||
         (frame->type == LOG_FRAME_CHANGE && !configuration_valid(payload))) {
