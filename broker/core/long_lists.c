@@ -10,7 +10,8 @@
 
 #include <stdlib.h>
 
-/* A frame full of what the Java client writes stays below this. */
+/* The most JSON values in a list. A request of maximum size from the Java client stays below
+ * this. */
 enum { LIST_VALUES_MAX = 1024 * 1024 };
 
 struct long_list {
@@ -76,7 +77,7 @@ enum status long_list_admit(struct broker *broker, const struct processor *proce
     if (body_scope_is_parsed()) {
         return STATUS_OK;
     }
-    // Only the signature: the rights are checked once the names are known.
+    // Check only the signature here. The rights are checked once the names in the list are parsed.
     enum status status = access_check(broker, request, processor->actions, ON_STORED, true);
     if (status != STATUS_OK) {
         return status;

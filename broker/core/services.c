@@ -30,7 +30,8 @@ static const struct service nudges = {NULL, NULL, NULL, consumer_nudges_tick, NU
 static const struct service handover = {NULL, NULL, NULL, handover_tick, NULL,
                                         NULL, NULL, NULL, NULL};
 
-/* The first two release requests that have waited, so that the others finish them in this turn. */
+/* The cluster and quota services come first. They release requests that have waited, which the
+ * other services can then finish in the same loop iteration. */
 const struct service *const services[] = {&cluster_service, &quotas,
                                           &read_service,    &txn_service,
                                           &produce_service, &positions_service,

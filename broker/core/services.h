@@ -6,9 +6,9 @@
 
 #include <stddef.h>
 
-extern const struct service *const services[]; /* Ends with NULL. */
+extern const struct service *const services[]; /* The array ends with NULL. */
 
-/* `event` is a member of struct service. */
+/* Calls one hook of every service. `event` is the name of a member of struct service. */
 #define EACH_SERVICE(event, broker)                                                                \
     for (const struct service *const *each = services; *each != NULL; each++)                      \
     service_call((*each)->event, broker)
@@ -20,7 +20,7 @@ static inline void service_call(service_hook *hook, struct broker *broker)
     }
 }
 
-/* After every service has closed, and the channels with them. */
+/* Frees the state of all services. Call it after every service and the channels have closed. */
 void services_free(struct broker *broker);
 
 #endif

@@ -29,8 +29,8 @@ struct access {
     struct map decoded;
     struct arena arena;
     uint64_t users_version;
-    const struct stored_user *supposed; /* See access_suppose_user(). */
-    /* What access_evict_revoked() has seen. */
+    const struct stored_user *supposed; /* The override set by access_suppose_user(), or NULL. */
+    /* The version of the users for which access_evict_revoked() last checked the channels. */
     uint64_t checked_version;
     bool plain_changed;
 };
@@ -130,7 +130,8 @@ static uint64_t secret_tag(const struct acl_user *user)
     return map_hash(name_slice(&user->secret)) & INT64_MAX;
 }
 
-/* NULL if the user was deleted or disabled, or has another secret now. */
+/* Returns the principal's user, or NULL if that user was deleted or disabled, or has changed its
+ * secret since it authenticated. */
 static const struct acl_user *user_of(const struct broker *broker,
                                       const struct principal *principal)
 {
@@ -190,7 +191,8 @@ static void adopt_relayed(const struct command *command, struct channel *channel
     int64_t numbers[COUNT];
     *principal = (struct principal){.address = channel->host.address};
     if (!command_find(command, FIELD_FORWARD_USER, &text)) {
-        principal->kind = PRINCIPAL_EXEMPT; // A rolling restart has not reached that node yet.
+        // During a rolling restart, the relaying node may not have access control enabled yet.
+        principal->kind = PRINCIPAL_EXEMPT;
         return;
     }
     for (size_t i = 0; i < COUNT; i++) {
@@ -231,7 +233,8 @@ static enum status authenticate(struct broker *broker, struct request *request)
         *principal = (struct principal){.kind = PRINCIPAL_EXEMPT, .address = address};
         return STATUS_OK;
     }
-    // An unknown user takes the same path as a wrong signature.
+    // An unknown user is verified against a decoy secret, so that it fails just like a wrong
+    // signature.
     if (command_verify(command, user == NULL ? &decoy : &user->secret, &broker->access->signer) &&
         user != NULL && !user->disabled) {
         *principal = (struct principal){.kind = PRINCIPAL_USER,
@@ -267,7 +270,8 @@ static struct need need_of(const struct broker *broker, unsigned actions, enum r
                            struct slice name)
 {
     if (type == RESOURCE_TOPIC && topic_is_retry(name)) {
-        // A retry topic stands for its group, whose consumers send to it.
+        // A retry topic is checked as its consumer group. Consumers send to it, so Sub replaces
+        // Pub.
         unsigned others = actions & ~(unsigned)ACL_PUB;
         return (struct need){others == actions ? actions : others | ACL_SUB, RESOURCE_GROUP,
                              topic_group(name)};
@@ -316,7 +320,8 @@ struct check {
     struct resource_visitor visitor;
     struct broker *broker;
     struct request *request;
-    struct buf *detail; /* For the audit line; NULL if there is none. */
+    /* Collects the resources for the audit log; NULL if the request is not audited. */
+    struct buf *detail;
 };
 
 /* A right to change something includes the reads that a tool needs for that change. */
@@ -327,7 +332,7 @@ static bool is_implied(const struct broker *broker, const struct request *reques
     struct need other = need_of(broker, ACL_UPDATE, RESOURCE_CLUSTER, (struct slice){0});
     struct slice name = {0};
     if (need.type == RESOURCE_CLUSTER && allows(broker, principal, command->code, other)) {
-        return true; // Its holder could grant itself the rest.
+        return true; // A user with Update on the cluster could grant itself any other right on it.
     }
     switch (command->code) {
     case REQUEST_GET_TOPIC_CONFIG:
@@ -341,7 +346,8 @@ static bool is_implied(const struct broker *broker, const struct request *reques
         break;
     case REQUEST_GET_TOPIC_STATS_INFO:
     case REQUEST_QUERY_CONSUMER_OFFSET:
-        // To list dead-letter queues. GET_BROKER_CONSUME_STATS shows offsets with the same right.
+        // Get on the cluster is enough to list dead-letter queues, because GET_BROKER_CONSUME_STATS
+        // shows offsets with the same right.
         if (!command_find(command, "topic", &name) || !topic_is_dead_letter(name)) {
             return false;
         }
@@ -353,14 +359,16 @@ static bool is_implied(const struct broker *broker, const struct request *reques
     return allows(broker, principal, command->code, other);
 }
 
-/* Tools ask for other rights too, and their users see the denial. */
+/* Whether a denial should be reported as an application's problem. Requests for rights other than
+ * Pub and Sub come from tools, whose users see the denial themselves. */
 static bool is_of_application(const struct channel *channel, unsigned actions)
 {
     return channel->from_gateway ||
            (actions != 0 && (actions & ~(unsigned)(ACL_PUB | ACL_SUB)) == 0);
 }
 
-/* A name that is no user's may be a secret in the wrong field, so it is not kept. */
+/* Records rejected credentials for the diagnosis. An unknown user name is not kept, because it may
+ * be a secret that was put in the wrong field. */
 static void note_credentials(struct broker *broker, const struct request *request)
 {
     struct slice name = {0};
@@ -439,7 +447,8 @@ enum status access_check(struct broker *broker, struct request *request, unsigne
     if (channel->via != NULL) {
         ASSERT(channel->via->has_cluster_key);
         adopt_relayed(command, channel);
-        // A follower that has yet to apply a revocation must not bring the client back.
+        // Reject a revoked user's heartbeat. A follower that has not applied the revocation yet
+        // must not register the client again.
         return command->code == REQUEST_HEART_BEAT && is_revoked(broker, &channel->principal)
                    ? request_fail(request, STATUS_DENIED, REMARK_DENIED ": the user was revoked")
                    : STATUS_OK;

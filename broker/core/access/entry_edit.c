@@ -37,7 +37,8 @@ json_t *entry_copy(const json_t *entry, unsigned actions)
     return copy;
 }
 
-/* Appends a copy of an entry with these actions, and returns it; NULL if there are none. */
+/* Appends a copy of `entry` with these actions, and returns the copy. If `actions` is empty, it
+ * appends nothing and returns NULL. */
 static json_t *keep(json_t *entries, const json_t *entry, unsigned actions)
 {
     json_t *copy = actions == 0 ? NULL : entry_copy(entry, actions);
@@ -58,7 +59,8 @@ static void networks_add(struct networks *networks, uint32_t address, uint32_t m
 static struct networks networks_of(const json_t *entry)
 {
     const json_t *texts = json_object_get(entry, "sourceIps");
-    struct networks networks = {.count = json_array_size(texts) == 0}; // 0.0.0.0/0
+    // An empty list means any address: the one network 0.0.0.0/0.
+    struct networks networks = {.count = json_array_size(texts) == 0};
     struct acl_network each;
     for (size_t i = 0; i < json_array_size(texts); i++) {
         if (acl_network_parse(json_as_text(json_array_get(texts, i)), &each)) {
@@ -68,7 +70,7 @@ static struct networks networks_of(const json_t *entry)
     return networks;
 }
 
-/* False if the hole touches none of them. */
+/* Removes the address range `hole` from the networks. Returns false if it overlaps none. */
 static bool cut_out(struct networks *networks, struct acl_network hole)
 {
     struct networks rest = {.overflowed = networks->overflowed};
@@ -80,7 +82,8 @@ static bool cut_out(struct networks *networks, struct acl_network hole)
             continue;
         }
         touched = true;
-        // At each halving on the way down to the hole, the other half stays.
+        // Halve the network until only the hole is left, and each time keep the half without the
+        // hole.
         for (uint32_t mask = each.mask; mask < hole.mask;) {
             uint32_t longer = mask >> 1 | UINT32_C(1) << 31;
             networks_add(&rest, hole.address ^ (longer & ~mask), longer);
@@ -134,7 +137,8 @@ bool entry_covers(const json_t *entry, const json_t *other)
 
 /* --- Entries ------------------------------------------------------------------------------ */
 
-/* Appends what an Allow leaves of an earlier Deny. False if that needs too many networks. */
+/* Appends to `kept` the parts of an earlier Deny entry that the Allow entry does not lift. Returns
+ * false if they need too many networks. */
 static bool lift(json_t *kept, const json_t *deny, const json_t *allow)
 {
     unsigned lifted = entry_actions(deny) & entry_actions(allow);
@@ -166,7 +170,8 @@ void denies_lift(json_t *denies, const json_t *allow)
     json_decref(earlier);
 }
 
-/* Appends what a Deny leaves of an earlier entry. Returns the actions that it takes over. */
+/* Appends to `kept` the part of an earlier entry that a new Deny entry leaves in force. A Deny for
+ * the same addresses is merged into the new entry instead, and its actions are returned. */
 static unsigned restrict_entry(json_t *kept, const json_t *earlier, const json_t *deny)
 {
     const json_t *sources = json_object_get(deny, "sourceIps");
@@ -174,7 +179,8 @@ static unsigned restrict_entry(json_t *kept, const json_t *earlier, const json_t
     if (alike && entry_denies(earlier)) {
         return entry_actions(earlier);
     }
-    // Otherwise both entries stay, and the tie denies.
+    // If the Deny may not cover all addresses of the earlier entry, both stay, and the Deny wins
+    // where they overlap.
     bool covers = alike || json_array_size(sources) == 0;
     keep(kept, earlier, entry_actions(earlier) & ~(covers ? entry_actions(deny) : 0));
     return 0;

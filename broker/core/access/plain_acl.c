@@ -7,11 +7,15 @@
 
 #include <yaml.h>
 
-enum { OCTETS = 4, KEY_SIZE_MIN = 7, ITEMS_MAX = 200000 /* YAML aliases multiply a small file. */ };
+enum {
+    OCTETS = 4,
+    KEY_SIZE_MIN = 7,
+    ITEMS_MAX = 200000 /* The most rules. YAML aliases can expand a small file enormously. */
+};
 
 struct address_pattern {
     const struct address_pattern *next;
-    uint8_t octets[OCTETS][32]; /* One bit for each value that matches. */
+    uint8_t octets[OCTETS][32]; /* For each octet, a bitmap of the values that match. */
 };
 
 struct parser {
@@ -69,8 +73,8 @@ static bool is_merge_key(const yaml_node_t *key)
            key->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
 }
 
-/* A misspelled or repeated key could drop a DENY, so both are errors. Values that are set already
- * stay. Sets *merge to the value of `<<`. */
+/* Reads a mapping's values into `values`, but keeps those that are set already. Sets *merge to the
+ * value of `<<`. A misspelled or repeated key is an error, because it could drop a DENY. */
 static bool read_pairs(struct parser *parser, const yaml_node_t *node, const struct member *members,
                        size_t count, const yaml_node_t **values, const yaml_node_t **merge)
 {
@@ -134,7 +138,7 @@ static bool read_mapping(struct parser *parser, const yaml_node_t *node,
 
 /* --- Addresses ---------------------------------------------------------------------------- */
 
-/* "*", "7", "1-9" or "{1,2}". */
+/* Parses one octet of an address pattern ("*", "7", "1-9" or "{1,2}") into a bitmap. */
 static bool octet_parse(struct slice text, uint8_t *bits)
 {
     struct slice range;
@@ -216,7 +220,7 @@ bool address_patterns_match(const struct address_pattern *patterns, uint32_t add
 
 /* --- Accounts ----------------------------------------------------------------------------- */
 
-/* As in RocketMQ, any other text is DENY. */
+/* Translates PUB, SUB or both into actions. As in RocketMQ, any other text means DENY. */
 static unsigned actions_of(struct slice permission)
 {
     if (slice_equals_text(permission, "PUB|SUB") || slice_equals_text(permission, "SUB|PUB")) {
@@ -254,7 +258,8 @@ static bool read_permissions(struct parser *parser, enum resource_type type,
             resource =
                 (struct acl_pattern){.type = RESOURCE_GROUP, .name = topic_group(resource.name)};
         }
-        // A listed name does not fall back to the default for the actions that it lacks.
+        // Deny the other actions explicitly, so that a listed name does not get them from the
+        // account's default permission.
         unsigned actions = actions_of(config_trim(rest));
         add_entry(user, resource, actions, true);
         add_entry(user, resource, ACL_ALL & ~actions, false);

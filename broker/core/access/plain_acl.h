@@ -6,20 +6,21 @@
 
 enum { PLAIN_ACL_SIZE_MAX = 4 * 1024 * 1024, PLAIN_ACL_WHY_SIZE = 200 };
 
-/* Zeroed: no accounts. */
+/* A zeroed struct is valid and has no accounts. */
 struct plain_acl {
     struct arena arena;
-    struct map accounts; /* struct acl_user */
+    struct map accounts; /* The accounts (struct acl_user) by access key. */
     const struct address_pattern *exempt_from;
-    size_t documents; /* Files that were not empty. */
-    size_t items;     /* Accounts, permissions and addresses. */
+    size_t documents; /* The number of non-empty YAML documents that were read. */
+    size_t items;     /* The number of accounts, permissions and addresses that were read. */
 };
 
-/* Add one file; of two accounts with one key the first counts. On failure the rules must be
- * discarded, and `why` gives the line and the cause without quoting the file. */
+/* Adds the contents of one file. If two accounts have the same access key, the first counts. On
+ * failure the caller must discard `acl`, and `why` gives the line and the cause without quoting the
+ * file. */
 bool plain_acl_add(struct plain_acl *acl, struct slice text, char why[PLAIN_ACL_WHY_SIZE]);
 
-/* For one from mem_zalloc(). Accepts NULL. */
+/* Frees an ACL that was allocated with mem_zalloc(). Accepts NULL. */
 void plain_acl_free(struct plain_acl *acl);
 
 bool address_patterns_match(const struct address_pattern *patterns, uint32_t address);

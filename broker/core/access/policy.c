@@ -56,7 +56,8 @@ bool acl_pattern_parse(struct slice text, struct acl_pattern *pattern)
     }
     pattern->prefix = name.data[name.size - 1] == '*';
     pattern->name = slice_of(name.data, name.size - (pattern->prefix ? 1 : 0));
-    // A Deny entry that can never match would look like protection.
+    // Reject characters that no name has. A Deny entry that can never match would only look like
+    // protection.
     for (size_t i = 0; i < pattern->name.size; i++) {
         if (!isgraph(name.data[i]) || name.data[i] == '*' || name.data[i] == ',') {
             return false;
@@ -94,7 +95,8 @@ static bool is_absent(const json_t *value)
     return value == NULL || json_is_null(value);
 }
 
-/* A member that is one of two words, `no` if absent. */
+/* Decodes a member that must be the word `yes` or the word `no`; an absent one means `no`. Returns
+ * false for any other value. */
 static bool choice_decode(const json_t *object, const char *name, const char *no, const char *yes,
                           bool *out)
 {
@@ -197,11 +199,13 @@ static bool address_matches(const struct acl_entry *entry, uint32_t address)
             return true;
         }
     }
-    // A client cannot escape a Deny entry by connecting over IPv6.
+    // An IPv6 client has address 0. It matches every Deny entry, so that connecting over IPv6
+    // cannot bypass one.
     return entry->network_count == 0 || (address == 0 && !entry->allow);
 }
 
-/* Higher is more specific; 0: no match. */
+/* Returns how specifically the entry matches the resource: higher is more specific, and 0 is no
+ * match. */
 static size_t rank(const struct acl_entry *entry, enum resource_type type, struct slice name)
 {
     enum { ANY = 1, PREFIX = 2, EXACT = PREFIX + NAME_MAX_SIZE + 1, CUSTOM = EXACT };

@@ -27,15 +27,16 @@ struct acl_entry {
     struct acl_pattern resource;
     unsigned actions;
     bool allow;
-    bool fallback;        /* Of the Default policy: counts only if no Custom entry matches. */
-    size_t network_count; /* 0: any address. */
+    /* The entry is in the Default policy, and counts only if no Custom entry matches. */
+    bool fallback;
+    size_t network_count; /* If 0, the entry applies to any source address. */
     struct acl_network *networks;
 };
 
 enum user_source { USER_REPLICATED, USER_CONFIGURED, USER_PLAIN_ACL };
 
 struct acl_user {
-    struct map_node node; /* By name. */
+    struct map_node node; /* Keyed by the user's name. */
     struct name name;
     struct name secret;
     enum user_source source;
@@ -43,26 +44,28 @@ struct acl_user {
     bool disabled;
     size_t entry_count;
     struct acl_entry *entries;
-    const struct address_pattern *exempt_from; /* plain_acl.h */
+    /* Addresses from which this plain_acl.yml account needs no signature. */
+    const struct address_pattern *exempt_from;
 };
 
-/* "Topic:orders*". Borrows from text. */
+/* Parses a resource pattern such as "Topic:orders*". The result borrows from `text`. */
 bool acl_pattern_parse(struct slice text, struct acl_pattern *pattern);
 const char *resource_type_name(enum resource_type type);
 
-/* "Pub", in any case; 0 if it is no action. */
+/* Parses an action name such as "Pub", ignoring case. Returns 0 for an unknown name. */
 unsigned acl_action_parse(struct slice text);
-/* Of the lowest bit that is set. */
+/* Returns the name of the lowest action bit that is set. */
 const char *acl_action_name(unsigned actions);
 
-/* A dotted IPv4 address; false otherwise. */
+/* Parses a dotted IPv4 address. Returns false for anything else. */
 bool acl_address_parse(struct slice text, uint32_t *address);
-/* The same, optionally with /BITS. */
+/* Parses a dotted IPv4 address with an optional /BITS suffix. */
 bool acl_network_parse(struct slice text, struct acl_network *network);
 bool acl_word_equals(struct slice text, const char *word);
 
-/* Read {username, password, userType, userStatus, policies}, or only an array of policies, into a
- * zeroed user that lives as long as `arena`. They return NULL, or a static sentence. */
+/* These two functions decode {username, password, userType, userStatus, policies}, or only an array
+ * of policies, into a zeroed user that lives as long as `arena`. They return NULL, or a static
+ * error text. */
 const char *acl_user_decode(const json_t *record, struct arena *arena, struct acl_user *user);
 const char *acl_policies_decode(const json_t *policies, struct arena *arena, struct acl_user *user);
 

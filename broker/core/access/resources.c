@@ -13,7 +13,8 @@
 static bool topic(struct resource_visitor *visitor, struct slice name)
 {
     struct slice parent;
-    struct slice lite; // Under its LMQ name too, a lite topic has the rights of its parent.
+    struct slice lite;
+    // A lite topic has the access rules of its parent, even when it is addressed by its LMQ name.
     if (lmq_topic_parse(name, &parent, &lite) && parent.size > 0) {
         name = parent;
     }
@@ -36,7 +37,8 @@ static bool visit_consumer(struct resource_visitor *visitor, const struct consum
 {
     bool allowed = group(visitor, consumer->group);
     for (size_t i = 0; allowed && i < consumer->subscription_count; i++) {
-        // Clients add retry topics by themselves, %RETRY%GROUP_TOPIC too. Each pull is checked.
+        // Skip retry topics, including %RETRY%GROUP_TOPIC, because clients subscribe to them
+        // automatically. Each pull is still checked.
         struct slice name = consumer->subscriptions[i].topic;
         allowed = topic_is_retry(name) || topic(visitor, name);
     }
@@ -140,7 +142,8 @@ static struct slice field(const struct command *command, const char *name)
     return value;
 }
 
-/* The code selects the field, as in send_header_decode(). The other field is ignored. */
+/* Returns the topic of a send. As in send_header_decode(), the request code decides between the
+ * long and the compact field name, and the other field is ignored. */
 static struct slice send_topic(const struct command *command)
 {
     bool v1 = command->code == REQUEST_SEND_MESSAGE || command->code == REQUEST_SEND_REPLY_MESSAGE;

@@ -1,4 +1,5 @@
-/* The resources that a request names, read with the decoders that its processor uses. Pure. */
+/* Lists the topics and consumer groups that a request names, so that access to each can be checked.
+ * It uses the same decoders as the request's handler. Pure. */
 #ifndef BROKER_CORE_ACCESS_RESOURCES_H
 #define BROKER_CORE_ACCESS_RESOURCES_H
 
@@ -6,12 +7,14 @@
 #include "common/remoting/command.h"
 
 struct resource_visitor {
-    /* False stops the walk. The cluster has no name here; a missing field gives an empty name. */
+    /* Called for each resource; returning false stops the walk. The name is empty for the cluster,
+     * and if the request lacks the field. */
     bool (*visit)(struct resource_visitor *visitor, enum resource_type type, struct slice name);
-    unsigned actions; /* ON_QUESTION replaces them. */
+    unsigned actions; /* The actions to check. For ON_QUESTION, the request itself supplies them. */
 };
 
-/* False if a visit failed or the request cannot be decoded. */
+/* Calls the visitor for each resource. Returns false if a visit failed or the request cannot be
+ * decoded. */
 bool resources_visit(const struct command *command, enum resource_rule rule,
                      struct resource_visitor *visitor);
 

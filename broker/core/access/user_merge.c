@@ -8,7 +8,7 @@
 
 struct side {
     struct user_copy copy;
-    json_t *record; /* NULL: deleted. */
+    json_t *record; /* NULL if the user is deleted in this copy. */
     json_t *stamps;
     json_t *by_action;
     json_t *partial_grants;
@@ -40,13 +40,14 @@ static bool is_later(const struct side *side, const struct side *other, const ch
            user_stamp_of(other->stamps, part, resource);
 }
 
-/* 0 for NULL. */
+/* Returns an integer member of a grant, or 0 if `grant` is NULL. */
 static uint64_t number_in(const json_t *grant, const char *name)
 {
     return (uint64_t)json_integer_value(json_object_get(grant, name));
 }
 
-/* A grant of any action replaces the Allow entry. */
+/* Returns the time of the latest grant on the entry's resource. Grants of all actions count,
+ * because each one replaces the Allow entry. */
 static uint64_t granted_at(const struct side *side, const struct user_entry *at)
 {
     const json_t *grants = user_partial_grants_on(side->partial_grants, at);
@@ -58,7 +59,8 @@ static uint64_t granted_at(const struct side *side, const struct user_entry *at)
     return latest;
 }
 
-/* The actions of a Deny of `side` that `other` has not lifted for all addresses since. */
+/* Returns the actions of a Deny entry in `side` that no later grant in `other` has lifted for all
+ * addresses. */
 static unsigned still_denied(const struct side *side, const struct side *other,
                              const struct user_entry *at, bool wins_ties)
 {
@@ -73,7 +75,8 @@ static unsigned still_denied(const struct side *side, const struct side *other,
     return actions & entry_actions(at->entry);
 }
 
-/* A new array: what the changes of `other` leave of a Deny of `side`. */
+/* Returns a new array with the parts of a Deny entry in `side` that the later changes in `other`
+ * leave in force. */
 static json_t *rest_of_deny(const struct side *side, const struct side *other,
                             const struct user_entry *at, bool wins_ties)
 {
@@ -102,7 +105,8 @@ static json_t *rest_of_deny(const struct side *side, const struct side *other,
     return denies;
 }
 
-/* The actions that a record denies for the resource of an entry, at all its addresses. */
+/* Returns the actions that `record` already denies on the resource of `like`, for all of that
+ * entry's addresses. */
 static unsigned denied_alike(const json_t *record, const struct user_entry *like)
 {
     unsigned actions = 0;
@@ -115,7 +119,8 @@ static unsigned denied_alike(const json_t *record, const struct user_entry *like
     return actions;
 }
 
-/* Returns whether `other` has a Deny that still holds, and that `base` lacks. */
+/* Adds to `record` the surviving entries of `base`, and those of `other` if `adds` is set. Returns
+ * whether `other` has a Deny that still holds and that `base` lacks. */
 static bool add_entries(json_t *record, const struct side *base, const struct side *other,
                         bool adds)
 {
@@ -153,7 +158,8 @@ static bool add_entries(json_t *record, const struct side *base, const struct si
     return lacks;
 }
 
-/* False if `other` has nothing to add. */
+/* Appends the combination of both copies to `out`. If `other` has nothing to add, it appends
+ * nothing and returns false. */
 static bool put_combined(const struct side *base, const struct side *other, bool adds,
                          struct buf *out)
 {
@@ -167,7 +173,7 @@ static bool put_combined(const struct side *base, const struct side *other, bool
     }
     json_object_set_new(record, "policies", json_array());
     bool lacks = add_entries(record, base, other, adds);
-    if (!adds) { // What it lacks may be a Deny.
+    if (!adds) { // The entries that were left out may include a Deny, so disable the user.
         json_object_set_new(record, "userStatus", json_string("disable"));
     }
     for (void *at = json_object_iter(other->stamps); at != NULL;
@@ -191,11 +197,13 @@ static uint64_t merge(const struct side *base, const struct side *other, struct 
     if (base->record == NULL) {
         return latest;
     }
-    // An edit by a group that had missed the deletion does not bring the user back.
+    // A deletion wins over later edits, which come from a broker group that missed it. Only a user
+    // that was created after the deletion survives.
     if (other->record == NULL && !is_later(base, other, PART_BIRTH, NULL)) {
         return other->copy.stamp;
     }
-    // A peer below level 4 returns what it was given, without the stamps.
+    // A peer below feature level 4 sends the same record back without stamps. Keep the copy that
+    // has them.
     if (base->stamped != other->stamped && json_equal(base->record, other->record)) {
         buf_put_slice(out, (base->stamped ? base : other)->copy.record);
         return latest;

@@ -1,19 +1,21 @@
-/* Merging copies of a user that changed apart (docs/decisions/0093). Pure. */
+/* Merges two copies of a user that were changed independently. Each part of the user has a stamp
+ * (its time of change), and the later part wins (docs/decisions/0093). Pure. */
 #ifndef BROKER_CORE_ACCESS_USER_MERGE_H
 #define BROKER_CORE_ACCESS_USER_MERGE_H
 
 #include "common/base/buf.h"
 
 struct user_copy {
-    uint64_t stamp;      /* Of its item. */
-    struct slice record; /* Empty: deleted. */
+    uint64_t stamp;      /* When the replicated item that holds this copy last changed. */
+    struct slice record; /* The user as JSON; empty if it is deleted. */
 };
 
-/* Appends the record that has the later of each part, or nothing if the user is deleted, and
- * returns its item's stamp. The order of the copies does not matter. */
+/* Appends a record with the later version of each part, or nothing if the user ends up deleted.
+ * Returns the stamp (time of change) for the merged item. The order of the copies does not
+ * matter. */
 uint64_t user_merge(struct user_copy a, struct user_copy b, struct buf *out);
 
-/* Removes the stamps from a record, for a peer below feature level 4. */
+/* Removes the stamps (times of change) from a record, for a peer below feature level 4. */
 void user_strip_stamps(struct buf *record);
 
 #endif

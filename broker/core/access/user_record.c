@@ -36,7 +36,8 @@ void user_record_dump(const json_t *json, struct buf *out)
     ASSERT(json_dump_callback(json, append, out, JSON_COMPACT | JSON_SORT_KEYS) == 0);
 }
 
-/* Copy a member that is present and not blank, respelled if it is one of the two words. */
+/* Copies a member that is present and not empty. A value that equals `one` or `other`, ignoring
+ * case, gets that word's spelling. */
 static void copy_member(json_t *to, const json_t *from, const char *name, const char *one,
                         const char *other)
 {
@@ -56,7 +57,7 @@ void user_record_update(json_t *record, const json_t *info)
     copy_member(record, info, "userStatus", "enable", "disable");
 }
 
-/* The entries of a policy, which is added if it is absent. */
+/* Returns the entries of the Default or the Custom policy, and adds that policy if it is absent. */
 static json_t *entries_of(json_t *record, bool fallback)
 {
     const char *type = fallback ? "Default" : "Custom";
@@ -72,7 +73,7 @@ static json_t *entries_of(json_t *record, bool fallback)
     return json_object_get(json_array_get(policies, i), "entries");
 }
 
-/* One spelling for each resource, so that equal resources are equal text. */
+/* Returns the canonical spelling of a resource, so that resources can be compared as text. */
 static json_t *resource_of(const struct acl_pattern *pattern)
 {
     return pattern->type == RESOURCE_ANY
@@ -116,7 +117,8 @@ void user_record_add_deny(json_t *record, const struct user_entry *at, unsigned 
     if (entries_combine(combined, deny) == NULL) {
         json_array_clear(entries);
         json_array_extend(entries, combined);
-    } else { // Too many entries disable the user.
+    } else {
+        // Exceed the limit rather than drop a Deny. A user with too many entries is disabled.
         json_array_append(entries, deny);
     }
     json_decref(deny);

@@ -63,7 +63,8 @@ void client_mishap_rejected(struct broker *broker, const struct request *request
 {
     int32_t code = request->command->code;
     if (request_has_trait(code, REQ_SENDS)) {
-        // With this code the sender is another broker group.
+        // RAFTMQ_SEND_HOME is skipped because its sender is another broker group, not an
+        // application.
         if (code != REQUEST_RAFTMQ_SEND_HOME && !request->to.serial.probe) {
             note_send(broker, request, status);
         }

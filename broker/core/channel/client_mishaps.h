@@ -1,24 +1,25 @@
-/* Notes what goes wrong for applications, for the findings (decision 0121). A request that succeeds
- * does not come here. Soft state of each replica. Loop thread only. */
+/* Records the failed requests of applications, so that the diagnosis can report them (decision
+ * 0121). Each replica keeps them in memory only. Loop thread only. */
 #ifndef BROKER_CORE_CHANNEL_CLIENT_MISHAPS_H
 #define BROKER_CORE_CHANNEL_CLIENT_MISHAPS_H
 
 #include "broker/core/channel/request.h"
 #include "common/remoting/diagnosis/mishaps.h"
 
-/* In units of findingDelayMs: how long a topic that a send created may be reported as mistyped. */
+/* How long a topic that a send created automatically may be reported as a possible typo, in
+ * multiples of findingDelayMs. */
 enum { CREATION_MEMORY_DELAYS = 60 };
 
-/* As mishaps_note(), with the channel as the client. */
+/* Records a failure with mishaps_note(), and attributes it to the channel's client. */
 struct mishap *client_mishap(struct broker *broker, const struct channel *channel,
                              struct mishap_event event);
 
-/* A request has failed. Only failures that the application causes count. Denials and quotas are
- * noted where they are decided. */
+/* Records a failed request if the application caused the failure. Access denials and exceeded
+ * quotas are recorded elsewhere, by the code that decides them. */
 void client_mishap_rejected(struct broker *broker, const struct request *request,
                             enum status status);
 
-/* The channel's user lacks a right to publish or subscribe. */
+/* Records that the channel's user lacks the right to publish or subscribe. */
 void client_mishap_denied(struct broker *broker, const struct channel *channel, bool of_topic,
                           struct slice name, const char *right);
 

@@ -1,4 +1,4 @@
-/* Keeps a decoded request beyond the life of its frame. Pure. */
+/* Copies a decoded request, so that it can outlive the network buffer that it points into. Pure. */
 #ifndef BROKER_CORE_CHANNEL_COMMAND_COPY_H
 #define BROKER_CORE_CHANNEL_COMMAND_COPY_H
 

@@ -6,7 +6,7 @@ enum { NUDGES_PER_SECOND_MAX = 1000 };
 
 void consumer_nudges_tick(struct broker *broker)
 {
-    // Without a load balancer, the new connection would go to the same node.
+    // Only consumers behind a load balancer are nudged. Any other would reconnect to the same node.
     bool balanced = broker->group->stable_host.port != 0;
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
     if (!balanced || !broker_leads(broker) || now - broker->led_since_ms >= NUDGE_SPAN_MS) {

@@ -9,7 +9,8 @@
 
 enum {
     OPEN_MAX = 4096,
-    VERSION_5_3_1 = 475, /* Apache's brokers, too, send GO_AWAY only to later clients. */
+    /* Like Apache's brokers, raftmq sends GO_AWAY only to clients newer than this version. */
+    VERSION_5_3_1 = 475,
     VERSION_5_3_3 = 479,
 };
 
@@ -18,7 +19,8 @@ static uint64_t now_of(const struct broker *broker)
     return clock_monotonic_ms(broker->ports->clock);
 }
 
-/* While this replica leads or knows no leader, there may be no other node to go to. */
+/* Whether clients of this draining replica can be sent elsewhere. While it leads or knows no
+ * leader, there may be no other node to go to. */
 static bool others_serve(const struct broker *broker)
 {
     return broker->draining && !broker_leads(broker) && broker->state.leader_id != 0;
@@ -39,8 +41,9 @@ static bool is_poll(int32_t code)
     return request_has_trait(code, REQ_READS) && request_has_trait(code, REQ_FOLLOWS_ROUTE);
 }
 
-/* A remark is a serial, under which libraftmq and the agent repeat a request on a new connection.
- * libraftmq also claims to be Java 5.3.3, and retries only a send after GO_AWAY. */
+/* Whether the client handles GO_AWAY for this request. Requests with a remark are excluded: the
+ * remark is a serial, with which libraftmq and the agent repeat the request on a new connection.
+ * libraftmq also claims to be Java 5.3.3, but retries only sends after GO_AWAY. */
 static bool knows_go_away(const struct command *command)
 {
     return command->language == LANGUAGE_JAVA && command->version > VERSION_5_3_1 &&
@@ -48,8 +51,9 @@ static bool knows_go_away(const struct command *command)
            (command->version != VERSION_5_3_3 || is_send(command->code));
 }
 
-/* A connection made during the drain shows that the load balancer still sends clients here. The
- * wait doubles each time, and a repeated request never meets a second GO_AWAY. */
+/* Whether it is time to send GO_AWAY. A connection that was opened during the drain shows that the
+ * load balancer still sends clients here. So the wait doubles with each reconnect, and a repeated
+ * request never gets a second GO_AWAY. */
 static bool may_tell(const struct broker *broker, const struct handover *handover)
 {
     uint64_t late_ms =
@@ -57,7 +61,8 @@ static bool may_tell(const struct broker *broker, const struct handover *handove
     return now_of(broker) >= broker->drained_ms + 2 * late_ms + HANDOVER_DELAY_MS;
 }
 
-/* A request can cross the close, so a client that has come back is not closed again. */
+/* Whether it is time to close the connection. A close can lose a request in flight, so a client
+ * that has reconnected to this node is not closed again. */
 static bool may_close(const struct broker *broker, const struct handover *handover)
 {
     uint64_t due_ms =
@@ -134,7 +139,8 @@ static size_t length_of(const struct list *list)
     return count;
 }
 
-/* A poll from before the drain is not known here, and must run out first. */
+/* Whether all open requests of the channel are long polls that arrived during the drain. An earlier
+ * poll is not tracked here, so it must expire before the close. */
 static bool awaits_only_known_polls(const struct channel *channel)
 {
     const struct reply_to *open = (const struct reply_to *)channel->handover.open.data;
@@ -155,7 +161,8 @@ static void end_hold(struct broker *broker, struct channel *channel)
         channel_flush(&broker->channels, channel);
         return;
     }
-    // Java 4.9 and Go would wait 30 s for a poll whose connection has ended.
+    // Fail the open polls before closing. Otherwise the Java 4.9 and Go clients would wait 30 s for
+    // their responses.
     const struct reply_to *open = (const struct reply_to *)handover->open.data;
     handover->state = HANDOVER_ENDED;
     for (size_t i = 0; i < handover->open.size / sizeof *open; i++) {

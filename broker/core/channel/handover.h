@@ -1,9 +1,11 @@
-/* Moves the clients of a drained replica that a load balancer keeps there. A route cannot move
- * them, since it names the load balancer; only a new connection reaches another node.
+/* Moves clients away from a drained replica when they reach it through a load balancer. A route
+ * change cannot move them, because the route names the load balancer; only a new connection reaches
+ * another node.
  *
- * A client that knows GO_AWAY gets it once, connects again and repeats that request. For any other
- * the connection is closed, which a request can cross. So its responses are held back for a moment,
- * until its synchronous senders all wait, and then go out with the close. Loop thread only. */
+ * A client that understands GO_AWAY gets that response once, reconnects and repeats its request.
+ * Any other client's connection is closed, which could lose a request in flight. So its responses
+ * are first held back for a moment, until all its synchronous senders are waiting, and are then
+ * written just before the close. Loop thread only. */
 #ifndef BROKER_CORE_CHANNEL_HANDOVER_H
 #define BROKER_CORE_CHANNEL_HANDOVER_H
 
@@ -15,34 +17,43 @@ struct channel;
 struct reply_to;
 
 enum {
-    /* For the load balancer to notice the drain, and for earlier requests to end. */
+    /* The wait before clients are moved. It lets the load balancer notice the drain, and earlier
+     * requests finish. */
     HANDOVER_DELAY_MS = 3000,
-    /* An external address may be this node's own. Then clients leave at their next route poll. */
+    /* A longer wait before closing, for an externalAddress. That address may lead to this node
+     * alone, and then clients leave by themselves at their next route poll. */
     HANDOVER_EXTERNAL_DELAY_MS = 35000,
-    HANDOVER_HOLD_MS = 150, /* With a tick, below the shortest timeouts of applications. */
+    /* How long responses are held back before the close. Even with one tick added, this is below
+     * the shortest timeouts of applications. */
+    HANDOVER_HOLD_MS = 150,
 };
 
 enum handover_state {
     HANDOVER_STAYING,
-    HANDOVER_HOLDING, /* Its responses are not flushed. */
-    HANDOVER_ENDED,   /* It was closed, or has too many open requests to follow. */
+    HANDOVER_HOLDING, /* The channel's responses are held back, in preparation for the close. */
+    HANDOVER_ENDED,   /* The channel was closed, or has too many open requests to track. */
 };
 
-/* Of one channel; times are monotonic milliseconds. Valid when zeroed. */
+/* The progress of moving one channel to another node. Times are monotonic milliseconds. A zeroed
+ * struct is valid. */
 struct handover {
     enum handover_state state;
     uint64_t opened_ms;
-    uint64_t tried_ms; /* When it got GO_AWAY, or its last hold began. */
-    bool told;         /* It got GO_AWAY. */
-    struct buf open;   /* struct reply_to: the requests since the drain that have no response. */
+    /* When the client got GO_AWAY, or when its responses last began to be held back. */
+    uint64_t tried_ms;
+    bool told; /* The client has been sent GO_AWAY. */
+    /* The requests (struct reply_to) that arrived during the drain and have no response yet. */
+    struct buf open;
 };
 
-/* Before a request is dispatched. True if it has been answered with GO_AWAY instead. */
+/* Call this before dispatching a request. Returns true if it has responded with GO_AWAY, so that
+ * the request must not be dispatched. */
 bool handover_on_request(struct broker *broker, struct channel *channel,
                          const struct command *command);
-/* After a response has been queued. True if the caller must not flush it. */
+/* Call this after queuing a response. Returns true if the caller must hold it back instead of
+ * flushing it. */
 bool handover_on_response(struct channel *channel, const struct reply_to *to);
-/* Closes connections. */
+/* Closes the connections whose responses have been held back long enough. */
 void handover_tick(struct broker *broker);
 
 #endif

@@ -16,12 +16,16 @@ enum consume_mode {
 
 struct member_habits {
     enum consume_mode mode;
-    uint64_t topics;     /* A digest of its topics, without retry topics; 0: it has named none. */
-    uint64_t filters;    /* The same with their filters, whatever the order of the tags. */
-    uint64_t changed_ms; /* Monotonic. */
+    /* A digest of the subscribed topics, without retry topics; 0 if there are none. */
+    uint64_t topics;
+    /* A digest of the topics with their filters. The order of tags does not affect it. */
+    uint64_t filters;
+    /* The monotonic time at which the mode or the subscriptions last changed. */
+    uint64_t changed_ms;
 };
 
-/* Take a heartbeat, which may have left out unchanged subscriptions. */
+/* Updates the summary from a heartbeat. `has_subscriptions` is false if the heartbeat left out its
+ * unchanged subscriptions. */
 void member_habits_update(struct member_habits *habits, const struct consumer_data *data,
                           bool has_subscriptions, uint64_t now_ms);
 

@@ -20,7 +20,7 @@ static struct json_shape shape_to_parse(const struct command *command)
 enum status request_check_bounds(struct request *request, enum resource_rule rule)
 {
     struct slice body = request->command->body;
-    // Cluster requests without a JSON body have none at all.
+    // Only requests with a JSON body are limited. An ON_CLUSTER request has either JSON or no body.
     if (!rule_reads_body(rule) && rule != ON_CLUSTER) {
         return STATUS_OK;
     }

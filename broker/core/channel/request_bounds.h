@@ -1,5 +1,5 @@
-/* Bounds on the JSON body of a request. A group's loop decodes it, and must be back well within an
- * election timeout. Loop thread only. */
+/* Limits on the JSON body of a request. A broker group's event loop decodes the body, and must
+ * finish well within an election timeout. Loop thread only. */
 #ifndef BROKER_CORE_CHANNEL_REQUEST_BOUNDS_H
 #define BROKER_CORE_CHANNEL_REQUEST_BOUNDS_H
 
@@ -7,7 +7,8 @@
 
 enum { REQUEST_VALUES_MAX = 65536, REQUEST_DEPTH_MAX = 32 };
 
-/* Of one object. In a far larger one, each member takes twice as long to parse. */
+/* The most members of one JSON object. In a far larger object, each member takes twice as long to
+ * parse. */
 enum { REQUEST_MEMBERS_MAX = 4096 };
 
 /* Errors: STATUS_BODY_TOO_LARGE, with a remark. */

@@ -31,7 +31,7 @@ static bool is_other_index(struct slice value)
 
 static bool is_proxy_broadcast(struct slice value)
 {
-    return slice_equals_text(value, "1"); // RequestSource.PROXY_FOR_BROADCAST
+    return slice_equals_text(value, "1"); // 1 is Apache's RequestSource.PROXY_FOR_BROADCAST.
 }
 
 static const char by_lmq_name[] = "name the topic %LMQ%$PARENT$NAME instead";

@@ -1,5 +1,5 @@
-/* Header fields on which Apache RocketMQ would act and raftmq cannot. Ignoring one would answer
- * another question than the client has asked. Loop thread only. */
+/* Rejects header fields that Apache RocketMQ honors but raftmq does not support. Ignoring such a
+ * field would give the client a different result than it asked for. Loop thread only. */
 #ifndef BROKER_CORE_CHANNEL_REQUEST_FIELDS_H
 #define BROKER_CORE_CHANNEL_REQUEST_FIELDS_H
 

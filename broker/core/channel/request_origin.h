@@ -4,8 +4,9 @@
 
 #include "common/remoting/command.h"
 
-/* Whether it is a heartbeat, or produces or consumes in a group other than those of the CLI, the
- * console and mirrors. The sender chooses its group, so this is no ground for granting anything. */
+/* Whether the request is a heartbeat, or produces or consumes in a group other than those of the
+ * CLI, the console and mirrors. The sender chooses its own group, so never grant anything based on
+ * this. */
 bool request_is_of_application(const struct command *request);
 
 #endif

@@ -13,30 +13,43 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* What a request changes of the things that a mirror copies. */
+/* Which kind of mirrored data a request changes. This decides whether a broker group that mirrors
+ * another one accepts the request. */
 enum request_changes {
     CHANGES_NOTHING,
-    CHANGES_MESSAGES, /* Or their delivery: a passive or fenced group rejects it. */
-    CHANGES_METADATA, /* A mirror takes it only from its engine. */
-    CHANGES_USERS,    /* A mirror takes it from its engine, and from operators. */
+    /* Changes messages or their delivery. A passive mirror rejects the request, and so does a
+     * source that is fenced for a cut-over. */
+    CHANGES_MESSAGES,
+    CHANGES_METADATA, /* A mirror accepts such a request only from the mirror engine. */
+    CHANGES_USERS, /* A mirror accepts such a request from the mirror engine and from operators. */
 };
 
 enum request_trait {
-    REQ_SENDS = 1 << 0, /* A group that is being retired rejects it. */
-    /* brokerPermission must allow it. Outcomes, acknowledgements and offsets have neither trait, so
-     * that work in progress can finish. */
+    /* The request sends messages, so a broker group that is being retired rejects it. */
+    REQ_SENDS = 1 << 0,
+    /* brokerPermission must allow writing or reading, respectively. Transaction outcomes,
+     * acknowledgements and offset commits have neither trait, so that work in progress can
+     * finish. */
     REQ_WRITES = 1 << 1,
     REQ_READS = 1 << 2,
-    REQ_FOLLOWS_ROUTE = 1 << 3, /* Clients send it to their route's master, so a drain awaits it. */
-    REQ_SALVAGES = 1 << 4,      /* The survivor of a lost majority serves it to local users. */
-    REQ_ASKS_CLIENT = 1 << 5,   /* The leader responds when a client has. */
-    REQ_IN_RECORD = 1 << 6,     /* The metadata group serves it too. */
-    /* A request whose outcome is unknown may be sent again only with one of these, or as below. */
+    /* Clients send the request to the master in their route, so a drain waits until such requests
+     * stop arriving. */
+    REQ_FOLLOWS_ROUTE = 1 << 3,
+    /* A replica that has lost its group's majority still serves the request, but only to users
+     * whose rights the log cannot have revoked. */
+    REQ_SALVAGES = 1 << 4,
+    /* The leader calls a client, and responds once that client has responded. */
+    REQ_ASKS_CLIENT = 1 << 5,
+    REQ_IN_RECORD = 1 << 6, /* The metadata group serves the request too. */
+    /* The request may be sent again after an unknown outcome. REQUEST_TRAITS() adds this trait to
+     * plain reads. */
     REQ_IDEMPOTENT = 1 << 7,
-    REQ_NUMBERED = 1 << 8, /* Under its serial (serial.h). */
+    /* The request may be sent again under the same serial, which deduplicates it (serial.h). */
+    REQ_NUMBERED = 1 << 8,
 };
 
-/* For a code that no broker serves, these return CHANGES_NOTHING and false. */
+/* These two functions look up a request code in the table. For a code that no broker serves, they
+ * return CHANGES_NOTHING and false. */
 enum request_changes request_changes(int32_t code);
 bool request_has_trait(int32_t code, enum request_trait trait);
 

@@ -3,15 +3,17 @@
 enum {
     MIB = 1024 * 1024,
     TINY_SIZE = 64 * 1024,
-    /* Responses up to this size have higher limits, so that they pass the large ones. */
+    /* Responses up to this size have higher limits, so that large responses do not block them. */
     USUAL_SIZE = 512 * 1024,
     CHANNEL_PROMISED_MAX = 4 * MIB,
     CARRIER_PROMISED_MAX = 4 * MIB,
     CARRIER_USUAL_MAX = 12 * MIB,
-    /* Also bounds the copying that one commit can cause. */
+    /* The most bytes reserved for all channels. This also limits the copying that one commit can
+     * cause. */
     ALL_PROMISED_MAX = 16 * MIB,
     ALL_USUAL_MAX = 32 * MIB,
-    /* As much again may be in the write under way, and both stay below CONN_OUT_MAX. */
+    /* The most output queued on a connection between replicas. The write in progress may hold as
+     * much again, and the sum stays below CONN_OUT_MAX. */
     LINK_QUEUED_MAX = 24 * MIB,
 };
 

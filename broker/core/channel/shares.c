@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-/* Divisors of a limit. */
+/* A connection or user counts as small if it holds less than the limit divided by these numbers. */
 enum { SMALL_CONNECTION = 1024, SMALL_USER = 16, VERY_SMALL_USER = 64 };
 
 static struct holder *user_get(struct map *users, struct slice name)

@@ -4,7 +4,7 @@
 
 bool broker_leader_host(const struct broker *broker, struct host *host)
 {
-    // What the leader says of itself goes before what we are configured with.
+    // The address that the leader announces takes precedence over the configured one.
     const struct member_ports *members = &broker->ports->members;
     if (members->client_host(members->context, broker->state.leader_id, host)) {
         return true;
@@ -31,6 +31,7 @@ enum status broker_accepts_writes(const struct broker *broker)
     if (broker->stopping) {
         return STATUS_SHUTTING_DOWN;
     }
-    // A follower passes them on: only the leader can know whether nobody has room.
+    // A follower with a full disk still forwards writes. Only the leader can know whether no
+    // replica has free space.
     return broker->disk_full && broker_leads(broker) ? STATUS_DISK_FULL : STATUS_OK;
 }

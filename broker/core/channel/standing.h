@@ -1,4 +1,5 @@
-/* What a response may say about this replica's standing in its group. Loop thread only. */
+/* What this replica can tell clients about its broker group: the leader, the members, and whether
+ * it accepts writes. Loop thread only. */
 #ifndef BROKER_CORE_CHANNEL_STANDING_H
 #define BROKER_CORE_CHANNEL_STANDING_H
 
@@ -10,10 +11,11 @@ struct broker;
 /* The leader's client address; false if unknown. */
 bool broker_leader_host(const struct broker *broker, struct host *host);
 
-/* Is there a server of that id, by the configuration or because it has contacted us? */
+/* Whether a node with this id is a configured member, or has contacted this replica. */
 bool broker_knows_member(const struct broker *broker, uint64_t id);
 
-/* May a message be taken? STATUS_DISK_FULL, STATUS_SHUTTING_DOWN, STATUS_OK. */
+/* Returns STATUS_OK if this replica accepts new messages, or else STATUS_DISK_FULL or
+ * STATUS_SHUTTING_DOWN. */
 enum status broker_accepts_writes(const struct broker *broker);
 
 #endif

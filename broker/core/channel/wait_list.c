@@ -32,7 +32,8 @@ uint64_t wait_deadline_ms(const struct broker *broker, const struct request *req
     if (wait_ms <= 0) {
         return 0;
     }
-    // A follower that has relayed the request waits only a short time for the response.
+    // A relayed request gets a shorter maximum, because the follower waits only briefly for the
+    // response.
     uint64_t max_ms = request->channel->via != NULL ? broker->settings->hold_ms : WAIT_MAX_MS;
     return clock_monotonic_ms(broker->ports->clock) + u64_min((uint64_t)wait_ms, max_ms);
 }
@@ -51,7 +52,7 @@ struct wait_place *wait_list_find(const struct wait_list *list, struct slice key
     return node == NULL ? NULL : CONTAINER_OF(node, struct wait_place, node);
 }
 
-/* The key is kept behind the owner's struct, in the same allocation. */
+/* Allocates the caller's per-place struct, with a copy of the key behind it in the same block. */
 static struct wait_place *place_new(struct wait_list *list, struct slice key)
 {
     struct wait_place *place = mem_zalloc(list->place_size + key.size);

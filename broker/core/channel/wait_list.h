@@ -1,9 +1,10 @@
-/* Long polls: requests that wait at a named place until something arrives or their time is over.
+/* Long polls: requests that wait at a named place, such as a queue, until something arrives or they
+ * time out.
  *
  * Pulls, pops and the lite add-on each own one list. The list finds the requests of a place, orders
- * all of them by deadline, counts them against maxHeldPulls and their connection's share, and gives
- * them up when their channel closes. The owner decides what wakes a place and how to respond. Loop
- * thread only. */
+ * all requests by deadline, counts them against maxHeldPulls and their connection's share, and
+ * abandons them when their channel closes. The owner decides what wakes a place and how to respond.
+ * Loop thread only. */
 #ifndef BROKER_CORE_CHANNEL_WAIT_LIST_H
 #define BROKER_CORE_CHANNEL_WAIT_LIST_H
 
@@ -11,12 +12,16 @@
 #include "common/base/heap.h"
 #include "common/base/map.h"
 
-/* A place exists while a request waits there: the list allocates it for the first one, and frees it
- * with the last. An owner that keeps more about a place makes this the first member of a struct. */
+/* The requests that wait under one key. The list allocates a place for its first request, and frees
+ * it with the last. To keep more data per place, the list's owner makes this the first member of
+ * its own struct. */
 struct wait_place {
-    struct map_node node; /* Its key names the place. */
-    struct list entries; /* struct wait_entry.at_place, oldest first. The owner may reorder them. */
-    struct list woken;   /* In wait_list.woken, until the owner takes it out. */
+    struct map_node node; /* In wait_list.places, under the key that the requests wait for. */
+    /* The waiting requests (wait_entry.at_place), oldest first. The list's owner may reorder
+     * them. */
+    struct list entries;
+    /* Links the place into wait_list.woken, until the list's owner removes it. */
+    struct list woken;
 };
 
 /* Embedded in a request, which its owner allocates and frees. Zero it before its first wait. */
@@ -29,7 +34,8 @@ struct wait_entry {
     struct holder *holder;
 };
 
-/* The request's channel is closing. The owner must call wait_list_remove(), and not respond. */
+/* Called when a waiting request's channel closes. It must call wait_list_remove(), and must not
+ * respond. */
 typedef void wait_abandon_cb(struct wait_entry *entry);
 
 struct wait_list {
@@ -37,13 +43,14 @@ struct wait_list {
     enum share_kind share;
     size_t place_size;
     wait_abandon_cb *abandon;
-    struct map places; /* struct wait_place */
-    struct heap due;   /* struct wait_entry.timer */
-    struct list woken; /* struct wait_place.woken, in the order of waking */
+    struct map places; /* Each key that requests wait for (struct wait_place). */
+    struct heap due;   /* All waiting requests by deadline (wait_entry.timer). */
+    struct list woken; /* The places that were woken, in that order (wait_place.woken). */
     uint64_t arrivals;
 };
 
-/* place_size is the size of the owner's struct for a place, whose other members begin as zero. */
+/* place_size is the size of the caller's struct that begins with a struct wait_place. Its other
+ * members start as zero. */
 void wait_list_init(struct wait_list *list, struct broker *broker, enum share_kind share,
                     size_t place_size, wait_abandon_cb *abandon);
 /* Abandons the requests that still wait, and frees the list's memory. */
@@ -54,21 +61,22 @@ void wait_list_close(struct wait_list *list);
 uint64_t wait_deadline_ms(const struct broker *broker, const struct request *request,
                           int64_t wait_ms);
 
-/* Whether one more request of the channel may wait. NULL stands for a channel that has closed. */
+/* Whether one more request of the channel may wait. `channel` is NULL if it has closed. */
 bool wait_list_has_room(const struct wait_list *list, struct channel *channel);
-/* Puts a request behind the others at a place, until the monotonic until_ms. Copies the key. The
- * caller has checked that there is room, and that the broker is not stopping. */
+/* Makes a request wait under `key`, behind earlier ones, until the monotonic time until_ms. Copies
+ * the key. The caller must have checked wait_list_has_room(), and that the broker is not
+ * stopping. */
 void wait_list_add(struct wait_list *list, struct wait_entry *entry, struct channel *channel,
                    struct slice key, uint64_t until_ms);
-/* Ends a wait. If it was the last one at its place, the place is freed. */
+/* Removes a waiting request. If no other request waits under its key, its wait_place is freed. */
 void wait_list_remove(struct wait_entry *entry);
 
-/* NULL if no request waits there. */
+/* Returns NULL if no request waits under that key. */
 struct wait_place *wait_list_find(const struct wait_list *list, struct slice key);
 /* Appends the place to `woken`, unless it is there already. */
 void wait_list_wake(struct wait_list *list, struct wait_place *place);
-/* The request whose time ended first, or NULL if none has ended by the monotonic now_ms. Requests
- * with the same deadline come in order of arrival. It stays in the list. */
+/* Returns the request with the earliest deadline, and leaves it in the list. Returns NULL if no
+ * deadline has passed at the monotonic time now_ms. Equal deadlines come in order of arrival. */
 struct wait_entry *wait_list_first_due(const struct wait_list *list, uint64_t now_ms);
 
 /* Abandons a channel's requests in all lists. */

@@ -19,7 +19,8 @@ static uint64_t mix_text(uint64_t state, struct slice text)
     return state;
 }
 
-/* The log's name is the broker group's. */
+/* Decides pseudo-randomly whether to inject a fault. The logger's name is that of the broker group,
+ * so each group gets different faults. */
 static bool hits(const struct dev_faults *faults, const struct log *log, uint64_t place)
 {
     return mix(mix_text(faults->seed, slice_text(log->name)), place) % 100 < faults->percent;

@@ -1,17 +1,17 @@
-/* The faults of `raftmq dev --faults`, with which application developers test their listeners.
- * They are no setting: main() takes them only from `raftmq dev`. Pure. */
+/* The faults that `raftmq dev --faults` injects, so that application developers can test their
+ * listeners. They are not a setting: main() accepts them only from `raftmq dev`. Pure. */
 #ifndef BROKER_CORE_CONFIG_DEV_FAULTS_H
 #define BROKER_CORE_CONFIG_DEV_FAULTS_H
 
 #include "broker/core/config/settings.h"
 
-/* Each is true for the given percentage, by the seed and the place alone, and then logs the fault.
- */
+/* The next two functions return true in the configured percentage of cases, and then log the fault.
+ * The choice depends only on the seed and on which message is concerned. */
 
-/* Pretend that a producer's commit never came, so that the producer is checked back. */
+/* Whether to drop a producer's commit, so that the producer gets a check-back. */
 bool dev_fault_drops_commit(const struct dev_faults *faults, const struct log *log,
                             struct slice producer_group, int64_t half_offset);
-/* Deliver a message to a consumer group a second time. Never true for a system group. */
+/* Whether to deliver a message to a consumer group twice. Never true for a system group. */
 bool dev_fault_redelivers(const struct dev_faults *faults, const struct log *log,
                           struct slice group, struct slice topic, int32_t queue_id, int64_t offset);
 

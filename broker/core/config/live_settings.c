@@ -113,7 +113,8 @@ struct item_key live_item_key(enum live_key key, enum live_source source)
                     slice_text(rows[key].name));
 }
 
-/* The group's value wins a tie. A value that only a later release allows counts as absent. */
+/* Returns the later of the broker group's and the cluster's value; the group's wins a tie. A value
+ * that only a later release allows counts as absent. */
 static struct live_value stored_value(const struct settings *node, const struct machine *machine,
                                       enum live_key key, const struct live_change *change)
 {
@@ -147,7 +148,8 @@ uint32_t live_settings_read(struct live_settings *live, const struct machine *ma
     for (enum live_key key = 0; key < LIVE_KEYS; key++) {
         values[key] = stored_value(live->node, machine, key, change);
     }
-    // Otherwise a fileReservedTimeMs in the file would beat the run-time value.
+    // If only fileReservedTime is set at run time, treat fileReservedTimeMs as 0. Otherwise a
+    // fileReservedTimeMs in the file would override the run-time value.
     if (values[LIVE_RESERVED_MS].source == LIVE_FROM_NODE &&
         values[LIVE_RESERVED_HOURS].source != LIVE_FROM_NODE) {
         values[LIVE_RESERVED_MS] =

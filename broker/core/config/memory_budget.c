@@ -1,8 +1,9 @@
 #include "broker/core/config/memory_budget.h"
 #include "common/base/limits.h"
 
-/* A share has twelve parts: 3.5 log cache, 0.5 paged rows, 1 block cache, 4 write buffers, and 3
- * for a checkpoint, which exists as changes, as a batch and as RocksDB's copy. */
+/* A broker group's memory has twelve parts: 3.5 for the log cache, 0.5 for paged rows, 1 for the
+ * block cache, 4 for write buffers, and 3 for a checkpoint, which exists as changes, as a batch and
+ * as RocksDB's copy. */
 enum { PARTS = 12, PART_USUAL = 8 * 1024 * 1024, SLACK_FIXED = 16 * 1024 * 1024 };
 
 struct memory_share memory_budget_share(uint64_t budget, uint64_t available, size_t groups)
@@ -14,10 +15,12 @@ struct memory_share memory_budget_share(uint64_t budget, uint64_t available, siz
         share = available == 0 || share > usual ? usual : share;
     }
     share = share < MEMORY_SHARE_MIN ? MEMORY_SHARE_MIN : share;
-    // Beyond the usual share only caches grow: larger checkpoints would hold up the loop.
+    // Memory beyond the usual share goes only to caches, because larger checkpoints would stall the
+    // event loop.
     size_t part = share < usual ? share / PARTS : PART_USUAL;
     size_t extra = share - PARTS * part;
-    // Up to half of that is left for the program and for what the allocator holds unused.
+    // Up to half of the extra memory is left for the program itself and for memory that the
+    // allocator holds unused.
     size_t slack = share / 4 + SLACK_FIXED;
     extra -= slack < extra / 2 ? slack : extra / 2;
     return (struct memory_share){

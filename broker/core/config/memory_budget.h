@@ -1,4 +1,5 @@
-/* Divides a node's memory budget among the caches and write buffers of its groups. Bytes. Pure. */
+/* Divides a node's memory budget among the caches and write buffers of its broker groups. Sizes are
+ * in bytes. Pure. */
 #ifndef BROKER_CORE_CONFIG_MEMORY_BUDGET_H
 #define BROKER_CORE_CONFIG_MEMORY_BUDGET_H
 
@@ -7,7 +8,8 @@
 
 enum { MEMORY_SHARE_MIN = 6 * 1024 * 1024 };
 
-/* Of one group. RocksDB's two write buffers are each twice its cache, up to 16 MiB. */
+/* The memory of one broker group. In addition, RocksDB has two write buffers, each twice the size
+ * of store_cache, up to 16 MiB. */
 struct memory_share {
     size_t log_cache;
     size_t paged_cache;
@@ -15,10 +17,12 @@ struct memory_share {
     size_t checkpoint;
 };
 
-/* A budget of 0 is derived from `available`, the memory that the process may use (0: unknown). */
+/* Divides the budget among the broker groups. If `budget` is 0, it is derived from `available`, the
+ * memory that the process may use (0 if unknown). */
 struct memory_share memory_budget_share(uint64_t budget, uint64_t available, size_t groups);
 
-/* For the buffers of client connections. A budget of 0 is derived in the same way. */
+/* Returns the memory for the buffers of client connections. If `budget` is 0, it is derived from
+ * `available`. */
 size_t memory_budget_connections(uint64_t budget, uint64_t available);
 
 #endif

@@ -7,7 +7,8 @@
 /* Whether brokerPermission allows a request that writes or reads messages. */
 bool permission_allows(const struct live_settings *live, bool writes, bool reads);
 
-/* A topic's permission as routes show it. */
+/* Returns a topic's permission as routes show it, limited by brokerPermission and
+ * routePermission. */
 int32_t permission_in_route(const struct live_settings *live, int32_t topic_permission);
 
 #endif

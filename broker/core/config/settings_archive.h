@@ -4,8 +4,8 @@
 
 #include "broker/core/config/settings.h"
 
-/* Fill settings->archive. The host finds out whether it can be opened.
- * Errors: STATUS_INVALID_ARGUMENT  logged. */
+/* Fills settings->archive, but does not test whether the archive can be opened. Errors:
+ * STATUS_INVALID_ARGUMENT, which is logged. */
 WARN_UNUSED enum status settings_read_archive(struct settings *settings);
 
 #endif

@@ -2,7 +2,8 @@
 
 #include <stdlib.h>
 
-/* Never changed or freed while other threads run, so they read it without a lock. */
+/* One reloaded list of addresses. It is never changed or freed while other threads run, so they
+ * read it without a lock. */
 struct reloaded_nameservers {
     struct nameserver_list list;
     struct reloaded_nameservers *former;

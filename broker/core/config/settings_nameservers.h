@@ -1,5 +1,5 @@
-/* namesrvAddr as it is now. A reload may replace its addresses, but never empties or first fills
- * it, so struct settings still tells whether there are any. Any thread. */
+/* The current value of namesrvAddr. A reload may replace the addresses, but cannot change whether
+ * there are any, so struct settings still tells that correctly. Any thread. */
 #ifndef BROKER_CORE_CONFIG_SETTINGS_NAMESERVERS_H
 #define BROKER_CORE_CONFIG_SETTINGS_NAMESERVERS_H
 
@@ -13,9 +13,10 @@ struct nameserver_list {
 struct nameserver_list settings_nameservers(const struct settings *settings);
 bool nameserver_list_has(const struct nameserver_list *list, struct host host);
 
-/* Adopts the addresses of `fresh`. False if they need a restart. Main thread. */
+/* Adopts the nameserver addresses of `fresh`. Returns false if that change needs a restart. Main
+ * thread. */
 bool settings_reload_nameservers(struct settings *settings, const struct settings *fresh);
-/* For settings_close(). */
+/* Frees the address lists that reloads have created. settings_close() calls this. */
 void settings_free_nameservers(struct settings *settings);
 
 #endif

@@ -8,7 +8,7 @@
 
 enum { FOUNDERS_MAX = 3, VIP_DISTANCE = 2, REASON_SIZE = 128 };
 
-/* On any host, because two addresses may name the same one. */
+/* A bitmap of the ports in use. It ignores hosts, because two addresses may name the same host. */
 struct port_set {
     uint8_t bits[(UINT16_MAX + 1) / 8];
 };
@@ -63,7 +63,9 @@ static bool collides(const struct port_set *taken, struct host host, int32_t off
     return true;
 }
 
-/* An operator who chooses the offset may give up a VIP port for it; the default takes none away. */
+/* Whether the metadata group's ports would collide with configured ones. The VIP ports (client port
+ * - 2) count as taken only if the offset is the default; an operator who chooses the offset may
+ * give them up. */
 static bool ports_collide(const struct settings *settings, int32_t offset, bool chosen,
                           char *reason)
 {
@@ -79,7 +81,9 @@ static bool ports_collide(const struct settings *settings, int32_t offset, bool 
            collides(&taken, settings->base.raft_bind, offset, reason);
 }
 
-/* Earlier releases accept a name twice if this node hosts only the later one, or neither. */
+/* Whether the configured broker groups are few enough for a topology, and have distinct names.
+ * Earlier releases accept a repeated name if this node hosts only the later of the two groups, or
+ * neither. */
 static bool groups_fit_topology(const struct settings *settings)
 {
     bool fit = settings->listed_count < TOPOLOGY_GROUPS_MAX;
@@ -92,7 +96,8 @@ static bool groups_fit_topology(const struct settings *settings)
     return fit;
 }
 
-/* So that the printed configuration means the same when it is read again. */
+/* Runs without a cluster record. It sets metadataPortOffset to 0, so that the printed configuration
+ * means the same when it is read again. */
 static enum status do_without(struct settings *settings)
 {
     return config_derive(settings->config, "metadataPortOffset", "0", "nodes");
@@ -104,7 +109,8 @@ static enum status take_offset(struct settings *settings, const struct log *log)
     int32_t offset = (int32_t)config_integer(config, "metadataPortOffset");
     bool chosen = config_is_set(config, "metadataPortOffset");
     char reason[REASON_SIZE];
-    // An upgrade holds the level back for a while, so that is no reason to reject the offset.
+    // With a featureLevelMax below 3 the offset is ignored, not rejected, because an upgrade holds
+    // the level back only for a while.
     if (offset == 0 || settings->feature_level_max < FEATURE_LEVEL_3) {
         return STATUS_OK;
     }

@@ -1,12 +1,12 @@
 /* What the configuration says about the cluster record: whether there is one, the ports of the
- * metadata group and the nodes that found it. Pure; any thread. */
+ * metadata group, and its initial members. Pure; any thread. */
 #ifndef BROKER_CORE_CONFIG_SETTINGS_RECORD_H
 #define BROKER_CORE_CONFIG_SETTINGS_RECORD_H
 
 #include "broker/core/config/settings.h"
 
-/* Fill settings->rack and metadata_offset, after the nodes, groups and nameservers.
- * Errors: STATUS_INVALID_ARGUMENT  logged */
+/* Fills settings->rack and metadata_offset. The nodes, groups and nameservers must have been parsed
+ * first. Errors: STATUS_INVALID_ARGUMENT, which is logged. */
 WARN_UNUSED enum status settings_parse_record(struct settings *settings, const struct log *log);
 
 /* The first members of the metadata group: the three lowest ids in `nodes`. Empty without a record,

@@ -8,10 +8,12 @@
 #include <inttypes.h>
 #include <strings.h>
 
-/* Keys that promise security or a feature are absent on purpose: each gets its own warning. */
+/* Keys that promise security or a feature are deliberately not in this list, so that each gets its
+ * own warning. */
 const char settings_rocketmq_ignored[] =
     "aclCacheExpiredSecond aclCacheMaxNum aclCacheRefreshSecond authConfigPath "
-    "tls.client.keyPassword tls.server.keyPassword " // An encrypted key stops the start.
+    // Ignoring these passwords is safe, because an encrypted key makes the start fail.
+    "tls.client.keyPassword tls.server.keyPassword "
     "abortFile adminBrokerThreadPoolNums allAckInSyncStateSet brokerFastFailureEnable brokerIP2 "
     "brokerTopicEnable checkCRCOnRecover checkTransactionMessageEnable cleanResourceInterval "
     "clientCallbackExecutorThreads clientManageThreadPoolNums clientWorkerThreads "
@@ -120,8 +122,9 @@ static enum status translate_name(const struct translation *t)
     return config_derive(t->config, "groups", name, key);
 }
 
-/* The key that makes this a master/slave or controller file; NULL if there is none. ASYNC_MASTER
- * with id 0 is also how RocketMQ's single broker is configured. */
+/* Returns the key that selects RocketMQ's master/slave or controller mode, or NULL if none does.
+ * ASYNC_MASTER with id 0 does not count, because a single RocketMQ broker is configured that way
+ * too. */
 static const char *unsupported_mode(const struct config *config)
 {
     if (is(config, "enableControllerMode", "true")) {
@@ -169,7 +172,8 @@ static enum status translate_client(const struct translation *t, struct host *cl
                  "bindAddress=0.0.0.0",
                  config_origin(config, "brokerIP1"));
     }
-    // RocketMQ listens everywhere, and brokerIP1 is often a NAT address that no interface has.
+    // Listen on all interfaces, as RocketMQ does, because brokerIP1 is often a NAT address that no
+    // interface has.
     return host_is_loopback(*client)
                ? STATUS_OK
                : derive_unless_set(config, "listenAddress", "::", "brokerIP1");
@@ -185,13 +189,15 @@ static enum status translate_single(const struct translation *t)
     }
     char text[HOST_TEXT_SIZE];
     char nodes[2 * HOST_TEXT_SIZE];
-    // The next port is RocketMQ's replication port, so it is free on a host with several brokers.
+    // Raft gets the client port + 1. That is RocketMQ's replication port, so it is free even on a
+    // host with several brokers.
     snprintf(nodes, sizeof nodes, "%" PRId64 "@%s/127.0.0.1:%u",
              config_integer(t->config, "nodeId"), host_text(client, text), client.port + 1);
     return config_derive(t->config, "nodes", nodes, source);
 }
 
-/* "n0-10.0.0.1:40911;n1-..."; returns 0 if it is malformed. */
+/* Parses dLegerPeers, such as "n0-10.0.0.1:40911;n1-...". Returns the number of peers, or 0 if the
+ * text is malformed. */
 static size_t parse_peers(struct slice rest, struct peer peers[MEMBERS_MAX])
 {
     struct slice item;
@@ -205,7 +211,8 @@ static size_t parse_peers(struct slice rest, struct peer peers[MEMBERS_MAX])
     return count;
 }
 
-/* n0 is node 1, so ids survive changes to the list. Other names are numbered in sorted order. */
+/* Assigns node ids. Peer n0 becomes node 1, and so on, so ids survive changes to the list. Other
+ * names are numbered in sorted order. */
 static void number_peers(struct peer *peers, size_t count)
 {
     bool numbered = true;
@@ -236,7 +243,8 @@ static const struct peer *find_self(const struct config *config, const struct pe
     return NULL;
 }
 
-/* DLedger replicates by dLegerGroup and lets each peer register under a name of its own. */
+/* Warns if the peers may have different broker names. DLedger allows that, because it replicates by
+ * dLegerGroup, but raftmq needs the same name on all peers. */
 static void check_shared_name(const struct translation *t)
 {
     const char *name = config_text(t->config, "groups");
@@ -270,7 +278,8 @@ static enum status translate_dledger(const struct translation *t)
     struct host client = self->host;
     enum status status = translate_client(t, &client);
     for (size_t i = 0; i < count; i++) {
-        // The file does not give the other nodes' client addresses; their hellos do.
+        // The other nodes' client addresses stay empty. The file lacks them, and each node
+        // announces its own when it connects.
         buf_printf(&nodes, "%s%" PRId64 "@%s/", i == 0 ? "" : ";", peers[i].id,
                    &peers[i] == self ? host_text(client, text) : "");
         host_format(peers[i].host, &nodes);

@@ -90,7 +90,8 @@ static enum status check_providers(const struct config *config)
     return STATUS_OK;
 }
 
-/* As in RocketMQ below its home, or else beside the file that enables it. */
+/* Sets the default of aclFilePath: plain_acl.yml in $ROCKETMQ_HOME/conf as in RocketMQ, or else
+ * beside the configuration file that enables the ACL. */
 static enum status locate_plain_acl(struct config *config, char *const *environment)
 {
     struct buf path = {0};

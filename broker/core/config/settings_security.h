@@ -4,11 +4,11 @@
 
 #include "broker/core/config/settings.h"
 
-/* Fill settings->security. `environment` may be NULL.
- * Errors: STATUS_INVALID_ARGUMENT  logged: a setting cannot be honored. */
+/* Fills settings->security. `environment` may be NULL. Errors: STATUS_INVALID_ARGUMENT, which is
+ * logged, if a setting cannot be honored. */
 WARN_UNUSED enum status settings_read_security(struct settings *settings, char *const *environment);
 
-/* One warning if a port is open to other hosts without protection. */
+/* Logs one warning if other hosts can reach a port that has no access control. */
 void settings_warn_if_open(const struct settings *settings, const struct log *log);
 
 #endif

@@ -15,35 +15,46 @@
 #include <string.h>
 
 enum {
-    /* A consumer group's JOIN vouches for all members after so long. Until then, one that has not
-     * found this broker yet may still hold the queue. Clients refresh their routes every 30 s. */
+    /* How long after a consumer group's JOIN operation all its members are trusted. Until then, a
+     * member that has not found this broker yet may still hold the queue at an old offset. Clients
+     * refresh their routes every 30 s. */
     SETTLE_MS = LIMITS_PICK(120000, 3000),
     JOIN_AGAIN_MS = 5000,
     JOIN_SIZE_ABOUT = 64,
     PULL_LITE = 16,
 };
 
-/* Ids of a replica's own watches. */
+/* Set in the id of a watch (a period of checking consumers' offsets) that exists only in this
+ * replica's memory, and not in the log. */
 #define LOCAL_WATCH (UINT64_C(1) << 63)
 
 struct positions {
-    struct recent absent;   /* Names of deleted topics, whatever their age. */
-    struct recent watches;  /* By name; the number is the id, and the time the log's. */
-    struct recent evidence; /* By watch, queue, connection and consumer group. */
+    struct recent absent; /* Hashes of the names of deleted topics. These entries never expire. */
+    /* The topics whose offsets only this replica checks, by name. Each note holds the watch's id,
+     * and the log's time at its start. */
+    struct recent watches;
+    /* What each connection has shown about its offset (enum evidence), by watch, queue, connection
+     * and consumer group. */
+    struct recent evidence;
     uint64_t watch_count;
 };
 
-/* What a connection has shown. The note's number is an offset. */
+/* What is known about whether a connection's offset dates from after the queue's offsets were
+ * reused. It is the state of a struct note, whose number is the offset concerned. */
 enum evidence {
-    EVIDENCE_TOLD,    /* It was told that offset. */
-    EVIDENCE_SEEKS,   /* Likewise, and it has asked for the first offset. */
-    EVIDENCE_REWOUND, /* It was sent back from there, and has not followed yet. */
-    EVIDENCE_DEAF,    /* Likewise, twice in a row. */
-    EVIDENCE_READS,   /* Its position is a new one. Its file may still have that old offset. */
-    EVIDENCE_JOINED,  /* The log vouches for it. */
+    EVIDENCE_TOLD,  /* The broker told the connection the noted offset. */
+    EVIDENCE_SEEKS, /* The connection has asked for the queue's first offset, as a seek does. */
+    /* The consumer was sent back from the noted offset, and has not followed yet. */
+    EVIDENCE_REWOUND,
+    EVIDENCE_DEAF, /* The consumer was sent back from the noted offset twice in a row. */
+    /* The consumer reads at a trusted offset, but its offset file may still have the noted old
+     * one. */
+    EVIDENCE_READS,
+    EVIDENCE_JOINED, /* The log records that the consumer's offset is trusted. */
 };
 
-/* Stands for a consumer group in the key of a search's result. No group has this name. */
+/* Replaces the consumer group's name in the key under which the result of a search by time is
+ * noted. No consumer group has this name. */
 #define SEARCH " search"
 
 static uint64_t now_of(const struct broker *broker)
@@ -86,7 +97,8 @@ void positions_on_queue_gone(struct broker *broker, struct slice parent, struct 
     watch_locally(broker, lite_hash(parent, name));
 }
 
-/* One that the log began at the same time, or later, takes its place. */
+/* Returns the id of this replica's in-memory watch on a name, or 0 if there is none. A watch in the
+ * log that began at the same time or later supersedes it. */
 static int64_t local_watch(const struct broker *broker, const struct fork_watch *logged,
                            uint64_t name_hash)
 {
@@ -149,9 +161,11 @@ void position_note_told(struct broker *broker, const struct position *at, int32_
     }
 }
 
-/* A consumer without an offset at the broker begins exactly where it was told. One with an offset
- * may only show its lag, and the end passes through its lost position, also after it was set back.
- * Java's lite one asks for the first offset only to seek. */
+/* Whether the consumer got its offset from this broker, and so can be trusted. That holds if it was
+ * told exactly this offset, and broadcasts or has no stored offset. A consumer with a stored offset
+ * may have asked only to show its lag, at a moment when the queue's end equaled its outdated
+ * offset. Java's lite consumer is also trusted if it asked for the first offset, which it does only
+ * to seek. */
 static bool was_told(const struct broker *broker, const struct fork_watch *watch,
                      const struct position *at, bool broadcasts)
 {
@@ -185,9 +199,10 @@ static const struct name *client_of(const struct channel *channel,
     return NULL;
 }
 
-/* Clients in containers on different hosts can have one id, but each has its own offsets. That of
- * libraftmq changes behind its address with every start, so it names its file. `client` is NULL
- * for the consumer group. */
+/* Returns the key under which a JOIN operation records a client, or the whole consumer group if
+ * `client` is NULL. The key includes the address, because containers on different hosts can share a
+ * client id but have separate offsets. In libraftmq's id the part after "@" changes with every
+ * start, so its offset file is used instead. */
 static uint64_t join_key(uint64_t watch_id, const struct position *at, const struct name *client)
 {
     const struct host *host = &at->channel->host;
@@ -203,7 +218,8 @@ static uint64_t join_key(uint64_t watch_id, const struct position *at, const str
     return key;
 }
 
-/* The offsets of a consumer that has missed an earlier fork are from before that one. */
+/* Lowers the trusted end of the queue for a consumer that also missed the previous reuse of offsets
+ * (fork), because its offsets date from before that one. */
 static void mind_earlier_fork(const struct broker *broker, const struct position *at,
                               const struct name *client, struct fork_watch *watch)
 {
@@ -213,7 +229,8 @@ static void mind_earlier_fork(const struct broker *broker, const struct position
     }
 }
 
-/* Whether the log vouches for the consumer. `client` is NULL unless it keeps its own offsets. */
+/* Whether a JOIN operation in the log shows that the consumer's offsets can be trusted. `client` is
+ * NULL unless the client keeps its own offsets. */
 static bool has_joined(const struct broker *broker, const struct position *at,
                        const struct name *client, struct position_judgment *judgment)
 {
@@ -230,7 +247,8 @@ static bool has_joined(const struct broker *broker, const struct position *at,
     }
     key = join_key(id, at, client);
     judgment->joins[1] = machine_fork_joined_ms(machine, key) == 0 ? key : 0;
-    // Its file may still have an offset from which it was sent back.
+    // The client's offset file may still hold an offset from which it was sent back. A separate
+    // JOIN marks each such offset.
     key += 1 + (uint64_t)at->offset;
     bool old = machine_fork_joined_ms(machine, key) != 0;
     judgment->old_offset_key = old ? 0 : key;
@@ -252,14 +270,16 @@ struct position position_in_queue(const struct broker *broker, const struct chan
     return at;
 }
 
-/* Up to here a position skips nothing. One between the group's offset and the fork proves nothing:
- * the lost history may have had another life of the topic, or another fork. */
+/* Returns the highest offset at which the consumer skips no message. A stored offset takes
+ * precedence over the end of the messages that survived, because the lost part of the log may have
+ * recreated the topic, or reused offsets once more. */
 static int64_t safe_end(const struct position *at, const struct fork_watch *watch)
 {
     return i64_max(at->stored >= 0 ? at->stored : watch->kept_end, at->first);
 }
 
-/* What it holds and has not consumed is dropped, so it goes back to its last commit. */
+/* Returns the offset to which a consumer is sent back. The consumer drops the messages that it
+ * holds unconsumed, so it returns to its last commit. */
 static int64_t target_of(const struct position *at, const struct fork_watch *watch, int64_t commit)
 {
     int64_t last = commit > 0 && commit < watch->kept_end ? commit : watch->kept_end;
@@ -289,7 +309,8 @@ struct position_judgment position_judge(const struct broker *broker, const struc
         judgment.verdict = POSITION_UNKNOWN;
         return judgment;
     }
-    // It joins by its address, and vouches for no member.
+    // A reader with neither a heartbeat nor a stored offset is identified by its address alone, and
+    // proves nothing about the members of its consumer group.
     static const struct name nameless = {0};
     client = bare ? &nameless : client;
     mind_earlier_fork(broker, at, client, &judgment.watch);
@@ -301,7 +322,8 @@ struct position_judgment position_judge(const struct broker *broker, const struc
         was_told(broker, watch, at, broadcasts)) {
         return judgment;
     }
-    // libraftmq never takes a lower offset from "nothing matched".
+    // libraftmq never accepts a lower offset from a "nothing matched" response. So a consumer that
+    // has ignored two of them is told that its offset has moved.
     bool deaf = shown != NULL && shown->state == EVIDENCE_DEAF && shown->number == at->offset;
     judgment.verdict = broadcasts && !deaf ? POSITION_REWOUND : POSITION_MOVED;
     judgment.target = broadcasts ? kept_end : target_of(at, watch, commit);
@@ -317,9 +339,9 @@ static void propose_join(struct broker *broker, uint64_t key, const struct fork_
     }
 }
 
-/* Java's lite consumer follows a move, but its timer repeats its last commit until the application
- * makes another. So the first commit that such a connection sends counts as an old one. The note's
- * number is that commit, and its state has these bits. */
+/* Java's lite consumer obeys OFFSET_MOVED, but its timer keeps repeating ("echoing") its last
+ * commit until the application commits again. So the first commit from such a connection counts as
+ * outdated. A note holds that commit's offset as its number, and these bits as its state. */
 enum { ECHO_KNOWN = 1, ECHO_MOVED = 2 };
 
 static uint64_t echo_key(const struct fork_watch *watch, const struct position *at)
@@ -389,7 +411,8 @@ void position_note(struct broker *broker, const struct position *at,
     note->number = note->state == EVIDENCE_TOLD || at->puller.file != 0 ? 0 : note->number;
     bool lacks = (judgment->joins[0] | judgment->joins[1]) != 0;
     note->state = lacks || judgment->only_here ? EVIDENCE_READS : EVIDENCE_JOINED;
-    // The offset in Java's file only rises, so a restart may bring the old one back.
+    // Log the JOIN only once the consumer has reached the offset from which it was sent back. The
+    // offset in Java's file only rises, so until then a restart may bring the old one back.
     if (lacks && at->offset >= note->number && now_ms >= note->time_ms) {
         note->time_ms = now_ms + JOIN_AGAIN_MS;
         propose_join(broker, judgment->joins[0], &judgment->watch);
@@ -401,14 +424,16 @@ static bool lacks_evidence(const struct broker *broker, const struct position *a
                            struct position_judgment *judgment)
 {
     const struct note *shown = evidence_of(broker, &judgment->watch, at, at->group);
-    // A running consumer may ask for the group's offset too, so only its pulls count.
+    // Having been told the consumer group's stored offset proves nothing, because a running
+    // consumer may ask for it too. Only its pulls count.
     return (shown == NULL || shown->state == EVIDENCE_TOLD) &&
            !was_told(broker, &judgment->watch, at, false) &&
            !has_joined(broker, at, NULL, judgment);
 }
 
-/* The clients for Go and Node.js do not flag their commits as one-way. The latter pose as Java's
- * client 3. */
+/* Whether the sender does not wait for the result of its commit. The Go and Node.js clients do not
+ * set the one-way flag, so they are recognized by language and version. The Node.js client poses as
+ * Java client 3. */
 static bool is_one_way(const struct request *request)
 {
     enum { VERSION_4_ABOUT = 200 };
@@ -417,7 +442,8 @@ static bool is_one_way(const struct request *request)
            (command->language == LANGUAGE_JAVA && command->version < VERSION_4_ABOUT);
 }
 
-/* A commit may come before the heartbeat. */
+/* A one-way commit counts as a consumer's even without a membership, because it may arrive before
+ * the first heartbeat. */
 bool position_commit_is_consumers(const struct request *request, struct slice group)
 {
     return is_one_way(request) || channel_consumes_in(request->channel, group) != NULL;
@@ -465,7 +491,8 @@ static void on_open(struct broker *broker)
     broker->positions = mem_zalloc(sizeof *broker->positions);
 }
 
-/* Before any message can take the offset of a lost one. */
+/* Logs a FORK after an unsafe recovery, before any new message can take the offset of a lost
+ * one. */
 static void fork_if_due(struct broker *broker)
 {
     struct buf *entry;

@@ -5,31 +5,33 @@
 #include "common/base/map.h"
 
 enum {
-    RECENT_MAX = 131072,        /* Beyond that the oldest note is forgotten. */
-    RECENT_MS = 10 * 60 * 1000, /* A consumer that was running has pulled again by then. */
+    RECENT_MAX = 131072, /* The most notes in a table. Beyond that, the oldest note is forgotten. */
+    /* How long a note is kept. A running consumer pulls again within this time. */
+    RECENT_MS = 10 * 60 * 1000,
 };
 
 struct note {
     struct map_node node;
     uint64_t key;
     uint64_t written_ms;
-    /* The user's: */
+    /* The caller stores its own data in the following members. */
     int64_t number;
     uint64_t time_ms;
     int state;
 };
 
-/* A zeroed one is empty. */
+/* A zeroed table is empty and valid. */
 struct recent {
-    struct map notes; /* Oldest first. */
+    struct map notes; /* The notes by key, least recently written first. */
 };
 
 void recent_close(struct recent *recent);
-/* NULL if there is none, or if it is too old. */
+/* Returns the note with this key, or NULL if there is none or it has expired. */
 const struct note *recent_find(const struct recent *recent, uint64_t key, uint64_t now_ms);
-/* Renews the note, or makes a zeroed one. Valid until the next change. */
+/* Renews the note with this key, or creates a zeroed one. The pointer is valid until the table next
+ * changes. */
 struct note *recent_put(struct recent *recent, uint64_t key, uint64_t now_ms);
-/* Removes it whatever its age; false if there is none. */
+/* Removes a note, even an expired one. Returns false if there is none. */
 bool recent_take(struct recent *recent, uint64_t key);
 /* Frees the notes that are too old. */
 void recent_expire(struct recent *recent, uint64_t now_ms);

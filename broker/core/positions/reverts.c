@@ -8,7 +8,8 @@
 
 enum {
     FORK_SIZE_ABOUT = 64,
-    /* Within this time after a revert, its witnesses speak up and the nodes have started. */
+    /* After a broker group reverts to an earlier state, its nodes start and the evidence arrives
+     * within this time. */
     AFTERMATH_MS = LIMITS_PICK(600000, 10000),
 };
 
@@ -54,7 +55,8 @@ static void on_forked(struct broker *broker, const struct waiter *waiter,
     broker_reply(broker, &waiter->to, &response);
 }
 
-/* A deposed leader may be told that its successor's log is longer. Its FORK ends with its term. */
+/* Proposes a FORK operation. A deposed leader may mistake its successor's longer log for lost
+ * entries, but that is harmless, because its FORK cannot commit after its term. */
 static enum status propose_fork(struct broker *broker, struct reply_to to)
 {
     struct buf *entry = NULL;
@@ -78,9 +80,9 @@ void revert_note(struct broker *broker, const char *witness)
     }
 }
 
-/* An application can ask for any offset. But a push consumer, or Java's lite one, has its position
- * from this group. Its timer commits before its next heartbeat tells a restarted node what it is.
- */
+/* Whether the consumer must have got its offset from this broker group. An application can ask for
+ * any offset, but a push consumer or Java's lite consumer cannot. After a node restarts, such a
+ * consumer's periodic commit arrives before the heartbeat that tells its type. */
 static bool was_given(const struct broker *broker, const struct request *request,
                       const struct position *at, bool has_offset)
 {
@@ -89,17 +91,21 @@ static bool was_given(const struct broker *broker, const struct request *request
         return request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET &&
                has_just_restarted(broker) && has_offset;
     }
-    if (joined->message_model != MODEL_CLUSTERING) { // Its file may be from another cluster.
+    // A broadcasting consumer proves nothing, because its offset file may be from another cluster.
+    if (joined->message_model != MODEL_CLUSTERING) {
         return false;
     }
-    if (!has_offset) { // Its position may be from a deleted topic.
+    // Without a stored offset, the consumer's offset may be from a deleted topic, so it counts only
+    // just after a restart.
+    if (!has_offset) {
         return joined->consume_type == CONSUME_PASSIVELY && has_just_restarted(broker) &&
                position_watch_id(broker, at->topic) == 0;
     }
     return joined->consume_type == CONSUME_PASSIVELY || at->puller.lite;
 }
 
-/* A follower, or a leader with a slow disk, may be behind what another replica has served. */
+/* Whether this replica has applied every committed message. A follower, or a leader with a slow
+ * disk, may be behind what another replica has served. */
 static bool knows_every_message(const struct broker *broker)
 {
     const struct broker_ports *ports = broker->ports;

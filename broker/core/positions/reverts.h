@@ -1,26 +1,31 @@
-/* Notices that the whole group has gone back to an earlier state, as when all hosts return to
- * snapshots, and logs the fork that corrects its consumers (docs/decisions/0098).
+/* Notices that the whole broker group has reverted to an earlier state, as when all hosts are
+ * restored from snapshots. The leader then logs a FORK, which corrects the consumers' offsets
+ * (docs/decisions/0098).
  *
- * No replica can tell by itself, because all of them agree. A consumer, a nameserver, the archive
- * or an operator knows more. Leader only, from feature level 4 on. Loop thread only. */
+ * No replica can tell by itself, because all of them agree. The evidence comes from a consumer, a
+ * nameserver, the archive or an operator. Leader only, from feature level 4 on. Loop thread
+ * only. */
 #ifndef BROKER_CORE_POSITIONS_REVERTS_H
 #define BROKER_CORE_POSITIONS_REVERTS_H
 
 #include "broker/core/positions/positions.h"
 
-/* `witness` has seen entries that this log lacks, and is named in the log. It must have spoken to
- * this leader in its present term. Does nothing just after a fork. */
+/* Logs a FORK because a witness, such as a nameserver, has seen entries that this log lacks.
+ * `witness` names it in the warning, and it must have contacted this leader in the current term.
+ * Does nothing shortly after another FORK. */
 void revert_note(struct broker *broker, const char *witness);
 
-/* Of a consumer's pull or commit that no watch has rejected. True if it must have no effect now,
- * because it shows a revert or because a fork is being logged. */
+/* Checks a consumer's pull or commit that has passed the checks of positions.h. Returns true if the
+ * request must have no effect for now: its offset shows that the broker group has reverted to an
+ * earlier state, or a FORK is being logged. */
 bool revert_holds_back(struct broker *broker, const struct request *request,
                        const struct position *at);
 
-/* On every replica, when an entry has added messages to a queue. */
+/* Every replica calls this when an entry has added messages to a queue. */
 void revert_on_stored(struct broker *broker);
 
-/* RAFTMQ_ACCEPT_REVERT */
+/* Handles RAFTMQ_ACCEPT_REVERT, with which an operator declares that the broker group has reverted
+ * to an earlier state. */
 enum status process_accept_revert(struct broker *broker, struct request *request);
 
 #endif

@@ -25,6 +25,7 @@ uint64_t read_index_retry_ms(const struct broker *broker, const struct read_inde
 {
     uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
     bool may_wait = now_ms < held_until_ms || now_ms < read->arrived_ms + READ_INDEX_WAIT_MS;
-    // The next tick: the awaited entries may be of other queues, and then they wake nobody.
+    // Retry at the next tick. The awaited entries may belong to other queues, and then nothing
+    // would wake this request.
     return may_wait && read_index_state(broker, read) == READ_INDEX_PENDING ? now_ms + 1 : 0;
 }

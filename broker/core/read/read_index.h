@@ -1,8 +1,9 @@
 /* Tells whether an offset beyond a queue's end is invalid, or this replica is only behind.
  *
  * A follower can apply an entry, and hand out its messages, before a leader with a slower disk
- * does. A busy leader may never have applied all that is committed, so it compares with the commit
- * index at the request's arrival: the client cannot have seen more. Loop thread only. */
+ * does. A busy leader may never catch up with everything that is committed. So it waits only for
+ * the commit index at the request's arrival, because the client cannot have seen more. Loop thread
+ * only. */
 #ifndef BROKER_CORE_READ_READ_INDEX_H
 #define BROKER_CORE_READ_READ_INDEX_H
 
@@ -12,21 +13,23 @@ struct broker;
 
 struct read_index {
     uint64_t index;
-    uint64_t arrived_ms; /* Monotonic. */
+    uint64_t arrived_ms; /* The monotonic time at which the request arrived. */
 };
 
 enum read_index_state {
-    READ_INDEX_APPLIED, /* This leader has all that the client can have seen. */
-    READ_INDEX_PENDING, /* It will when its own disk has caught up. */
-    READ_INDEX_UNKNOWN, /* A follower, or a leader that has not heard from a majority. */
+    READ_INDEX_APPLIED, /* This leader has applied every entry that the client can have seen. */
+    /* This leader must wait for its own disk before it can apply those entries. */
+    READ_INDEX_PENDING,
+    /* This replica cannot tell: it is a follower, or has not heard from a majority lately. */
+    READ_INDEX_UNKNOWN,
 };
 
-/* How long a request waits for its index even if it did not ask to be held. Below the request
- * timeout of every client. */
+/* How long a request waits for the leader to catch up, even if it is not a long poll. This is below
+ * the request timeout of every client. */
 enum { READ_INDEX_WAIT_MS = 1000 };
 
-/* For a request that arrives now. It stays valid across elections, since a new leader serves only
- * after it has applied all entries of earlier terms. */
+/* Captures the commit index for a request that arrives now. The result stays valid across
+ * elections, because a new leader serves only after it has applied all entries of earlier terms. */
 struct read_index read_index_take(const struct broker *broker);
 
 enum read_index_state read_index_state(const struct broker *broker, const struct read_index *read);

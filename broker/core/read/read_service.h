@@ -1,4 +1,6 @@
-/* Reads of the log and the store that take their time: their soft state. Loop thread only. */
+/* Reads that may have to wait for a disk: of the log, the store and the key index. The event loop
+ * must never block, so these reads run on other threads and finish with a callback. This header
+ * declares their in-memory state. Loop thread only. */
 #ifndef BROKER_CORE_READ_READ_SERVICE_H
 #define BROKER_CORE_READ_READ_SERVICE_H
 
@@ -11,7 +13,8 @@ struct read_state {
     struct cold_reads cold_reads;
     struct store_reads store_reads;
     struct key_searches key_searches;
-    uint64_t viewed_position; /* Of the message that a search of history is handing out; or 0. */
+    /* The position of the archived message whose read callback is running now, or 0. */
+    uint64_t viewed_position;
 };
 
 extern const struct service read_service;

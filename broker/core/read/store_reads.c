@@ -18,7 +18,8 @@ static void start_jobs(struct broker *broker)
 {
     struct store_reads *reads = &broker->reads->store_reads;
     if (reads->starting) {
-        return; // The port finished a job within the call below.
+        // This is a nested call: run_store_job() in the loop below finished a job synchronously.
+        return;
     }
     reads->starting = true;
     while (reads->running < STORE_READS_RUNNING_MAX && !list_empty(&reads->waiting) &&
@@ -69,8 +70,8 @@ struct waiting_attempt {
     struct index_scope scope;
     store_attempt_cb *attempt;
     void *context;
-    size_t held;    /* Without the fetch, */
-    size_t counted; /* and with it, as part of store_reads.held. */
+    size_t held;    /* The bytes that the waiting request holds, without the data being fetched. */
+    size_t counted; /* The bytes added to store_reads.held: `held` plus the data being fetched. */
     max_align_t copy[];
 };
 
@@ -108,7 +109,7 @@ static size_t fetch_size(const struct index_scope *scope)
            block_fetch_size(scope->blocks);
 }
 
-/* Returns true if another run is needed. */
+/* Finishes a fetch on the loop thread. Returns true if the fetch must run again. */
 static bool fetch_end(struct broker *broker, const struct index_scope *scope)
 {
     bool entries = scope->fetch != NULL && index_fetch_end(broker->machine, scope->fetch);
@@ -130,7 +131,8 @@ static void wait_for_store(struct broker *broker, void *context)
     }
 }
 
-/* The archive may be slow, so a wait for a pack takes no room from reads of the store. */
+/* Waits for any archived packs first, and then for the store. The archive may be slow, so that wait
+ * does not count against the limits for store reads. */
 static void wait_for_fetch(struct broker *broker, struct waiting_attempt *waiting)
 {
     size_t held = waiting->held + fetch_size(&waiting->scope);

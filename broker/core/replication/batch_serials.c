@@ -21,7 +21,7 @@ bool batch_number_last(struct proposer *proposer, struct batch *batch, enum oper
     bool of_client = waiter->to.serial.sender != 0 && operation_has(type, TRAIT_ONCE);
     waiter->numbered = type == OPERATION_SERIAL ? NUMBERED_IS_SERIAL : NUMBERED_NOT;
     if (waiter->of_leader) {
-        return false; // It is never forwarded.
+        return false; // A leader's own operation is never forwarded, so it needs no serial.
     }
     if (type == OPERATION_SERIAL || (!of_client && (batch->term != 0 || broker->group->metadata)) ||
         machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
@@ -62,7 +62,8 @@ enum status batch_failure(struct proposer *proposer, const struct batch *batch,
     if (waiter->numbered == NUMBERED_HERE && result->status == STATUS_SERIAL_TAKEN) {
         numbering_renew(&proposer->numbering, clock_wall_ms(proposer->broker->ports->clock));
     }
-    // Apply has the last word on a serial. These come from a leader that did not get so far.
+    // Only apply can tell whether an earlier attempt took effect. These statuses mean that the
+    // leader did not get as far as that answer.
     bool unapplied = result->status == STATUS_DISK_FULL || result->status == STATUS_NOT_LEADER ||
                      result->status == STATUS_SHUTTING_DOWN ||
                      result->status == STATUS_SERIAL_FORGOTTEN;

@@ -4,14 +4,20 @@
 #include "broker/core/channel/request_table.h"
 
 enum {
-    FREEZE_MS = 2500, /* A stock client gives a send up after 3 s. */
-    THAW_TICKS = 3,   /* The loop reads every socket between two ticks, however slow the host is. */
-    BACKLOG_MS = 1000, /* A connection that comes back delivers what it holds within this time. */
-    RETRANSMISSION_MAX_MS = 16 * 60 * 1000, /* Then Linux gives a connection up. */
+    /* A pause this long counts as a freeze, because a stock client times a send out after 3 s. */
+    FREEZE_MS = 2500,
+    /* How many ticks after a freeze input still counts as old. The loop reads every socket between
+     * two ticks, however slow the host is. */
+    THAW_TICKS = 3,
+    /* A connection that recovers delivers its buffered sends within this time. */
+    BACKLOG_MS = 1000,
+    /* Linux stops retransmitting and closes a connection after this time. */
+    RETRANSMISSION_MAX_MS = 16 * 60 * 1000,
 };
 
-/* A socket does not tell how long its bytes have waited, but a gap in the loop's time does. After a
- * freeze, the loop may read before it ticks. */
+/* Detects a freeze of this process from a gap in the loop's time, because a socket does not tell
+ * how long its bytes have waited. Sends call this too, since after a freeze the loop may read
+ * before it ticks. Returns the monotonic time. */
 static uint64_t notice_freeze(struct broker *broker)
 {
     struct late_sends *late = &broker->proposer.late_sends;
@@ -37,9 +43,10 @@ void late_sends_tick(struct broker *broker)
     late->thawing_ticks -= late->thawing_ticks > 0;
 }
 
-/* A host that was cut off gets the sends of that time when the clients' kernels retransmit them,
- * which can be a minute after its return. Only a send's born time shows that. A program may set any
- * born time, so all else must fit too, and a client that insists gets through. */
+/* Whether a send was made while this host was cut off, and arrives only now through TCP
+ * retransmission, which can be a minute after the host's return. Only the message's born time shows
+ * that. A program may set any born time, so all other signs must fit too, and a client that retries
+ * is accepted. */
 static bool was_retransmitted(const struct broker *broker, const struct channel *channel,
                               uint64_t arrived_ms, int64_t born_ms, int64_t clock_offset_ms)
 {
@@ -50,7 +57,8 @@ static bool was_retransmitted(const struct broker *broker, const struct channel 
         return false;
     }
     uint64_t sent_ms = arrived_ms - (uint64_t)age_ms;
-    // The threads of a client may write their sends in another order than they made them.
+    // Allow slightly earlier born times, because a client's threads may write their sends in
+    // another order than they created them.
     bool is_next =
         born_ms > last->born_ms || (last->born_varies && born_ms > last->born_ms - BACKLOG_MS);
     bool is_repeat = last->rejected_ms != 0 && arrived_ms > last->rejected_ms + BACKLOG_MS;
@@ -89,7 +97,8 @@ uint32_t late_sends_mark(struct broker *broker, struct batch *batch)
     const struct late_sends *late = &broker->proposer.late_sends;
     notice_freeze(broker);
     bool stale = batch->opened_ms < late->stale_before_ms;
-    // Otherwise a closed connection is that of a client that did not wait for its response.
+    // A closed connection counts only if the batch had to wait for a leader. Otherwise the client
+    // simply did not wait for its response.
     bool held = batch->number <= late->held_through || batch->in_doubt || batch->term != 0;
     uint32_t count = 0;
     for (uint32_t i = 0; (stale || held) && i < batch->waiter_count; i++) {

@@ -1,9 +1,9 @@
-/* Recognizes the sends that their client has given up, and has probably repeated elsewhere. Stored
- * now, such a send would follow later messages of its key.
+/* Recognizes sends on which the client has given up, and which it has probably retried elsewhere.
+ * If such a send were stored now, it would follow later messages with the same key.
  *
- * A send is late if it waited for a leader and its connection has closed, or if it waited through a
- * freeze of this process, or in the client's kernel while this host was cut off. A one-way send is
- * never late: nobody repeats it. Loop thread only. */
+ * A send is late if it waited for a leader and its connection has closed, if it waited through a
+ * freeze of this process, or if it waited in the client's kernel while this host was cut off. A
+ * one-way send is never late, because nobody retries it. Loop thread only. */
 #ifndef BROKER_CORE_REPLICATION_LATE_SENDS_H
 #define BROKER_CORE_REPLICATION_LATE_SENDS_H
 
@@ -11,24 +11,27 @@
 
 struct batch;
 
-/* Times are monotonic. */
+/* Tracks when this replica was frozen or had no leader. Times are monotonic. */
 struct late_sends {
-    uint64_t seen_ms;         /* When the loop was last known to run. */
-    uint64_t stale_before_ms; /* What arrived earlier may have waited through a freeze. */
-    uint32_t thawing_ticks;   /* Until all that waited in the sockets has been read. */
-    uint64_t absent_ms;       /* When this replica was last frozen, or knew no leader. */
-    uint64_t absent_channel;  /* The channels below this id were opened before then. */
-    uint64_t held_through;    /* The batches up to this number have waited for a leader. */
+    uint64_t seen_ms; /* When the loop was last known to run. */
+    /* Requests that arrived before this time may have waited through a freeze. */
+    uint64_t stale_before_ms;
+    /* The ticks left after a freeze until all data that waited in the sockets has been read. */
+    uint32_t thawing_ticks;
+    uint64_t absent_ms;      /* When this replica was last frozen, or knew no leader. */
+    uint64_t absent_channel; /* Channels with lower ids were opened before absent_ms. */
+    uint64_t held_through;   /* The batches up to this number have waited for a leader. */
 };
 
 void late_sends_tick(struct broker *broker);
 
-/* Of a send that is being processed: must this replica reject it? `born_ms` is by the client's
- * clock. */
+/* Whether this replica must reject the send being processed, because its client has probably timed
+ * out. `born_ms` is the message's creation time by the client's clock. */
 bool late_send_arrives(struct broker *broker, const struct request *request, int64_t born_ms);
 
-/* Before a batch goes to a leader other than the one that opened it: sets `dropped` in the waiters
- * of its late sends and of their serials. Returns how many those are. */
+/* Call this before a batch goes to another leader than the one for which it was opened. It sets
+ * `dropped` in the waiters of the sends whose clients have given up, and of their serials. Returns
+ * the number of dropped waiters. */
 uint32_t late_sends_mark(struct broker *broker, struct batch *batch);
 
 #endif

@@ -11,8 +11,8 @@ struct call {
     struct command *request;
     record_cb *done;
     void *context;
-    unsigned node;     /* The one that is being asked. */
-    unsigned attempts; /* Left. */
+    unsigned node;     /* The id of the node that is being asked. */
+    unsigned attempts; /* The number of attempts that are left. */
 };
 
 static void attempt(struct call *call);
@@ -99,7 +99,8 @@ bool record_lists_group(const struct broker *broker)
     if (broker->group->metadata || broker->topology == NULL) {
         return !broker->group->metadata;
     }
-    // A group that the record has yet to adopt is new, unless it has messages.
+    // A broker group that the cluster record has not activated yet registers only if it already has
+    // messages.
     bool is_new = group == NULL || group->state == GROUP_STARTING;
     return is_new ? record_stored_count(broker) > 0 : group_state_is_listed(group->state);
 }

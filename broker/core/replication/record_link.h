@@ -8,16 +8,17 @@
 
 struct broker;
 
-/* The response is borrowed until this returns; NULL: no replica responded. */
+/* The response is borrowed until the callback returns. It is NULL if no replica responded. */
 typedef void record_cb(void *context, const struct command *response);
 
-/* Copies the request and tries the metadata group's replicas in turn, the last useful one first,
- * so the request must tolerate a repeat. Calls done once, maybe before it returns. */
+/* Sends a copy of the request to the metadata group. It tries the replicas in turn, beginning with
+ * the last one that worked, so the request must be safe to repeat. Calls done once, maybe before it
+ * returns. */
 void record_ask(struct broker *broker, const struct command *request, record_cb *done,
                 void *context);
 
-/* This group's entry in the topology; NULL if there is none. Valid within one call into the core.
- */
+/* Returns this broker group's entry in the topology, or NULL. The pointer is valid only until
+ * control leaves broker/core. */
 const struct topology_group *record_own_group(const struct broker *broker);
 /* Whether this group registers with the nameservers. */
 bool record_lists_group(const struct broker *broker);

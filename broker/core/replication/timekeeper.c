@@ -7,8 +7,11 @@
 #include <inttypes.h>
 
 enum {
-    SKEW_REPORT_MS = 2000, /* Delayed reports look like skew for a moment. */
-    /* Without agreement, a restart loses the time since the last entry from every age. */
+    /* Clock skew is reported only after this time, because delayed clock reports briefly look like
+     * skew. */
+    SKEW_REPORT_MS = 2000,
+    /* While the clocks are not known to agree, an idle leader logs CLOCK this often. A restart
+     * would otherwise drop all time since the last entry from every age. */
     IDLE_MAX_MS = 10 * 60 * 1000,
     OPERATION_SIZE = 32,
 };
@@ -53,7 +56,8 @@ static void log_step(struct broker *broker, uint64_t step_ms)
         log_warn(broker->log, "the log's time steps forward, which does not count as age",
                  "step_ms=%" PRIu64, step_ms);
     }
-    // The log's time stays right when reports cease, and a lone voter needs no reminder.
+    // Only disputed clocks are logged as a change for the worse. The log's time stays right when
+    // clock reports cease, and a lone voter has nothing to compare with.
     bool changed = was_unconfirmed ? !unconfirmed && broker->log_clock.doubt.time_ms == 0
                                    : standing == CLOCKS_DISPUTED;
     bool idle = unconfirmed && monotonic_ms(broker) - keeper->applied.monotonic_ms > IDLE_MAX_MS;
@@ -96,7 +100,9 @@ bool timekeeper_tick(struct broker *broker)
     if (broker_leads(broker)) {
         log_step(broker, step_ms);
     } else if (!broker->timekeeper.proposed) {
-        broker->timekeeper.unlogged_ms = 0; // The next leader finds the step in the log's time.
+        // A follower drops its unlogged jumps, because the next leader finds them in the log's
+        // time.
+        broker->timekeeper.unlogged_ms = 0;
     }
     return step_ms != 0;
 }
@@ -112,7 +118,8 @@ void timekeeper_on_leading(struct broker *broker)
 {
     const struct clock_mark *applied = &broker->timekeeper.applied;
     if (applied->monotonic_ms == 0) {
-        timekeeper_on_applied(broker); // It has restarted, and applied nothing since.
+        // The replica has applied nothing since its restart, so take the state machine's clock now.
+        timekeeper_on_applied(broker);
     }
     (void)follow_vote(broker);
     uint64_t expected_ms = applied->time_ms + (monotonic_ms(broker) - applied->monotonic_ms);

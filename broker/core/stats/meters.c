@@ -79,7 +79,8 @@ static void add_lag(void *context, struct slice group, struct slice topic, uint6
     }
 }
 
-/* `raftmq dlq` commits an offset past the messages that it has replayed or purged. */
+/* Counts the messages of a dead-letter topic that no operator has handled. `raftmq dlq` commits an
+ * offset past those that it has replayed or purged. */
 static uint64_t unresolved(const struct machine *machine, const struct topic *topic)
 {
     uint64_t count = 0;
@@ -106,7 +107,8 @@ static void add_usage(struct meters *meters, const struct topic *topic)
     }
 }
 
-/* Returns what machine_backlog_scan() would. */
+/* Scans the next batch of topics. Returns STATUS_OK at the end, STATUS_PENDING if more remain, or
+ * STATUS_STALE if the cursor's topic was deleted. */
 static enum status scan_topics(struct meters *meters, const struct machine *machine)
 {
     const struct map *topics = machine_topics(machine);

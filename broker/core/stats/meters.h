@@ -10,22 +10,25 @@
 struct broker;
 
 enum meter {
-    METER_IN,            /* By topic; a pair of values for each enum metered_type. */
-    METER_OUT,           /* By group and topic; one pair. */
-    METER_DEAD_LETTERED, /* By group. */
-    METER_QUOTA,         /* By scope, in place of the group, and name, in place of the topic. */
-    /* Gauges, which each scan computes anew on the leader. */
-    METER_LAG,          /* By group and topic. */
-    METER_DEAD_LETTERS, /* By group. */
-    METER_CONSUMERS,    /* By group. */
-    METER_TOPIC_BYTES,  /* By topic; a value for each enum metered_place. */
+    METER_IN,            /* Stored messages and bytes, by topic and enum metered_type. */
+    METER_OUT,           /* Delivered messages and bytes, by consumer group and topic. */
+    METER_DEAD_LETTERED, /* Messages moved to a dead-letter topic, by consumer group. */
+    /* Requests that quotas delayed or rejected. A row's group holds the quota's scope, and its
+     * topic holds the quota's name. */
+    METER_QUOTA,
+    /* The following meters are gauges, which the leader computes anew in each scan. */
+    METER_LAG,          /* Unconsumed messages, by consumer group and topic. */
+    METER_DEAD_LETTERS, /* Unresolved dead-letter messages, by consumer group. */
+    METER_CONSUMERS,    /* Connected consumers, by consumer group. */
+    METER_TOPIC_BYTES,  /* Bytes in use, by topic and enum metered_place. */
     METER_COUNT,
 };
 
 enum metered_type { METERED_NORMAL, METERED_TRANSACTION, METERED_DELAY, METERED_TYPES };
 enum metered_place { METERED_LOG, METERED_STORE, METERED_ARCHIVE, METERED_PLACES };
 enum { METERED_MESSAGES, METERED_BYTES, METERED_PAIR };
-enum { METERED_DELAYED, METERED_DELAY_MS, METERED_REJECTED }; /* Of METER_QUOTA. */
+/* The indexes of the values in a METER_QUOTA row. */
+enum { METERED_DELAYED, METERED_DELAY_MS, METERED_REJECTED };
 
 struct meters {
     struct series tables[METER_COUNT];
@@ -35,11 +38,12 @@ struct meters {
     struct timeline timeline;
 };
 
-/* Each table names at most series_max rows. */
+/* Each meter keeps at most series_max named rows, and adds up the rest in one further row. */
 void meters_init(struct meters *meters, size_t series_max);
 void meters_close(struct meters *meters);
 
-/* An operation that this replica proposed was applied. */
+/* Counts the messages that an operation stored. Call it when an operation that this replica
+ * proposed has been applied. */
 void meters_count_stored(struct meters *meters, const struct operation *operation,
                          const struct operation_result *result);
 

@@ -1,5 +1,5 @@
-/* GET_ALL_CONSUMER_OFFSET (43) and GET_ALL_DELAY_OFFSET (45).
- * Source: ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper. */
+/* Handles GET_ALL_CONSUMER_OFFSET (43) and GET_ALL_DELAY_OFFSET (45). The formats are those of
+ * Apache's ConsumerOffsetSerializeWrapper and DelayOffsetSerializeWrapper. */
 #include "broker/core/broker.h"
 #include "broker/core/stats/processors.h"
 #include "broker/machine/consumers/backlog.h"
@@ -8,7 +8,8 @@
 #include "common/remoting/json_text.h"
 #include "common/remoting/names.h"
 
-/* Bytes of JSON. Either may be exceeded by one pair of topic and group. */
+/* The size limits of a paged and of an unpaged response, in bytes of JSON. Either may be exceeded
+ * by the offsets of one consumer group in one topic. */
 enum { PAGE_SIZE = LIMITS_PICK(256, 1) * 1024, WHOLE_SIZE_MAX = 4 * 1024 * 1024 };
 
 struct table {
@@ -38,7 +39,8 @@ static void put_offset(void *context, struct slice group, struct slice topic, in
     json_int(&table->json, offset);
 }
 
-/* Empty queues cost time but no bytes, so they count as one each. */
+/* Appends offsets until size_max is reached. Each visited queue counts as one more byte, because an
+ * empty queue costs time but adds no output. */
 static enum status put_rows(const struct machine *machine, struct buf *cursor, size_t size_max,
                             struct buf *out)
 {
@@ -61,7 +63,8 @@ static enum status put_rows(const struct machine *machine, struct buf *cursor, s
     return status;
 }
 
-/* A field has "@" for the cursor's NUL. No name has either byte. */
+/* Converts between the cursor, whose separator is NUL, and its header field, which has "@" instead.
+ * No name contains either byte. */
 static void replace_byte(struct buf *text, uint8_t from, uint8_t to)
 {
     for (size_t i = 0; i < text->size; i++) {
@@ -98,7 +101,8 @@ enum status process_all_offsets(struct broker *broker, struct request *request)
         buf_close(&cursor);
         return status;
     }
-    struct command response; // The cursor is too long for the request's scratch space.
+    // The response is built here, because the cursor is too long for the request's scratch space.
+    struct command response;
     reply_init(&response, &request->to, 0);
     replace_byte(&cursor, 0, '@');
     if (cursor.size > 0) {
@@ -110,8 +114,9 @@ enum status process_all_offsets(struct broker *broker, struct request *request)
     return STATUS_PENDING;
 }
 
-/* Delays wait in an index by due time and never enter the schedule topic, so each level stands at
- * the end of its queue. The added member tells what those offsets cannot. */
+/* Delayed messages wait in an index by due time and never enter the schedule topic, so each delay
+ * level reports the end of its queue. The extra member raftmqDelayed tells how many messages are
+ * waiting. */
 enum status process_delay_offsets(struct broker *broker, struct request *request)
 {
     struct json_writer json = {.out = &request->body};

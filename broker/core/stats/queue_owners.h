@@ -6,14 +6,17 @@
 
 #include "broker/core/stats/traffic.h"
 
-/* `queue` may be NULL, which does nothing. */
+/* Records that this channel pulled from the queue, or committed an offset in it. Does nothing if
+ * `queue` is NULL. */
 void queue_owner_note(struct traffic *traffic, struct slice group, const struct queue *queue,
                       uint64_t channel_id);
 
-/* The id of a channel, which may have closed since; 0 if none is known. */
+/* Returns the id of the channel that last consumed the queue for this consumer group, or 0 if none
+ * is known. The channel may have closed since. */
 uint64_t queue_owner(const struct traffic *traffic, struct slice group, const struct queue *queue);
 
-/* How often an owner was noted; it wraps. */
+/* Counts the calls of queue_owner_note() for this consumer group and queue. The count wraps
+ * around. */
 uint32_t queue_owner_touches(const struct traffic *traffic, struct slice group,
                              const struct queue *queue);
 

@@ -19,7 +19,7 @@ static void format_bytes(uint64_t bytes, struct buf *out)
     buf_printf(out, "%.1f %ciB", value, *unit);
 }
 
-/* Empties text. */
+/* Writes `text` as a string member, and then clears it for reuse. */
 static void put(struct json_writer *json, const char *name, struct buf *text)
 {
     json_member_text(json, name, buf_slice(text));
@@ -52,13 +52,15 @@ static void put_numbers(const struct broker *broker, struct json_writer *json, s
         {"pullThreadPoolQueueCapacity", broker->settings->held_pulls_max},
         {"queryThreadPoolQueueSize", broker->reads->key_searches.count},
         {"queryThreadPoolQueueCapacity", KEY_SEARCHES_MAX},
-        // Pulls and queries start at once, and a message is indexed before it is acknowledged.
+        // These figures are always 0: pulls and queries start at once, and a message is indexed
+        // before it is acknowledged.
         {"pullThreadPoolQueueSize", 0},
         {"pullThreadPoolQueueHeadWaitTimeMills", 0},
         {"queryThreadPoolQueueHeadWaitTimeMills", 0},
         {"dispatchBehindBytes", 0},
         {"dispatchMaxBuffer", 0},
-        // Apache's values for mechanisms that are switched off.
+        // raftmq lacks these mechanisms, so it reports the values that Apache does when they are
+        // off.
         {"pageCacheLockTimeMills", 0},
         {"startAcceptSendRequestTimeStamp", 0},
         {"remainTransientStoreBufferNumbs", INT32_MAX},

@@ -7,7 +7,7 @@
 
 struct broker;
 
-/* Append them as members of the open object. */
+/* Appends the load figures as members of the JSON object that is being written. */
 void runtime_load_put(struct broker *broker, struct json_writer *json);
 
 #endif

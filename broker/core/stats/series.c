@@ -9,7 +9,7 @@ enum { KEY_HEADER = 2, KEY_MAX = KEY_HEADER + 2 * NAME_MAX_SIZE };
 struct series_entry {
     struct map_node node;
     struct series_row row;
-    uint8_t key[]; /* The sizes of both names, then the names. */
+    uint8_t key[]; /* One byte each for the sizes of the group and topic names, then both names. */
 };
 
 static struct slice key_of(struct slice group, struct slice topic, uint8_t key[KEY_MAX])

@@ -6,7 +6,7 @@
 #include "common/base/buf.h"
 #include "common/base/map.h"
 
-/* Not a valid topic or group name. */
+/* The name of the overflow row. No valid topic or consumer group has this name. */
 #define SERIES_OTHER "(other)"
 
 enum { SERIES_VALUES = 6 };
@@ -15,11 +15,12 @@ enum { SERIES_VALUES = 6 };
 struct series {
     struct map rows;
     size_t max;
-    struct series_entry *last; /* Consecutive messages mostly share their topic. */
+    /* Caches the last row used, because consecutive messages mostly share their topic. */
+    struct series_entry *last;
 };
 
 struct series_row {
-    struct slice group; /* Either name may be empty. */
+    struct slice group; /* The consumer group. Either this name or the topic may be empty. */
     struct slice topic;
     uint64_t values[SERIES_VALUES];
 };
@@ -27,7 +28,7 @@ struct series_row {
 /* Remove all rows and release their memory. The table stays usable. */
 void series_clear(struct series *series);
 
-/* The values of a row, zero if it is new. Copies the names. */
+/* Returns the values of a row, and creates the row with zeros if it is new. Copies the names. */
 uint64_t *series_values(struct series *series, struct slice group, struct slice topic);
 
 /* Remove the named rows for which `keep` returns false. */
@@ -37,7 +38,8 @@ void series_prune(struct series *series, bool (*keep)(void *context, const struc
 /* Append a copy that another thread can read with series_next(). */
 void series_pack(const struct series *series, struct buf *out);
 
-/* Take the first row of a packed copy, from which it borrows. False at the end. */
+/* Takes the next row from the output of series_pack(). The row borrows from `packed`. Returns false
+ * at the end. */
 bool series_next(struct slice *packed, struct series_row *row);
 
 #endif

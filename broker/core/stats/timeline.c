@@ -1,6 +1,6 @@
 #include "broker/core/stats/timeline.h"
 
-/* Counters begin again when a replica is reopened. */
+/* Returns 0 if the counter has fallen, because counters restart when a replica is reopened. */
 static uint64_t growth(uint64_t now, uint64_t before)
 {
     return now > before ? now - before : 0;

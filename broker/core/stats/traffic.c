@@ -8,7 +8,7 @@
 
 enum { ENTRIES_MAX = 256 * 1024, MINUTE_MS = 60000 };
 
-/* Source: StoreStatsService (RocketMQ 5.3.3). */
+/* The latency buckets of Apache's StoreStatsService (RocketMQ 5.3.3). */
 static const struct {
     uint64_t below_ms;
     const char *label;
@@ -29,7 +29,7 @@ struct entry {
     struct map_node node;
     struct entry_key key;
     struct queue_progress progress;
-    uint64_t owner; /* See queue_owners.h. */
+    uint64_t owner; /* The id of the channel that last consumed the queue (queue_owners.h). */
     uint32_t touches;
 };
 

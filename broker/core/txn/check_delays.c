@@ -8,15 +8,16 @@
 
 #include <stdlib.h>
 
-/* Some applications answer every send with "unknown". A fixed table, indexed by the dense half
- * offset, holds ten seconds of them at full speed. An overwritten mark only delays a check. */
+/* The size of the table of transactions whose sender reported "unknown", which some applications do
+ * for every send. The table is indexed by half offset, and holds ten seconds of sends at full
+ * speed. An overwritten slot only delays a check-back. */
 enum { UNKNOWN_SLOTS = 1 << 17 };
 
 struct check_delay {
     struct map_node node;
     uint64_t position;
-    uint64_t channel_id; /* The sender's. */
-    uint64_t until_ms;   /* In the log's time. */
+    uint64_t channel_id; /* The connection that sent the half message. */
+    uint64_t until_ms;   /* When the delay ends, in the log's time. */
 };
 
 static void delay_free(struct check_delays *delays, struct check_delay *delay)
@@ -47,7 +48,8 @@ bool half_immunity_ms(struct slice properties, uint64_t *immunity_ms)
     return asked;
 }
 
-/* Tells the half offsets of one slot apart. Never 0, which is an empty slot. */
+/* Returns a tag that tells apart the half offsets that share a slot. It is never 0, which marks an
+ * empty slot. */
 static uint16_t mark_of(const struct transaction *transaction)
 {
     return (uint16_t)((uint64_t)transaction->half_offset / UNKNOWN_SLOTS % UINT16_MAX + 1);
@@ -66,7 +68,8 @@ void check_delays_note_unknown(struct check_delays *delays, const struct transac
     delays->unknown[slot_of(transaction)] = mark_of(transaction);
 }
 
-/* Nobody has asked about it or for a check, as far as this leader knows. */
+/* Whether the transaction is pending and untouched, as far as this leader knows: it has had no
+ * check-back, and neither its sender nor an operator has asked for one. */
 static bool is_unspoken(const struct check_delays *delays, const struct transaction *transaction)
 {
     bool rechecked = transaction->decided_ms != 0 && !transaction->resent;
@@ -96,7 +99,8 @@ bool check_delay_begin(struct broker *broker, const struct transaction *transact
     if (sender == NULL) {
         return false;
     }
-    ASSERT(!check_is_delayed(delays, transaction)); // A round reads each half message once.
+    // A round of check-backs reads each half message only once, so it cannot be postponed twice.
+    ASSERT(!check_is_delayed(delays, transaction));
     struct check_delay *delay = mem_zalloc(sizeof *delay);
     delay->position = transaction->position;
     delay->channel_id = sender->id;

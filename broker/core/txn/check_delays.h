@@ -1,10 +1,13 @@
-/* Puts off the first check while a transaction's sender is connected and has said nothing.
+/* Postpones a transaction's first check-back while its sender is connected and has reported no
+ * outcome.
  *
- * Its local transaction is then probably still running, and a careless checker would guess. Apache
- * RocketMQ scans once per check interval, so it asks up to one interval after the timeout; this
- * waits as long. It does not apply to a timeout or an immunity that somebody has set.
+ * The local transaction is then probably still running, and a careless checker in the application
+ * would guess. Apache RocketMQ scans once per check interval, so it asks up to one interval after
+ * the timeout; raftmq waits just as long. There is no delay if transactionTimeOut or the message's
+ * check immunity is set explicitly.
  *
- * Soft state of the leader: the schedule in the log does not change. Loop thread only. */
+ * The delays exist only in the leader's memory, and the schedule in the log does not change. Loop
+ * thread only. */
 #ifndef BROKER_CORE_TXN_CHECK_DELAYS_H
 #define BROKER_CORE_TXN_CHECK_DELAYS_H
 
@@ -13,28 +16,33 @@
 
 struct broker;
 
-/* Further transactions are checked when they are due. */
+/* The most check-backs that are postponed at a time. Further transactions are checked as soon as
+ * they are due. */
 enum { CHECK_DELAYS_MAX = 4096 };
 
-/* Zero is empty. */
+/* A zeroed struct is empty and valid. */
 struct check_delays {
-    struct map delayed; /* By the position of the half message. */
-    uint16_t *unknown;  /* Marks of the half offsets whose sender has said "unknown"; or NULL. */
+    struct map delayed; /* The postponed check-backs, by the position of the half message. */
+    /* A table that marks the half offsets whose sender has reported the outcome "unknown"; NULL
+     * until the first one. */
+    uint16_t *unknown;
 };
 
 /* Ends every delay, and frees the memory. */
 void check_delays_reset(struct check_delays *delays);
-/* Ends the delays whose time is over, or whose sender has spoken or gone. */
+/* Ends the delays that have expired, or whose sender has reported an outcome or disconnected. */
 void check_delays_tick(struct broker *broker);
 
-/* The time until the first check that a half message with these properties asks for. False if it
- * asks for none. */
+/* Reads the time before the first check-back that a half message requests in its check immunity
+ * property. Returns false if the message requests none. */
 bool half_immunity_ms(struct slice properties, uint64_t *immunity_ms);
 
-/* The transaction's sender has said "unknown", so it wants a check. */
+/* Records that the sender reported the outcome "unknown". It then expects a check-back, so that is
+ * not postponed. */
 void check_delays_note_unknown(struct check_delays *delays, const struct transaction *transaction);
 
-/* Of a pending transaction that is due. True if its check is put off from now on. */
+/* Decides whether to postpone the check-back of a pending transaction that is due. Returns true if
+ * it is postponed from now on. */
 bool check_delay_begin(struct broker *broker, const struct transaction *transaction,
                        const struct message *half);
 bool check_is_delayed(const struct check_delays *delays, const struct transaction *transaction);

@@ -15,18 +15,20 @@ enum { REHEARSALS_MAX = 1024 };
 struct probe {
     struct rehearsal *rehearsal;
     struct name group;
-    size_t tries_left; /* Each at another replica. */
+    size_t tries_left; /* The attempts that are left, each of which goes to another replica. */
     bool responded;
 };
 
-/* It frees itself when its last request has ended, which may be after the response. */
+/* One dry run. It frees itself when its last request to another broker group has ended, which may
+ * be after it has responded to the operator. */
 struct rehearsal {
-    struct list link; /* In settle_waits.rehearsals until it has responded. */
+    struct list link; /* In settle_waits.rehearsals until the operator has got the response. */
     struct broker *broker;
     struct reply_to to;
-    uint64_t deadline_ms; /* Monotonic. */
+    /* The monotonic time at which the operator gets a response at the latest. */
+    uint64_t deadline_ms;
     bool responded;
-    bool complete; /* All groups are known. */
+    bool complete; /* Every broker group that must be asked is known. */
     size_t waiting;
     size_t count;
     struct probe *probes;
@@ -113,7 +115,8 @@ static void on_holders(void *context, const struct twin_holder_list *list)
 void claim_rehearse(struct broker *broker, const struct reply_to *to, const struct name *topic)
 {
     struct settle_waits *waits = &broker->txn->settle_waits;
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_2) { // It has no claims.
+    // Below feature level 2, a commit asks no other broker group.
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_2) {
         settle_respond(broker, to, CLAIM_NONE, "");
         return;
     }

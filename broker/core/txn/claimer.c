@@ -20,13 +20,17 @@ enum {
     PAUSE_MIN_MS = 100,
     PAUSE_MAX_MS = 1600,
     OWN_SEARCH_WAIT_MS = 1000,
-    SLOW_ROUND_MS = 4000, /* A request that fails so late has timed out. */
+    /* A request to another broker group that fails after this long counts as timed out. */
+    SLOW_ROUND_MS = 4000,
     VERDICT_SIZE_ABOUT = 24,
-    HELD_UP_MS = 1000, /* A group forgets no commit sooner. */
+    /* The shortest time for which a broker group remembers a commit. A send that was delayed by
+     * less cannot have a duplicate here that is already forgotten. */
+    HELD_UP_MS = 1000,
 };
 
 const struct state_rule claim_phase_rules[CLAIMER_PHASES] = {
-    // Claims of a deleted topic halt without a request.
+    // IDLE can go straight to RESOLVING, because claims on a deleted topic halt without asking any
+    // broker group.
     [CLAIMER_IDLE] = {"idle", STATE_BIT(CLAIMER_FINDING) | STATE_BIT(CLAIMER_RESOLVING)},
     [CLAIMER_FINDING] = {"finding", STATE_BIT(CLAIMER_ASKING)},
     [CLAIMER_ASKING] = {"asking", STATE_BIT(CLAIMER_SEARCHING)},
@@ -34,49 +38,65 @@ const struct state_rule claim_phase_rules[CLAIMER_PHASES] = {
     [CLAIMER_RESOLVING] = {"resolving", STATE_BIT(CLAIMER_IDLE)},
 };
 
-/* What a round has found out about a claim. Each outweighs those before it. */
+/* What a round has found out about duplicates (twins) of one committed transaction. A later value
+ * overrides the earlier ones. */
 enum finding {
     FOUND_NO_TWIN,
-    FOUND_DOUBT,     /* A group has lost the commits among which a twin's would be. */
-    FOUND_UNPROVEN,  /* A group delivers a message that may be a twin. */
-    FOUND_SEARCHING, /* A group has not finished looking. */
-    FOUND_LATER,     /* A group cannot compare a possible twin yet. */
+    /* A broker group no longer has its commits from the time at which a duplicate could have
+     * committed. */
+    FOUND_DOUBT,
+    /* A broker group delivers a message that may be a duplicate, but that cannot be proven. */
+    FOUND_UNPROVEN,
+    FOUND_SEARCHING, /* A broker group has not finished searching its older commits. */
+    FOUND_LATER,     /* A broker group has a possible duplicate, but cannot compare it yet. */
     FOUND_NO_ANSWER,
     FOUND_NO_TOPIC,
-    FOUND_TWIN, /* Another copy is delivered. */
+    FOUND_TWIN, /* Another copy of the message is delivered, so this one is a duplicate. */
 };
 
 struct claim {
     uint64_t position;
     int64_t half_offset;
-    uint64_t stored_ms;  /* Going by the clocks, and early rather than late. */
-    uint64_t sent_ms;    /* As in struct transaction_notes, */
-    uint64_t held_up_ms; /* and how much later it was stored. */
-    bool direct; /* Its sender committed it, and it claims only to find an identical repeat. */
+    uint64_t stored_ms; /* The earliest wall time at which the half message can have been stored. */
+    /* When the producer sent the half message, by its own clock; 0 if that was not recorded. */
+    uint64_t sent_ms;
+    uint64_t held_up_ms; /* The time between the sending and the storing of the half message. */
+    /* The sender itself committed the transaction, so it gives way only to a proven duplicate. */
+    bool direct;
     enum finding finding;
 };
 
 struct round {
     struct broker *broker;
-    struct commit_search search; /* Has the topic, the count and the identities. */
+    /* The search of this group's own commits. It also holds the round's topic, and the number and
+     * identities of its claims. */
+    struct commit_search search;
     struct claim claims[CLAIM_BATCH_MAX];
-    size_t waiting; /* For peers, then for the log. */
+    /* The outstanding responses of other broker groups, and later the outstanding log
+     * operations. */
+    size_t waiting;
     uint64_t asked_ms;
     uint64_t term;
-    uint32_t rule;         /* Of the variants. */
-    bool resolved;         /* Some claim has ended. */
-    bool blocked;          /* A server gave no answer, or the log took nothing. */
-    struct name silent;    /* The last group that gave no answer, */
-    struct name searcher;  /* that is still searching, */
-    struct name doubter;   /* and that has lost commits. */
-    struct name switching; /* The last one that is fenced, or a standby. */
-    struct name dissenter; /* The last one that has another rule, and waits for that reason. */
+    /* The id of the tracingProperties list under which this round compares messages. */
+    uint32_t rule;
+    bool resolved; /* At least one outcome of this round was logged. */
+    /* A broker group or nameserver did not respond, or an outcome could not be logged. */
+    bool blocked;
+    struct name silent;   /* The last broker group that did not respond. */
+    struct name searcher; /* The last broker group that was still searching its commits. */
+    struct name doubter;  /* The last broker group that reported lost commits. */
+    /* The last broker group that rejected the request because it is a standby, or is fenced for a
+     * switch to another site. */
+    struct name switching;
+    /* The last broker group that cannot compare messages, because its tracingProperties differ. */
+    struct name dissenter;
 };
 
 struct peer_call {
     struct round *round;
     struct name name;
-    /* For each claim: a twin's commit has at least this time in that group's log. */
+    /* For each claim, the earliest time in the other broker group's log at which a duplicate can
+     * have committed. */
     uint64_t earliest_ms[CLAIM_BATCH_MAX];
 };
 
@@ -200,7 +220,7 @@ static void put_back(struct claimer *claimer, uint64_t position)
     claimer->window[at] = position;
 }
 
-/* Appends the operation that ends a claim; false if it stays open. */
+/* Appends the operation that resolves or halts a claim. Returns false if the claim stays open. */
 static bool put_verdict(struct round *round, const struct claim *claim, struct buf *entry)
 {
     struct claimer *claimer = &round->broker->txn->claimer;
@@ -216,7 +236,9 @@ static bool put_verdict(struct round *round, const struct claim *claim, struct b
         return true;
     }
     if (claim->finding == FOUND_SEARCHING) {
-        put_back(claimer, claim->position); // A result is kept only while somebody asks for it.
+        // Ask again soon, because a broker group keeps a search's result only while it is being
+        // asked for.
+        put_back(claimer, claim->position);
         return false;
     }
     if ((in_doubt || claim->finding == FOUND_NO_TOPIC) &&
@@ -265,8 +287,9 @@ static void resolve(struct round *round)
 
 /* --- Step 2: ask the other groups, then this one -------------------------------------------- */
 
-/* False unless it is a verdict for each claim. `rule` is that of the group; RULE_NONE if it has
- * compared only identities. */
+/* Records one broker group's verdicts in the round's claims. Returns false unless there is a valid
+ * verdict for each claim. `rule` identifies that group's tracingProperties, and is RULE_NONE if the
+ * group compared only identities and no digests. */
 static bool take_verdicts(struct round *round, const struct name *from, int64_t rule,
                           struct slice verdicts)
 {
@@ -319,14 +342,16 @@ static void asking_done(struct round *round)
     if (--round->waiting > 0) {
         return;
     }
-    // Release 0.2 keeps no progress, so a slow search there ends only if it is smaller.
+    // Shrink the batch after a timeout. Release 0.2 restarts its search with each request, so a
+    // slow search there finishes only if it is smaller.
     uint32_t *batch_max = &broker->txn->claimer.batch_max;
     if (round->silent.size == 0) {
         *batch_max = *batch_max < CLAIM_BATCH_MAX / 2 ? 2 * *batch_max : CLAIM_BATCH_MAX;
     } else if (clock_monotonic_ms(broker->ports->clock) - round->asked_ms >= SLOW_ROUND_MS) {
         *batch_max = (round->search.count + 3) / 4;
     }
-    // This group may have committed a twin whose outcome it no longer remembers.
+    // Search this broker group's own commits too. It may have committed a duplicate whose outcome
+    // has already left memory.
     for (uint32_t i = 0; i < round->search.count; i++) {
         round->search.verdicts[i] =
             round->claims[i].finding == FOUND_TWIN ? VERDICT_TAKEN : VERDICT_GRANTED;
@@ -346,7 +371,7 @@ static void on_verdicts(void *context, const struct command *response)
 {
     struct peer_call *call = context;
     struct round *round = call->round;
-    int64_t lost_ms = 0; // Release 0.2 does not tell.
+    int64_t lost_ms = 0; // Stays 0 for release 0.2, which does not report lost commits.
     int64_t rule = RULE_NONE;
     if (response != NULL && response->code == RESPONSE_SUCCESS &&
         command_i64(response, "lostUntil", false, &lost_ms) == STATUS_OK &&
@@ -359,7 +384,9 @@ static void on_verdicts(void *context, const struct command *response)
             }
         }
     } else if (response == NULL || response->code != status_response_code(STATUS_NOT_SUPPORTED)) {
-        note_no_answer(round); // Only a broker that has no claims at all abstains.
+        // Any failure keeps the claims open. The only exception is a broker that does not support
+        // claims at all.
+        note_no_answer(round);
         round->silent = call->name;
         if (response != NULL && is_gated(response)) {
             round->switching = call->name;
@@ -370,16 +397,20 @@ static void on_verdicts(void *context, const struct command *response)
     asking_done(round);
 }
 
-/* A time that the peer's log had reached before it can have committed a twin. */
+/* Returns a lower bound, in the other broker group's log time, for when that group can have
+ * committed a duplicate of this half message. */
 static uint64_t twin_commit_min_ms(const struct broker *broker, const struct stored_peer *peer,
                                    const struct claim *claim)
 {
     uint64_t earliest_ms = 0;
-    // Only what is pending during an upgrade goes by the clocks, or all of it would be in doubt.
+    // If no time of the other group's log was recorded before the half message, the bound stays 0.
+    // The exception is a half message from before feature level 4, which goes by the wall clocks.
+    // Otherwise every transaction that is pending during an upgrade would need an operator.
     if (!peer_clock_before(peer, claim->half_offset, &earliest_ms) && claim->sent_ms == 0) {
         earliest_ms = claim->stored_ms;
     }
-    // A carried one is older than the marks say: its twin's commit may have been imported first.
+    // A half message that a mirror imported is older than the recorded log times suggest, and its
+    // duplicate's commit may have been imported before it. So its original store time applies.
     if ((uint64_t)claim->half_offset < mirror_standing(broker->machine).carried_half_end &&
         claim->stored_ms < earliest_ms) {
         earliest_ms = claim->stored_ms;
@@ -387,7 +418,8 @@ static uint64_t twin_commit_min_ms(const struct broker *broker, const struct sto
     return earliest_ms > claim->held_up_ms ? earliest_ms - claim->held_up_ms : 0;
 }
 
-/* A field, because earlier releases take the whole body for identities. */
+/* Encodes the variants (message digests) for a header field. They cannot go in the body, because
+ * earlier releases read the whole body as identities. */
 static void put_variants(const struct commit_search *search, struct buf *text)
 {
     uint8_t bytes[CLAIM_BATCH_MAX][VARIANT_SIZE];
@@ -442,7 +474,9 @@ static void on_holders(void *context, const struct twin_holder_list *list)
     round->asked_ms = clock_monotonic_ms(round->broker->ports->clock);
     round->waiting = 1;
     if (!list->complete) {
-        note_no_answer(round); // A group that is known can still show a twin.
+        // The list is incomplete, so no claim can be granted. The known groups are still asked,
+        // because one may report a duplicate.
+        note_no_answer(round);
     }
     for (size_t i = 0; i < list->count; i++) {
         ask(round, &list->holders[i]);
@@ -452,8 +486,9 @@ static void on_holders(void *context, const struct twin_holder_list *list)
 
 /* --- Step 1: choose the claims -------------------------------------------------------------- */
 
-/* A log that was ahead of the wall clocks runs at no less than half speed until they have caught
- * up. So the half message is at most twice as old as the log says. */
+/* Returns the earliest wall time at which the half message can have been stored. A log whose time
+ * was ahead of the wall clocks runs at no less than half speed until they catch up, so the message
+ * is at most twice as old as the log says. */
 static uint64_t stored_at_the_earliest(const struct broker *broker, const struct transaction *half)
 {
     uint64_t now_ms = broker_now_ms(broker);
@@ -486,8 +521,8 @@ static void add_claim(struct round *round, const struct transaction *half)
     search->since_ms = since_ms < search->since_ms ? since_ms : search->since_ms;
 }
 
-/* Moves the claims of the window's first topic into the round. Returns that topic, or NULL if it is
- * deleted. */
+/* Moves the waiting claims that share the first claim's topic from claimer->window into the round.
+ * Returns that topic, or NULL if it is deleted or no claim is ready. */
 static const struct topic *gather(struct round *round)
 {
     struct claimer *claimer = &round->broker->txn->claimer;
@@ -516,7 +551,8 @@ static const struct topic *gather(struct round *round)
     return topic;
 }
 
-/* False at the end of a pass that has left claims open. */
+/* Loads the next open claims into claimer->window. Returns false, and backs off, at the end of a
+ * pass that has left claims open. */
 static bool fill_window(struct broker *broker)
 {
     struct claimer *claimer = &broker->txn->claimer;

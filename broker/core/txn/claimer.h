@@ -1,10 +1,11 @@
-/* The claimer asks the other broker groups before a transaction that a check-back or an operator
- * committed becomes visible, because they may hold the same half message (docs/decisions/0030).
+/* A client's retry can leave the same half message in two broker groups, as "twins". So before a
+ * commit by check-back or by an operator becomes visible, the claimer asks the other groups for the
+ * right to deliver it. That request is a "claim" (docs/decisions/0030).
  *
  * Open claims are replicated state and every step can be repeated, so a new leader starts over. The
- * claimer passes over them in windows, lowest position first, so that claims that must wait do not
- * hold up others. One round runs at a time, for the claims of one topic in the window. A round that
- * fails leaves its claims open. Leader only; loop thread only. */
+ * claimer passes over the open claims in windows, lowest position first, so that claims that must
+ * wait do not hold up others. One round runs at a time, for the claims of one topic in the window.
+ * A round that fails leaves its claims open. Leader only; loop thread only. */
 #ifndef BROKER_CORE_TXN_CLAIMER_H
 #define BROKER_CORE_TXN_CLAIMER_H
 
@@ -12,8 +13,9 @@
 #include "common/base/name.h"
 #include "common/base/states.h"
 
-/* A twin can commit before our half message is stored: the request may have waited in a frozen
- * node. So a search of the key index reaches back further by this much. */
+/* How much further back than a half message's store time the key index is searched for a
+ * duplicate's commit. The duplicate can have committed first, if this group's copy of the send
+ * waited in a frozen node. */
 enum { CLAIM_LOOK_BACK_MS = 3600 * 1000 };
 
 struct broker;
@@ -21,35 +23,42 @@ struct json_writer;
 
 enum claim_phase {
     CLAIMER_IDLE,
-    CLAIMER_FINDING,   /* The groups that may hold twins. */
-    CLAIMER_ASKING,    /* Those groups. */
-    CLAIMER_SEARCHING, /* This group's own commits. */
-    CLAIMER_RESOLVING, /* The verdicts are on their way into the log. */
+    CLAIMER_FINDING,   /* Finding the broker groups that may hold the same half messages. */
+    CLAIMER_ASKING,    /* Asking those broker groups whether they deliver the same messages. */
+    CLAIMER_SEARCHING, /* Searching this broker group's own commits for the same messages. */
+    CLAIMER_RESOLVING, /* Waiting for the round's outcomes to be logged. */
     CLAIMER_PHASES,
 };
 extern const struct state_rule claim_phase_rules[CLAIMER_PHASES];
 
-/* Owns no memory: a round frees itself when the last of its requests has ended. */
+/* The claimer owns no memory. Each round of claims frees itself when its last request has ended. */
 struct claimer {
     enum claim_phase phase;
-    uint64_t window[CLAIM_BATCH_MAX]; /* Positions that await their round, rising. */
+    /* The positions of the next claims to process, in ascending order. */
+    uint64_t window[CLAIM_BATCH_MAX];
     uint32_t window_count;
-    uint64_t window_end; /* The highest position of this pass so far. */
-    bool left_open;      /* This pass has left a claim open. */
-    uint32_t batch_max;  /* Falls while requests time out. */
-    uint64_t pause_ms;   /* Grows while nothing is resolved. */
-    uint64_t retry_ms;   /* Monotonic; no round starts earlier. */
-    /* Below feature level 3, claims in doubt stay pending: the highest of their positions. */
+    /* The highest position that the current pass over the open claims has reached. */
+    uint64_t window_end;
+    bool left_open; /* The current pass over the open claims has left at least one unresolved. */
+    /* The most claims in one round. It shrinks while requests to other groups time out. */
+    uint32_t batch_max;
+    uint64_t pause_ms; /* The backoff after a blocked round. It grows while no claim is resolved. */
+    uint64_t retry_ms; /* The monotonic time before which no round starts. */
+    /* The highest position of a claim for which a duplicate can no longer be ruled out. Used only
+     * below feature level 3, where such claims stay pending instead of halting. */
     uint64_t doubt_end;
-    char blocked[(2 * NAME_MAX_SIZE) + 192]; /* What the last round waited for; may be empty. */
+    /* A text for operators that says what the last round waited for; may be empty. */
+    char blocked[(2 * NAME_MAX_SIZE) + 192];
 };
 
 void claimer_init(struct claimer *claimer);
 
-/* Start a round if claims are open. At the end of each loop iteration. */
+/* Starts a round of requests to the other broker groups if claims are open. Call it at the end of
+ * each loop iteration. */
 void claimer_turn(struct broker *broker);
 
-/* What an open claim waits for. Borrowed until the loop goes on. */
+/* Returns a text for operators that says why a committed transaction is not visible yet. The text
+ * is valid until control returns to the event loop. */
 const char *claimer_reason(const struct claimer *claimer, const struct transaction *claim);
 
 /* Appends the members `claims`, `claimsHalted` and `claimsWaitFor` of the replica's status. */

@@ -9,10 +9,10 @@
 
 struct commit_probe {
     struct commit_question question;
-    commit_probe_cb *done; /* NULL: abandoned. */
+    commit_probe_cb *done; /* NULL if the caller has abandoned the search. */
     struct key_job job;
-    uint32_t next;     /* Of the commits that the job has found. */
-    uint32_t compared; /* Those that turned out to be other messages. */
+    uint32_t next; /* The index of the next commit to compare, among those that `job` has found. */
+    uint32_t compared; /* How many of the commits found have turned out to be other messages. */
 };
 
 void commit_probe_abandon(struct commit_probe *probe)

@@ -12,17 +12,18 @@ enum {
     LOOKUPS_MAX = LIMITS_PICK(32, 2) * CLAIM_BATCH_MAX,
     WAITING_MAX = 1024,
     UNWANTED_MS = 60 * 1000,
-    /* A claimant's `since` creeps back from one request to the next, within a far larger margin. */
+    /* A finished lookup is reused for a request that reaches back further by up to this much. The
+     * `since` of repeated requests creeps back, and already includes a far larger margin. */
     SINCE_SLACK_MS = 10 * 60 * 1000,
 };
 
-/* One identity's search in the key index. */
+/* The search for one transaction's commit in the key index, and its cached result. */
 struct commit_lookup {
     struct map_node node;
     struct list in_queue;
     uint8_t key[TRANSACTION_IDENTITY_SIZE];
     struct commit_question question;
-    uint64_t wanted_ms; /* Monotonic. */
+    uint64_t wanted_ms; /* The monotonic time at which a request last asked for this lookup. */
     enum claim_verdict verdict;
 };
 
@@ -41,7 +42,8 @@ static void lookup_free(struct commit_searches *searches, struct commit_lookup *
     free(lookup);
 }
 
-/* Drops those that nobody asks for, and finished ones while the table is full. */
+/* Drops the lookups that no request has asked for lately, and finished ones while the table is
+ * nearly full. */
 static void drop_unwanted(struct commit_searches *searches, uint64_t now_ms)
 {
     MAP_FOREACH(node, &searches->lookups)
@@ -73,7 +75,8 @@ static enum claim_verdict verdict_of(struct broker *broker, const struct commit_
     const struct remembered_commits known = machine_remembered_commits(
         broker->machine, search->identities[index], &search->variants[index]);
     if (known.twin) {
-        // The claimant may be a replay into the new topic, which only an operator can tell.
+        // If the matching commit is older than the topic's re-creation, the new message may be a
+        // deliberate replay rather than a duplicate. Only an operator can tell.
         return machine_twin_predates(
                    broker->machine,
                    machine_topic_birth(broker->machine, name_slice(&search->topic)),
@@ -170,7 +173,8 @@ static void on_searched(struct broker *broker, enum claim_verdict verdict)
     searches->probe = NULL;
     searches->running = NULL;
     if (verdict == VERDICT_SEARCHING) {
-        list_append(&searches->queue, &lookup->in_queue); // The next tick goes on.
+        // The search failed. The next tick retries it.
+        list_append(&searches->queue, &lookup->in_queue);
         return;
     }
     lookup->verdict = verdict;

@@ -1,4 +1,5 @@
-/* Contradicted transactions as JSON, with the members of any other (docs/protocol.md). */
+/* Lists contradicted transactions (those that got a decision contrary to their final outcome) as
+ * JSON. They have the same members as any other transaction (docs/protocol.md). */
 #include "broker/core/access/access.h"
 #include "broker/core/read/reader.h"
 #include "broker/core/txn/contradiction_requests.h"
@@ -67,7 +68,8 @@ static struct slice property(const struct message *message, const char *name)
     return value;
 }
 
-/* A message that has to be loaded makes the dispatcher repeat the request. */
+/* Appends one contradicted transaction. If its message must first be loaded from the store, the
+ * dispatcher repeats the whole request. */
 static void put_record(const struct broker *broker, const struct request *request,
                        const struct outcome_record *record, struct json_writer *json)
 {
@@ -118,7 +120,8 @@ static void end_page(struct json_writer *json, bool more, int64_t after)
 {
     json_end(json, ']');
     json_member_bool(json, "more", more);
-    json_member_int(json, "after", after); // A filter can leave a page empty.
+    // The cursor is explicit, because a filter can leave a page empty.
+    json_member_int(json, "after", after);
     json_end(json, '}');
 }
 

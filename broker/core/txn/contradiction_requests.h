@@ -1,5 +1,6 @@
-/* The part of RAFTMQ_TXN_LIST, _SHOW and _SETTLE that concerns contradicted transactions
- * (broker/machine/transactions/contradictions.h). Statuses are a processor's. Loop thread only. */
+/* The part of RAFTMQ_TXN_LIST, _SHOW and _SETTLE for contradicted transactions, which got a
+ * decision contrary to their final outcome (broker/machine/transactions/contradictions.h). The
+ * functions that take a request return a status as a request handler does. Loop thread only. */
 #ifndef BROKER_CORE_TXN_CONTRADICTION_REQUESTS_H
 #define BROKER_CORE_TXN_CONTRADICTION_REQUESTS_H
 
@@ -7,17 +8,19 @@
 #include "broker/machine/transactions/contradictions.h"
 #include "common/remoting/json_text.h"
 
-/* STATUS_NOT_FOUND unless that transaction is or was contradicted. */
+/* Reads the record of a contradicted transaction. Returns STATUS_NOT_FOUND if the transaction at
+ * this position was never contradicted. */
 WARN_UNUSED enum status contradiction_find(const struct broker *broker, uint64_t position,
                                            struct outcome_record *record);
-/* Appends the members that a contradiction adds to a transaction, with its "why". */
+/* Appends the JSON members that describe a contradiction, including the explanation "why". */
 void contradiction_describe(const struct outcome_record *record, struct json_writer *json);
 
-/* A page of those above `after`; an empty producer group selects all. */
+/* Responds with a page of the contradicted transactions at positions above `after`. An empty
+ * producer group selects all. */
 WARN_UNUSED enum status contradictions_list(struct broker *broker, struct request *request,
                                             struct slice producer_group, int64_t after,
                                             uint32_t max);
-/* One whose outcome has left memory. */
+/* Responds with one contradicted transaction whose outcome is no longer in memory. */
 WARN_UNUSED enum status contradiction_show(struct broker *broker, struct request *request,
                                            const struct outcome_record *record);
 

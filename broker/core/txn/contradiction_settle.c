@@ -1,5 +1,6 @@
-/* An operator sends a lost commit anew, or dismisses a contradiction. Apply takes only the first.
- */
+/* Handles an operator's resolution of a contradicted transaction: resending a message whose commit
+ * came too late, or dismissing the contradiction. Apply accepts only the first resolution of
+ * each. */
 #include "broker/core/read/position_reader.h"
 #include "broker/core/txn/claim_rehearsal.h"
 #include "broker/core/txn/contradiction_requests.h"
@@ -56,7 +57,8 @@ static void on_resent(struct broker *broker, const struct waiter *waiter,
                        "duplicate: its producer sent and committed it again");
         return;
     }
-    // If this is lost, the claim goes on, and the response says how it ends.
+    // With --force, commit the new half message without asking other broker groups. If this
+    // operation is lost, they are asked after all, and the response reports the outcome.
     if (waiter->number != 0 &&
         proposer_begin(&broker->proposer, OPERATION_SIZE_ABOUT, &entry) == STATUS_OK) {
         entry_put_settle(entry,

@@ -2,7 +2,8 @@
 
 #include <stdlib.h>
 
-/* Per connection. One that sends to more may send to any, so it is never RANK_OTHER_TOPICS. */
+/* The most pairs of producer group and topic that are remembered per connection. A connection at
+ * this limit may send to any topic, so it is never RANK_OTHER_TOPICS. */
 enum { DESTINATIONS_MAX = 128 };
 
 /* The hashes of a producer group and a topic. */
@@ -16,9 +17,11 @@ struct half_sender {
     struct map_node host_node;
     uint64_t channel_id;
     uint64_t host_key;
-    bool has_host;           /* It is in by_host: no newer connection has its address and port. */
-    uint64_t sent;           /* Half messages. */
-    struct buf destinations; /* struct destination */
+    /* This sender is in by_host, because no newer connection has its address and port. */
+    bool has_host;
+    uint64_t sent; /* The number of half messages that the connection has sent. */
+    /* The producer groups and topics that it has used, as struct destination. */
+    struct buf destinations;
 };
 
 static uint64_t host_key_of(struct host host)
@@ -119,7 +122,8 @@ enum rank half_senders_rank(const struct half_senders *senders, const struct cha
     enum rank rank = sender == NULL
                          ? RANK_UNKNOWN
                          : rank_for(sender, (struct destination){map_hash(group), map_hash(topic)});
-    // A gRPC producer joins one group for each of its topics, which has that topic's name.
+    // A gRPC producer joins one producer group per topic, named after the topic. So membership in
+    // such a group shows that it sends to the topic.
     return rank == RANK_UNKNOWN && slice_equals(group, topic) ? RANK_SAME_TOPIC : rank;
 }
 
@@ -167,7 +171,7 @@ bool half_senders_find_unrelated(const struct half_senders *senders,
         }
         sides[count++] = (struct side){channel, sender};
     }
-    // Move those that are connected with the first one to the front.
+    // Move the senders that share a topic with the first one, directly or indirectly, to the front.
     size_t related = count > 0;
     for (size_t i = 0; i < related; i++) {
         for (size_t k = related; k < count; k++) {

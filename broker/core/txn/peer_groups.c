@@ -14,10 +14,13 @@ enum {
     TABLE_MAX = ROUTE_ITEMS_MAX,
     RETRY_MS = 500,
     MARK_PERIOD_MS = LIMITS_PICK(30000, 1000),
-    FOREIGN_PERIOD_MS = 5000, /* While a route shows it: raftmq may take its place. */
+    /* How often a broker that is not raftmq is probed while a route shows it, because raftmq may
+     * take its place. */
+    FOREIGN_PERIOD_MS = 5000,
 };
 
-/* A request or an operation under way. It names the group, which may be dropped meanwhile. */
+/* The context of a request or log operation under way. It holds the broker group's name rather than
+ * a pointer, because the group may be dropped meanwhile. */
 struct errand {
     struct peer_groups *groups;
     struct name name;
@@ -120,7 +123,9 @@ void peer_groups_refresh(struct peer_groups *groups)
     const struct broker *broker = groups->broker;
     if (groups->term != broker->state.term) {
         if (is_logged(groups)) {
-            peer_groups_close(groups); // Another leader may have been told to forget a group.
+            // Rebuild the table, because an operator may have told another leader to forget a
+            // broker group.
+            peer_groups_close(groups);
         }
         groups->term = broker->state.term;
         groups->revision = 0;
@@ -154,7 +159,8 @@ static void take_addresses(struct peer_group *group, const struct broker_data *d
             moved &= !host_equals(*host, group->foreign);
         }
     }
-    if (moved) { // Another program may have taken over the name.
+    // The address has changed, so raftmq may have taken over the broker name. Probe it again.
+    if (moved) {
         group->kind = PEER_UNKNOWN;
         group->probe_ms = 0;
     }
@@ -221,8 +227,9 @@ static void probe_end(struct peer_groups *groups, struct peer_group *group, uint
     group->probe_ms = clock_monotonic_ms(groups->broker->ports->clock) + pause_ms;
 }
 
-/* A later mark gains nothing unless the group has committed since the last one, or a claim by that
- * mark would have to search the key index. So the logs of an idle cluster come to rest. */
+/* Whether to log the other broker group's current log time (a mark). A later mark helps only if
+ * that group has committed since the last one, or if a claim based on the last one would have to
+ * search the key index. Skipping other marks keeps the logs of an idle cluster from growing. */
 static bool needs_mark(const struct peer_groups *groups, const struct peer_group *group,
                        uint64_t clock_ms, uint64_t forgotten_ms)
 {
@@ -283,7 +290,8 @@ static void ask_clock(struct errand *errand)
     ports->ask_peer(ports->context, errand->host, &request, on_clock, errand);
 }
 
-/* Ends a probe of a group that may not be raftmq. */
+/* Handles the result of probing whether a broker group runs raftmq. `evidence` is PEER_UNKNOWN if
+ * the probe showed nothing. */
 static void identify(struct errand *errand, enum peer_kind evidence)
 {
     struct peer_groups *groups = errand->groups;
@@ -300,7 +308,9 @@ static void identify(struct errand *errand, enum peer_kind evidence)
         group->kind = evidence;
     }
     if (group->kind != PEER_FOREIGN) {
-        ask_clock(errand); // Also after silence: a group may take only the connections of nodes.
+        // Ask for the log time even if the probe got no response, because a raftmq group may accept
+        // only connections from other nodes.
+        ask_clock(errand);
         return;
     }
     group->foreign = errand->host;
@@ -324,7 +334,8 @@ static void on_identity(void *context, const struct command *response)
                  response->code == RESPONSE_SERVICE_NOT_AVAILABLE ? PEER_RAFTMQ : PEER_FOREIGN);
         return;
     }
-    // Silence proves nothing, but raftmq's nameserver knows who has registered.
+    // A missing response proves nothing about the broker, so ask the nameserver. raftmq's
+    // nameserver knows which kind of broker has registered.
     const struct broker_ports *ports = errand->groups->broker->ports;
     struct command request;
     command_init_request(&request, REQUEST_RAFTMQ_BROKER_KIND, 0);
@@ -332,8 +343,9 @@ static void on_identity(void *context, const struct command *response)
     ports->ask_nameserver(ports->context, &request, on_registered_kind, errand);
 }
 
-/* Every release of raftmq rejects a request that poses as relayed with SERVICE_NOT_AVAILABLE, ahead
- * of access control. Apache's brokers ignore that field, and serve or deny the request. */
+/* Probes a broker group. If its kind is not known, the probe is a request that poses as relayed.
+ * Every release of raftmq rejects that with SERVICE_NOT_AVAILABLE, ahead of access control.
+ * Apache's brokers ignore the field, and serve or deny the request. */
 static void probe(struct peer_groups *groups, struct peer_group *group)
 {
     const struct broker_ports *ports = groups->broker->ports;
@@ -363,7 +375,8 @@ bool peer_groups_note(struct peer_groups *groups, const struct broker_data *data
         return true;
     }
     if (group == NULL) {
-        // Groups of a route take precedence over those that merely share the cluster's name.
+        // Broker groups in a topic's route get a higher limit than those that merely share the
+        // cluster name.
         size_t max = sighting == SEEN_IN_ROUTE ? TABLE_MAX : PEERS_REMEMBERED_MAX;
         if (groups->table.count >= max || data->name.size == 0 || !name_set(&name, data->name)) {
             return false;

@@ -1,9 +1,11 @@
-/* RAFTMQ_TXN_CLAIM, node-only: another broker group asks to deliver transactions (claimer.h).
+/* Handles two requests that only other nodes may send.
  *
- * Each claim goes through the log first, which ends any open twin. Only then are old commits
- * searched, so no commit can fall between the two steps.
+ * With RAFTMQ_TXN_CLAIM, another broker group asks for the right to deliver some transactions
+ * (claimer.h). Each claim goes through the log first, which settles it against any open copy of the
+ * same half message here. Only then are old commits searched, so no commit can fall between the two
+ * steps.
  *
- * RAFTMQ_TXN_CLOCK, node-only: how far this group's log has come (peer_groups.h). */
+ * RAFTMQ_TXN_CLOCK asks for the current time of this group's log (peer_groups.h). */
 #include "broker/core/broker.h"
 #include "broker/core/hooks.h"
 #include "broker/core/replication/several.h"
@@ -25,16 +27,20 @@
 enum {
     CLAIM_SIZE_ABOUT = 32 + VARIANT_SIZE,
     PARTIAL_WAIT_MS = 1000,
-    WHOLE_WAIT_MS = 4000, /* Release 0.2 waits for 5 s. */
+    /* How long to search for a caller that needs final verdicts. Such a caller is release 0.2,
+     * which times out after 5 s. */
+    WHOLE_WAIT_MS = 4000,
 };
 
 struct claim_call {
     struct several several;
     struct commit_search search;
-    bool partial; /* The claimant understands VERDICT_SEARCHING and lostUntil. */
+    /* The calling broker group understands VERDICT_SEARCHING and the field lostUntil. */
+    bool partial;
 };
 
-/* Release 0.2 takes any verdict but GRANTED for TAKEN, so only an error makes it wait. */
+/* Returns an error if the verdicts are not final, for a caller of release 0.2. That release reads
+ * every verdict but GRANTED as TAKEN, so only an error makes it wait. */
 static enum status check_whole(const struct commit_search *search, uint64_t lost_ms)
 {
     if (memchr(search->verdicts, VERDICT_SEARCHING, search->count) != NULL) {
@@ -48,7 +54,8 @@ static enum status check_whole(const struct commit_search *search, uint64_t lost
 static void respond(struct broker *broker, struct commit_search *search)
 {
     struct claim_call *call = CONTAINER_OF(search, struct claim_call, search);
-    // Read after the search: retention may have overtaken it.
+    // Read the time up to which commits are lost only after the search, because retention may have
+    // deleted more meanwhile.
     uint64_t lost_ms = machine_commit_horizon(broker->machine).lost_ms;
     enum status status = call->partial ? STATUS_OK : check_whole(search, lost_ms);
     bool compares = search->variants[0].rule != RULE_NONE;
@@ -85,8 +92,9 @@ static void on_all_applied(struct broker *broker, struct several *several, enum 
     }
 }
 
-/* Between the sites of a switch, only the group that serves knows the twins' outcomes. A mirror of
- * Apache grants claims, because its source would abstain. */
+/* Rejects claims on a standby, or on a group that is fenced for a switch of sites, because only the
+ * serving group knows the transactions' outcomes. A mirror of an Apache broker does grant claims,
+ * because its source would take no part in them. */
 static enum status check_serves(const struct broker *broker)
 {
     const struct mirror_standing mirror = mirror_standing(broker->machine);
@@ -111,7 +119,8 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
         call->search.verdicts[waiter->number] = VERDICT_LATER;
         reviewer_wake(broker->txn->reviewer);
     }
-    // Unless this replica applied it, its key index may lack earlier commits.
+    // Fail unless this replica applied the claim itself. Otherwise its key index may lack earlier
+    // commits.
     several_result(broker, &call->several,
                    operation != NULL ? check_serves(broker) : STATUS_NOT_LEADER);
 }
@@ -132,7 +141,8 @@ static enum status propose(struct broker *broker, struct claim_call *call, bool 
     return status;
 }
 
-/* False if they are malformed. A group below feature level 4 ignores them, as its release does. */
+/* Decodes the request's variants (message digests). Returns false if they are malformed. Below
+ * feature level 4 they are ignored, as earlier releases ignore them. */
 static bool take_variants(const struct broker *broker, const struct command *command,
                           struct commit_search *search)
 {
@@ -193,7 +203,8 @@ enum status process_txn_claim(struct broker *broker, struct request *request)
         return request_fail(request, STATUS_INVALID_ARGUMENT, "each identity needs one variant");
     }
     several_begin(&call->several, &request->to, on_all_applied);
-    // During an upgrade the log cannot take claims yet; commits are still reported.
+    // Below feature level 2, as during an upgrade, claims cannot be logged. The search for earlier
+    // commits still runs.
     enum status status = machine_feature_level(broker->machine) >= FEATURE_LEVEL_2
                              ? propose(broker, call, slice_compare(claimant, self) < 0)
                              : STATUS_OK;

@@ -1,4 +1,5 @@
-/* An operator's word on transactions: RAFTMQ_TXN_SETTLE and RAFTMQ_TXN_FORGET (extension.h). */
+/* Handles operators' requests about transactions (extension.h). RAFTMQ_TXN_SETTLE decides a
+ * transaction, and RAFTMQ_TXN_FORGET stops asking a broker group about duplicates. */
 #include "broker/core/broker.h"
 #include "broker/core/txn/claim_rehearsal.h"
 #include "broker/core/txn/contradiction_requests.h"
@@ -29,7 +30,8 @@ static void on_rechecked(struct broker *broker, const struct waiter *waiter,
     reply_with_status(broker, waiter, operation, result);
 }
 
-/* At feature level 2 only an END opens a claim, and at level 1 nothing does. */
+/* Appends an operator's commit that first asks the other broker groups about duplicates (a claim).
+ * At feature level 2 only an END can open a claim, and at level 1 the commit is immediate. */
 static void put_claim(const struct broker *broker, struct buf *entry,
                       const struct transaction *half)
 {
@@ -66,7 +68,8 @@ static enum status rehearse(struct broker *broker, const struct request *request
         return status;
     }
     if (half->state != TRANSACTION_PENDING && half->state != TRANSACTION_EXPIRED) {
-        settle_waits_add(broker, &request->to, half->position); // It responds at once.
+        // The transaction is already decided, so this call responds at once.
+        settle_waits_add(broker, &request->to, half->position);
     } else if (force) {
         settle_respond(broker, &request->to, CLAIM_NONE, "");
     } else {

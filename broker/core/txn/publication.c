@@ -12,12 +12,16 @@
 #include <stdlib.h>
 
 enum {
-    NOTICE_AFTER_MS = 300, /* The record has had its chance. */
-    WAIT_MAX_MS = 2000,    /* Below a producer's usual timeout. */
+    /* How long the cluster record gets to learn of a topic, before the other broker groups are
+     * notified directly. */
+    NOTICE_AFTER_MS = 300,
+    /* The longest time for which a response is held. It is below a producer's usual timeout. */
+    WAIT_MAX_MS = 2000,
     NOTICE_ITEMS_MAX = LIMITS_PICK(256, 32),
 };
 
-/* In a notice: the group may hold any topic, now or later. */
+/* In a notice to other broker groups, this name says that the sender may hold any topic, now or
+ * later. */
 #define ANY_TOPIC "*"
 
 struct guarded {
@@ -30,16 +34,24 @@ struct guarded {
 
 struct publication {
     struct broker *broker;
-    struct list waiting; /* Oldest first. */
+    struct list waiting; /* The held responses (struct guarded), oldest first. */
     size_t waiting_count;
-    uint64_t notice_ms; /* Monotonic: the next round of notices; 0: none is needed. */
-    size_t unanswered;  /* Of the round that is under way, */
-    uint64_t through;   /* which covers the items up to this sequence number. */
-    struct buf topics;  /* Its body. */
+    /* The monotonic time at which the other broker groups are next notified; 0 if there is no
+     * need. */
+    uint64_t notice_ms;
+    size_t unanswered; /* How many notices of the current round still await a response. */
+    /* The sequence number of the last metadata change (item) that the current round of notices
+     * covers. */
+    uint64_t through;
+    /* The body of the current notices: topic names, each followed by a semicolon. */
+    struct buf topics;
     bool failed;
-    bool retries;  /* The round before it failed, so the next one takes other replicas. */
-    bool ends;     /* Every answer so far says that this group will never be skipped. */
-    unsigned turn; /* Selects the replicas to ask. */
+    /* The previous round of notices failed, so the next one goes to other replicas. */
+    bool retries;
+    /* Every response so far confirms that this broker group will be asked about all topics, so
+     * notices can end for good. */
+    bool ends;
+    unsigned turn; /* A counter that selects which replica of each broker group to notify. */
 };
 
 struct publication *publication_new(struct broker *broker)
@@ -55,7 +67,8 @@ static struct item_key published_key(void)
     return item_key(ITEM_PUBLISHED, (struct slice){0});
 }
 
-/* 0 in a group that has never reached a record. */
+/* Returns the sequence number of the last metadata change of which other broker groups can learn.
+ * It is 0 in a group that has never reached a cluster record. */
 static uint64_t published_through(const struct machine *machine)
 {
     struct item_key key = published_key();
@@ -130,8 +143,8 @@ struct waiter publication_guard(struct broker *broker, struct slice topic, struc
 void publication_turn(struct publication *publication)
 {
     const struct broker *broker = publication->broker;
-    // Topics are published in the order of their changes, so the first one that waits speaks for
-    // all.
+    // Topics are published in the order of their changes, so stop at the first response that must
+    // still wait.
     LIST_FOREACH(at, &publication->waiting)
     {
         struct guarded *guarded = CONTAINER_OF(at, struct guarded, link);
@@ -179,7 +192,8 @@ static void count_answer(struct publication *publication, bool noted)
     proposer_add(&broker->proposer, &(struct waiter){.done = publication->ends ? on_ended : NULL});
 }
 
-/* An earlier release does not know the request, and asks every group anyway. */
+/* Counts a broker group's response to a notice. "Not supported" counts as success, because an
+ * earlier release asks every group about duplicates anyway. */
 static void on_answer(void *context, const struct command *response)
 {
     struct publication *publication = context;
@@ -201,7 +215,8 @@ static void notify(struct publication *publication, struct host host)
     broker->ports->ask_peer(broker->ports->context, host, &request, on_answer, publication);
 }
 
-/* Without a topology, the groups that a claim would ask get the notice. */
+/* Used when this node has no topology: notifies the broker groups that would be asked about
+ * duplicates. */
 static void notify_holders(void *context, const struct twin_holder_list *list)
 {
     struct publication *publication = context;
@@ -269,7 +284,8 @@ static void give_notice(struct publication *publication)
     for (size_t i = 1; topics->size > 0 && i < topology->group_count; i++) {
         const struct topology_group *group = &topology->groups[i];
         struct host host = replica_of(topology, group, publication->turn);
-        // A group that has never reported does not ask the record, and so asks every group.
+        // A broker group without a known address is skipped. It has never reported to the cluster
+        // record, so it does not consult the record, and asks every group about duplicates.
         if (host.port != 0 &&
             !slice_equals(name_slice(&group->name), name_slice(&broker->group->name))) {
             notify(publication, host);
@@ -336,7 +352,8 @@ enum status process_holder_notice(struct broker *broker, struct request *request
         unknown[count] = topic;
         count += !has_notice(broker, group, topic);
     }
-    // Below level 4, a later leader might not know what the notice means.
+    // Confirm an ANY_TOPIC notice only from feature level 4 on. Below that, a later leader might
+    // not understand it.
     if (has_notice(broker, group, slice_text(ANY_TOPIC)) &&
         machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
         request_add_text(request, "anyTopic", slice_text("true"));
@@ -345,7 +362,8 @@ enum status process_holder_notice(struct broker *broker, struct request *request
     if (count == 0 || machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
         return STATUS_OK;
     }
-    // A full table rejects all later items too, so the last one's result stands for all.
+    // Only the last operation responds. Once the item table is full, it rejects all later items
+    // too, so that result stands for all.
     for (size_t i = 0; i < count; i++) {
         struct item_key key = holder_key(group, unknown[i]);
         enum status status =

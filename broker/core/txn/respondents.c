@@ -8,34 +8,40 @@
 
 #include <stdlib.h>
 
-/* Beyond these limits a rollback does not count, so the transaction is checked again. */
+/* The most transactions, and producers per transaction, whose rollback responses are tracked.
+ * Beyond these limits a rollback does not count, so the transaction is checked again. */
 enum { POLLS_MAX = 8192, DENIERS_MAX = 64 };
 
-enum { CAUTIOUS_GRACE_MS = 60000 }; /* Just below the default of transactionRollbackGrace. */
+/* A producer's time of joining matters only if transactionRollbackGrace is at least this long. The
+ * value is just below that setting's default. */
+enum { CAUTIOUS_GRACE_MS = 60000 };
 
 enum poll_state {
-    POLL_TO_PASS_ON, /* The next producer is yet to be asked. */
-    POLL_ASKED,      /* Nothing is left to do until a producer answers. */
-    POLL_UNANIMOUS,  /* See respondents_await_latecomers(). */
+    POLL_TO_PASS_ON, /* The check-back must still be sent to the next producer. */
+    POLL_ASKED,      /* Nothing is left to do until a producer responds. */
+    /* All producers said "rollback", but this leader is new and waits for others to connect. */
+    POLL_UNANIMOUS,
 };
 
-/* The rollbacks that have answered one check, and that do not count yet. */
+/* The producers that have responded to one check-back with a rollback that does not count yet. */
 struct poll {
     struct map_node node;
     uint64_t position;
     enum poll_state state;
     uint32_t denier_count;
-    uint64_t deniers[DENIERS_MAX]; /* Channel ids. */
+    uint64_t deniers[DENIERS_MAX]; /* The channel ids of the producers that said "rollback". */
 };
 
 /* A transaction, and the producers that could be asked about it. */
 struct inquiry {
     const struct broker *broker;
-    const struct client_group *producers; /* NULL if none is connected. */
+    /* The transaction's producer group; NULL if no member is connected. */
+    const struct client_group *producers;
     struct slice group;
-    struct slice topic;           /* Empty: it is deleted, so nothing tells the producers apart. */
-    const struct poll *poll;      /* Its deniers are left out; or NULL. */
-    const struct channel *sender; /* Or NULL. */
+    struct slice topic; /* Empty if the topic is deleted. All producers then have the same rank. */
+    /* The producers that have already said "rollback", and are skipped; or NULL. */
+    const struct poll *poll;
+    const struct channel *sender; /* The connection that sent the half message, or NULL. */
 };
 
 static struct poll *poll_find(const struct broker *broker, uint64_t position)
@@ -45,7 +51,8 @@ static struct poll *poll_find(const struct broker *broker, uint64_t position)
     return node == NULL ? NULL : CONTAINER_OF(node, struct poll, node);
 }
 
-/* NULL if there are too many. */
+/* Finds or creates the record of rollback responses for a transaction. Returns NULL if there are
+ * too many records. */
 static struct poll *poll_get(struct broker *broker, uint64_t position)
 {
     struct map *polls = &broker->txn->respondents.polls;
@@ -112,7 +119,8 @@ static struct inquiry inquiry_of(const struct broker *broker, const struct trans
                             .topic = topic};
 }
 
-/* The first member if `member` is NULL, and NULL after the last. */
+/* Iterates over the producer group. Returns the first member if `member` is NULL, and NULL after
+ * the last. */
 static const struct membership *member_after(const struct inquiry *inquiry,
                                              const struct membership *member)
 {
@@ -124,8 +132,9 @@ static const struct membership *member_after(const struct inquiry *inquiry,
     return next == head ? NULL : CONTAINER_OF(next, struct membership, in_group);
 }
 
-/* A client that also consumes has a connection to each replica. The one to the leader has seen its
- * sends, and so stands for all of them. */
+/* Returns the channel that represents a member's client. A client that also consumes has a
+ * connection to each replica. Its connection to the leader has seen its sends, so that one is
+ * preferred. */
 static const struct channel *client_of(const struct inquiry *inquiry,
                                        const struct membership *member)
 {
@@ -157,7 +166,8 @@ static enum rank rank_of(const struct inquiry *inquiry, const struct membership 
     return own == RANK_UNKNOWN ? rank_of_channel(inquiry, client_of(inquiry, member)) : own;
 }
 
-/* Anyone may join a producer group, but a check shows the message and invites a decision. */
+/* Whether the member may publish to the topic. Anyone may join a producer group, but a check-back
+ * reveals the message and invites a decision, so it needs this right. */
 static bool may_decide(const struct inquiry *inquiry, const struct membership *member)
 {
     return inquiry->topic.size == 0 ||
@@ -189,7 +199,8 @@ bool respondents_exist(const struct broker *broker, const struct transaction *tr
     return false;
 }
 
-/* A message does not name its client, but it has the address and port of its connection. */
+/* Finds the sender by the message's born host, which is the address and port of its connection. A
+ * message has no client id. */
 struct channel *respondents_sender(const struct broker *broker,
                                    const struct transaction *transaction,
                                    const struct message *half)
@@ -202,12 +213,15 @@ struct channel *respondents_sender(const struct broker *broker,
             return member->channel;
         }
     }
-    // A client may send for half a minute before its first heartbeat.
+    // The sender may not be a member yet, because a client can send for half a minute before its
+    // first heartbeat.
     return half_senders_find(&broker->txn->senders, &broker->channels, half->born_host);
 }
 
-/* Successive turns go through the ranks that have members, and through the members of each. Those
- * of other topics have a turn only if no sender of this topic has. `spread` shares the load. */
+/* Chooses a producer to ask. Successive values of `turn` rotate through the ranks that have
+ * members, and through the members of each rank. Producers of other topics are skipped if a
+ * producer of this topic can be asked. `spread` varies the choice between transactions, to share
+ * the load. */
 static struct channel *pick(const struct inquiry *inquiry, uint32_t turn, uint64_t spread)
 {
     size_t counts[RANKS] = {0};
@@ -247,12 +261,14 @@ struct channel *respondents_pick(struct broker *broker, const struct transaction
 {
     struct inquiry inquiry = inquiry_of(broker, transaction, half->topic);
     inquiry.sender = respondents_sender(broker, transaction, half);
-    if (inquiry.sender != NULL) { // Its sends may have gone through a follower.
+    // Record the sender's topic here too, because its sends may have gone through a follower.
+    if (inquiry.sender != NULL) {
         half_senders_note(&broker->txn->senders, inquiry.sender, inquiry.group, inquiry.topic);
     }
     poll_free(broker, poll_find(broker, transaction->position));
     uint64_t spread = (uint64_t)transaction->half_offset;
-    // The check that can make a rollback final goes to the best rank again.
+    // A check-back that can make a provisional rollback final goes to the best-ranked producers
+    // again.
     return transaction_awaits_confirmation(transaction)
                ? pick(&inquiry, 0, spread + transaction->attempts)
                : pick(&inquiry, transaction->attempts, spread);
@@ -292,13 +308,16 @@ uint32_t respondents_find_passed(const struct broker *broker, uint32_t max,
 
 /* --- Whose rollback counts ---------------------------------------------------------------- */
 
-/* The connected producers that may decide a transaction, also those that do not read just now. */
+/* Counts of the connected producers that may decide a transaction, including those that are not
+ * reading their socket just now. */
 struct census {
     size_t ranks[RANKS];
-    size_t newcomers; /* Those of RANK_UNKNOWN that may be the sender after a restart. */
-    size_t unheard;   /* They have not denied it. */
-    const struct channel *speaker; /* The channel that stands for the one that denies it now, */
-    enum rank speaker_rank;        /* and its rank. */
+    /* The producers of RANK_UNKNOWN that may be the original sender after a restart. */
+    size_t newcomers;
+    size_t unheard; /* The producers that have not said "rollback" yet. */
+    /* The channel that represents the producer that says "rollback" now. */
+    const struct channel *speaker;
+    enum rank speaker_rank; /* The rank of the producer that says "rollback" now. */
 };
 
 static uint64_t grace_ms_of(const struct broker *broker)
@@ -308,16 +327,19 @@ static uint64_t grace_ms_of(const struct broker *broker)
                : live_transaction_rollback_grace_ms(&broker->live);
 }
 
-/* A producer that was connected here before the half message came is not its restarted sender. It
- * may be another service whose sends all go to other broker groups. Of an earlier leader's half
- * message it may be the sender itself. An operator who has shortened the grace wants quick
- * rollbacks, also from an instance that only checks. */
+/* Whether a producer joined before the half message was stored, and so cannot be its restarted
+ * sender. It may be another service whose sends all go to other broker groups.
+ *
+ * The test does not apply to an earlier leader's half message, which the producer may have sent
+ * itself. Nor does it apply with a short transactionRollbackGrace, because the operator then wants
+ * quick rollbacks, even from an instance that only checks. */
 static bool is_bystander(const struct inquiry *inquiry, const struct membership *member,
                          const struct transaction *transaction)
 {
     const struct broker *broker = inquiry->broker;
     uint64_t joined_ms = member->joined_ms;
-    // The same client joins anew through each follower that restarts.
+    // Use the client's earliest time of joining, because it joins anew through each follower that
+    // restarts.
     LIST_FOREACH(at, &client_of(inquiry, member)->memberships)
     {
         const struct membership *direct = CONTAINER_OF(at, struct membership, in_channel);
@@ -331,7 +353,8 @@ static bool is_bystander(const struct inquiry *inquiry, const struct membership 
            transaction->stored_ms + member_for_ms > broker_now_ms(broker);
 }
 
-/* `speaker` may be NULL. */
+/* Counts the producers that may decide the transaction. `speaker` is the one that says "rollback"
+ * now, or NULL. */
 static struct census take_census(const struct inquiry *inquiry,
                                  const struct transaction *transaction,
                                  const struct channel *speaker)
@@ -364,9 +387,10 @@ static struct census take_census(const struct inquiry *inquiry,
     return census;
 }
 
-/* After a failover an idle producer needs up to a minute to find the new leader, and another
- * service may get there first. An early first rollback need not wait for it: a commit by check-back
- * still overrides that. */
+/* Whether this leader is too new to accept a rollback from unknown producers. After a failover, an
+ * idle producer needs up to a minute to find the new leader, and another service may get there
+ * first. An early first rollback need not wait, because it is provisional and a commit by
+ * check-back still overrides it. */
 static bool is_too_soon(const struct broker *broker, const struct transaction *transaction)
 {
     uint64_t grace_ms = grace_ms_of(broker);

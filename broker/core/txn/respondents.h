@@ -1,12 +1,12 @@
-/* Whom a check-back asks, and whose rollback counts (decision 0109).
+/* Decides which producer a check-back asks, and which producer's rollback counts (decision 0109).
  *
- * A checker says "rollback" when it finds no row, and another service in the same producer group
- * never finds one. So while a producer that sends to the topic is connected, only such a producer's
- * rollback counts. Otherwise a rollback passes the check on to the next producer, and counts once
- * all of them have said so, if one of them may be the restarted sender. A commit counts from
- * anyone.
+ * An application's checker says "rollback" when it finds no row in its database, and another
+ * service in the same producer group never finds one. So while a producer that sends to the topic
+ * is connected, only such a producer's rollback counts. Otherwise a rollback (a "denial") passes
+ * the check on to the next producer. It counts once all producers have said so, provided that one
+ * of them may be the restarted sender. A commit counts from any producer.
  *
- * Soft state of the leader. Loop thread only. */
+ * This state exists only in the leader's memory. Loop thread only. */
 #ifndef BROKER_CORE_TXN_RESPONDENTS_H
 #define BROKER_CORE_TXN_RESPONDENTS_H
 
@@ -15,51 +15,58 @@
 
 struct broker;
 
-/* Zero is empty. */
+/* A zeroed struct is empty and valid. */
 struct respondents {
-    struct map polls;      /* By the position of the half message. */
-    uint64_t led_since_ms; /* In the log's time: older half messages are an earlier leader's. */
+    /* The rollback responses that do not count yet, by the position of the half message. */
+    struct map polls;
+    /* The log's time when this replica became leader. Older half messages were stored by an earlier
+     * leader. */
+    uint64_t led_since_ms;
 };
 
-/* Forgets every denial. Call it when leadership begins or ends, and before freeing. */
+/* Forgets all rollback responses that did not count yet. Call it when leadership begins or ends,
+ * and before freeing. */
 void respondents_reset(struct broker *broker);
-/* Forgets the denials of transactions that are no longer pending. */
+/* Forgets the rollback responses for transactions that are no longer pending. */
 void respondents_sweep(struct broker *broker);
 
-/* Is a member of the transaction's producer group connected that reads, and may publish to the
- * topic? */
+/* Whether any producer can be checked back: a connected member of the transaction's producer group
+ * that is reading its socket, and may publish to the topic. */
 bool respondents_exist(const struct broker *broker, const struct transaction *transaction,
                        struct slice topic);
 
-/* The open connection that sent this half message; NULL. */
+/* Returns the open connection that sent this half message, or NULL. */
 struct channel *respondents_sender(const struct broker *broker,
                                    const struct transaction *transaction,
                                    const struct message *half);
 
-/* Who gets the transaction's next check; NULL if nobody can. It forgets the last check's denials.
- */
+/* Chooses the producer for the transaction's next check-back, or returns NULL if none can be asked.
+ * It also forgets the rollback responses to the previous check-back. */
 struct channel *respondents_pick(struct broker *broker, const struct transaction *transaction,
                                  const struct message *half);
 
-/* `speaker` has answered a check of an open transaction with "rollback". True if that is to be
- * logged. Otherwise it counts as "unknown", and the check may have to be passed on. */
+/* Call this when `speaker` has responded to a check-back of an open transaction with "rollback".
+ * Returns true if the rollback is to be logged. Otherwise it counts as "unknown", and the
+ * check-back may have to go to another producer. */
 bool respondents_take_denial(struct broker *broker, const struct channel *speaker,
                              const struct transaction *transaction);
 
-/* Finds up to `max` pending transactions whose check is to be passed on. Returns their number. */
+/* Finds up to `max` pending transactions whose check-back must go to another producer, because a
+ * rollback did not count. Returns their number. */
 uint32_t respondents_find_passed(const struct broker *broker, uint32_t max,
                                  const struct transaction **passed);
-/* Who gets such a check: a producer that has not denied it. NULL if nobody can. */
+/* Chooses the next producer for a check-back whose rollback did not count, among those that have
+ * not said "rollback" yet. Returns NULL if there is none. */
 struct channel *respondents_pick_next(struct broker *broker, const struct transaction *transaction,
                                       const struct message *half);
 
-/* All producers have denied it, but this leader is too new to know that no other will connect. It
- * must be checked again rather than expire. */
+/* Whether all connected producers have said "rollback", but this leader is too new to be sure that
+ * no other will connect. The transaction must then be checked again rather than expire. */
 bool respondents_await_latecomers(const struct broker *broker,
                                   const struct transaction *transaction);
 
-/* Is no connected producer a sender of the topic, or possibly its restarted sender? False if there
- * is none. */
+/* Whether producers are connected, but none of them sends to the transaction's topic or can be its
+ * restarted sender. */
 bool respondents_are_unrelated(const struct broker *broker, const struct transaction *transaction);
 
 #endif

@@ -12,15 +12,19 @@
 enum { ROUND_MAX = 256, PAUSE_MS = 500, OPERATION_SIZE_ABOUT = 32 };
 
 struct reviewer {
-    struct broker *broker; /* NULL once it is closed. */
-    uint32_t under_way;    /* Reads and operations of the round. */
-    uint64_t pause_end_ms; /* Monotonic, as the next. */
-    uint64_t scan_ms;      /* A wake starts no scan earlier. */
+    /* NULL after reviewer_free(), while the last reads or proposals finish. */
+    struct broker *broker;
+    uint32_t under_way;    /* The number of unfinished reads and proposals in the current round. */
+    uint64_t pause_end_ms; /* After a failure, no round starts before this monotonic time. */
+    uint64_t scan_ms;      /* reviewer_wake() starts no scan before this monotonic time. */
     bool woken;
     uint64_t scanned_term;
     uint32_t scanned_rule;
-    struct buf stale;    /* u64 positions that the last scan found, and no round has taken. */
-    uint64_t noted_from; /* Where the next round of contradictions begins. */
+    /* The positions (u64) of the transactions with an outdated message digest, which the last scan
+     * found and no round has processed yet. */
+    struct buf stale;
+    /* The position at which the next round continues to list contradicted transactions. */
+    uint64_t noted_from;
 };
 
 struct review {
@@ -84,7 +88,8 @@ static void on_logged(struct broker *broker, const struct waiter *waiter,
     step_ended(waiter->context, operation == NULL);
 }
 
-/* Takes over a step that is under way. */
+/* Proposes the review's operation. The caller has counted it in `under_way`, and this ends that
+ * count when the operation finishes or fails. */
 static void propose(const struct review *review, struct slice data)
 {
     struct proposer *proposer = &review->reviewer->broker->proposer;
@@ -164,7 +169,8 @@ static void scan_if_due(struct reviewer *reviewer)
     }
 }
 
-/* The youngest first: their senders are still at work. */
+/* Logs new digests for the next batch of transactions with outdated ones. The youngest go first,
+ * because their senders are still active. */
 static void identify_some(struct reviewer *reviewer)
 {
     const struct machine *machine = reviewer->broker->machine;
@@ -189,7 +195,8 @@ static void identify_some(struct reviewer *reviewer)
 
 /* --- Contradictions ----------------------------------------------------------------------- */
 
-/* Rounds go through all in turn, so that an unreadable message holds up no other. */
+/* Reads the messages of the next batch of contradicted transactions, so that they can be listed.
+ * Successive rounds cycle through all of them, so that an unreadable message holds up no other. */
 static bool attempt_list(struct broker *broker, void *context)
 {
     struct reviewer *reviewer = context;

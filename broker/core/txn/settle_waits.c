@@ -13,7 +13,7 @@ struct settle_wait {
     struct list link;
     struct reply_to to;
     uint64_t position;
-    uint64_t deadline_ms; /* Monotonic. */
+    uint64_t deadline_ms; /* The monotonic time at which the response is sent at the latest. */
 };
 
 void settle_waits_init(struct settle_waits *waits)

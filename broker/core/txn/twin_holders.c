@@ -1,6 +1,6 @@
-/* Feeds the table of peer_groups.h from the nameservers. A route omits a group that is down or has
- * lost the topic, so the leader looks ahead of any claim: at the whole cluster, and at the route of
- * each topic with pending half messages. */
+/* Fills the table of peer_groups.h from the nameservers. A route omits a broker group that is down
+ * or has lost the topic. So the leader surveys the groups before it needs them: those of the whole
+ * cluster, and those in the route of each topic with pending half messages. */
 #include "broker/core/txn/twin_holders.h"
 
 #include "broker/core/broker.h"
@@ -16,7 +16,8 @@
 #include <stdlib.h>
 
 enum { SURVEY_PERIOD_MS = 5000, SURVEY_GAP_MS = 200, NEAR_AVOIDED_MS = 1000 };
-/* A look costs more with each group, and a node leads more groups, too: so it looks less often. */
+/* The interval between scans of the broker group table grows with its size. With more groups, each
+ * scan costs more, and each node also leads more groups that scan. */
 enum { LOOK_GAP_PER_GROUP_MS = 8, LOOK_GAP_MAX_MS = 500 };
 
 struct surveyed_topic {
@@ -27,15 +28,21 @@ struct surveyed_topic {
 struct twin_holders {
     struct broker *broker;
     struct peer_groups groups;
-    bool listing;            /* A request for the cluster's brokers is under way, */
-    bool routing;            /* or one of the survey for a route. */
-    bool list_soon;          /* A group may be new, or have moved. */
-    uint64_t listed_ms;      /* Monotonic. */
-    uint64_t listed_term;    /* Our term at that time, */
-    uint64_t listed_version; /* and the version of our topics. */
-    struct map surveyed;     /* Topics whose route was asked for in this pass. */
-    uint64_t routes_due_ms;  /* Monotonic; the next pass begins no earlier. */
-    uint64_t look_ms;        /* When the table is next refreshed and its groups are probed. */
+    bool listing; /* A request for the cluster's brokers is under way at a nameserver. */
+    bool routing; /* A background request for a topic's route is under way at a nameserver. */
+    /* List the cluster's brokers again soon, because a broker group may be new or have moved. */
+    bool list_soon;
+    uint64_t listed_ms; /* The monotonic time of the last request for the cluster's brokers. */
+    /* This replica's Raft term at the last request for the cluster's brokers. */
+    uint64_t listed_term;
+    /* The version of this group's topics at the last request for the cluster's brokers. */
+    uint64_t listed_version;
+    /* The topics whose route was requested in the current pass over the pending half messages. */
+    struct map surveyed;
+    /* The monotonic time before which no new pass over the topics' routes begins. */
+    uint64_t routes_due_ms;
+    /* When the table of broker groups is next refreshed, and its groups are probed. */
+    uint64_t look_ms;
 };
 
 struct finding {
@@ -43,8 +50,10 @@ struct finding {
     twin_holders_cb *done;
     void *context;
     struct name topic;
-    bool narrowed;    /* The record has named the groups that hold or held the topic: */
-    struct buf named; /* these, each followed by a semicolon. */
+    /* The cluster record has said which broker groups hold or held the topic, in `named`. */
+    bool narrowed;
+    /* The broker groups that the cluster record named, each followed by a semicolon. */
+    struct buf named;
 };
 
 struct twin_holders *twin_holders_new(struct broker *broker)
@@ -83,8 +92,9 @@ static void ask_for_route(struct broker *broker, const struct name *topic, names
     broker->ports->ask_nameserver(broker->ports->context, &request, done, context);
 }
 
-/* False unless all groups of the route are known now. A nameserver that lacks the topic knows less
- * than we do: it has just started. */
+/* Adds the broker groups of a route to the table. Returns true only if all of them are known now.
+ * "Topic not found" counts as a failure: this group has the topic, so that nameserver must have
+ * just started. */
 static bool take_route(struct twin_holders *holders, const struct command *response)
 {
     struct body body = {0};
@@ -122,7 +132,8 @@ static void survey_cluster(struct twin_holders *holders, uint64_t now_ms)
 {
     struct broker *broker = holders->broker;
     uint64_t version = machine_topics_version(broker->machine).counter;
-    // Topics are created in all groups before the first half message, so that is a time to look.
+    // A change of topics is a reason to list the cluster soon, because a topic is created in all
+    // broker groups before its first half message.
     bool soon = holders->list_soon || version != holders->listed_version ||
                 broker->state.term != holders->listed_term;
     if (holders->listing ||
@@ -200,7 +211,8 @@ void twin_holders_tick(struct twin_holders *holders)
     }
 }
 
-/* A group takes half messages as soon as it is registered, and may be down by the next survey. */
+/* An unknown broker group is looked up at once. It accepts half messages as soon as it is
+ * registered, and may be down by the next periodic lookup. */
 void twin_holders_probed_by(struct twin_holders *holders, struct slice group)
 {
     if (!peer_groups_probed_by(&holders->groups, group)) {
@@ -229,7 +241,8 @@ static bool may_hold_topic(const struct finding *finding, const struct peer_grou
                              name_slice(&finding->topic));
 }
 
-/* This node's topology may lack a group that was just added. */
+/* Whether every broker group that the cluster record named is in the table. This node's topology
+ * may lack a group that was just added. */
 static bool knows_all_named(const struct finding *finding)
 {
     const struct peer_groups *groups = &finding->holders->groups;
@@ -250,7 +263,7 @@ static void on_found(void *context, const struct command *response)
     free(context);
     peer_groups_refresh(groups);
     bool routed = take_route(finding.holders, response);
-    peer_groups_tick(groups); // Logs the groups that are new.
+    peer_groups_tick(groups); // This logs any broker groups that the route has just revealed.
     struct twin_holder *found = mem_alloc((groups->table.count + 1) * sizeof *found);
     struct twin_holder_list list = {
         .complete = routed || groups->broker->settings->nameserver_count == 0,
@@ -259,7 +272,8 @@ static void on_found(void *context, const struct command *response)
     MAP_FOREACH(node, &groups->table)
     {
         const struct peer_group *group = CONTAINER_OF(node, struct peer_group, node);
-        // A `groups` setting that names other groups describes the cluster without a nameserver.
+        // If the `groups` setting or the cluster record names other broker groups, the list is
+        // complete without a nameserver.
         list.complete |= group->configured || group->recorded;
         if (group->may_hold && !group->retired && group->kind != PEER_FOREIGN &&
             may_hold_topic(&finding, group)) {
@@ -277,7 +291,8 @@ static void on_recorded(void *context, const struct command *response)
     struct finding *finding = context;
     const struct topology *topology = finding->holders->broker->topology;
     int64_t revision = 0;
-    // A record that is behind this node may not know all groups.
+    // Ignore a response from a cluster record that is older than this node's topology, because it
+    // may not know all broker groups.
     finding->narrowed = response != NULL && response->code == RESPONSE_SUCCESS &&
                         command_i64(response, "revision", false, &revision) == STATUS_OK &&
                         (topology == NULL || (uint64_t)revision >= topology->revision);
@@ -307,7 +322,9 @@ void twin_holders_find(struct twin_holders *holders, const struct name *topic,
 {
     struct finding *finding = finding_new(holders, topic, done, context);
     struct broker *broker = holders->broker;
-    // Of two groups that claim at once, at least one must hear of the other: each publishes first.
+    // Let the cluster record narrow the list only once other broker groups can learn that this one
+    // holds the topic. Then, of two groups that claim at the same time, at least one hears of the
+    // other.
     if (!broker->record_reached || !publication_covers(broker, name_slice(topic))) {
         on_recorded(finding, NULL);
         return;

@@ -1,9 +1,10 @@
-/* Which other broker groups may hold a twin of a half message. The claimer knows no other source.
+/* Finds the other broker groups that may hold a twin of a half message, which is a copy that a
+ * client's retry left there. The claimer asks exactly these groups.
  *
  * They are the groups of the `groups` setting, those in the topic's route, and every raftmq group
  * that this group has seen in its cluster or in such a route and was not told to forget. Brokers
- * that are not raftmq are left out, and so are groups of the cluster record that it knows never to
- * have held the topic (publication.h). Leader only; loop thread only. */
+ * that are not raftmq are left out, and so are groups that the cluster record knows never to have
+ * held the topic (publication.h). Leader only; loop thread only. */
 #ifndef BROKER_CORE_TXN_TWIN_HOLDERS_H
 #define BROKER_CORE_TXN_TWIN_HOLDERS_H
 
@@ -14,49 +15,57 @@ struct twin_holders;
 
 struct twin_holder {
     struct name name;
-    struct host host; /* Of the replica to try; port 0: none is known. */
+    struct host host; /* The address of the replica to try; port 0 if none is known. */
 };
 
 struct twin_holder_list {
-    bool complete; /* False: there may be others, which only a nameserver can name. */
+    /* If false, there may be further broker groups, which only a nameserver can name. */
+    bool complete;
     size_t count;
     const struct twin_holder *holders;
 };
 
-/* The list is borrowed until this returns. */
+/* The list is borrowed until the callback returns. */
 typedef void twin_holders_cb(void *context, const struct twin_holder_list *list);
 
-/* Borrows the broker. Free it after the broker's requests to other servers have ended. */
+/* Borrows the broker. Free the result only after the broker's requests to other servers have
+ * ended. */
 struct twin_holders *twin_holders_new(struct broker *broker);
 void twin_holders_free(struct twin_holders *holders);
 
-/* Learns of groups while they are up. Every tick. */
+/* Discovers other broker groups in advance, while they are up. Call it on every tick. */
 void twin_holders_tick(struct twin_holders *holders);
 
-/* A group has probed this one. If it is new, the leader looks for it ahead of the next survey. */
+/* Notes that another broker group has probed this one. If that group is unknown, the leader asks
+ * the nameservers about it early. */
 void twin_holders_probed_by(struct twin_holders *holders, struct slice group);
 
-/* Calls done once, maybe before it returns. A failure shows as an incomplete list. Copies topic. */
+/* Lists the broker groups that may hold half messages of this topic. Calls done once, maybe before
+ * it returns. A failure shows as an incomplete list. Copies `topic`. */
 void twin_holders_find(struct twin_holders *holders, const struct name *topic,
                        twin_holders_cb *done, void *context);
-/* The same, with the groups that have never held the topic. */
+/* Like twin_holders_find(), but also lists the broker groups that have never held the topic. */
 void twin_holders_find_all(struct twin_holders *holders, const struct name *topic,
                            twin_holders_cb *done, void *context);
 
-/* The group gave no usable response: name another of its replicas next time. */
+/* Notes that a broker group gave no usable response, so that another of its replicas is tried next
+ * time. */
 void twin_holders_failed(struct twin_holders *holders, const struct name *group);
-/* The same, and returns that replica; port 0 if none is known. */
+/* Calls twin_holders_failed(), and returns the replica to try next; port 0 if none is known. */
 struct host twin_holders_next_host(struct twin_holders *holders, const struct name *group);
 
-/* The replica to ask while a client waits: the one on this node, which cannot fall silent alone and
- * follows its leader, or else another. Port 0: none is known, or the group is retired. */
+/* Returns the replica of a broker group to ask while a client waits. It prefers the replica on this
+ * node, which is reachable as long as this one runs, and relays to its leader. The port is 0 if no
+ * replica is known, or the group is retired. */
 struct host twin_holders_nearest(struct twin_holders *holders, const struct name *group);
-/* That replica has failed. Many reports of one failure count once. */
+/* Notes that the replica at `host` has failed, so that another is tried. Repeated reports of one
+ * failure count once. */
 void twin_holders_avoid(struct twin_holders *holders, const struct name *group, struct host host);
 
-/* An operator says that a group is gone for good. Returns as a processor does.
- * Errors: STATUS_NOT_FOUND  it is not among them; STATUS_INVALID_ARGUMENT  it is in the `groups`
- *         setting; those of proposer_begin(). */
+/* Stops asking a broker group that an operator has declared gone for good. Returns a status as a
+ * request handler does. Errors: STATUS_NOT_FOUND if the group is not being asked;
+ * STATUS_INVALID_ARGUMENT if it is in the `groups` setting or is active in the cluster record;
+ * those of proposer_begin(). */
 WARN_UNUSED enum status twin_holders_forget(struct twin_holders *holders, const struct name *group,
                                             struct request *request);
 

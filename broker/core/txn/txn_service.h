@@ -1,4 +1,11 @@
-/* Check-backs, claims and reviews of transactions: their soft state. Loop thread only. */
+/* The leader's work on transactions. Their phases are replicated state
+ * (broker/machine/transactions), and this folder does what apply cannot: it talks to producers,
+ * other broker groups and operators, and logs the results.
+ *
+ * The checker asks producers about undecided transactions. A client's retry can leave the same half
+ * message in two broker groups, so the claimer asks the other groups before a commit by check-back
+ * becomes visible. The reviewer logs the contents of messages that apply needs. The state declared
+ * here is not replicated, and a new leader rebuilds it. Loop thread only. */
 #ifndef BROKER_CORE_TXN_TXN_SERVICE_H
 #define BROKER_CORE_TXN_TXN_SERVICE_H
 
