@@ -49,7 +49,9 @@ static void on_parsed(struct broker *broker, struct store_job *job, enum status 
 {
     struct long_list *list = CONTAINER_OF(job, struct long_list, job);
     broker->reads->store_reads.parsing = false;
-    status = status == STATUS_OK ? list->status : status;
+    if (status == STATUS_OK) {
+        status = list->status;
+    }
     if (status == STATUS_OK) {
         struct body_scope scope;
         body_scope_resume(&scope, list->copy->body, &list->parsed);

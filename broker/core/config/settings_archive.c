@@ -62,5 +62,8 @@ enum status settings_read_archive(struct settings *settings)
                              "use at least 1MiB, or 0 for no limit");
     }
     enum status status = check_encryption(config, &archive->options.store);
-    return status == STATUS_OK ? read_style(config, &archive->options.store.style) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return read_style(config, &archive->options.store.style);
 }

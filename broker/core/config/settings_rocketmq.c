@@ -4,6 +4,7 @@
 #include "common/base/config.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/scoped.h"
 
 #include <inttypes.h>
 #include <strings.h>
@@ -273,10 +274,13 @@ static enum status translate_dledger(const struct translation *t)
                              "must name one of the dLegerPeers at %s",
                              config_origin(config, "dLegerPeers"));
     }
-    char text[HOST_TEXT_SIZE];
-    struct buf nodes = {0};
     struct host client = self->host;
     enum status status = translate_client(t, &client);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    char text[HOST_TEXT_SIZE];
+    SCOPED(buf_close) struct buf nodes = {0};
     for (size_t i = 0; i < count; i++) {
         // The other nodes' client addresses stay empty. The file lacks them, and each node
         // announces its own when it connects.
@@ -284,12 +288,12 @@ static enum status translate_dledger(const struct translation *t)
                    &peers[i] == self ? host_text(client, text) : "");
         host_format(peers[i].host, &nodes);
     }
-    if (status == STATUS_OK) {
-        status = config_derive(config, "nodes", buf_text(&nodes), "dLegerPeers");
+    status = config_derive(config, "nodes", buf_text(&nodes), "dLegerPeers");
+    if (status != STATUS_OK) {
+        return status;
     }
-    buf_close(&nodes);
     snprintf(text, sizeof text, "%" PRId64, self->id);
-    return status == STATUS_OK ? derive_unless_set(config, "nodeId", text, "dLegerSelfId") : status;
+    return derive_unless_set(config, "nodeId", text, "dLegerSelfId");
 }
 
 static bool uses_dledger(const struct translation *t)

@@ -3,6 +3,7 @@
 #include "common/base/config.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/scoped.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/security/credentials_file.h"
 
@@ -94,21 +95,22 @@ static enum status check_providers(const struct config *config)
  * beside the configuration file that enables the ACL. */
 static enum status locate_plain_acl(struct config *config, char *const *environment)
 {
-    struct buf path = {0};
-    enum status status = STATUS_OK;
     if (config_text(config, "aclFilePath")[0] == '\0') {
+        SCOPED(buf_close) struct buf path = {0};
         for (; environment != NULL && *environment != NULL && path.size == 0; environment++) {
             if (slice_starts_with(slice_text(*environment), HOME_VARIABLE "/")) {
                 buf_printf(&path, "%s/conf/", *environment + strlen(HOME_VARIABLE));
             }
         }
         buf_put_text(&path, "plain_acl.yml");
-        status = config_derive(config, "aclFilePath", buf_text(&path),
-                               config_boolean(config, "aclEnable") ? "aclEnable"
-                                                                   : "migrateAuthFromV1Enabled");
+        enum status status = config_derive(
+            config, "aclFilePath", buf_text(&path),
+            config_boolean(config, "aclEnable") ? "aclEnable" : "migrateAuthFromV1Enabled");
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
-    buf_close(&path);
-    return status == STATUS_OK ? config_anchor_path(config, "aclFilePath") : status;
+    return config_anchor_path(config, "aclFilePath");
 }
 
 static enum status check_together(const struct settings *settings)

@@ -90,7 +90,9 @@ static bool attempt_read(struct broker *broker, void *context)
     if (status == STATUS_BUSY) {
         return false;
     }
-    status = status == STATUS_OK ? search_returned(broker, reader) : status;
+    if (status == STATUS_OK) {
+        status = search_returned(broker, reader);
+    }
     if (status != STATUS_OK) {
         finish(broker, reader, status, NULL, 0);
     }

@@ -4,6 +4,7 @@
 #include "broker/core/stats/processors.h"
 #include "broker/machine/consumers/backlog.h"
 #include "common/base/decimal.h"
+#include "common/base/scoped.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/names.h"
@@ -90,7 +91,7 @@ static enum status put_page(struct broker *broker, struct request *request, bool
 enum status process_all_offsets(struct broker *broker, struct request *request)
 {
     struct slice page = {0};
-    struct buf cursor = {0};
+    SCOPED(buf_close) struct buf cursor = {0};
     bool paged = command_find(request->command, FIELD_PAGE, &page);
     if (!slice_equals_text(page, PAGE_FIRST)) {
         buf_put_slice(&cursor, page);
@@ -98,7 +99,6 @@ enum status process_all_offsets(struct broker *broker, struct request *request)
     }
     enum status status = put_page(broker, request, paged, &cursor);
     if (status != STATUS_OK) {
-        buf_close(&cursor);
         return status;
     }
     // The response is built here, because the cursor is too long for the request's scratch space.
@@ -110,7 +110,6 @@ enum status process_all_offsets(struct broker *broker, struct request *request)
     }
     response.body = buf_slice(&request->body);
     broker_reply(broker, &request->to, &response);
-    buf_close(&cursor);
     return STATUS_PENDING;
 }
 

@@ -80,7 +80,9 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
 {
     struct commit_probe *probe = context;
     struct message message;
-    status = status == STATUS_OK ? message_decode(slice_of(data, size), &message, &size) : status;
+    if (status == STATUS_OK) {
+        status = message_decode(slice_of(data, size), &message, &size);
+    }
     if (!may_go_on(broker, probe) || (status != STATUS_OK && status != STATUS_NOT_FOUND)) {
         finish(broker, probe, VERDICT_SEARCHING);
         return;

@@ -101,6 +101,22 @@ static enum status propose_resend(struct broker *broker, const struct resending 
     return status;
 }
 
+static enum status resend_stored(struct broker *broker, const struct resending *resending,
+                                 struct slice stored)
+{
+    enum status status = broker_accepts_writes(broker);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    struct message message;
+    size_t size;
+    status = message_decode(stored, &message, &size);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return propose_resend(broker, resending, message);
+}
+
 static const char *remark_of(enum status status)
 {
     if (status == STATUS_TOPIC_UNKNOWN) {
@@ -113,10 +129,9 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
                     size_t size)
 {
     struct resending *resending = context;
-    struct message message;
-    status = status == STATUS_OK ? broker_accepts_writes(broker) : status;
-    status = status == STATUS_OK ? message_decode(slice_of(data, size), &message, &size) : status;
-    status = status == STATUS_OK ? propose_resend(broker, resending, message) : status;
+    if (status == STATUS_OK) {
+        status = resend_stored(broker, resending, slice_of(data, size));
+    }
     if (status != STATUS_OK) {
         broker_reply_status(broker, &resending->to, status == STATUS_REHEARSED ? STATUS_OK : status,
                             remark_of(status));

@@ -110,7 +110,9 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     struct buf logged = {0};
     bool gone = status == STATUS_NOT_FOUND && review.type == OPERATION_LIST;
     free(context);
-    status = status == STATUS_OK ? message_decode(slice_of(data, size), &message, &size) : status;
+    if (status == STATUS_OK) {
+        status = message_decode(slice_of(data, size), &message, &size);
+    }
     if (!is_on_duty(review.reviewer) || (status != STATUS_OK && !gone)) {
         step_ended(review.reviewer, true);
         return;
