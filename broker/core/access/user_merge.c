@@ -5,6 +5,7 @@
 #include "broker/core/access/user_record.h"
 #include "broker/core/access/user_stamps.h"
 #include "broker/machine/items/users.h"
+#include "common/base/min_max.h"
 
 struct side {
     struct user_copy copy;
@@ -54,7 +55,7 @@ static uint64_t granted_at(const struct side *side, const struct user_entry *at)
     uint64_t latest = number_in(json_array_get(grants, json_array_size(grants) - 1), "stamp");
     for (unsigned action = 1; action <= ACL_ALL; action <<= 1) {
         uint64_t stamp = user_stamp_of_edit(side->by_action, at, EDIT_GRANT, action);
-        latest = stamp > latest ? stamp : latest;
+        latest = u64_max(latest, stamp);
     }
     return latest;
 }
@@ -68,7 +69,7 @@ static unsigned still_denied(const struct side *side, const struct side *other,
     for (unsigned action = 1; action <= ACL_ALL; action <<= 1) {
         uint64_t denied = user_stamp_of_edit(side->by_action, at, EDIT_DENY, action);
         uint64_t granted = user_stamp_of_edit(side->by_action, at, EDIT_GRANT, action);
-        uint64_t written = denied > granted ? denied : granted;
+        uint64_t written = u64_max(denied, granted);
         uint64_t lifted = user_stamp_of_edit(other->by_action, at, EDIT_GRANT, action);
         actions |= written > lifted || (written == lifted && wins_ties) ? action : 0;
     }
@@ -193,7 +194,7 @@ static bool put_combined(const struct side *base, const struct side *other, bool
 static uint64_t merge(const struct side *base, const struct side *other, struct buf *out)
 {
     size_t begin = out->size;
-    uint64_t latest = base->copy.stamp > other->copy.stamp ? base->copy.stamp : other->copy.stamp;
+    uint64_t latest = u64_max(base->copy.stamp, other->copy.stamp);
     if (base->record == NULL) {
         return latest;
     }

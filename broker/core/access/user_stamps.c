@@ -4,6 +4,7 @@
 #include "broker/core/access/policy.h"
 #include "broker/machine/items/users.h"
 #include "common/base/config_syntax.h"
+#include "common/base/min_max.h"
 #include "common/remoting/body_json.h"
 
 #include <stdlib.h>
@@ -142,7 +143,7 @@ uint64_t user_stamp_of_edit(const json_t *by_action, const struct user_entry *at
         user_stamp_of(by_action, part_of(edit, action, at->type, &part), at->resource);
     uint64_t replaced = user_stamp_of(by_action, at->type, at->resource);
     buf_close(&part);
-    return edited > replaced ? edited : replaced;
+    return u64_max(edited, replaced);
 }
 
 static void index_grant(json_t *index, const char *subject, unsigned actions, struct slice networks,

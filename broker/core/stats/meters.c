@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/machine/consumers/backlog.h"
 #include "broker/machine/runs/queue_history.h"
+#include "common/base/min_max.h"
 #include "common/remoting/names.h"
 
 enum { STEP_QUEUES = 8192, STEP_TOPICS = 4096, PRUNE_SCANS = 60 };
@@ -89,7 +90,7 @@ static uint64_t unresolved(const struct machine *machine, const struct topic *to
         int64_t resolved = 0;
         machine_offset_find(machine, slice_text(GROUP_DEAD_LETTERS), name_slice(&topic->name),
                             queue->id, &resolved);
-        resolved = resolved > queue->offset_first ? resolved : queue->offset_first;
+        resolved = i64_max(resolved, queue->offset_first);
         count += resolved < queue->offset_next ? (uint64_t)(queue->offset_next - resolved) : 0;
     }
     return count;

@@ -1,6 +1,7 @@
 #include "broker/core/stats/traffic.h"
 
 #include "broker/core/stats/queue_owners.h"
+#include "common/base/min_max.h"
 #include "common/remoting/codes.h"
 
 #include <inttypes.h>
@@ -62,7 +63,7 @@ void traffic_note_puts(struct traffic *traffic, uint64_t count, uint64_t since_m
         bucket++;
     }
     traffic->puts[0][bucket] += count;
-    traffic->put_max_ms = took_ms > traffic->put_max_ms ? took_ms : traffic->put_max_ms;
+    traffic->put_max_ms = u64_max(traffic->put_max_ms, took_ms);
 }
 
 void traffic_format_puts(struct traffic *traffic, uint64_t now_ms, struct buf *out)
@@ -104,7 +105,7 @@ int64_t traffic_pull_offset(const struct traffic *traffic, struct slice group,
 {
     const struct entry *entry = find(traffic, key_of(group, queue));
     int64_t offset = entry == NULL ? 0 : entry->progress.pulled;
-    return offset < queue->offset_next ? offset : queue->offset_next;
+    return i64_min(offset, queue->offset_next);
 }
 
 void queue_owner_note(struct traffic *traffic, struct slice group, const struct queue *queue,

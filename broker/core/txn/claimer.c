@@ -7,6 +7,7 @@
 #include "broker/machine/state/feature.h"
 #include "broker/machine/transactions/claims.h"
 #include "common/base/base64url.h"
+#include "common/base/min_max.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
@@ -441,7 +442,7 @@ static void ask(struct round *round, const struct twin_holder *holder)
     for (uint32_t i = 0; i < search->count; i++) {
         uint64_t *earliest_ms = &call->earliest_ms[i];
         *earliest_ms = twin_commit_min_ms(broker, peer, &round->claims[i]);
-        since_ms = looking_back(*earliest_ms) < since_ms ? looking_back(*earliest_ms) : since_ms;
+        since_ms = u64_min(since_ms, looking_back(*earliest_ms));
     }
     round->waiting++;
     if (holder->host.port == 0) {
@@ -495,7 +496,7 @@ static uint64_t stored_at_the_earliest(const struct broker *broker, const struct
     uint64_t age_ms = now_ms > half->stored_ms ? 2 * (now_ms - half->stored_ms) : 0;
     uint64_t wall_ms = clock_wall_ms(broker->ports->clock);
     uint64_t by_age_ms = wall_ms > age_ms ? wall_ms - age_ms : 0;
-    return by_age_ms < half->stored_ms ? by_age_ms : half->stored_ms;
+    return u64_min(by_age_ms, half->stored_ms);
 }
 
 static void add_claim(struct round *round, const struct transaction *half)
@@ -518,7 +519,7 @@ static void add_claim(struct round *round, const struct transaction *half)
     uint64_t since_ms =
         looking_back(claim->sent_ms != 0 && claim->sent_ms < claim->stored_ms ? claim->sent_ms
                                                                               : claim->stored_ms);
-    search->since_ms = since_ms < search->since_ms ? since_ms : search->since_ms;
+    search->since_ms = u64_min(search->since_ms, since_ms);
 }
 
 /* Moves the waiting claims that share the first claim's topic from claimer->window into the round.

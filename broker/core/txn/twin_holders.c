@@ -9,6 +9,7 @@
 #include "broker/core/txn/publication.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/config_syntax.h"
+#include "common/base/min_max.h"
 #include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -199,7 +200,7 @@ void twin_holders_tick(struct twin_holders *holders)
     bool looks = now_ms >= holders->look_ms || holders->groups.term != broker->state.term;
     if (looks) {
         uint64_t gap_ms = LOOK_GAP_PER_GROUP_MS * holders->groups.table.count;
-        holders->look_ms = now_ms + (gap_ms < LOOK_GAP_MAX_MS ? gap_ms : LOOK_GAP_MAX_MS);
+        holders->look_ms = now_ms + u64_min(gap_ms, LOOK_GAP_MAX_MS);
         peer_groups_refresh(&holders->groups);
     }
     if (broker->settings->nameserver_count > 0) {
