@@ -156,6 +156,7 @@ static bool awaits_only_known_polls(const struct channel *channel)
 static void end_hold(struct broker *broker, struct channel *channel)
 {
     struct handover *handover = &channel->handover;
+    ASSERT(handover->state == HANDOVER_HOLDING);
     if (!others_serve(broker) || !awaits_only_known_polls(channel)) {
         handover->state = HANDOVER_STAYING;
         channel_flush(&broker->channels, channel);

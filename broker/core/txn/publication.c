@@ -188,6 +188,8 @@ static void count_answer(struct publication *publication, bool noted)
     const struct operation_item advance = {ITEM_MERGE, publication->through, item_key_slice(&key),
                                            slice_text("1")};
     const struct operation_item drop = {ITEM_DROP, published->sequence, item_key_slice(&key), {0}};
+    // Only a node that is configured without a cluster record may stop announcing topics.
+    ASSERT(!publication->ends || broker->settings->metadata_offset == 0);
     entry_put_item(entry, publication->ends ? &drop : &advance);
     proposer_add(&broker->proposer, &(struct waiter){.done = publication->ends ? on_ended : NULL});
 }
